@@ -9,7 +9,7 @@ const MAX_NAMES = 4;
 export function hostsInWords(hosts: readonly string[], noun = 'host'): string {
   const names = hosts.map(oneLine);
   if (names.length <= MAX_NAMES) return listed(names);
-  const ranges = inRanges(names);
+  const ranges = hostRanges(names);
   const shown = ranges.length <= MAX_NAMES ? ranges.join(', ') : nameList(names, MAX_NAMES);
   return `${count(names.length, noun)} (${shown})`;
 }
@@ -17,11 +17,11 @@ export function hostsInWords(hosts: readonly string[], noun = 'host'): string {
 /** Every host, the numbered ones as `--limit` takes them: `agent-[1:12], web`. */
 export function allHosts(hosts: readonly string[]): string {
   const names = hosts.map(oneLine);
-  return names.length <= MAX_NAMES ? listed(names) : inRanges(names).join(', ');
+  return names.length <= MAX_NAMES ? listed(names) : hostRanges(names).join(', ');
 }
 
 /** Joins three and more names with consecutive numbers as Ansible does: `web[01:12]`. */
-function inRanges(names: readonly string[]): readonly string[] {
+export function hostRanges(names: readonly string[]): readonly string[] {
   const numbered = names.map((name) => {
     const [, before = '', digits = '', after = ''] = /^(.*?)(\d{1,9})(\D*)$/.exec(name) ?? [];
     const width = digits.startsWith('0') ? digits.length : 0;

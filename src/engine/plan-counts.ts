@@ -4,6 +4,7 @@ type TaskEnd = Extract<StampedEvent, { readonly kind: 'task-finished' }>;
 
 export interface PlanCounts {
   readonly toChange: number;
+  /** Includes hosts that have only undecided tasks. */
   readonly hostsToChange: number;
   /** Tasks that are decided only after the changes before them, on this host or another one. */
   readonly undecided: number;
@@ -33,7 +34,7 @@ export function countPlan(events: readonly StampedEvent[]): PlanCounts {
   const decided = changes.filter(isDecidedChange);
   return {
     toChange: decided.length,
-    hostsToChange: new Set(decided.map(({ host }) => host)).size,
+    hostsToChange: new Set(changes.map(({ host }) => host)).size,
     undecided: changes.length - decided.length,
     unchanged: ends.filter(({ status }) => status === 'unchanged').length,
     failed: new Set(

@@ -56,7 +56,7 @@ export interface Change<Observed> {
   readonly verdict: 'change';
   readonly because: string;
   /** For built-in steps: what this change does, if the step's usual phrase is too vague: `install the chart traefik 34.2.0`. */
-  readonly does?: readonly [string, ...string[]];
+  readonly does?: readonly string[];
   readonly diff?: readonly Diff[];
   /** Checksums of the replaced files, to compare plans where the diff is hidden. */
   readonly replaces?: string;

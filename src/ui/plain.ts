@@ -1,12 +1,13 @@
-import { formatDeadline, formatDuration } from '../core/duration-text.ts';
+import { formatDuration } from '../core/duration-text.ts';
+import { hostRanges } from '../core/host-names.ts';
 import { visible } from '../core/terminal-text.ts';
-import { count, formatBytes, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
-import type { HostDanger } from '../engine/approval/danger-groups.ts';
+import { count, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
+import { dangerKey, type HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import type { ShownProblem } from '../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
 import { dangersStarted, dangersView } from './dangers.ts';
-import { diffView } from './diff-view.ts';
+import { GroupedLines } from './grouped-lines.ts';
 import { problemView } from './problem-view.ts';
 import { recapView } from './recap.ts';
 import {
@@ -18,48 +19,92 @@ import {
   type StampedEventOf,
   taskKey,
 } from './renderer.ts';
+import { RunningWork } from './running-work.ts';
+import { taskLines } from './task-lines.ts';
+import { isInstallation } from './task-words.ts';
 import { pausedLine, wavesView } from './waves-view.ts';
 
 export interface PlainOptions extends RunDisplay {
   readonly out: Sink;
   readonly palette: Palette;
-  /** Also shows unchanged and skipped tasks, and connections. */
+  /** Also shows reasons, times, unchanged and skipped tasks, and connections. Hosts share no lines. */
   readonly verbose: boolean;
   /** Shows diffs below each change. */
   readonly diff: boolean;
 }
 
-/** An unchanged wait is printed again after this time. */
-const REMIND_EVERY_MS = 30_000;
+/** After this time without a line, the log says what is still running. */
+export const MAX_SILENCE_MS = 30_000;
+
+/** Up to this number of hosts a line has every name in full. */
+const MAX_FULL_NAMES = 10;
+
+/** On a new node the line `installed k3s` stands for these steps too. */
+const partOfInstall: ReadonlySet<string> = new Set([
+  'k3s_config',
+  'k3s_install',
+  'k3s_membership',
+  'k3s_registries',
+]);
 
 /**
- * One line for each event, for logs and pipes, in a format that does not depend on any width. Lines about a host begin with its name,
- * so that `grep server2:` finds them.
+ * One line for each change, for logs and pipes, in a format that does not depend on any width. A line about hosts begins with their
+ * names: `server-1, agent-1: enabled IP forwarding`.
  */
 export class PlainRenderer implements Renderer {
   readonly #errors: ShownProblem[] = [];
   readonly #dangers: HostDanger[] = [];
+  readonly #lines = new GroupedLines((text) => this.#write(text));
+  readonly #work: RunningWork;
   /** The heading of a play that has printed nothing yet. A play without output has no heading. */
   #heading: string | undefined;
+  /** The plays of fleet's own commands mean nothing to the user. */
+  #showsPlays = true;
+  #waves: StampedEventOf<'waves-planned'>['waves'] = [];
+  #installs = false;
   /** Per host and task: the reason printed at its start, which is not repeated at its end. */
   readonly #begun = new Map<string, string>();
-  /** Per host and task: the last wait or progress message, and its time. */
-  readonly #lastStatus = new Map<string, { readonly text: string; readonly at: number }>();
+  /** Per host: its last change. The items of a loop in a built-in task all have the same line. */
+  readonly #lastChange = new Map<string, string>();
+  #silence: NodeJS.Timeout | undefined;
 
-  constructor(private readonly options: PlainOptions) {}
-
-  handle(event: StampedEvent): void {
-    const begun = dangersStarted(event);
-    this.#dangers.push(...begun);
-    if (this.options.announces === true && begun.length > 0)
-      this.#line(dangersView(begun, this.options.palette));
-    dispatch(this.#handlers, event);
+  constructor(private readonly options: PlainOptions) {
+    this.#work = new RunningWork((host, text) => this.#hostLine(host, text), options.verbose);
   }
 
-  async end(): Promise<void> {}
+  handle(event: StampedEvent): void {
+    const problem = problemIn(event);
+    dispatch(this.#handlers, event);
+    if (problem !== undefined) this.#errors.push(problem);
+    for (const danger of dangersStarted(event)) this.#dangerStarted(danger);
+    if (event.kind === 'wave-paused' || event.kind === 'run-finished') this.#stopTimers();
+    else this.#silence ??= this.#watchSilence();
+  }
+
+  async end(): Promise<void> {
+    this.#lines.flush();
+    this.#stopTimers();
+  }
+
+  print(text: string): void {
+    this.#lines.flush();
+    this.options.out.write(text);
+  }
+
+  aside<Answer>(ask: () => Promise<Answer>): Promise<Answer> {
+    this.#lines.flush();
+    clearInterval(this.#silence);
+    return ask().finally(() => {
+      clearInterval(this.#silence);
+      this.#silence &&= this.#watchSilence();
+    });
+  }
 
   readonly #handlers: EventHandlers = {
     'run-started': (event) => {
+      this.#showsPlays = this.options.verbose || event.command === 'play';
+      // The plan of the same run has printed the header.
+      if (event.sequence > 1) return;
       const sources = event.sources.map(oneLine).join(', ');
       this.#line(`fleet ${oneLine(event.command)}: ${count(event.hosts, 'host')} from ${sources}`);
     },
@@ -75,48 +120,29 @@ export class PlainRenderer implements Renderer {
       this.#line(`gathered ${facts} (${formatDuration(event.durationMs)})`);
     },
     'play-started': (event) => {
-      if (this.options.planOnly === true || event.hosts.length === 0) return;
+      this.#nextHosts(event.hosts);
+      if (this.options.planOnly === true || event.hosts.length === 0 || !this.#showsPlays) return;
       const { bold, dim } = this.options.palette;
       const hosts = `${count(event.hosts.length, 'host')}: ${nameList(event.hosts.map(oneLine))}`;
       this.#heading = `\n${bold(`Play: ${oneLine(event.play)}`)} ${dim(`(${hosts})`)}`;
     },
     'batch-started': (event) => {
+      this.#nextHosts(event.hosts);
       if (event.of === 1 || this.options.planOnly === true) return;
       this.#line(`batch ${event.number} of ${event.of}: ${nameList(event.hosts.map(oneLine))}`);
     },
-    'waves-planned': (event) => {
-      if (this.options.planOnly === true) return;
-      const text = wavesView(event, this.options.palette);
-      if (event.waves.length > 1 || event.strangers.length > 0) this.#line(text);
-    },
-    'wave-started': (event) => {
-      const hosts = nameList(event.hosts.map(oneLine));
-      const which = `wave ${event.number} of ${event.of}, ${oneLine(event.wave)}`;
-      this.#line(`${which}: ${hosts} (${oneLine(event.because)})`);
-    },
-    'wave-waiting': (event) => {
-      const { host, what, reason, deadlineMs } = event;
-      this.#printThrottled(
-        { at: event.at, host, task: `after wave ${event.number}` },
-        `waiting for ${oneLine(what)}`,
-        `: ${oneLine(reason)} (gives up after ${formatDeadline(deadlineMs)})`,
-      );
-    },
+    'waves-planned': (event) => this.#wavesPlanned(event),
+    'wave-started': (event) => this.#waveStarted(event),
+    'wave-waiting': (event) => this.#work.waiting(event),
     'wave-paused': (event) => this.#line(pausedLine(event)),
     'task-started': (event) => {
+      this.#work.started(event);
+      if (!this.options.verbose) return;
       this.#begun.set(taskKey(event), event.because);
       this.#hostLine(event.host, `${taskTitle(event)}: ${oneLine(event.because)}`);
     },
-    'task-waiting': (event) => {
-      this.#printThrottled(
-        event,
-        `waiting for ${oneLine(event.what)}`,
-        `: ${oneLine(event.reason)} (gives up after ${formatDeadline(event.deadlineMs)})`,
-      );
-    },
-    'task-progress': (event) => {
-      this.#printThrottled(event, oneLine(event.text), progressSuffix(event));
-    },
+    'task-waiting': (event) => this.#work.waiting(event),
+    'task-progress': (event) => this.#work.progressed(event),
     'task-finished': (event) => this.#taskFinished(event),
     message: (event) => {
       const text = event.text.trimEnd();
@@ -125,19 +151,13 @@ export class PlainRenderer implements Renderer {
     warning: (event) => {
       this.#line(problemView(event, this.options.palette, 'warning'));
     },
-    'host-failed': (event) => {
-      const isKnown = this.#errors.some(
-        ({ host, message }) => host === event.host && message === event.error.message,
-      );
-      this.#errors.push({ host: event.host, ...event.error });
-      const { code, message } = event.error;
-      // The plan that follows has the complete message.
-      const because = isKnown ? '' : `: ${this.options.planOnly === true ? code : oneLine(message)}`;
-      this.#hostLine(event.host, `${this.options.palette.red('leaves the run')}${because}`);
+    'host-failed': ({ host, error }) => {
+      // The plan or the recap has the whole error.
+      const hasLine = this.options.planOnly !== true && this.#errors.some((known) => known.host === host);
+      if (!hasLine && error.code !== 'INTERRUPTED')
+        this.#hostLine(host, `${this.options.palette.red('leaves the run')}: ${oneLine(error.code)}`);
     },
-    'run-failed': (event) => {
-      this.#errors.push(event.error);
-    },
+    'run-failed': () => {},
     interrupted: (event) => {
       const running =
         event.running.length === 0
@@ -146,6 +166,7 @@ export class PlainRenderer implements Renderer {
       this.#line(this.options.palette.yellow(`interrupted: no new task is started, ${running}`));
     },
     'run-finished': (event) => {
+      this.#lines.flush();
       if (this.options.planOnly === true) return;
       this.#heading = undefined;
       this.#line('');
@@ -153,67 +174,105 @@ export class PlainRenderer implements Renderer {
     },
   };
 
-  #taskFinished(event: StampedEventOf<'task-finished'>): void {
-    const { palette, verbose, diff, planOnly } = this.options;
-    const key = taskKey(event);
-    const begunFor = this.#begun.get(key);
-    this.#begun.delete(key);
-    this.#lastStatus.delete(key);
-    const isQuiet = event.status === 'unchanged' || event.status === 'skipped' || planOnly === true;
-    if (isQuiet && !verbose) return;
-    const words = {
-      unchanged: palette.green('unchanged'),
-      changed: palette.yellow('changed'),
-      'would-change': palette.yellow('would change'),
-      skipped: palette.cyan('skipped'),
-      failed: palette.red(palette.bold('FAILED')),
-      'failed-ignored': palette.red('failed, ignored'),
-    } as const satisfies Record<typeof event.status, string>;
-    const took = event.durationMs < 100 ? '' : ` (${formatDuration(event.durationMs)})`;
-    const because = event.error?.message ?? event.because;
-    const word = words[event.status] + (event.rescued === true ? ', rescued' : '');
-    const why = because === begunFor ? '' : `: ${oneLine(because)}`;
-    this.#hostLine(event.host, `${taskTitle(event)}: ${word}${took}${why}`);
-    if (diff) for (const one of event.diff ?? []) this.#line(indent(diffView(one, palette), '    '));
-    if (event.error?.fix !== undefined)
-      this.#line(`    ${palette.green('fix:')} ${oneLine(event.error.fix)}`);
-    const isNotable = verbose || event.status === 'failed' || event.status === 'failed-ignored';
-    if (isNotable && event.output !== undefined && event.output.trim() !== '') {
-      this.#line(indent(visible(event.output.trimEnd()), '    | '));
-    }
-    if (event.error !== undefined && event.status === 'failed' && event.rescued !== true) {
-      this.#errors.push({ ...event.error, host: event.host, step: event.task });
-    }
+  #nextHosts(hosts: readonly string[]): void {
+    this.#lines.expect(this.options.verbose ? [] : hosts);
+    this.#work.clear();
+    this.#lastChange.clear();
+    this.#installs = false;
   }
 
-  #printThrottled(
-    event: { readonly at: string; readonly host: string; readonly task: string; readonly item?: string },
-    text: string,
-    detail: string,
-  ): void {
-    const at = Date.parse(event.at);
-    const key = taskKey(event);
-    const last = this.#lastStatus.get(key);
-    if (last !== undefined && last.text === text && at - last.at < REMIND_EVERY_MS) return;
-    this.#lastStatus.set(key, { text, at });
-    this.#hostLine(event.host, `${taskTitle(event)}: ${text}${detail}`);
+  #wavesPlanned(event: StampedEventOf<'waves-planned'>): void {
+    const { palette, planOnly, verbose } = this.options;
+    this.#waves = event.waves;
+    if (planOnly === true) return;
+    if (verbose && (event.waves.length > 1 || event.strangers.length > 0))
+      this.#line(wavesView(event, palette));
+    else
+      for (const { host, because } of event.leftOut)
+        this.#hostLine(host, `${palette.yellow('left out')}: ${oneLine(because)}`);
+  }
+
+  #waveStarted({ number, of, wave, hosts, because }: StampedEventOf<'wave-started'>): void {
+    const { verbose } = this.options;
+    this.#nextHosts(hosts);
+    const planned = this.#waves.find((one) => one.wave === wave && one.hosts[0] === hosts[0]);
+    const what = planned?.what ?? wave;
+    this.#installs = isInstallation({ what });
+    if (!verbose && (this.#installs || of === 1)) return;
+    const why = verbose ? ` (${oneLine(because)})` : '';
+    this.#line(`wave ${number} of ${of}: ${oneLine(what)} on ${namesOf(hosts)}${why}`);
+  }
+
+  #taskFinished(event: StampedEventOf<'task-finished'>): void {
+    const { host, summary, status, task } = event;
+    const begunFor = this.#begun.get(taskKey(event));
+    this.#begun.delete(taskKey(event));
+    this.#work.finished(event);
+    if (!this.options.verbose && this.#isQuiet(event)) return;
+    const text = taskLines(event, this.options, begunFor);
+    if (summary !== undefined && !this.options.verbose) {
+      if (this.#lastChange.get(host) === task + text) return;
+      this.#lastChange.set(host, task + text);
+    }
+    if (summary?.hostless === true && status === 'changed' && !this.options.verbose) this.#line(text);
+    else this.#hostLine(host, text);
+  }
+
+  #isQuiet({ status, step, summary, diff = [] }: StampedEventOf<'task-finished'>): boolean {
+    if (status === 'unchanged' || status === 'skipped' || this.options.planOnly === true) return true;
+    // It repeats the failure that caused a rollback.
+    if (step === 'k3s_failed') return true;
+    if (status !== 'changed' || summary === undefined || (this.options.diff && diff.length > 0)) return false;
+    return summary.minor === true || (this.#installs && partOfInstall.has(step));
+  }
+
+  #dangerStarted(danger: HostDanger): void {
+    this.#dangers.push(danger);
+    if (this.options.announces !== true) return;
+    const key = dangerKey(danger);
+    this.#lines.add(danger.host, key, (hosts) =>
+      dangersView(
+        this.#dangers.filter((one) => hosts.includes(one.host) && dangerKey(one) === key),
+        this.options.palette,
+      ),
+    );
+  }
+
+  #watchSilence(): NodeJS.Timeout {
+    return setInterval(() => {
+      const reminders = this.#work.reminders().map(({ hosts, text }) => this.#withHosts(hosts, text));
+      this.#line(reminders.length === 0 ? 'still running' : reminders.join('\n'));
+    }, MAX_SILENCE_MS).unref();
+  }
+
+  #stopTimers(): void {
+    this.#work.clear();
+    clearInterval(this.#silence);
+    this.#silence = undefined;
   }
 
   #hostLine(host: string, text: string): void {
-    this.#line(`${this.options.palette.bold(`${oneLine(host)}:`)} ${text}`);
+    this.#lines.add(host, text, (hosts) => this.#withHosts(hosts, text));
+  }
+
+  #withHosts(hosts: readonly string[], text: string): string {
+    return `${this.options.palette.bold(`${namesOf(hosts)}:`)} ${text}`;
   }
 
   #line(text: string): void {
+    this.#lines.flush();
+    this.#write(text);
+  }
+
+  #write(text: string): void {
     if (this.#heading !== undefined) this.options.out.write(`${this.#heading}\n`);
     this.#heading = undefined;
     this.options.out.write(`${text}\n`);
+    this.#silence?.refresh();
   }
 }
 
-function progressSuffix(event: StampedEventOf<'task-progress'>): string {
-  const { done, total, unit } = event;
-  if (done === undefined) return '';
-  const format = unit === 'bytes' ? formatBytes : String;
-  if (total === undefined || total === 0) return `: ${format(done)}`;
-  return `: ${format(done)} of ${format(total)} (${Math.floor((done / total) * 100)} %)`;
+function namesOf(hosts: readonly string[]): string {
+  const names = hosts.map(oneLine);
+  return (names.length <= MAX_FULL_NAMES ? names : hostRanges(names)).join(', ');
 }

@@ -45,7 +45,7 @@ export function planComment(
   const page = new Page(`<!-- fleet plan${label === undefined ? '' : ` ${label}`} -->`);
   page.add(`### ${headingOf(plans, errors)}`);
   page.addLines(
-    'dangers',
+    'danger',
     '**Lost or interrupted:**',
     plans.flatMap((plan) =>
       plan.summary.dangers.map(
@@ -53,24 +53,24 @@ export function planComment(
       ),
     ),
   );
-  page.addLines('errors', '**Errors:**', [
+  page.addLines('error', '**Errors:**', [
     ...problemLines(errors),
     ...plans.flatMap((plan) => problemLines(plan.errors, isOne ? undefined : plan.name)),
   ]);
   page.addLines(
-    'warnings',
+    'warning',
     '**Warnings:**',
     plans.flatMap(({ name, summary }) => problemLines(summary.warnings, isOne ? undefined : name, '❕')),
   );
   page.addLines(
-    'remarks',
+    'remark',
     '',
     remarks.map((remark) => `- ${asText(remark)}`),
   );
   const [only] = plans;
   if (isOne && only !== undefined) {
-    page.addLines('sentences', '**What happens:**', workLines(only.summary));
-    page.addTable(['Hosts', 'To change', 'Known after apply', 'Unchanged'], hostRows(only.events));
+    page.addLines('sentence', '**What happens:**', workLines(only.summary));
+    page.addTable(['Hosts', 'To change', 'Of these, known after apply', 'Unchanged'], hostRows(only.events));
     page.addDetails('Every change', only);
     return page.text;
   }
@@ -80,8 +80,7 @@ export function planComment(
     notable.map(({ name, state }) => [asText(name), asText(state)]),
   );
   const quiet = plans.filter((plan) => !notable.includes(plan)).map(({ name }) => name);
-  if (quiet.length > 0)
-    page.addLines('clusters', '', [`Nothing to change: ${asText(nameList(quiet, 100))}.`]);
+  if (quiet.length > 0) page.addLines('cluster', '', [`Nothing to change: ${asText(nameList(quiet, 100))}.`]);
   for (const plan of notable) page.addDetails(plan.name, plan, workLines(plan.summary).join('\n'));
   return page.text;
 }
@@ -114,7 +113,7 @@ function headingOf(plans: readonly Plan[], problems: readonly ShownProblem[]): s
   if (plans.length === 1) return `fleet plan of ${asText(only.name)}: ${asText(only.state)}${warning}`;
   const changed = plans.filter(({ summary: { counts } }) => counts.toChange + counts.undecided > 0).length;
   const failed = plans.filter((plan) => plan.errors.length > 0).length;
-  return `fleet plan: ${changed} of ${plans.length} clusters to change${failed === 0 ? '' : `, ${failed} failed`}${warning}`;
+  return `fleet plan: ${changed} of ${count(plans.length, 'cluster')} to change${failed === 0 ? '' : `, ${failed} failed`}${warning}`;
 }
 
 function problemLines(problems: readonly ShownProblem[], cluster?: string, mark = '❌'): readonly string[] {
@@ -139,7 +138,7 @@ function hostRows(events: readonly StampedEvent[]): readonly (readonly string[])
     const changes = hostEnds.filter(({ status }) => status === 'would-change' || status === 'changed');
     const later = changes.filter(({ knownAfterApply }) => knownAfterApply === true).length;
     const unchanged = hostEnds.filter(({ status }) => status === 'unchanged').length;
-    return { host: hostEnds[0].host, cells: [changes.length - later, later, unchanged].map(String) };
+    return { host: hostEnds[0].host, cells: [changes.length, later, unchanged].map(String) };
   });
   return groupBy(hosts, ({ cells }) => cells.join()).map((alike) => [
     asText(allHosts(alike.map(({ host }) => host))),
@@ -176,18 +175,18 @@ class Page {
     return true;
   }
 
-  /** @param what the plural noun for lines that are omitted */
+  /** @param what the noun for lines that are omitted */
   addLines(what: string, heading: string, lines: readonly string[]): void {
     const [fitting, rest] = this.#split(lines, String, bytesOf(heading) + 2);
     const list = fitting.join('\n');
     if (fitting.length > 0) this.add(heading === '' ? list : `${heading}\n\n${list}`);
-    if (rest > 0) this.#leftOut.push(`${rest} ${what}`);
+    if (rest > 0) this.#leftOut.push(count(rest, what));
   }
 
   addTable(head: readonly string[], rows: readonly (readonly string[])[]): void {
     const [fitting, rest] = this.#split(rows, (row) => table([], [row]), bytesOf(table(head, [])));
     if (fitting.length > 0) this.add(table(head, fitting));
-    if (rest > 0) this.#leftOut.push(`${rest} rows of the table`);
+    if (rest > 0) this.#leftOut.push(`${count(rest, 'row')} of the table`);
   }
 
   /** Adds a collapsed section with the introduction and every change with its diff. */

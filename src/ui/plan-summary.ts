@@ -8,6 +8,7 @@ import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import { countPlan, type PlanCounts } from '../engine/plan-counts.ts';
 import { dangersOfWave } from './dangers.ts';
 import type { StampedEventOf } from './renderer.ts';
+import { imperativeOf, isInstallation } from './task-words.ts';
 
 /** A short plan for the person who approves it, rendered as text or Markdown. All strings are plain single lines. */
 export interface PlanSummary {
@@ -29,6 +30,9 @@ export interface PlanLine {
   readonly more: readonly string[];
 }
 
+/** A line with the `sequence` of its event, which gives the order of the run. */
+type PlacedLine = PlanLine & { readonly at: number };
+
 type TaskEnd = StampedEventOf<'task-finished'>;
 type Waves = StampedEventOf<'waves-planned'>;
 type PlannedWave = Waves['waves'][number];
@@ -40,12 +44,20 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
     events.filter((event) => event.kind === 'waves-planned'),
     ({ play }) => play,
   ).flatMap((all) => all.at(-1) ?? []);
-  const rolled = new Set(rollouts.flatMap(({ waves }) => waves.flatMap(({ hosts }) => hosts)));
+  const waves = rollouts.flatMap((rollout) => rollout.waves);
+  const rolled = new Set(waves.flatMap(({ hosts }) => hosts));
+  const installed = new Set(waves.filter(isInstallation).flatMap(({ hosts }) => hosts));
   const changes = ends.filter(({ status }) => status === 'would-change' || status === 'changed');
-  const reported = changes.filter(
-    (end) => !(partOfWave.has(end.step) && rolled.has(end.host)) && !isOnlyDanger(end),
-  );
+  const isCovered = ({ step, host, summary }: TaskEnd): boolean =>
+    summary?.minor === true ||
+    (partOfWave.has(step) && rolled.has(host)) ||
+    (partOfInstallation.has(step) && installed.has(host));
+  const reported = changes.filter((end) => !isCovered(end) && !isOnlyDanger(end));
   const undecided = reported.filter(({ knownAfterApply }) => knownAfterApply === true);
+  const decided = reported.filter(({ knownAfterApply }) => knownAfterApply !== true);
+  // The files of a node are written before its wave restarts k3s.
+  const endOf = ({ play, sequence }: Waves): number =>
+    ends.findLast((end) => end.play === play)?.sequence ?? sequence;
   // The line for a wave already implies the built-in k3s steps on its hosts.
   const unmentioned = undecided.filter(({ step, host }) => !(step.startsWith('k3s_') && rolled.has(host)));
   return {
@@ -57,9 +69,14 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
       ...rollouts.flatMap(leftOutOf),
     ],
     work: [
-      ...rollouts.flatMap(rolloutLines),
-      ...changeLines(reported.filter((end) => !undecided.includes(end))),
-    ],
+      ...sentences(decided.filter(({ summary }) => summary !== undefined)),
+      ...changeLines(decided.filter(({ summary }) => summary === undefined)),
+      ...rollouts.flatMap((rollout) =>
+        rolloutLines(rollout).map((line) => ({ ...line, at: endOf(rollout) })),
+      ),
+    ]
+      .sort((a, b) => a.at - b.at)
+      .map(({ text, more }) => ({ text, more })),
     remarks: [
       ...(unmentioned.length === 0
         ? []
@@ -85,20 +102,19 @@ function isOnlyDanger({ actions = [], dangers = [] }: TaskEnd): boolean {
 const partOfWave: ReadonlySet<string> = new Set([
   'k3s_binary',
   'k3s_drain',
-  'k3s_images',
-  'k3s_install',
   'k3s_keep',
-  'k3s_membership',
   'k3s_other_role',
   'k3s_ready',
   'k3s_running',
-  'k3s_saved_before',
   'k3s_service',
   'k3s_stage',
   'k3s_stale_node',
   'k3s_uncordon',
   'reboot',
 ]);
+
+/** On a node that runs, these are the cause of a restart, and have a line. */
+const partOfInstallation: ReadonlySet<string> = new Set(['k3s_install', 'k3s_membership']);
 
 function dangersOfTask({ host, status, dangers = [] }: TaskEnd): readonly HostDanger[] {
   return status === 'skipped' || status === 'failed' ? [] : dangers.map((danger) => ({ ...danger, host }));
@@ -143,6 +159,23 @@ function wavesInWords(waves: readonly [PlannedWave, ...PlannedWave[]]): string {
   return `${named}, ${size === 1 ? 'one' : size} at a time`;
 }
 
+/** One sentence for each change of a built-in task, with all its hosts: `Enable IP forwarding on server-1 and agent-1.` */
+function sentences(ends: readonly TaskEnd[]): readonly PlacedLine[] {
+  return groupBy(ends, imperativeOf).map((same) => {
+    const [first] = same;
+    const hosts = hostsInWords([...new Set(same.map(({ host }) => host))]);
+    const phrase = capitalized(imperativeOf(first));
+    const text = first.summary?.hostless === true ? phrase : onHosts(phrase, hosts);
+    return { text: `${text}.`, more: [], at: first.sequence };
+  });
+}
+
+/** `Uncordon the node` becomes `Uncordon a and b`. */
+function onHosts(phrase: string, hosts: string): string {
+  const node = /(?<=^\w+ )the node\b/;
+  return node.test(phrase) ? phrase.replace(node, () => hosts) : `${phrase} on ${hosts}`;
+}
+
 /** With more changes than this, only the task names are shown. */
 const MOST_REASONS = 6;
 /** The limit for distinct reasons shown for one task, across its hosts and loop items. */
@@ -150,19 +183,20 @@ const MAX_REASONS_PER_TASK = 2;
 /** In characters. A longer reason is a list, such as that of all paths of k3s. */
 const LONGEST_REASON = 160;
 
-/** One line per change, grouped by similar hosts. Commands are always shown in full, because their task names may be misleading. */
-function changeLines(ends: readonly TaskEnd[]): readonly PlanLine[] {
+/** One line per task that has only a name, grouped by similar hosts. Commands are always shown in full, because their task names may be misleading. */
+function changeLines(ends: readonly TaskEnd[]): readonly PlacedLine[] {
   const tasks = groupBy(ends, ({ play, task }) => JSON.stringify([play, task])).map((same) => ({
     title: oneLine(same[0].task),
+    at: same[0].sequence,
     hosts: [...new Set(same.map(({ host }) => host))],
     isCommand: commands.has(same[0].step),
     reasons: [...new Set(same.map((end) => shortened(oneLine(reasonOf(end)))))],
   }));
   const showsReason = ({ isCommand }: (typeof tasks)[number]): boolean =>
     isCommand || tasks.length <= MOST_REASONS;
-  const detailed = tasks.filter(showsReason).map(({ title, hosts, reasons }) => {
+  const detailed = tasks.filter(showsReason).map(({ title, hosts, reasons, at }) => {
     const reason = reasons.length <= MAX_REASONS_PER_TASK ? `: ${reasons.join('; ')}` : '.';
-    return { text: `${title} on ${hostsInWords(hosts)}${reason}`, more: [] };
+    return { text: `${title} on ${hostsInWords(hosts)}${reason}`, more: [], at };
   });
   const named = groupBy(
     tasks.filter((task) => !showsReason(task)),
@@ -170,6 +204,7 @@ function changeLines(ends: readonly TaskEnd[]): readonly PlanLine[] {
   ).map((alike) => ({
     text: `Change ${hostsInWords(alike[0].hosts)}: ${listed(alike.map(({ title }) => title))}.`,
     more: [],
+    at: alike[0].at,
   }));
   return [...named, ...detailed];
 }
@@ -188,5 +223,5 @@ function shortened(reason: string): string {
 }
 
 function titlesOf(ends: readonly TaskEnd[]): readonly string[] {
-  return [...new Set(ends.map(({ task }) => oneLine(task)))];
+  return [...new Set(ends.map(({ task, summary }) => imperativeOf({ task, summary })))];
 }

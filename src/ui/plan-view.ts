@@ -1,5 +1,5 @@
 import { groupBy } from '../core/grouping.ts';
-import { count, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
+import { capitalized, count, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { ShownProblem } from '../engine/event-error.ts';
 import type { PlanCounts } from '../engine/plan-counts.ts';
@@ -33,15 +33,15 @@ export function detailViews(events: readonly StampedEvent[], palette: Palette): 
   return [...(waves === undefined ? [] : [wavesView(waves, palette)]), ...plays];
 }
 
-/** `Plan: 7 to change on 3 hosts, 2 known after apply, 45 unchanged.` */
+/** `Plan: 9 to change on 3 hosts (2 known after apply), 45 unchanged.` The first number is the one that the run reports. */
 export function countsText(counts: PlanCounts, palette: Palette): string {
   const failed = counts.failed === 0 ? '' : `, ${palette.red(`${counts.failed} failed`)}`;
-  const undecided = counts.undecided === 0 ? '' : `, ${counts.undecided} known after apply`;
+  const undecided = counts.undecided === 0 ? '' : ` (${counts.undecided} known after apply)`;
   if (counts.toChange === 0 && counts.undecided === 0 && counts.failed === 0) {
     return `${palette.green(palette.bold('Nothing to change.'))} ${palette.dim(`${counts.unchanged} checked.`)}`;
   }
   return (
-    `${palette.bold('Plan:')} ${palette.yellow(`${counts.toChange} to change`)} on ` +
+    `${palette.bold('Plan:')} ${palette.yellow(`${counts.toChange + counts.undecided} to change`)} on ` +
     `${count(counts.hostsToChange, 'host')}${undecided}, ${counts.unchanged} unchanged${failed}.`
   );
 }
@@ -78,7 +78,7 @@ function changeView(group: readonly [TaskEnd, ...TaskEnd[]], hostsInPlay: number
   const names = group.map(({ host }) => oneLine(host));
   const where =
     names.length === hostsInPlay && hostsInPlay > 1 ? `all ${hostsInPlay} hosts` : nameList(names);
-  const head = `${paintMark(mark, palette)} ${palette.bold(taskTitle(first))}  ${palette.cyan(where)}`;
+  const head = `${paintMark(mark, palette)} ${palette.bold(headingOf(first))}  ${palette.cyan(where)}`;
   if (first.status === 'failed') {
     const problem = first.error ?? { code: 'REFUSED', message: first.because };
     // The heading already names all hosts of the group; the error names only one.
@@ -95,6 +95,11 @@ function changeView(group: readonly [TaskEnd, ...TaskEnd[]], hostsInPlay: number
     ].join('\n'),
     '  ',
   );
+}
+
+function headingOf(end: TaskEnd): string {
+  const { summary, item } = end;
+  return taskTitle(summary === undefined ? end : { task: capitalized(summary.imperative), item });
 }
 
 function markOf(end: TaskEnd): DiffMark | '!' {

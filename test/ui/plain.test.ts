@@ -19,13 +19,12 @@ function drawn(events = recordedRun, options: { verbose?: boolean; diff?: boolea
 }
 
 describe('plain lines', () => {
-  test('show what changes and why, with the name of the host', () => {
-    const text = drawn();
-    expect(text).toContain('server1: Install k3s v1.33.1+k3s1: v1.32.4+k3s1 is installed\n');
-    expect(text).toContain('server1: Install k3s v1.33.1+k3s1: changed (3.2s)\n');
-    expect(text).toContain(
-      'server1: k3s service: waiting for server1 to be Ready: it is NotReady (gives up after 5m)\n',
-    );
+  test('have one line for a change, and its reason and time with --verbose', () => {
+    expect(drawn().match(/^server1: Install.*/gm)).toEqual(['server1: Install k3s v1.33.1+k3s1: changed']);
+    expect(drawn(recordedRun, { verbose: true }).match(/^server1: Install.*/gm)).toEqual([
+      'server1: Install k3s v1.33.1+k3s1: v1.32.4+k3s1 is installed',
+      'server1: Install k3s v1.33.1+k3s1: changed (3.2s)',
+    ]);
   });
 
   test('end with the error, its place, its fix, the recap and the result', () => {
@@ -65,21 +64,6 @@ describe('plain lines', () => {
 
   test('have no escape sequences without colour', () => {
     expect(drawn()).not.toContain('\u001b');
-  });
-
-  test('repeat an unchanged wait only now and then', () => {
-    const waiting: Event = {
-      kind: 'task-waiting',
-      play: 'p',
-      host: 'h',
-      task: 't',
-      step: 's',
-      what: 'h to be Ready',
-      reason: 'not yet',
-      deadlineMs: 300_000,
-    };
-    const text = drawn(stamp(Array.from({ length: 65 }, () => waiting)));
-    expect(text.match(/waiting for/g)).toHaveLength(3);
   });
 
   test('neutralise escape sequences and forged lines in everything that comes from outside', () => {

@@ -69,6 +69,60 @@ Plan: 406 to change on 203 hosts, 0 unchanged. --diff shows each.`,
     );
   });
 
+  test('has a sentence for each built-in change, in the order of the run', () => {
+    const does = (host: string, step: string, imperative: string, play = 'Servers and agents'): Event =>
+      changeOf(host, step, { play, step, summary: { imperative, past: '' } });
+    const both = (step: string, imperative: string, play?: string): readonly Event[] =>
+      ['a', 'b'].map((host) => does(host, step, imperative, play));
+    const text = shown(
+      ...both('sysctl', 'enable IP forwarding', 'Prepare'),
+      ...both('sysctl', 'enable IP forwarding', 'Prepare'),
+      wavesOf([
+        { hosts: ['a'], what: 'restart k3s' },
+        { hosts: ['b'], what: 'install k3s v1.34.1+k3s1' },
+      ]),
+      ...both('k3s_install', 'update the k3s service'),
+      ...both('k3s_service', 'restart k3s'),
+      ...['c', 'd'].map((host) => does(host, 'k3s_uncordon', 'uncordon the node', 'Nodes')),
+      changeOf('a', 'Keep', { summary: { imperative: 'save files', past: '', minor: true } }),
+      changeOf('a', 'Charts', {
+        summary: { imperative: 'install the chart web 1.2.0', past: '', hostless: true },
+      }),
+    );
+    expect(text).toBe(`Enable IP forwarding on a and b.
+Update the k3s service on a.
+Restart k3s on a.
+Install k3s v1.34.1+k3s1 on b.
+Uncordon c and d.
+Install the chart web 1.2.0.
+
+Plan: 12 to change on 4 hosts, 0 unchanged. --diff shows each.`);
+  });
+
+  test.each([
+    [['a'], 'delete the node % and its node password', 'Delete the node a and its node password'],
+    [
+      ['a', 'b'],
+      'delete the node % and its node password',
+      'Delete the nodes a and b and their node passwords',
+    ],
+    [['a', 'b'], 'delete the Node of %', 'Delete the Nodes of a and b'],
+  ])('uses the right number for a danger of %j', (hosts, what, line) => {
+    const ends = hosts.map((host) =>
+      changeOf(host, 'Remove', {
+        dangers: [{ kind: 'removes', what: what.replace('%', host), cluster: true }],
+      }),
+    );
+    expect(shown(...ends).split('\n')[0]).toBe(`! ${line}`);
+  });
+
+  test('gives the downgrade of a chart a verb', () => {
+    const dangers = [{ kind: 'downgrades', what: 'web from 2.0.0 to 1.0.0', cluster: true }] as const;
+    expect(shown(changeOf('a', 'Charts', { dangers: [...dangers] }))).toContain(
+      '! Downgrade web from 2.0.0 to 1.0.0\n',
+    );
+  });
+
   test('shows every command, because its name may say something else', () => {
     const many = numbered('Task', 8).map((task) => changeOf('a', task));
     const command = changeOf('a', 'Uptime', { step: 'command', actions: ['run ./clean-up'] });

@@ -39,13 +39,13 @@ describe('a plan', () => {
   test('ends with the number of changes', () => {
     expect(countPlan(recordedPlan)).toEqual({
       toChange: 2,
-      hostsToChange: 2,
+      hostsToChange: 3,
       undecided: 1,
       unchanged: 1,
       failed: 1,
     });
     expect(inFull(recordedPlan)).toMatch(
-      /\nPlan: 2 to change on 2 hosts, 1 known after apply, 1 unchanged, 1 failed\.$/,
+      /\nPlan: 3 to change on 3 hosts \(1 known after apply\), 1 unchanged, 1 failed\.$/,
     );
   });
 

@@ -151,7 +151,7 @@ describe('Ctrl-C', () => {
   test('during an installation: the running step is completed, no other starts, and the output names where it stopped', async () => {
     await lab.nodes.writeInventory({ k3s_install_script: await installScriptWithDoor(lab) });
     const door = await doorOn(lab, 'server-1');
-    const running = lab.cli.start(['up', '--yes']);
+    const running = lab.cli.start(['up', '--yes', '--verbose']);
     await running.untilSaid(/^server-1: Unit, environment and scripts: /m);
     running.kill('SIGINT');
     await running.untilSaid(/Stopping after /);
@@ -161,6 +161,7 @@ describe('Ctrl-C', () => {
     expect(code, stderr).toBe(130);
     const [, rest = ''] = stderr.split('Stopping after the running actions.');
     expect(rest).toMatch(/server-1: Unit, environment and scripts/);
+    expect(rest).toMatch(/^server-1: installed the k3s service/m);
     expect(rest).toMatch(/^Interrupted; run again to continue/m);
     expect(stderr).not.toMatch(/server-1: Start or restart k3s: k3s: /);
     expect(

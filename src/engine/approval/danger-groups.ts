@@ -19,18 +19,40 @@ const HOST_PLACEHOLDER = '\0';
 
 /** One line for each danger, with all its hosts. */
 export function groupDangers(dangers: readonly HostDanger[]): readonly ShownDanger[] {
-  const all = dangers.map((one) => ({ ...one, what: withoutName(capitalized(oneLine(one.what)), one.host) }));
-  return groupBy(all, ({ kind, what }) => JSON.stringify([kind, what]))
+  return groupBy(dangers, dangerKey)
     .toSorted(([a], [b]) => dangerKinds.indexOf(a.kind) - dangerKinds.indexOf(b.kind))
-    .map(([first, ...more]) => {
-      const { kind, what, cluster } = first;
-      const hosts = allHosts([...new Set([first, ...more].map(({ host }) => host))]);
-      const namesTarget = cluster === true || what.includes(HOST_PLACEHOLDER);
-      const text = namesTarget ? what.replaceAll(HOST_PLACEHOLDER, () => hosts) : `${what} on ${hosts}`;
-      return { kind, text };
+    .map((alike) => {
+      const [first] = alike;
+      const hosts = [...new Set(alike.map(({ host }) => host))];
+      const phrase = withVerb(first.kind, withoutName(first));
+      const what = capitalized(hosts.length === 1 ? phrase : inPlural(phrase));
+      const names = allHosts(hosts);
+      const namesTarget = first.cluster === true || what.includes(HOST_PLACEHOLDER);
+      const text = namesTarget ? what.replaceAll(HOST_PLACEHOLDER, () => names) : `${what} on ${names}`;
+      return { kind: first.kind, text };
     });
 }
 
-function withoutName(what: string, host: string): string {
-  return what.replace(new RegExp(`(?<=^|\\s)${escapeRegExp(host)}(?=$|[\\s,;:)])`, 'g'), HOST_PLACEHOLDER);
+/** Equal for the dangers that share a line. */
+export function dangerKey(danger: HostDanger): string {
+  return JSON.stringify([danger.kind, withoutName(danger)]);
+}
+
+function withoutName({ what, host }: HostDanger): string {
+  const name = new RegExp(`(?<=\\s)${escapeRegExp(host)}(?=$|[\\s,;:)])`, 'g');
+  return oneLine(what).replace(name, HOST_PLACEHOLDER);
+}
+
+/** The text of a danger cannot change, because saved plans are compared by it. */
+function withVerb(kind: DangerKind, what: string): string {
+  return kind === 'downgrades' && /^\S+ from \S+ to \S+$/.test(what) ? `downgrade ${what}` : what;
+}
+
+function inPlural(what: string): string {
+  return what
+    .replace(
+      `the node ${HOST_PLACEHOLDER} and its node password`,
+      `the nodes ${HOST_PLACEHOLDER} and their node passwords`,
+    )
+    .replace(`the Node of ${HOST_PLACEHOLDER}`, `the Nodes of ${HOST_PLACEHOLDER}`);
 }

@@ -138,7 +138,8 @@ export class TaskReport {
       kind: 'task-finished',
       ...this.#names(named),
       ...shown,
-      summary: change || knownAfterApply ? this.#summary(named, change ?? ending.presumed) : undefined,
+      summary:
+        change || knownAfterApply || error ? this.#summary(named, change ?? ending.presumed) : undefined,
       status,
       durationMs: startedAt === undefined ? 0 : Date.now() - startedAt,
       knownAfterApply,

@@ -19,6 +19,8 @@ export const noCharts: KnownCharts = { charts: [], releases: new Map(), secrets:
 export class ChartWork {
   readonly actions: Action[] = [];
   readonly reasons: string[] = [];
+  /** In the imperative, for plans and logs. */
+  readonly phrases: string[] = [];
   readonly diffs: Diff[] = [];
   readonly dangers: Danger[] = [];
   /** The charts of the cluster after the actions. */
@@ -39,6 +41,7 @@ export class ChartWork {
   remove(chart: HelmChart, holdings: readonly string[]): void {
     this.actions.push(...removalActions(chart));
     this.reasons.push(`${chart.name} is no longer in the inventory or is marked absent`);
+    this.phrases.push(`uninstall the chart ${chart.name}`);
     this.dangers.push(removalDanger(chart, holdings));
     this.after = this.after.filter((one) => one !== chart);
     this.isOnlyWaiting = false;
@@ -78,6 +81,7 @@ export class ChartWork {
     if (!needsPrivilegedNamespace(chart) || this.withSecurityLevel.has(chart.namespace)) return;
     this.actions.push(allowPrivilegedPods(chart.namespace));
     this.reasons.push(`${chart.name}: its namespace has no Pod Security level`);
+    this.phrases.push(`allow privileged pods in ${chart.namespace}`);
     this.withSecurityLevel.add(chart.namespace);
     this.isOnlyWaiting = false;
   }
@@ -95,6 +99,7 @@ export class ChartWork {
     if (access === undefined || this.secrets.get(name) === secretDigest(access)) return;
     this.actions.push(loginAction(chart.name, access));
     this.reasons.push(`${chart.name}: the repository credentials changed`);
+    this.phrases.push(`update the repository credentials of ${chart.name}`);
     this.secrets.set(name, secretDigest(access));
     this.isOnlyWaiting = false;
   }
@@ -109,6 +114,7 @@ export class ChartWork {
     this.isOnlyWaiting = false;
     this.actions.push(...actions);
     this.reasons.push(`${chart.name}: ${because}`);
+    this.phrases.push(chartPhrase(chart.name, there, spec.version));
     if (newSecret !== undefined && secretValues !== undefined)
       this.secrets.set(newSecret, secretDigest(secretValues));
     if (access !== undefined) this.secrets.set(accessSecretName(chart.name), secretDigest(access));
@@ -132,7 +138,7 @@ export class ChartWork {
   #warn({ name, namespace }: Chart, there: HelmChart | undefined, { spec }: NextSpec): void {
     const before = there?.version;
     const after = String(spec.version ?? '');
-    if (before !== undefined && before !== after && chosenVersion([before, after], '*') === before)
+    if (before !== undefined && isDowngrade(before, after))
       this.dangers.push({ kind: 'downgrades', what: `${name} from ${before} to ${after}`, cluster: true });
     if (there === undefined && this.there.releases.get(`${namespace} ${name}`)?.hasSucceeded === true)
       this.dangers.push({
@@ -141,4 +147,17 @@ export class ChartWork {
         cluster: true,
       });
   }
+}
+
+function isDowngrade(before: string, after: string): boolean {
+  return before !== after && chosenVersion([before, after], '*') === before;
+}
+
+function chartPhrase(name: string, there: HelmChart | undefined, version: unknown): string {
+  const after = String(version ?? '');
+  const chart = `the chart ${name} ${after}`.trimEnd();
+  if (there === undefined) return `install ${chart}`;
+  const before = there.version ?? '';
+  if (before === '' || after === '' || before === after) return `update ${chart}`;
+  return `${isDowngrade(before, after) ? 'downgrade' : 'upgrade'} the chart ${name} from ${before} to ${after}`;
 }

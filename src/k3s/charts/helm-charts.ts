@@ -134,6 +134,7 @@ function planned(
     return warning === undefined ? unchanged(because) : unchangedBut(because, warning);
   }
   return change(work.reasons.join('; '), [first, ...rest], {
+    does: work.isOnlyWaiting ? ['wait for the Helm charts'] : work.phrases,
     diff: work.diffs,
     dangers: work.dangers,
     touches: ['kubernetes:*'],

@@ -3,6 +3,7 @@ import { basename } from 'node:path';
 import { sha256Of } from '../../ansible/facts/file.ts';
 import { type FileDigests, fileDigests } from '../../ansible/facts/file-digests.ts';
 import { sh } from '../../core/shell.ts';
+import { nameList } from '../../core/wording.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl, type Fact } from '../../engine/fact.ts';
 import { change, type HostView, type Notice, type Refuse, refuse, unchanged } from '../../engine/step.ts';
@@ -113,6 +114,14 @@ export const k3sManifestsStep = nodeStep<Observed>({
       ],
       {
         ...more,
+        does: [
+          ...manifestsPhrase(
+            'write',
+            wrong.map(({ path }) => basename(path)),
+          ),
+          ...manifestsPhrase('remove', old.removed),
+          ...manifestsPhrase('disable', old.setAside),
+        ],
         dangers: edited.map((name) => ({
           kind: 'removes',
           what: `delete the objects that ${name} no longer contains, except those with data`,
@@ -124,6 +133,12 @@ export const k3sManifestsStep = nodeStep<Observed>({
     );
   },
 });
+
+function manifestsPhrase(verb: string, names: readonly string[]): readonly string[] {
+  return names.length === 0
+    ? []
+    : [`${verb} the manifest${names.length === 1 ? '' : 's'} ${nameList(names)}`];
+}
 
 /** Refuses manifests that would break components of k3s or each other. */
 export function whyNotManifests(node: K3sNodeView, fileNames: readonly string[]): Refuse | undefined {

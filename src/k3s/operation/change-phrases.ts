@@ -86,7 +86,9 @@ const hostPhrases: Readonly<Record<string, Entry>> = {
     args.state === 'absent' ? 'remove the firewall rules for k3s' : 'update the firewall rules for k3s',
   k3s_host_name: 'set the hostname',
   k3s_hosts: ({ args }) =>
-    args.state === 'absent' ? 'remove the node names from /etc/hosts' : 'update the node names in /etc/hosts',
+    args.state === 'absent'
+      ? 'remove the cluster nodes from /etc/hosts'
+      : 'list the cluster nodes in /etc/hosts',
   k3s_ipv6: reversible('enable IPv6', 'remove the IPv6 settings'),
   k3s_ipv6_forwarding: reversible('enable IPv6 forwarding', 'remove the IPv6 forwarding settings'),
   k3s_keepalived: 'install keepalived',
@@ -123,7 +125,8 @@ const nodePhrases: Readonly<Record<string, Entry>> = {
   k3s_config: reversible('write config.yaml', 'remove config.yaml'),
   k3s_drain: 'drain the node',
   k3s_empty_etcd: 'clean up after a failed first start',
-  k3s_images: 'update the image archives',
+  k3s_images: (known) =>
+    hasAction(known, 'send') ? 'upload the container images' : 'update the container images',
   k3s_install: ({ change }) =>
     change?.diff?.some(({ before }) => before === undefined)
       ? 'install the k3s service'

@@ -1,0 +1,92 @@
+import { formatDeadline, formatDuration } from '../core/duration-text.ts';
+import { escapeRegExp } from '../core/glob.ts';
+import { groupBy } from '../core/grouping.ts';
+import { formatBytes, oneLine } from '../core/wording.ts';
+import { type StampedEventOf, taskKey } from './renderer.ts';
+import { imperativeOf } from './task-words.ts';
+import { WaitReasons } from './wait-reasons.ts';
+
+type Waiting = StampedEventOf<'task-waiting' | 'wave-waiting'>;
+
+interface Work {
+  readonly host: string;
+  readonly since: number;
+  /** What it does, or waits for. */
+  doing: string;
+  progress?: string;
+  reasons?: WaitReasons;
+}
+
+/** The tasks and waits of a run that have not ended, for the lines of a log between their start and their end. */
+export class RunningWork {
+  readonly #all = new Map<string, Work>();
+
+  /** @param immediate prints every reason of a wait at once, also one that differs only in a counter */
+  constructor(
+    private readonly print: (host: string, text: string) => void,
+    private readonly immediate: boolean,
+  ) {}
+
+  started(event: StampedEventOf<'task-started'>): void {
+    this.finished(event);
+    this.#workOf(event).doing = `running: ${imperativeOf(event)}`;
+  }
+
+  waiting(event: Waiting): void {
+    const work = this.#workOf(event);
+    const before = work.doing;
+    // Without its name, hosts that wait for the same can share a line.
+    const name = new RegExp(`(?<=^|\\s)${escapeRegExp(event.host)}(?=$|[\\s,;:])`, 'g');
+    const what = event.what.replace(name, 'the node');
+    work.doing = oneLine(`waiting up to ${formatDeadline(event.deadlineMs)} for ${what}: ${event.reason}`);
+    work.reasons ??= new WaitReasons((text) => this.print(work.host, text));
+    if (!this.immediate) work.reasons.update(work.doing);
+    else if (work.doing !== before) this.print(work.host, work.doing);
+  }
+
+  progressed(event: StampedEventOf<'task-progress'>): void {
+    const work = this.#workOf(event);
+    // A download that was retried waits no longer.
+    work.reasons?.stop();
+    if (work.reasons !== undefined) work.doing = `running: ${oneLine(event.text)}`;
+    work.reasons = undefined;
+    work.progress = progressText(event);
+  }
+
+  finished(event: Parameters<typeof taskKey>[0]): void {
+    this.#all.get(taskKey(event))?.reasons?.stop();
+    this.#all.delete(taskKey(event));
+  }
+
+  /** The waits after a wave have no event for their end. */
+  clear(): void {
+    for (const { reasons } of this.#all.values()) reasons?.stop();
+    this.#all.clear();
+  }
+
+  /** What is running now: `still running: download k3s v1.34.1+k3s1 (45s, 12.0 MB of 68.0 MB)`, with the host that began first. */
+  reminders(): readonly { readonly hosts: readonly string[]; readonly text: string }[] {
+    return groupBy([...this.#all.values()], ({ doing }) => doing).map((alike) => {
+      const [{ doing, since, progress = [] }] = alike;
+      const details = [formatDuration(Date.now() - since), progress].flat().join(', ');
+      return { hosts: [...new Set(alike.map(({ host }) => host))], text: `still ${doing} (${details})` };
+    });
+  }
+
+  #workOf(event: Waiting | StampedEventOf<'task-started' | 'task-progress'>): Work {
+    const task = event.kind === 'wave-waiting' ? { host: event.host, task: event.what } : event;
+    const work = this.#all.get(taskKey(task)) ?? {
+      host: event.host,
+      since: Date.now(),
+      doing: `running: ${imperativeOf(task)}`,
+    };
+    this.#all.set(taskKey(task), work);
+    return work;
+  }
+}
+
+function progressText({ done, total, unit }: StampedEventOf<'task-progress'>): string | undefined {
+  if (done === undefined) return undefined;
+  const format = unit === 'bytes' ? formatBytes : String;
+  return total === undefined || total === 0 ? format(done) : `${format(done)} of ${format(total)}`;
+}
