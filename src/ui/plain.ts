@@ -232,7 +232,9 @@ export class PlainRenderer implements Renderer {
     const key = dangerKey(danger);
     this.#lines.add(danger.host, key, (hosts) =>
       dangersView(
-        this.#dangers.filter((one) => hosts.includes(one.host) && dangerKey(one) === key),
+        this.#dangers
+          .filter((one) => hosts.includes(one.host) && dangerKey(one) === key)
+          .sort((a, b) => hosts.indexOf(a.host) - hosts.indexOf(b.host)),
         this.options.palette,
       ),
     );

@@ -2,6 +2,7 @@ import { formatDeadline, formatDuration } from '../core/duration-text.ts';
 import { escapeRegExp } from '../core/glob.ts';
 import { groupBy } from '../core/grouping.ts';
 import { formatBytes, oneLine } from '../core/wording.ts';
+import { stillRunning } from '../engine/slow-script.ts';
 import { type StampedEventOf, taskKey } from './renderer.ts';
 import { imperativeOf } from './task-words.ts';
 import { WaitReasons } from './wait-reasons.ts';
@@ -11,8 +12,9 @@ type Waiting = StampedEventOf<'task-waiting' | 'wave-waiting'>;
 interface Work {
   readonly host: string;
   readonly since: number;
-  /** What it does, or waits for. */
-  doing: string;
+  readonly action: string;
+  /** What it waits for, and why. */
+  awaited?: string;
   progress?: string;
   reasons?: WaitReasons;
 }
@@ -29,27 +31,29 @@ export class RunningWork {
 
   started(event: StampedEventOf<'task-started'>): void {
     this.finished(event);
-    this.#workOf(event).doing = `running: ${imperativeOf(event)}`;
+    this.#workOf(event);
   }
 
   waiting(event: Waiting): void {
     const work = this.#workOf(event);
-    const before = work.doing;
+    const before = work.awaited;
+    if (event.reason === stillRunning && !this.immediate) {
+      endWait(work);
+      return;
+    }
     // Without its name, hosts that wait for the same can share a line.
     const name = new RegExp(`(?<=^|\\s)${escapeRegExp(event.host)}(?=$|[\\s,;:])`, 'g');
     const what = event.what.replace(name, 'the node');
-    work.doing = oneLine(`waiting up to ${formatDeadline(event.deadlineMs)} for ${what}: ${event.reason}`);
+    work.awaited = oneLine(`waiting up to ${formatDeadline(event.deadlineMs)} for ${what}: ${event.reason}`);
     work.reasons ??= new WaitReasons((text) => this.print(work.host, text));
-    if (!this.immediate) work.reasons.update(work.doing);
-    else if (work.doing !== before) this.print(work.host, work.doing);
+    if (!this.immediate) work.reasons.update(work.awaited);
+    else if (work.awaited !== before) this.print(work.host, work.awaited);
   }
 
   progressed(event: StampedEventOf<'task-progress'>): void {
     const work = this.#workOf(event);
     // A download that was retried waits no longer.
-    work.reasons?.stop();
-    if (work.reasons !== undefined) work.doing = `running: ${oneLine(event.text)}`;
-    work.reasons = undefined;
+    endWait(work);
     work.progress = progressText(event);
   }
 
@@ -64,12 +68,15 @@ export class RunningWork {
     this.#all.clear();
   }
 
-  /** What is running now: `still running: download k3s v1.34.1+k3s1 (45s, 12.0 MB of 68.0 MB)`, with the host that began first. */
+  /** What is running now: `still running: download k3s v1.34.1+k3s1 (45s, 12.0 MB of 68.0 MB)`; the figures are of the host that began first. */
   reminders(): readonly { readonly hosts: readonly string[]; readonly text: string }[] {
-    return groupBy([...this.#all.values()], ({ doing }) => doing).map((alike) => {
-      const [{ doing, since, progress = [] }] = alike;
+    return groupBy([...this.#all.values()], activityOf).map((alike) => {
+      const [{ since, progress = [] }] = alike;
       const details = [formatDuration(Date.now() - since), progress].flat().join(', ');
-      return { hosts: [...new Set(alike.map(({ host }) => host))], text: `still ${doing} (${details})` };
+      return {
+        hosts: [...new Set(alike.map(({ host }) => host))],
+        text: `still ${activityOf(alike[0])} (${details})`,
+      };
     });
   }
 
@@ -78,11 +85,21 @@ export class RunningWork {
     const work = this.#all.get(taskKey(task)) ?? {
       host: event.host,
       since: Date.now(),
-      doing: `running: ${imperativeOf(task)}`,
+      action: imperativeOf(task),
     };
     this.#all.set(taskKey(task), work);
     return work;
   }
+}
+
+function activityOf({ action, awaited }: Work): string {
+  return awaited ?? `running: ${action}`;
+}
+
+function endWait(work: Work): void {
+  work.reasons?.stop();
+  work.reasons = undefined;
+  work.awaited = undefined;
 }
 
 function progressText({ done, total, unit }: StampedEventOf<'task-progress'>): string | undefined {

@@ -1,3 +1,4 @@
+import { count } from '../core/wording.ts';
 import type { NodeStatus } from '../k3s/status/node-status.ts';
 import type { Palette } from './color.ts';
 import { type Cell, columnText } from './table.ts';
@@ -36,8 +37,10 @@ function readiness(one: NodeStatus): Cell {
 
 function certificate(days: number | undefined): string | Cell {
   if (days === undefined) return '-';
-  if (days < 0) return { text: `expired ${-days} days ago`, paint: 'red' };
-  return days < RENEWABLE_DAYS ? { text: `${days} days, restart renews`, paint: 'yellow' } : `${days} days`;
+  if (days < 0) return { text: `expired ${count(-days, 'day')} ago`, paint: 'red' };
+  return days < RENEWABLE_DAYS
+    ? { text: `${count(days, 'day')}, restart renews`, paint: 'yellow' }
+    : count(days, 'day');
 }
 
 export function driftCell(steps: number | undefined): Cell {

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Event, EventOf } from '../../src/engine/event.ts';
+import { stillRunning } from '../../src/engine/slow-script.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { HOLD_MS } from '../../src/ui/grouped-lines.ts';
 import { MAX_SILENCE_MS, type PlainOptions, PlainRenderer } from '../../src/ui/plain.ts';
@@ -207,6 +208,7 @@ describe('a silent log', () => {
     const summary = { imperative: 'download k3s v1', past: '' };
     for (const host of ['a', 'b']) send({ kind: 'task-started', ...task(host), because: '', summary });
     send({ kind: 'task-progress', ...task('a'), text: 'sending', done: 1e6, total: 68e6, unit: 'bytes' });
+    send(waits('b', stillRunning));
     vi.advanceTimersByTime(2 * MAX_SILENCE_MS);
     expect(out.text).toBe(
       'a, b: still running: download k3s v1 (30s, 1.0 MB of 68.0 MB)\na, b: still running: download k3s v1 (1m 00s, 1.0 MB of 68.0 MB)\n',

@@ -19,6 +19,7 @@ spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}
 `;
 
 let lab: Lab;
+let firstUp: Ended;
 
 beforeAll(async () => {
   lab = await startLab({ servers: 3, agents: 0 });
@@ -28,11 +29,19 @@ beforeAll(async () => {
     extra_manifests: ['manifests/app.yml'],
     registries_config_yaml: 'mirrors: {registry.example.org: {}}',
   });
-  await lab.cli.up();
+  firstUp = await lab.cli.run(['up', '--yes'], { expect: 0 });
 });
 
 afterAll(async () => {
   await lab?.stop();
+});
+
+test('the log of a first up of three nodes has at most 30 lines', () => {
+  const log = firstUp.stderr + firstUp.stdout;
+  expect(log).toMatch(/^server-\d.*: enabled IP forwarding$/m);
+  expect(log).toMatch(/^server-\d.*: wrote the manifest app\.yml$/m);
+  expect(log).toMatch(/^server-3: installed k3s v1\.\S+$/m);
+  expect(log.trimEnd().split('\n').length, log).toBeLessThanOrEqual(30);
 });
 
 const warnings = (ended: Ended): string[] =>

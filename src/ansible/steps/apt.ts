@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
+import { count } from '../../core/wording.ts';
 import { commaParts } from '../../core/words.ts';
 import type { Run } from '../../engine/action.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
@@ -198,7 +199,7 @@ function planMaintenance(observed: Observed, args: AptArgs): Plan<Observed> {
   return planUnpredictable(
     observed.packages,
     options,
-    `${unneeded.length} packages are no longer needed`,
+    `${count(unneeded.length, 'package')} no longer needed`,
     removal,
   );
 }
@@ -274,7 +275,7 @@ function planUpgrade(observed: Observed, args: AptArgs, options: PackageOptions)
   return planUnpredictable(
     packages,
     options,
-    `${unneeded.length} packages are no longer needed`,
+    `${count(unneeded.length, 'package')} no longer needed`,
     upgradeAction(script),
   );
 }

@@ -41,7 +41,7 @@ export function planDirectory(observed: ObservedFile, args: FileArgs): Plan<Obse
   return planFileChange(observed, args, {
     ...common,
     work: {
-      because: `${path}: attributes of ${names.length} entries differ, starting with ${names[0]}`,
+      because: `${path}: attributes of ${names.length === 1 ? `${names[0]} differ` : `${names.length} entries differ, starting with ${names[0]}`}`,
       what: `set attributes of everything in ${path}`,
       script: lines(...below.slice(0, hasLinks ? 2 : 1).flatMap(({ scripts }) => scripts)),
     },

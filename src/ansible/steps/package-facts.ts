@@ -1,4 +1,5 @@
 import { groupBy } from '../../core/grouping.ts';
+import { count } from '../../core/wording.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { installedPackages, type PackageDatabase, packageDatabases } from '../facts/installed-packages.ts';
@@ -55,7 +56,7 @@ export const packageFactsStep = defineStep({
         versions.map((one) => ({ ...one, source: database })),
       ]),
     );
-    return unchanged(`${byName.length} packages are installed`, {
+    return unchanged(`${count(byName.length, 'package')} installed`, {
       ansible_facts: { packages: Object.fromEntries(byName) },
     });
   },

@@ -1,3 +1,4 @@
+import { count } from '../../core/wording.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, unchanged } from '../../engine/step.ts';
 import { allServices } from '../facts/all-services.ts';
@@ -16,8 +17,8 @@ export const serviceFactsStep = defineStep({
   readsOnly: true,
   look: () => ({ services: ask(allServices) }),
   plan({ services }) {
-    const count = Object.keys(services).length;
-    if (count > 0) return unchanged(`found ${count} services`, { ansible_facts: { services } });
+    const found = Object.keys(services).length;
+    if (found > 0) return unchanged(`found ${count(found, 'service')}`, { ansible_facts: { services } });
     const msg = 'no services were found';
     return unchanged(msg, { skipped: true, msg });
   },

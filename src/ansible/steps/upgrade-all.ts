@@ -1,4 +1,5 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
+import { count } from '../../core/wording.ts';
 import type { Run } from '../../engine/action.ts';
 import { type Change, change, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type PackageManager, packageManagers } from '../facts/package.ts';
@@ -69,7 +70,7 @@ export function upgradeChange<Observed>(
   options?: PackageOptions,
 ): Change<Observed> {
   return change(
-    `${packages.length} packages can be upgraded, including ${packages[0]?.split(' ')[0]}`,
+    `${count(packages.length, 'package')} can be upgraded, including ${packages[0]?.split(' ')[0]}`,
     [...waitForPackages(lock, options), upgradeAction(script)],
     {
       touches: 'everything',

@@ -1,4 +1,5 @@
 import type { Static } from '@sinclair/typebox';
+import { count } from '../../core/wording.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
@@ -159,7 +160,7 @@ function portWait(args: WaitArgs, port: number) {
       ...times(args),
       what: args.msg ?? `no connections on port ${port}`,
       fact: connectionsOn(port),
-      holds: (count) => count === 0 || `${count} connections are open`,
+      holds: (open) => open === 0 || count(open, 'open connection'),
     });
   }
   if (readsBanner(args)) {

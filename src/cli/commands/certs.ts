@@ -1,5 +1,6 @@
 import { overallStatus } from '../../clusters/context.ts';
 import { certificatesOutcome } from '../../clusters/outcomes.ts';
+import { count } from '../../core/wording.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import {
   certificateStatus,
@@ -55,7 +56,7 @@ function certificatesTable(nodes: readonly NodeCertificateStatus[], palette: Pal
       error !== undefined ? { text: 'unreachable', paint: 'red' } : (first?.path.split('/').at(-1) ?? '-'),
       first?.ends.slice(0, 10) ?? '-',
       first === undefined ? '-' : { text: String(first.days), paint: paintOf(first.days) },
-      ca === undefined ? '-' : { text: `${ca.days} days`, paint: paintOf(ca.days) },
+      ca === undefined ? '-' : { text: count(ca.days, 'day'), paint: paintOf(ca.days) },
     ],
   );
   return columnText(['HOST', 'ROLE', 'FIRST TO EXPIRE', 'EXPIRES', 'DAYS', 'CA'], rows, palette);

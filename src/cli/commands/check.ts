@@ -1,5 +1,6 @@
 import { overallStatus } from '../../clusters/context.ts';
 import { checkOutcome } from '../../clusters/outcomes.ts';
+import { count } from '../../core/wording.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { checkHosts } from '../../k3s/preflight/check.ts';
 import type { Finding } from '../../k3s/preflight/finding.ts';
@@ -18,7 +19,7 @@ export const check: RunCommand = (invocation) => {
       const context = noticeContext(invocation);
       const { hosts, findings } = await checkHosts(await loadCluster(inventory, context), context);
       if (settings.output === 'json') console.json({ findings });
-      else if (findings.length === 0) console.result(`Nothing found on ${hosts} hosts.`);
+      else if (findings.length === 0) console.result(`Nothing found on ${count(hosts, 'host')}.`);
       else console.result(findingsText(findings, console.outPalette));
       return exitCodeOfRun(checkOutcome(findings).status);
     },

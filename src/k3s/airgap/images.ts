@@ -1,4 +1,5 @@
 import { sh } from '../../core/shell.ts';
+import { count } from '../../core/wording.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { baseName } from '../facts/airgap-folder.ts';
@@ -26,7 +27,7 @@ export const k3sImagesStep = nodeStep<ObservedAirgap>({
       ours === true && !names.has(name) ? [name] : [],
     );
     if (missing.length === 0 && outdated.length === 0)
-      return unchanged(`${images.length} image archives are in place`);
+      return unchanged(`${count(images.length, 'image archive')} in place`);
     const target = imagesFolderOf(node);
     const sent = missing.map((file): [string, ImageArchive] => [
       baseName(file),

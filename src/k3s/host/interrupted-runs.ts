@@ -1,6 +1,7 @@
 import type { Static } from '@sinclair/typebox';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
+import { count } from '../../core/wording.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { lockDirectory, lockOwnerOf } from '../../engine/hosts/lock.ts';
@@ -48,7 +49,7 @@ export const leftoversStep = defineStep({
     if (first === undefined) return unchanged('earlier runs left nothing');
     const found = [
       ...(dead === undefined ? [] : [`the lock of ${dead.owner}`]),
-      ...(left.jobs.length === 0 ? [] : [`${left.jobs.length} finished jobs`]),
+      ...(left.jobs.length === 0 ? [] : [count(left.jobs.length, 'finished job')]),
       ...paths,
     ];
     return change(`an interrupted run left ${found.join(', ')} on ${host.name}`, [first, ...rest], {

@@ -1,3 +1,4 @@
+import { count } from '../../core/wording.ts';
 import { askEach } from '../../engine/fact.ts';
 import { refuse, unchanged } from '../../engine/step.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
@@ -47,7 +48,7 @@ export const k3sUpgradableStep = nodeStep({
         'NOT_UPGRADABLE',
       );
     }
-    return unchanged(`${nodes.length} nodes are Ready`);
+    return unchanged(`${count(nodes.length, 'node')} Ready`);
   },
 });
 

@@ -1,4 +1,5 @@
 import type { FleetError, Problem } from '../../core/errors.ts';
+import { count } from '../../core/wording.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, selectedNodes } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
@@ -52,8 +53,8 @@ export async function certificateStatus(
     code: 'CERTIFICATE_ENDS',
     message:
       days < 0
-        ? `certificates of ${host} expired ${-days} days ago`
-        : `certificates of ${host} expire in ${days} days`,
+        ? `certificates of ${host} expired ${count(-days, 'day')} ago`
+        : `certificates of ${host} expire in ${count(days, 'day')}`,
     fix: 'k3s renews them when it starts: fleet restart. For new keys too: fleet rotate certs.',
   }));
   if (nodes.some(({ authorities: [first] }) => first !== undefined && first.days < 12 * expiryWarningDays)) {

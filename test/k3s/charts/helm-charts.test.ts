@@ -60,6 +60,7 @@ describe('charts of the inventory', () => {
       { ...web, name: 'api' },
     ]);
     const plan = planOf(host);
+    expect(plan).toMatchObject({ does: ['install the chart web 1.2.0'] });
     expect(actionsIn(plan)).toEqual([
       'install the chart web',
       'wait up to 600 s for Helm to install web',
@@ -120,6 +121,7 @@ describe('charts of the inventory', () => {
         },
       ],
       dangers: [{ kind: 'downgrades', what: 'web from 1.2.0 to 1.1.0' }],
+      does: ['downgrade the chart web from 1.2.0 to 1.1.0'],
     });
     expect(shownOf(plan)).not.toContain(password);
     const other = await hostWith([
