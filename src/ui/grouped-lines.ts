@@ -30,7 +30,9 @@ export class GroupedLines {
     this.#release(incomplete < 0 ? this.#held.length : incomplete);
   }
 
-  readonly flush = (): void => this.#release(this.#held.length);
+  flush(): void {
+    this.#release(this.#held.length);
+  }
 
   #lineToJoin(host: string, key: string): HeldLine | undefined {
     const at = this.#held.findIndex((line) => line.key === key && !line.hosts.has(host));
@@ -45,8 +47,6 @@ export class GroupedLines {
   }
 
   #newLine(key: string, render: HeldLine['render']): HeldLine {
-    // A second Ctrl-C or a crash ends the process without any further event.
-    if (this.#held.length === 0) process.on('exit', this.flush);
     const timer = setTimeout(() => this.#release(this.#held.indexOf(line) + 1), HOLD_MS).unref();
     const line: HeldLine = { key, hosts: new Set(), render, timer };
     this.#held.push(line);
@@ -59,6 +59,5 @@ export class GroupedLines {
       clearTimeout(timer);
       this.write(render([...hosts].sort((a, b) => positionOf(a) - positionOf(b))));
     }
-    if (this.#held.length === 0) process.off('exit', this.flush);
   }
 }

@@ -81,6 +81,7 @@ export class PlainRenderer implements Renderer {
     else this.#silence ??= this.#watchSilence();
   }
 
+  /** Writes before it returns, so that it can be called while the process exits. */
   async end(): Promise<void> {
     this.#lines.flush();
     this.#stopTimers();

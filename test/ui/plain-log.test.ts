@@ -93,7 +93,7 @@ describe('the changes in a log', () => {
     ['Ctrl-C', () => send({ kind: 'interrupted', running: [] })],
     ['a note', () => renderer.print('note\n')],
     ['a prompt', () => renderer.aside(async () => true)],
-    ['the exit of the process', () => process.listeners('exit').at(-1)?.(1)],
+    ['the exit of the process', () => void renderer.end()],
   ])('are not held back by %s', (_, happen) => {
     begin(['a', 'b']);
     send(did('a', 'started k3s'));

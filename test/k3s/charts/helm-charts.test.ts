@@ -60,7 +60,7 @@ describe('charts of the inventory', () => {
       { ...web, name: 'api' },
     ]);
     const plan = planOf(host);
-    expect(plan).toMatchObject({ does: ['install the chart web 1.2.0'] });
+    expect(plan).toMatchObject({ does: ['install the chart web 1.2.0', 'install the chart api 1.2.0'] });
     expect(actionsIn(plan)).toEqual([
       'install the chart web',
       'wait up to 600 s for Helm to install web',
