@@ -1,7 +1,9 @@
-import { chmodSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { bundledFiles, packagesOf } from './licenses/bundled-packages.ts';
+import { documentsOf, writeDocuments } from './licenses/documents.ts';
 import { sharedChunks } from './shared-chunks.ts';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
@@ -22,12 +24,12 @@ const nativeBinding: Plugin = {
 
 /**
  * Lists that are drawn from all steps or variables: the bundle has the result, so that completion at a Tab need not load what they are
- * drawn from.
+ * drawn from. Also the error codes, which are read from the sources.
  */
 const listsAsData: Plugin = {
   name: 'lists-as-data',
   setup: ({ onLoad }) => {
-    onLoad({ filter: /[\\/]cli[\\/](?:step|variable)-texts\.ts$/ }, async ({ path }) => {
+    onLoad({ filter: /[\\/](?:cli[\\/](?:step|variable)-texts|error-codes)\.ts$/ }, async ({ path }) => {
       const outfile = join(root, '.cache/lists', `${process.pid}-${basename(path)}.mjs`);
       await build({ ...common, entryPoints: [path], outfile, plugins: [nativeBinding] });
       try {
@@ -54,6 +56,19 @@ const prebuiltPageScript: Plugin = {
   },
 };
 
+/** The main build sees that script only as a string. */
+async function pageScriptFiles(): Promise<string[]> {
+  const entryPoints = ['src/ui/clusters-page/browser-entry.ts'];
+  const { metafile } = await build({
+    absWorkingDir: root,
+    entryPoints,
+    bundle: true,
+    write: false,
+    metafile: true,
+  });
+  return bundledFiles(metafile);
+}
+
 /** For CommonJS packages, which require Node's own modules. Made at its first use: most chunks need none. */
 const requireForPackages = `import { createRequire } from 'node:module';
 const require = (name) => createRequire(import.meta.url)(name);`;
@@ -71,7 +86,7 @@ const common = {
 } as const satisfies BuildOptions;
 
 /**
- * Makes a folder of the bundle anew: `fleet.js`, its chunks, and the modules that users import. Fleet finds its package.json and
+ * Makes a folder of the bundle anew: `fleet.js`, its chunks, the modules that users import, and the licences of all. Fleet finds its package.json and
  * playbooks in the folders above it. Returns how many files there are, and their bytes.
  */
 export async function bundle(dist: string): Promise<{ readonly files: number; readonly bytes: number }> {
@@ -91,7 +106,8 @@ export async function bundle(dist: string): Promise<{ readonly files: number; re
     minifySyntax: true,
     minifyWhitespace: true,
     lineLimit: 120,
-    legalComments: 'linked',
+    // They are in LICENSES.txt.
+    legalComments: 'none',
     plugins: [nativeBinding, sharedChunks, listsAsData, prebuiltPageScript],
     chunkNames: 'chunks/[name]-[hash]',
     metafile: true,
@@ -99,6 +115,8 @@ export async function bundle(dist: string): Promise<{ readonly files: number; re
   chmodSync(join(dist, 'fleet.js'), 0o755);
   // The path of the command until it became an ES module. Scripts that run the unpacked package without npm name it.
   writeFileSync(join(dist, 'fleet.cjs'), "import('./fleet.js');\n");
+  const packages = packagesOf([...bundledFiles(metafile), ...(await pageScriptFiles())], root);
+  writeDocuments(dist, documentsOf(packages, readFileSync(join(root, 'LICENSE'), 'utf8')));
   const outputs = Object.values(metafile.outputs);
   return { files: outputs.length, bytes: outputs.reduce((sum, { bytes }) => sum + bytes, 0) };
 }

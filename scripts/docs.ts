@@ -25,7 +25,7 @@ function generated(): ReadonlyMap<string, string> {
     ['docs/reference/exit-codes.md', exitCodesPage()],
     ['docs/reference/releases.md', releasesPage()],
     ['docs/reference/events.md', eventsPage()],
-    ['docs/reference/errors.md', errorsPage(root)],
+    ['docs/reference/errors.md', errorsPage()],
     ['docs/reference/preflight.md', preflightPage()],
     ...[...stepsPages()].map(([name, text]) => [`docs/reference/steps/${name}`, text] as const),
     [inventorySchema, schemas().get(inventorySchema) ?? ''],

@@ -1,61 +1,79 @@
+import { lookAlikes, topics } from '../../src/cli/catalogue/topics.ts';
 import type { Command } from '../../src/cli/command.ts';
-import { commands } from '../../src/cli/commands.ts';
+import { findCommand, needsSubcommand } from '../../src/cli/commands.ts';
 import { exitCodes } from '../../src/cli/exit-codes.ts';
-import { type Flag, flagGroups } from '../../src/cli/flags.ts';
-import { flagRow } from '../../src/cli/help-text.ts';
+import { type Flag, flagGroups, flagName, groupTitles, outputFlag } from '../../src/cli/flags.ts';
+import { flagRow, usageLine } from '../../src/cli/help-text.ts';
 import { cell, code, fence, page, table } from './markdown.ts';
-
-const groupTitles = {
-  inventory: 'Inventory flags',
-  connection: 'Connection flags',
-  run: 'Run flags',
-  clusters: 'Cluster flags',
-  waves: 'Wave flags',
-  changes: 'Git flags',
-  trust: 'Trust flags',
-  output: 'Output flags',
-} as const;
 
 /** docs/reference/commands.md */
 export function commandsPage(): string {
-  const shown = commands.filter((command) => command.hidden !== true);
-  return page('Commands', 'src/cli/commands.ts and src/cli/flags.ts', [
+  const shownIn = (names: readonly string[]): Command[] => names.flatMap((name) => findCommand(name) ?? []);
+  const shown = shownIn(topics.flatMap(({ names }) => names));
+  return page('Commands', 'src/cli/catalogue and src/cli/flags.ts', [
     'Results are written to stdout, everything else to stderr. See also [exit codes](exit-codes.md). ' +
       'Shared flags may come before or after the command.',
+    ...topics.map(({ title, names }) => commandTable(title, shownIn(names))),
     table(
-      ['Command', 'What it does'],
-      shown.map(({ name, summary }) => [`[\`fleet ${name}\`](#fleet-${name})`, cell(summary)]),
+      ['Similar commands', 'Question'],
+      lookAlikes.map(([name, question]) => [link(name), cell(question)]),
     ),
-    ...shown.map(commandSection),
+    ...shown.flatMap((command) => [
+      commandSection(command, '##'),
+      ...command.subcommands.map((sub) => commandSection(sub, '###')),
+    ]),
     ...Object.entries(flagGroups).map(([group, flags]) =>
-      [`## ${groupTitles[group as keyof typeof groupTitles]}`, flagTable(flags)].join('\n\n'),
+      [
+        `## ${groupTitles[group as keyof typeof groupTitles]}`,
+        flagTable(flags.map((flag: Flag) => (flagName(flag) === 'output' ? outputFlag() : flag))),
+      ].join('\n\n'),
     ),
   ]);
 }
 
-function commandSection(command: Command): string {
-  const usage = ['fleet', command.name, ...command.arguments.map(({ name }) => name), '[flags]'];
-  if (command.trailing !== undefined) usage.push('--', `<${command.trailing.name}>`);
-  const groups = command.groups.map((group) => {
-    const title = groupTitles[group];
-    return `[${title.toLowerCase()}](#${title.toLowerCase().replace(' ', '-')})`;
-  });
+function link(name: string): string {
+  return `[\`fleet ${name}\`](#fleet-${name.replace(' ', '-')})`;
+}
+
+function commandTable(title: string, listed: readonly Command[]): string {
+  return table(
+    [title, 'What it does'],
+    listed.map(({ name, summary }) => [link(name), cell(summary)]),
+  );
+}
+
+function commandSection(command: Command, heading: string): string {
+  const { subcommands } = command;
   return [
-    `## fleet ${command.name}`,
+    `${heading} fleet ${command.name}`,
     `${command.summary}.${command.details === undefined ? '' : ` ${command.details}`}`,
-    fence(usage.join(' '), 'text'),
-    ...(command.arguments.length === 0
+    fence(usageLine(command), 'text'),
+    ...(subcommands.length === 0 ? [] : [commandTable('Command', subcommands)]),
+    ...(needsSubcommand(command) ? [] : inputsOf(command)),
+    fence(command.examples.map(([purpose, line]) => `# ${purpose}\n${line}`).join('\n'), 'sh'),
+  ].join('\n\n');
+}
+
+function inputsOf({ arguments: operands, flags, groups, without, formats }: Command): string[] {
+  const links = groups
+    .map((group) => groupTitles[group].toLowerCase())
+    .map((title) => `[${title}](#${title.replace(' ', '-')})`);
+  const except =
+    without === undefined ? '' : `, except ${without.map((name) => code(`--${name}`)).join(', ')}`;
+  return [
+    ...(operands.length === 0
       ? []
       : [
           table(
             ['Argument', 'Meaning'],
-            command.arguments.map(({ name, description }) => [code(name), cell(description)]),
+            operands.map(({ name, description }) => [code(name), cell(description)]),
           ),
         ]),
-    ...(command.flags.length === 0 ? [] : [flagTable(command.flags)]),
-    ...(groups.length === 0 ? [] : [`Also takes ${groups.join(', ')}.`]),
-    fence(command.examples.join('\n'), 'sh'),
-  ].join('\n\n');
+    ...(flags.length === 0 && formats === undefined
+      ? []
+      : [flagTable([...flags, ...(formats === undefined ? [] : [outputFlag(formats)])])]),
+    `Also takes ${links.join(', ')}${except}.`,
+  ];
 }
 
 function flagTable(flags: readonly Flag[]): string {

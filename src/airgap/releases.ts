@@ -49,6 +49,6 @@ function stopsBetween(named: readonly K3sVersion[]): readonly Stop[] {
   throw usageError({
     code: 'UPGRADE_PATH',
     message: 'an upgrade path needs a first and a last version',
-    fix: 'Give both: --version v1.31.2+k3s1,v1.33.4+k3s1 --upgrade-path',
+    fix: 'Give both: --version OLDEST,NEWEST --upgrade-path',
   });
 }

@@ -17,6 +17,21 @@ export const diffFlag = {
   description: 'Show differences below each change.',
 } as const satisfies Flag;
 
+const formatTexts = {
+  markdown: '`markdown` is a comment for a pull request.',
+  line: '`line` is a one-line chat message.',
+};
+
+/** @param more the formats besides `text` and `json` */
+export function outputFlag(more: readonly (keyof typeof formatTexts)[] = []): Flag {
+  const json = '`json` is one event per line during a run, otherwise one document.';
+  return {
+    flags: '-o, --output <format>',
+    description: ['Output format.', json, ...more.map((format) => formatTexts[format])].join(' '),
+    choices: ['text', 'json', ...more],
+  };
+}
+
 /** Flags that several commands share, in groups. */
 export const flagGroups = {
   inventory: [
@@ -40,8 +55,7 @@ export const flagGroups = {
     },
     {
       flags: '--cluster <name>',
-      description:
-        'Select a cluster if the inventory has several. With --all: a name, a pattern as for --limit, or a label: `site=north`.',
+      description: 'Select a cluster if the inventory has several.',
       completes: 'cluster',
     },
     {
@@ -108,7 +122,7 @@ export const flagGroups = {
     {
       flags: '--all',
       description:
-        'Run on all clusters. If -i names a directory, each file and subdirectory in it is a separate inventory.',
+        'Run on all clusters. If -i names a directory, each file and subdirectory in it is a separate inventory. --cluster then takes a name, a pattern as for --limit, or a label: `site=north`.',
     },
   ],
   waves: [
@@ -138,29 +152,38 @@ export const flagGroups = {
     },
   ],
   output: [
-    {
-      flags: '-o, --output <format>',
-      description:
-        'Text, or JSON on stdout: one event per line during a run, otherwise one document. For plans also `markdown`, a comment for a pull request; for `drift` also `line`, a one-line chat message.',
-      choices: ['text', 'json', 'markdown', 'line'],
-    },
+    outputFlag(['markdown', 'line']),
     {
       flags: '--color <when>',
       description: 'When to use colour. Default: auto, honouring NO_COLOR.',
       choices: ['auto', 'always', 'never'],
     },
-    { flags: '-v, --verbose', description: 'Also show steps that changed nothing.' },
+    {
+      flags: '-v, --verbose',
+      description: 'Also show the reason for each change, and steps that changed nothing.',
+    },
     { flags: '-q, --quiet', description: 'Show only errors and results.' },
     { flags: '--debug', description: 'Show stack traces, like FLEET_DEBUG=1.' },
-    { flags: '-h, --help', description: 'Help for a command.' },
+    { flags: '-h, --help', description: 'Show the help of a command.' },
   ],
 } as const satisfies Record<string, readonly Flag[]>;
 
 export type FlagGroup = keyof typeof flagGroups;
 
+export const groupTitles: Readonly<Record<FlagGroup, string>> = {
+  inventory: 'Inventory flags',
+  connection: 'Connection flags',
+  run: 'Run flags',
+  clusters: 'Cluster flags',
+  waves: 'Wave flags',
+  changes: 'Git flags',
+  trust: 'Trust flags',
+  output: 'Output flags',
+};
+
 /** The long name without dashes: `skip-tags`. */
 export function flagName(flag: Flag): string {
-  return /--([a-z][a-z-]*)/.exec(flag.flags)?.[1] ?? flag.flags;
+  return /--([a-z][a-z0-9-]*)/.exec(flag.flags)?.[1] ?? flag.flags;
 }
 
 /** The key under which commander keeps it: `skipTags`. */

@@ -15,6 +15,7 @@ export const commandLoaders: Readonly<Record<string, () => Promise<RunCommand>>>
   init: async () => (await import('./commands/init.ts')).init,
   inventory: async () => (await import('./commands/inventory.ts')).inventory,
   kubeconfig: async () => (await import('./commands/kubeconfig.ts')).kubeconfig,
+  licenses: async () => (await import('./commands/licenses.ts')).licenses,
   ping: async () => (await import('./commands/ping.ts')).ping,
   plan: async () => (await import('./commands/plan.ts')).plan,
   play: async () => (await import('./commands/play.ts')).play,

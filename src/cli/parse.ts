@@ -1,8 +1,9 @@
 import { CommanderError, Option, Command as Parser } from 'commander';
 import { type FleetError, usageError } from '../core/errors.ts';
 import { nearest } from '../core/nearest.ts';
+import { flagHint } from '../ui/other-tools.ts';
 import type { Command } from './command.ts';
-import { commands, findCommand, flagsOf } from './commands.ts';
+import { commands, findCommand, findSubcommand, flagsOf, ownFlagsOf } from './commands.ts';
 import { type Flag, flagGroups, flagKey, flagName, OwnFlags, takesValue } from './flags.ts';
 import { unknownCommand } from './unknown-command.ts';
 
@@ -15,20 +16,6 @@ export interface Parsed {
   readonly own: OwnFlags;
   readonly wantsHelp: boolean;
 }
-
-/** Ansible's flags that have another name here, or are not needed. */
-const ansibleFlagHints: Readonly<Record<string, string>> = {
-  '--list-tasks': 'Use --list-steps instead.',
-  '--start-at-task': 'Use --start-at instead.',
-  '--syntax-check':
-    'Use `fleet validate` for an inventory, or `fleet play --syntax-check FILE` for a playbook.',
-  '-T': 'Use --timeout instead.',
-  '--become-method': 'Write -e ansible_become_method=…',
-  '--ssh-common-args': 'Write -e ansible_ssh_common_args=…',
-  '--ssh-extra-args': 'Write -e ansible_ssh_extra_args=…',
-  '--flush-cache': 'Leave it out: facts are gathered again in every run.',
-  '-M': 'Leave it out: custom steps are loaded from steps/ next to the playbook.',
-};
 
 const sharedFlags: readonly Flag[] = Object.values(flagGroups).flat();
 
@@ -50,7 +37,7 @@ export function parseCommandLine(argv: readonly string[]): Parsed {
     parsed = { command: help, arguments: [], trailing, shared: {}, own: new OwnFlags({}), wantsHelp: true };
   });
   for (const command of commands) {
-    const parser = configure(root.command(command.name), command.flags);
+    const parser = configure(root.command(command.name), ownFlagsOf(command));
     for (const argument of command.arguments) {
       // Missing arguments are checked below, because `--help` needs none.
       parser.argument(argument.name.replace('<', '[').replace('>', ']'), argument.description);
@@ -68,12 +55,12 @@ export function parseCommandLine(argv: readonly string[]): Parsed {
     });
   }
 
-  const named = words.find((word) => findCommand(word) !== undefined);
+  const named = commandIn(words);
   try {
-    rejectUnknownCommand(words);
+    rejectTerraformFlag(words, named);
     root.parse([...words], { from: 'user' });
   } catch (error) {
-    throw error instanceof CommanderError ? parserError(error, findCommand(named ?? '')) : error;
+    throw error instanceof CommanderError ? parserError(error, named) : error;
   }
   if (parsed === undefined) throw new Error('the command line was not parsed');
   return parsed;
@@ -97,19 +84,45 @@ function optionOf(flag: Flag): Option {
   return option;
 }
 
-/** Checked before commander parses the line, which would report an unknown command as an excess argument. */
-function rejectUnknownCommand(words: readonly string[]): void {
-  const valued = new Set(
-    sharedFlags.filter(takesValue).flatMap(({ flags }) => flags.match(/--?[A-Za-z-]+/g) ?? []),
+/**
+ * The command or subcommand that the words name. Checked before commander parses the line, which would report an unknown command as an
+ * excess argument.
+ */
+function commandIn(words: readonly string[]): Command | undefined {
+  const [name, action] = withoutValues(words, sharedFlags).filter(
+    (word) => !word.startsWith('-') || word === '-',
   );
+  if (name === undefined) return undefined;
+  const command = findCommand(name);
+  if (command === undefined) throw unknownCommand(name);
+  return findSubcommand(command, action) ?? command;
+}
+
+/** Terraform's long flags have one dash: commander would read `-target=a` as `-t arget=a`. */
+function rejectTerraformFlag(words: readonly string[], command: Command | undefined): void {
+  for (const word of withoutValues(words, [...sharedFlags, ...flagsOf(command)])) {
+    const flag = /^-[a-z][a-z-]+(?==|$)/.exec(word)?.[0];
+    const hint = flag && flagHint(flag);
+    if (hint) throw misuse('UNKNOWN_FLAG', `${commandLineOf(command)} has no flag ${flag}`, command, hint);
+  }
+}
+
+/** Leaves out each word that is the value of the flag before it. */
+function withoutValues(words: readonly string[], flags: readonly Flag[]): string[] {
+  const valued = new Set(
+    flags.filter(takesValue).flatMap((flag) => flag.flags.match(/--?[A-Za-z][\w-]*/g) ?? []),
+  );
+  const kept: string[] = [];
   for (let index = 0; index < words.length; index += 1) {
     const word = words[index] ?? '';
+    kept.push(word);
     if (valued.has(word)) index += 1;
-    else if (!word.startsWith('-') || word === '-') {
-      if (findCommand(word) === undefined) throw unknownCommand(word);
-      return;
-    }
   }
+  return kept;
+}
+
+function commandLineOf(command: Command | undefined): string {
+  return command === undefined ? 'fleet' : `fleet ${command.name}`;
 }
 
 function check(parsed: Parsed): void {
@@ -155,7 +168,7 @@ function formatsOf(command: Command | undefined): readonly string[] {
 
 function parserError(error: CommanderError, command: Command | undefined): FleetError {
   const [, quoted = ''] = /'([^']*)'/.exec(error.message) ?? [];
-  const name = command === undefined ? 'fleet' : `fleet ${command.name}`;
+  const name = commandLineOf(command);
   switch (error.code) {
     case 'commander.unknownOption': {
       const flag = quoted.replace(/=.*$/s, '');
@@ -167,7 +180,7 @@ function parserError(error: CommanderError, command: Command | undefined): Fleet
         'UNKNOWN_FLAG',
         `${name} has no flag ${quoted}`,
         command,
-        ansibleFlagHints[flag] ?? (near && `Did you mean ${near}?`),
+        flagHint(flag) ?? (near && `Did you mean ${near}?`),
       );
     }
     case 'commander.optionMissingArgument':

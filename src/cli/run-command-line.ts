@@ -1,5 +1,6 @@
 import { asFleetErrors, usageError } from '../core/errors.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
+import { findSubcommand } from './commands.ts';
 import { commentOnErrors, type ReportErrors, refuseLabel } from './comment.ts';
 import { Console } from './console.ts';
 import { type ExitCode, exit, exitCodeOf } from './exit-codes.ts';
@@ -32,7 +33,8 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
     current = console;
     reportInComment = commentOnErrors(parsed, all, console);
     if (parsed.wantsHelp && parsed.command.name !== 'help') {
-      console.result(commandText(parsed.command, console.outPalette));
+      const shown = findSubcommand(parsed.command, parsed.arguments[0]) ?? parsed.command;
+      console.result(commandText(shown, console.outPalette));
       return exit.ok;
     }
     refuseLabel(parsed);

@@ -1,31 +1,40 @@
 import { type FleetError, usageError } from '../core/errors.ts';
 import { nearest } from '../core/nearest.ts';
-import { commands } from './commands.ts';
+import { actionsMeantBy, commandHint } from '../ui/other-tools.ts';
+import { actionOf, commands, findCommand, findSubcommand } from './commands.ts';
 
 export function unknownCommand(name: string): FleetError {
-  const near = nearest(
-    name,
-    commands.filter((command) => command.hidden !== true).map((command) => command.name),
-  );
+  const shown = commands.filter((command) => command.hidden !== true).map((command) => command.name);
+  const subcommand = commands.map((command) => findSubcommand(command, name)).find(Boolean);
+  // Error codes and variables have underscores.
+  const meant =
+    subcommand?.name ?? (/^[A-Za-z]\w*_\w+$/.test(name) ? `explain ${name}` : nearest(name, shown));
   return usageError({
     code: 'UNKNOWN_COMMAND',
     message: `there is no command ${JSON.stringify(name)}`,
-    fix: near === undefined ? 'See `fleet help`.' : `Did you mean \`fleet ${near}\`?`,
+    fix:
+      commandHint(name) ?? (meant === undefined ? 'See `fleet help`.' : `Did you mean \`fleet ${meant}\`?`),
   });
 }
 
-/** The action of a command such as `snapshot`. @param verb for the error: `cannot VERB "x"` @throws FleetError UNKNOWN_ACTION */
+export function unknownAction(command: string, name: string): FleetError {
+  const actions = findCommand(command)?.subcommands.map(actionOf) ?? [];
+  const meant = actionsMeantBy(name).find((action) => actions.includes(action)) ?? nearest(name, actions);
+  const guess = meant === undefined ? '' : `Did you mean \`fleet ${command} ${meant}\`? `;
+  return usageError({
+    code: 'UNKNOWN_ACTION',
+    message: `fleet ${command} has no command ${JSON.stringify(name)}`,
+    fix: `${guess}Choose one of ${actions.join(', ')}. See \`fleet help ${command}\`.`,
+  });
+}
+
+/** The action of a command such as `snapshot`. @throws FleetError UNKNOWN_ACTION */
 export function actionNamed<Action>(
   command: string,
   actions: Readonly<Record<string, Action>>,
   name: string,
-  verb = '',
 ): Action {
   const action = Object.hasOwn(actions, name) ? actions[name] : undefined;
-  if (action !== undefined) return action;
-  throw usageError({
-    code: 'UNKNOWN_ACTION',
-    message: `fleet ${command} cannot ${verb}${JSON.stringify(name)}`,
-    fix: `Choose one of ${Object.keys(actions).join(', ')}. See \`fleet help ${command}\`.`,
-  });
+  if (action === undefined) throw unknownAction(command, name);
+  return action;
 }

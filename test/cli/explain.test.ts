@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { variableInfo } from '../../src/k3s/inventory/variables.ts';
 import { explanations } from '../../src/k3s/preflight/explanations.ts';
+import { errorCodes } from '../../src/ui/error-codes/error-codes.ts';
 import { fleet } from './run-fleet.ts';
 
 test.each(['maintenance_window', 'pause_after', 'server_config_yaml', 'token'])(
@@ -17,7 +18,7 @@ test.each(['maintenance_window', 'pause_after', 'server_config_yaml', 'token'])(
 test('a check has the same explanation as on the reference page', () => {
   const { code, out } = fleet(['explain', 'mtu']);
   expect(code).toBe(0);
-  for (const text of Object.values(explanations.mtu)) expect(out).toContain(text);
+  for (const text of Object.values(explanations.mtu)) expect(out.replace(/\s+/g, ' ')).toContain(text);
   expect(JSON.parse(fleet(['explain', 'mtu', '--output', 'json']).out)).toEqual({
     name: 'mtu',
     ...explanations.mtu,
@@ -32,4 +33,29 @@ test('a misspelt check is corrected', () => {
 
 test('the words that a variable takes beside true and false are named', () => {
   expect(fleet(['explain', 'drain']).out).toContain('true or false or one of minor, servers, agents, all');
+});
+
+test.each(['ROLLED_BACK', 'rolled_back', 'HOST_KEY_ACCEPTED', 'CONTEXT_TAKEN'])(
+  '%s has the texts of the reference page',
+  (name) => {
+    const known = errorCodes.find(({ code }) => code === name.toUpperCase());
+    const { code, out } = fleet(['explain', name]);
+    expect(code).toBe(0);
+    const texts = [known?.meaning ?? [], known?.messages ?? [], known?.fixes ?? []].flat();
+    expect(texts.length).toBeGreaterThan(1);
+    for (const text of texts) expect(out.replace(/\s+/g, ' ')).toContain(text);
+    expect(out.split('\n').filter((line) => line.length > 80)).toEqual([]);
+    expect(JSON.parse(fleet(['explain', name, '-o', 'json']).out)).toEqual(known);
+  },
+);
+
+test('a check is found by the code that `check --all` reports for it', () => {
+  expect(fleet(['explain', 'PATH_MTU']).out).toBe(fleet(['explain', 'path-mtu']).out);
+});
+
+test.each([
+  ['ROLED_BACK', 'fleet explain ROLLED_BACK'],
+  ['drift', 'fleet help drift'],
+])('%s points to `%s`', (name, fix) => {
+  expect(fleet(['explain', name])).toMatchObject({ code: 64, err: expect.stringContaining(fix) });
 });

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -81,6 +81,33 @@ describe('fleet init', () => {
     expect(token).toBe("{{ lookup('env', 'FLEET_TOKEN') }}");
   });
 
+  test.each([
+    ['with --no-token', ['--no-token'], false],
+    ['in a git repository', [], true],
+  ])('writes a valid inventory without a token %s', (_, flags, hasGit) => {
+    const cwd = emptyFolder();
+    if (hasGit) mkdirSync(join(cwd, '.git'));
+    const { err } = fleet([...init, '--server', '10.0.0.1', '--out', 'clusters/shop.yml', ...flags], { cwd });
+    expect(err).toContain('It has no token');
+    expect(err).toContain('Add .fleet/ to .gitignore');
+    const { vars } = parse(readFileSync(join(cwd, 'clusters/shop.yml'), 'utf8')).k3s_cluster;
+    // Without cluster_context, the name of the cluster follows the file.
+    expect(Object.keys(vars)).toEqual(['k3s_version', 'api_endpoint']);
+    expect(fleet(['validate', '-i', 'clusters/shop.yml'], { cwd }).code).toBe(0);
+  });
+
+  test('writes a token that it is given, also in a git repository, and warns', () => {
+    const cwd = emptyFolder();
+    mkdirSync(join(cwd, '.git'));
+    const { err } = fleet(
+      [...init, '--server', '10.0.0.1', '--token', 'correct-horse', '--cluster-name', 'lab'],
+      { cwd },
+    );
+    expect(err).toContain('Do not commit it.');
+    const { vars } = parse(readFileSync(join(cwd, 'inventory.yml'), 'utf8')).k3s_cluster;
+    expect(vars).toMatchObject({ token: 'correct-horse', cluster_context: 'lab' });
+  });
+
   test('overwrites only with --force', () => {
     const cwd = emptyFolder();
     const path = join(cwd, 'inventory.yml');
@@ -96,6 +123,7 @@ describe('fleet init', () => {
 
   test.each([
     ['no server and no terminal', []],
+    ['--no-token with a token', ['--server', 'a', '--no-token', '--token', 'x']],
     ['two servers', ['--server', 'a', '--server', 'b']],
     ['a machine in both roles', ['--server', 'a', '--agent', 'a']],
     ['what is no machine', ['--server', 'a b@']],

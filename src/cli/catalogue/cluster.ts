@@ -1,3 +1,4 @@
+import { exampleVersion } from '../../k3s/rules/example-version.ts';
 import type { CatalogueEntry } from '../command.ts';
 import { diffFlag, type Flag } from '../flags.ts';
 import {
@@ -69,35 +70,39 @@ export const clusterCommands: readonly CatalogueEntry[] = [
         description: 'Also save the plan, for `fleet up FILE`. The file contains no secrets.',
         completes: 'file',
       },
-      ...startAt,
       tolerateDown,
-      forceBootstrap,
       now,
-      allowRemovedApis,
       prune,
+      allowRemovedApis,
+      forceBootstrap,
       commentLabel,
+      ...startAt,
     ],
     formats: ['markdown'],
+    usual: ['inventory', 'diff', 'out', 'limit', 'extra-vars', 'all'],
+    without: ['yes', 'check'],
     examples: [
-      'fleet plan',
-      'fleet plan --diff',
-      'fleet plan --out lab.plan',
-      'fleet plan --all -i clusters --since origin/main --output markdown > comment.md',
+      ['Show the changes, with the diff of each file', 'fleet plan --diff'],
+      ['Save the plan, to apply exactly this with `fleet up lab.plan`', 'fleet plan --out lab.plan'],
     ],
   },
   {
     name: 'up',
     summary: 'Create or update the cluster to match the inventory',
     details:
-      'Installs, joins, configures and upgrades k3s, touching only what differs. On a terminal it shows the plan and asks for confirmation; ' +
+      'Installs, joins, configures and upgrades k3s, touching only what differs, and ends when the nodes are Ready and cluster DNS runs. On a terminal it shows the plan and asks for confirmation; ' +
       '--yes skips the prompt. After a failure or Ctrl-C, run it again to resume. A saved plan is applied exactly, without a prompt. ' +
       'If the saved plan is stale, fleet shows the difference, changes nothing and exits with code 4.',
     arguments: [
       { name: '[plan]', description: 'A plan file from `fleet plan --out FILE`.', completes: 'file' },
     ],
     groups: waveGroups,
-    flags: [...startAt, tolerateDown, forceBootstrap, now, allowRemovedApis, prune],
-    examples: ['fleet up', 'fleet up --yes --diff', 'fleet up --limit agent3', 'fleet up lab.plan'],
+    flags: [tolerateDown, now, prune, allowRemovedApis, forceBootstrap, ...startAt],
+    usual: ['inventory', 'yes', 'limit', 'diff', 'extra-vars', 'ask-become-pass', 'all', 'verbose'],
+    examples: [
+      ['Show the plan for ./inventory.yml, ask, and apply it', 'fleet up'],
+      ['Apply another inventory without a prompt', 'fleet up -i production.yml --yes'],
+    ],
   },
   {
     name: 'show',
@@ -109,7 +114,11 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     groups: ['output'],
     flags: [diffFlag, commentLabel],
     formats: ['markdown'],
-    examples: ['fleet show lab.plan', 'fleet show lab.plan --output json'],
+    usual: ['diff', 'output'],
+    examples: [
+      ['Review a saved plan, with the diff of each file', 'fleet show lab.plan --diff'],
+      ['Write it as a comment for a pull request', 'fleet show lab.plan --output markdown > comment.md'],
+    ],
   },
   {
     name: 'upgrade',
@@ -128,22 +137,33 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       now,
       allowRemovedApis,
     ],
-    examples: ['fleet upgrade --to v1.34.1+k3s1', 'fleet upgrade --to stable --upgrade-path auto --check'],
+    usual: ['to', 'inventory', 'upgrade-path', 'check', 'yes', 'all'],
+    examples: [
+      ['Upgrade to an exact version', `fleet upgrade --to ${exampleVersion}`],
+      [
+        'Preview an upgrade across several minor versions',
+        'fleet upgrade --to stable --upgrade-path auto --check',
+      ],
+    ],
   },
   {
     name: 'check',
-    summary: 'Check the hosts for problems before k3s is installed',
+    summary: 'Check that the hosts can run k3s (preflight checks)',
     details:
       'Runs preflight checks on every node as root: duplicate names and machine-ids, clock skew, memory, disk, cgroups, ports in use, and whether ' +
       'agents can reach the API server. Exit code 1 if a check reports an error.',
     groups: readOnlyClusterGroups,
-    examples: ['fleet check', 'fleet check --output json'],
+    usual: ['inventory', 'limit', 'all', 'output'],
+    examples: [
+      ['Check all hosts before the first `fleet up`', 'fleet check'],
+      ['Check a new agent', 'fleet check --limit agent3'],
+    ],
   },
   {
     name: 'status',
-    summary: 'Show nodes, drift, charts, unhealthy pods and service addresses',
+    summary: 'Show the health of the running cluster',
     details:
-      'Drift is the number of steps that `fleet up` would change. Exit code 0: the API server responds, every node is ready, and no manifest, chart or scheduled snapshot has failed. 1: there is a problem. ' +
+      'Lists nodes, drift, charts, unhealthy pods and service addresses. Drift is the number of steps that `fleet up` would change. Exit code 0: the API server responds, every node is ready, and no manifest, chart or scheduled snapshot has failed. 1: there is a problem. ' +
       'With --wait: 0 once everything is healthy. ' +
       'JSON fields: `nodes`, `strangers` (cluster nodes that are not in the inventory), `api`, `charts`, `manifests`, `pods`, ' +
       '`addresses`, `errors`, and `missing` (the conditions that --wait would wait for).',
@@ -160,16 +180,15 @@ export const clusterCommands: readonly CatalogueEntry[] = [
         completes: 'file',
       },
     ],
+    usual: ['inventory', 'wait', 'all', 'output'],
     examples: [
-      'fleet status',
-      'fleet status --output json',
-      'fleet status --wait --timeout 30m',
-      'fleet status --all -i clusters/ --out clusters.html',
+      ['Show nodes, charts and unhealthy pods', 'fleet status'],
+      ['Wait until everything is healthy', 'fleet status --wait --timeout 30m'],
     ],
   },
   {
     name: 'drift',
-    summary: 'Report drift from the inventory since the last check',
+    summary: 'Report new and resolved drift since the last drift check',
     details:
       'Checks the hosts like `fleet plan`, changes nothing, and compares the result with the last check, which is stored in a report file. Exit code 0: no drift. ' +
       '2: new drift. 5: only known drift. 6: some drift is gone and none is new. 1: a host failed; its known drift is kept for the next check.',
@@ -183,10 +202,13 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       },
     ],
     formats: ['line'],
+    usual: ['inventory', 'report', 'all', 'output'],
     examples: [
-      'fleet drift',
-      'fleet drift --report drift.json --output line',
-      'fleet drift --all -i clusters/ --report drift.json',
+      ['Compare with the last check', 'fleet drift'],
+      [
+        'Check all clusters from cron, with one line for a chat',
+        'fleet drift --all -i clusters/ --report drift.json --output line',
+      ],
     ],
   },
   {
@@ -203,14 +225,18 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       },
       ...become,
     ],
+    usual: ['inventory', 'become', 'module', 'args'],
     examples: [
-      'fleet run server -- uptime',
-      "fleet run -b -m service -a 'name=k3s-agent state=restarted' agent",
+      ['Run a command on all servers', 'fleet run server -- uptime'],
+      [
+        'Run one step as root on all agents',
+        "fleet run -b -m service -a 'name=k3s-agent state=restarted' agent",
+      ],
     ],
   },
   {
     name: 'play',
-    summary: 'Run a custom playbook',
+    summary: 'Run an Ansible playbook',
     arguments: [
       {
         name: '<file...>',
@@ -229,20 +255,25 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       now,
       syntaxCheck,
     ],
+    usual: ['inventory', 'limit', 'check', 'diff', 'extra-vars', 'tags', 'become'],
+    without: ['playbook-dir'],
     examples: [
-      'fleet play harden.yml',
-      'fleet play harden.yml --check --diff',
-      'fleet play --syntax-check playbooks/*.yml',
+      ['Run a playbook on the hosts of ./inventory.yml', 'fleet play harden.yml'],
+      ['Show what it would change', 'fleet play harden.yml --check --diff'],
     ],
   },
   {
     name: 'kubeconfig',
-    summary: 'Fetch the kubeconfig of the cluster and merge it into yours',
+    summary: 'Merge the kubeconfig of the cluster into yours',
     details:
-      'The context is named after `cluster_context` and points to `https://api_endpoint:api_port`. Other contexts are untouched; a backup is kept. ' +
+      'The context has the name of the cluster and points to `https://api_endpoint:api_port`. Other contexts are untouched; a backup is kept. ' +
       'The file is ~/.kube/config, or the one that kubectl would change if KUBECONFIG lists several; set the inventory variable `kubeconfig` to write elsewhere.',
     groups: changeClusterGroups,
     flags: [{ flags: '--print', description: 'Print the kubeconfig instead of merging it.' }],
-    examples: ['fleet kubeconfig', 'fleet kubeconfig --print > lab.yaml'],
+    usual: ['inventory', 'print', 'all'],
+    examples: [
+      ['Add the context of the cluster to ~/.kube/config', 'fleet kubeconfig'],
+      ['Write a separate file', 'fleet kubeconfig --print > lab.yaml'],
+    ],
   },
 ];

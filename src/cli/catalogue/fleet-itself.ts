@@ -3,23 +3,32 @@ import type { CatalogueEntry } from '../command.ts';
 export const commandsAboutFleet: readonly CatalogueEntry[] = [
   {
     name: 'doc',
-    summary: 'Explain a step and its arguments',
+    summary: 'Explain a step (module) and its arguments',
     arguments: [{ name: '[step]', description: 'The step. Default: list all steps.', completes: 'step' }],
     groups: ['output'],
-    examples: ['fleet doc', 'fleet doc service'],
+    usual: ['output'],
+    examples: [
+      ['List all steps', 'fleet doc'],
+      ['Show the arguments of a step', 'fleet doc service'],
+    ],
   },
   {
     name: 'explain',
-    summary: 'Explain an inventory variable, or a check of `fleet check`',
+    summary: 'Explain an error code, a variable or a preflight check',
     arguments: [
       {
         name: '[name]',
-        description: 'The variable or check. Default: list all variables.',
+        description:
+          'An error or warning code, an inventory variable, or a check of `fleet check`. Default: list all variables.',
         completes: 'variable',
       },
     ],
     groups: ['output'],
-    examples: ['fleet explain', 'fleet explain api_endpoint', 'fleet explain mtu'],
+    usual: ['output'],
+    examples: [
+      ['Explain an error or a warning', 'fleet explain ROLLED_BACK'],
+      ['Explain an inventory variable', 'fleet explain api_endpoint'],
+    ],
   },
   {
     name: 'report',
@@ -39,34 +48,58 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
         completes: 'file',
       },
     ],
+    usual: ['out'],
     examples: [
-      'fleet report --out run.html',
-      'fleet report .fleet/journal/20261120-120000-1f3a5c-home.jsonl > run.html',
+      ['Write a page about the last run', 'fleet report --out run.html'],
+      [
+        'Write a page about an earlier run',
+        'fleet report .fleet/journal/20261120-120000-1f3a5c-home.jsonl > run.html',
+      ],
     ],
   },
   {
     name: 'completion',
-    summary: 'Print shell completion',
+    summary: 'Print a completion script for a shell',
     arguments: [
       {
         name: '<shell>',
-        description: 'bash, zsh, fish or powershell.',
+        description: 'bash, zsh, fish or powershell. In fish: `fleet completion fish | source`.',
         completes: ['bash', 'zsh', 'fish', 'powershell'],
       },
     ],
     groups: ['output'],
+    without: ['output', 'verbose'],
     examples: [
-      'source <(fleet completion bash)',
-      'fleet completion fish | source',
-      'fleet completion powershell | Out-String | Invoke-Expression',
+      ['Load it into bash or, likewise, zsh', 'source <(fleet completion bash)'],
+      ['Load it into PowerShell', 'fleet completion powershell | Out-String | Invoke-Expression'],
+    ],
+  },
+  {
+    name: 'licenses',
+    summary: 'Print the licences of fleet and of all that it bundles',
+    details:
+      'With --output json it prints their names and versions as a CycloneDX software bill of materials (SBOM).',
+    groups: ['output'],
+    usual: ['output'],
+    without: ['verbose'],
+    examples: [
+      ['Read the licence texts', 'fleet licenses | less'],
+      ['Write the SBOM for a vulnerability scanner', 'fleet licenses --output json > fleet.cdx.json'],
     ],
   },
   {
     name: 'help',
-    summary: 'Help for a command',
-    arguments: [{ name: '[command]', description: 'The command.', completes: 'command' }],
+    summary: 'Show the help of a command',
+    arguments: [
+      { name: '[command]', description: 'The command, or `exit-codes`.', completes: 'command' },
+      { name: '[subcommand]', description: 'One of its subcommands.', completes: 'subcommand' },
+    ],
     groups: ['output'],
-    examples: ['fleet help up'],
+    without: ['output', 'verbose'],
+    examples: [
+      ['Show the flags of a subcommand', 'fleet help snapshot get'],
+      ['List the exit codes', 'fleet help exit-codes'],
+    ],
   },
   {
     name: '__complete',

@@ -1,3 +1,4 @@
+import { exampleMinor, exampleVersion } from '../../k3s/rules/example-version.ts';
 import type { CatalogueEntry } from '../command.ts';
 import { pattern, readOnlyGroups } from './shared.ts';
 
@@ -19,15 +20,23 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
       { flags: '--agent <user@host:port>', description: 'An agent (worker).', repeatable: true },
       {
         flags: '--k3s-version <version>',
-        description:
-          'A version (v1.33.1+k3s1), a minor version (v1.33) or a channel (stable, latest). Default: stable. A minor version or channel is resolved now and pinned.',
+        description: `A version (${exampleVersion}), a minor version (${exampleMinor}) or a channel (stable, latest). Default: stable. A minor version or channel is resolved now and pinned.`,
       },
       { flags: '--channels-url <url>', description: 'URL of the k3s channel server.' },
-      { flags: '--token <token>', description: 'The token that nodes join with. Default: a new random one.' },
+      {
+        flags: '--token <token>',
+        description:
+          'The token that nodes join with, written in plain text. Default: a new random one; in a git repository none, as with --no-token.',
+      },
+      {
+        flags: '--no-token',
+        description: 'Leave the token out. The first server generates one, and fleet reads it from there.',
+      },
       { flags: '--token-from-env', description: 'Keep the token out of the file: read it from FLEET_TOKEN.' },
       {
         flags: '--cluster-name <name>',
-        description: 'Name of the kubeconfig context. Default: k3s-ansible.',
+        description:
+          'The name of the cluster and of its kubeconfig context. Default: the name of the inventory file; for inventory.yml, k3s-ansible.',
       },
       {
         flags: '--ci <platform>',
@@ -41,20 +50,30 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
       },
       { flags: '--force', description: 'Overwrite an existing file.' },
     ],
+    usual: ['server', 'agent', 'cluster-name', 'k3s-version', 'no-token', 'out'],
+    without: ['output', 'verbose'],
     examples: [
-      'fleet init',
-      'fleet init --server debian@10.0.0.1 --agent 10.0.0.2 --agent 10.0.0.3',
-      'fleet init --ci github --out .github/workflows/fleet.yml',
+      [
+        'Write inventory.yml for one server and one agent',
+        'fleet init --server debian@10.0.0.1 --agent 10.0.0.2',
+      ],
+      [
+        'Write an inventory for git, without a token',
+        'fleet init --server debian@10.0.0.1 --no-token --out clusters/shop.yml',
+      ],
     ],
   },
   {
     name: 'validate',
-    summary: 'Check inventory and variables without connecting',
+    summary: 'Check the inventory for errors, without connecting',
     groups: ['inventory', 'clusters', 'changes', 'trust', 'output'],
+    usual: ['inventory', 'all', 'output'],
     examples: [
-      'fleet validate',
-      'fleet validate -i production.yml --output json',
-      'fleet validate --all -i clusters --since origin/main --no-programs',
+      ['Check ./inventory.yml', 'fleet validate'],
+      [
+        'Check the clusters that a pull request changes',
+        'fleet validate --all -i clusters/ --since origin/main --no-programs',
+      ],
     ],
   },
   {
@@ -69,20 +88,35 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
       { flags: '--yaml', description: 'Print YAML instead of JSON.' },
       { flags: '--reveal', description: 'Show secret values instead of [secret].' },
     ],
-    examples: ['fleet inventory --graph', 'fleet inventory --host server1'],
+    usual: ['inventory', 'graph', 'list', 'host'],
+    examples: [
+      ['Show groups and hosts as a tree', 'fleet inventory'],
+      ['Show the final variables of a host', 'fleet inventory --host server1 --resolve'],
+    ],
   },
   {
     name: 'ping',
-    summary: 'Test the login and sudo on every host',
+    summary: 'Test the SSH login and sudo on every host',
     arguments: [pattern],
     groups: readOnlyGroups,
-    examples: ['fleet ping', 'fleet ping agent'],
+    usual: ['inventory', 'user', 'ask-pass', 'ask-become-pass', 'host-key-checking'],
+    examples: [
+      ['Test all hosts', 'fleet ping'],
+      [
+        'Test the agents, and add their host keys to known_hosts',
+        'fleet ping agent --host-key-checking accept-new',
+      ],
+    ],
   },
   {
     name: 'facts',
     summary: 'Show the facts of the hosts',
     arguments: [pattern],
     groups: readOnlyGroups,
-    examples: ['fleet facts server1', 'fleet facts --output json'],
+    usual: ['inventory', 'output'],
+    examples: [
+      ['Show the facts of one host', 'fleet facts server1'],
+      ['Print the facts of all hosts as JSON', 'fleet facts --output json'],
+    ],
   },
 ];

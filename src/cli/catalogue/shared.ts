@@ -25,3 +25,9 @@ export const tolerateDown: Flag = {
   description:
     'Skip unreachable agents, and unreachable servers as long as the others keep quorum. Skipped hosts are listed and do not count as failures.',
 };
+
+/** For commands that destroy data. */
+export const confirm: Flag = {
+  flags: '--confirm <cluster>',
+  description: 'The name of the cluster, for use without a terminal.',
+};

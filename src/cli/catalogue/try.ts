@@ -6,10 +6,8 @@ export const tryCommand: CatalogueEntry = {
   details:
     'Needs only Docker. The containers run systemd and sshd, and fleet installs k3s on them as on any machine. It adds the ' +
     'cluster to your kubeconfig, and writes an inventory for all other commands. Running it again starts stopped machines and applies ' +
-    'the inventory; higher counts add machines. `fleet try down` removes the cluster and all its resources.',
-  arguments: [
-    { name: '[down]', description: 'Remove the cluster, from any directory.', completes: ['down'] },
-  ],
+    'the inventory; higher counts add machines.',
+  arguments: [{ name: '[down]', description: 'Remove the cluster instead.' }],
   groups: ['output'],
   flags: [
     { flags: '--servers <number>', description: 'Number of servers: 1, 3 or 5. Default: 1.' },
@@ -37,11 +35,19 @@ export const tryCommand: CatalogueEntry = {
       description: 'Timeout for a machine to start and accept SSH: `300` (seconds) or `10m`. Default: 2m.',
     },
   ],
+  usual: ['servers', 'agents', 'k3s-version', 'name'],
   examples: [
-    'fleet try',
-    'fleet try --servers 3 --agents 2',
-    'fleet try --k3s-version latest',
-    'fleet try --from airgap --name offline',
-    'fleet try down',
+    ['Create a cluster of one server', 'fleet try'],
+    ['Create a highly available cluster with two agents', 'fleet try --servers 3 --agents 2'],
+  ],
+  subcommands: [
+    {
+      name: 'down',
+      summary: 'Remove the test cluster, from any directory',
+      groups: ['output'],
+      flags: [{ flags: '--name <name>', description: 'The cluster name. Default: fleet-try.' }],
+      usual: ['name'],
+      examples: [['Remove the cluster and all its resources', 'fleet try down']],
+    },
   ],
 };

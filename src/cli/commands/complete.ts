@@ -1,8 +1,16 @@
 import { existsSync } from 'node:fs';
 import type { Argument, StandaloneCommand } from '../command.ts';
-import { commands, findCommand, flagsOf } from '../commands.ts';
+import {
+  actionOf,
+  commands,
+  findCommand,
+  findSubcommand,
+  flagsOf,
+  offeredFlags,
+  ownFlagsOf,
+} from '../commands.ts';
 import { exit } from '../exit-codes.ts';
-import { type Flag, flagGroups, flagName, takesValue } from '../flags.ts';
+import { type Flag, flagName, takesValue } from '../flags.ts';
 
 /**
  * Prints one word per line, with its description after a tab. `:file` and `:folder` make the shell complete paths. A shell that
@@ -24,7 +32,10 @@ export async function completions(words: readonly string[]): Promise<readonly Ca
   const current = words.at(-1) ?? '';
   const before = words.slice(0, -1);
   if (before.includes('--')) return [];
-  const known = flagsOf(findCommand(operandsOf(before)[0] ?? ''));
+  const [name, ...operands] = operandsOf(before);
+  const command = findCommand(name ?? '');
+  const subcommand = command && findSubcommand(command, operands[0]);
+  const known = command === undefined ? flagsOf(undefined) : offeredFlags(subcommand ?? command);
   const last = before.at(-1);
   const flag = last === undefined ? undefined : known.find((one) => matches(one, last));
   if (flag !== undefined && takesValue(flag))
@@ -42,18 +53,19 @@ export async function completions(words: readonly string[]): Promise<readonly Ca
       known.map((one) => [`--${flagName(one)}`, one.description]),
     );
   }
-  const [name, ...operands] = operandsOf(before);
   if (name === undefined) return startingWith(current, commandCandidates());
-  const argument = findCommand(name)?.arguments[operands.length];
+  if (operands.length === 0 && command?.subcommands.length)
+    return startingWith(current, subcommandCandidates(name));
+  const argument =
+    subcommand === undefined
+      ? command?.arguments[operands.length]
+      : subcommand.arguments[operands.length - 1];
   return startingWith(current, await valuesOf(argument?.completes, before));
 }
 
 /** The words that are neither flags nor their values. */
 function operandsOf(words: readonly string[]): string[] {
-  const everyFlag = [
-    ...commands.flatMap((command) => command.flags),
-    ...Object.values(flagGroups).flat(),
-  ] as Flag[];
+  const everyFlag = [...commands.flatMap(ownFlagsOf), ...flagsOf(undefined)];
   return words.filter((word, index) => {
     if (word.startsWith('-')) return false;
     const previous = words[index - 1];
@@ -80,6 +92,8 @@ async function valuesOf(
       return [[`:${completes}`]];
     case 'command':
       return commandCandidates();
+    case 'subcommand':
+      return subcommandCandidates(operandsOf(before).at(-1));
     case 'pattern':
       return (await import('../inventory-names.ts')).inventoryNames(before);
     case 'cluster':
@@ -102,6 +116,10 @@ async function valuesOf(
 
 function commandCandidates(): readonly Candidate[] {
   return commands.filter((command) => command.hidden !== true).map(({ name, summary }) => [name, summary]);
+}
+
+function subcommandCandidates(name = ''): readonly Candidate[] {
+  return findCommand(name)?.subcommands.map((sub) => [actionOf(sub), sub.summary]) ?? [];
 }
 
 function startingWith(current: string, candidates: readonly Candidate[]): readonly Candidate[] {

@@ -1,19 +1,23 @@
 import { stringify } from 'yaml';
-import { usageError } from '../../core/errors.ts';
+import { type FleetError, usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
 import { indent } from '../../core/wording.ts';
 import { allVariables, type VariableInfo, variableInfo } from '../../k3s/inventory/variables.ts';
-import { type Explanation, explanations } from '../../k3s/preflight/explanations.ts';
+import { explanations } from '../../k3s/preflight/explanations.ts';
 import { checks } from '../../k3s/preflight/finding.ts';
 import type { Palette } from '../../ui/color.ts';
+import { errorCodes } from '../../ui/error-codes/error-codes.ts';
+import { checkText, errorText } from '../../ui/explanation-text.ts';
 import { safeJson } from '../../ui/json.ts';
 import { type ShownSchema, typeWords, valueWords } from '../../ui/schema-words.ts';
 import { definitionLines } from '../../ui/table.ts';
+import { paragraph } from '../../ui/wrap-words.ts';
 import type { RunCommand } from '../command.ts';
-import { exit } from '../exit-codes.ts';
+import { findCommand } from '../commands.ts';
+import { type ExitCode, exit } from '../exit-codes.ts';
 import { variableTexts } from '../variable-texts.ts';
 
-/** Explains a variable of the inventory or a check of `fleet check`, or lists all variables. */
+/** Explains an error code, a variable of the inventory or a check of `fleet check`, or lists all variables. */
 export const explain: RunCommand = async ({ arguments: [name], settings, console }) => {
   const isJson = settings.output === 'json';
   const palette = console.outPalette;
@@ -22,37 +26,37 @@ export const explain: RunCommand = async ({ arguments: [name], settings, console
     console.result(isJson ? safeJson(allVariables(), 2) : definitionLines(rows, palette).join('\n'));
     return exit.ok;
   }
-  const check = checks.find((one) => one === name);
-  if (check !== undefined) {
-    const explanation = explanations[check];
-    console.result(isJson ? safeJson({ name, ...explanation }, 2) : checkText(name, explanation, palette));
+  const show = (json: unknown, text: string): ExitCode => {
+    console.result(isJson ? safeJson(json, 2) : text);
     return exit.ok;
-  }
+  };
+  const showCheck = (check: (typeof checks)[number]): ExitCode =>
+    show({ name: check, ...explanations[check] }, checkText(check, explanations[check], palette));
+  const check = checks.find((one) => one === name);
+  if (check !== undefined) return showCheck(check);
   const info = variableInfo(name);
-  if (info === undefined) {
-    const near = nearest(name, [...allVariables().map((one) => one.name), ...checks]);
-    throw usageError({
-      code: 'VARIABLE_UNKNOWN',
-      message: `${JSON.stringify(name)} is not a fleet setting`,
-      fix:
-        near === undefined
-          ? 'See `fleet explain` for all of them.'
-          : `Did you mean \`fleet explain ${near}\`?`,
-    });
-  }
-  console.result(isJson ? safeJson(info, 2) : variableText(info, palette));
-  return exit.ok;
+  if (info !== undefined) return show(info, variableText(info, palette));
+  const error = errorCodes.find(({ code }) => code === name.toUpperCase());
+  if (error !== undefined) return show(error, errorText(error, palette));
+  // `fleet check --all` reports checks as codes.
+  const coded = checks.find((one) => one === name.toLowerCase().replaceAll('_', '-'));
+  if (coded !== undefined) return showCheck(coded);
+  throw unknownName(name);
 };
 
-function checkText(name: string, { seen, why, fix }: Explanation, palette: Palette): string {
-  return [
-    `${palette.bold(name)} ${palette.dim('(a check of fleet check)')}`,
-    `  ${seen}`,
-    '',
-    `  Why it matters: ${why}`,
-    '',
-    `  What to do: ${fix}`,
-  ].join('\n');
+function unknownName(name: string): FleetError {
+  const names = [...allVariables().map((one) => one.name), ...checks];
+  const codes = errorCodes.map(({ code }) => code);
+  const near = nearest(name, name === name.toUpperCase() ? [...codes, ...names] : [...names, ...codes]);
+  const meant = findCommand(name) === undefined ? near && `explain ${near}` : `help ${name}`;
+  return usageError({
+    code: 'VARIABLE_UNKNOWN',
+    message: `${JSON.stringify(name)} is not a fleet setting, check or error code`,
+    fix:
+      meant === undefined
+        ? 'See `fleet explain` for all variables, and `fleet doc` for steps.'
+        : `Did you mean \`fleet ${meant}\`?`,
+  });
 }
 
 /** The scope of a variable as shown to users. */
@@ -77,7 +81,7 @@ function variableText(info: VariableInfo, palette: Palette): string {
   const { example } = info;
   return [
     `${palette.bold(info.name)} ${palette.dim(`(${variableType(info)})`)}`,
-    indent(info.description, '  '),
+    ...paragraph(info.description, '  '),
     '',
     `  For: ${scopeWords[info.scope]}`,
     ...(info.default === undefined ? [] : [`  Default: ${valueWords(info.default) || 'empty'}`]),

@@ -11,9 +11,12 @@ const inventoryFlags = {
   agent: '--agent',
   k3sVersion: '--k3s-version',
   token: '--token',
+  noToken: '--no-token',
   tokenFromEnv: '--token-from-env',
   clusterName: '--cluster-name',
 };
+
+export const ignoreAdvice = 'Add .fleet/ to .gitignore: fleet writes journals and rotated tokens there.';
 
 /** The manual setup on each platform. */
 const next = {
@@ -53,6 +56,7 @@ export async function writePipeline(
   }
   await saveFile({ kind: 'save', path, content: pipeline(platform), mode: '0644' });
   console.note(`Wrote ${path}.`);
+  console.note(ignoreAdvice);
   console.note(`Next: add known_hosts and the fleet package to the repository, then ${settings}`);
   return exit.ok;
 }

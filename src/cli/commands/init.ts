@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { asFleetErrors, usageError } from '../../core/errors.ts';
 import { packageRoot } from '../../core/package-root.ts';
 import { saveFile } from '../../engine/actions/save.ts';
@@ -21,7 +21,15 @@ import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 import type { OwnFlags } from '../flags.ts';
 import { ask, canAsk } from '../prompt.ts';
-import { writePipeline } from './init-pipeline.ts';
+import { ignoreAdvice, writePipeline } from './init-pipeline.ts';
+
+type Token = FirstInventory['token'];
+
+const tokenNotes: Readonly<Record<Token['from'], string>> = {
+  text: 'Do not commit it. For git, leave the token out: --no-token or --token-from-env.',
+  environment: 'Set FLEET_TOKEN to the token of the cluster for every run.',
+  server: 'It has no token, so it can be committed: the first server generates one.',
+};
 
 /** Writes an inventory from flags or prompts; with --ci, a pipeline instead. */
 export const init: RunCommand = async ({ flags, console }) => {
@@ -35,7 +43,8 @@ export const init: RunCommand = async ({ flags, console }) => {
       fix: 'Choose another name with --out, or overwrite it with --force.',
     });
   }
-  const given = flags.list('server').length > 0 ? fromFlags(flags) : await fromPrompts(flags);
+  const token = tokenFrom(flags, path);
+  const given = flags.list('server').length > 0 ? fromFlags(flags, token) : await fromPrompts(flags, token);
   const { version, note } = await pinned(given.version, flags);
   const desired = { ...given, version };
   const schema = await readFile(join(packageRoot(), 'schemas', 'inventory.schema.json'), 'utf8');
@@ -45,11 +54,13 @@ export const init: RunCommand = async ({ flags, console }) => {
     content: schema,
     mode: '0644',
   });
-  // Not readable by others, because it contains the token.
+  // Not readable by others, because it may contain the token.
   await saveFile({ kind: 'save', path, content: firstInventory(desired), mode: '0600' });
   const nodes = desired.servers.length + desired.agents.length;
   const secret = desired.token.from === 'text' ? ", readable by you alone: it holds the cluster's token" : '';
   console.note(`Wrote ${path} for ${nodes} node${nodes === 1 ? '' : 's'}${secret}.`);
+  console.note(tokenNotes[token.from]);
+  console.note(ignoreAdvice);
   if (note !== undefined) console.note(note);
   console.note(
     `Editors with yaml-language-server validate it against ${editorSchemaFile}: keep both files in one directory.`,
@@ -84,17 +95,17 @@ async function pinned(
   }
 }
 
-function fromFlags(flags: OwnFlags): FirstInventory {
+function fromFlags(flags: OwnFlags, token: Token): FirstInventory {
   return checked({
     servers: flags.list('server').flatMap(splitList).map(parseMachine),
     agents: flags.list('agent').flatMap(splitList).map(parseMachine),
     version: flags.text('k3sVersion') ?? 'stable',
-    token: tokenFrom(flags),
-    context: flags.text('clusterName') ?? 'k3s-ansible',
+    token,
+    context: flags.text('clusterName'),
   });
 }
 
-async function fromPrompts(flags: OwnFlags): Promise<FirstInventory> {
+async function fromPrompts(flags: OwnFlags, token: Token): Promise<FirstInventory> {
   if (!canAsk()) {
     throw usageError({
       code: 'MISSING_ARGUMENT',
@@ -105,17 +116,34 @@ async function fromPrompts(flags: OwnFlags): Promise<FirstInventory> {
   const servers = await askMachines('Servers, as user@host, separated by spaces (one, three or five)');
   const agents = await askMachines('Agents, likewise (none: press Enter)');
   const version = flags.text('k3sVersion') ?? (await ask('k3s version or channel', 'stable'));
-  const context = flags.text('clusterName') ?? (await ask('Name of the kubeconfig context', 'k3s-ansible'));
-  return checked({ servers, agents, version, token: tokenFrom(flags), context });
+  const context =
+    flags.text('clusterName') ?? ((await ask('Name of the cluster (the default: press Enter)')) || undefined);
+  return checked({ servers, agents, version, token, context });
 }
 
 async function askMachines(question: string) {
   return splitList(await ask(question)).map(parseMachine);
 }
 
-function tokenFrom(flags: OwnFlags): FirstInventory['token'] {
+/** In a git repository a token is written only on request: one `git add` would publish it. */
+function tokenFrom(flags: OwnFlags, path: string): Token {
+  const text = flags.text('token');
+  if (flags.has('noToken') && (text !== undefined || flags.has('tokenFromEnv'))) {
+    throw usageError({
+      code: 'FLAG_MEANINGLESS',
+      message: `--no-token cannot be combined with ${text === undefined ? '--token-from-env' : '--token'}`,
+      fix: 'Leave one of them out.',
+    });
+  }
   if (flags.has('tokenFromEnv')) return { from: 'environment' };
-  return { from: 'text', text: flags.text('token') ?? randomBytes(32).toString('hex') };
+  if (text !== undefined) return { from: 'text', text };
+  if (flags.has('noToken') || isInGitRepository(resolve(path))) return { from: 'server' };
+  return { from: 'text', text: randomBytes(32).toString('hex') };
+}
+
+function isInGitRepository(path: string): boolean {
+  const folder = dirname(path);
+  return folder !== path && (existsSync(join(folder, '.git')) || isInGitRepository(folder));
 }
 
 function checked(desired: FirstInventory): FirstInventory {

@@ -28,7 +28,7 @@ export const rotate: RunCommand = async (invocation) => {
       fix: 'Leave it out, or run fleet rotate ca.',
     });
   }
-  return actionNamed('rotate', subjects, name, 'rotate ')(invocation);
+  return actionNamed('rotate', subjects, name)(invocation);
 };
 
 function token(invocation: Invocation): Promise<ExitCode> {

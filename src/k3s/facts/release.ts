@@ -2,6 +2,7 @@ import { FleetError } from '../../core/errors.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { fetchText } from '../../engine/http/download.ts';
 import { parseChannels, releaseOn } from '../rules/channels.ts';
+import { exampleVersion } from '../rules/example-version.ts';
 import type { Stop } from '../rules/upgrade-path.ts';
 import { compareVersions, isChannel, type K3sVersion, mustParseVersion } from '../rules/version.ts';
 import { airgapFolder, releaseFolders } from './airgap-folder.ts';
@@ -62,7 +63,7 @@ async function newestIn(folder: string, channel: string, stop?: Stop): Promise<K
     code: 'CHANNEL_OFFLINE',
     message: `airgap_dir ${folder} has no release for the channel ${channel}: it has ${found}`,
     where: { file: folder },
-    fix: 'Set k3s_version to a version that airgap_dir contains, e.g. v1.33.4+k3s1.',
+    fix: `Set k3s_version to a version that airgap_dir contains, e.g. ${exampleVersion}.`,
     blame: 'usage',
   });
 }

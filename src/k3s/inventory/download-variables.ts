@@ -1,5 +1,6 @@
 import { Type } from '@sinclair/typebox';
 import { flagOr, number, scalar, seconds, text } from '../../ansible/inventory/variable-kinds.ts';
+import { exampleMinor } from '../rules/example-version.ts';
 
 /** Where k3s publishes its install script. */
 export const officialInstallUrl = 'https://get.k3s.io';
@@ -47,8 +48,7 @@ export const downloadVariables = {
   channels_url: text({
     scope: 'control',
     default: 'https://update.k3s.io/v1-release/channels',
-    description:
-      'The URL of the channel server, which resolves a channel or minor version (`stable`, `v1.33`) to a k3s version.',
+    description: `The URL of the channel server, which resolves a channel or minor version (\`stable\`, \`${exampleMinor}\`) to a k3s version.`,
   }),
   binary_source: text({
     scope: 'node',

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { usageError } from '../../core/errors.ts';
+import { exampleMinor, exampleVersion } from '../rules/example-version.ts';
 
 /** An SSH destination as the user wrote it. */
 export interface Machine {
@@ -12,8 +13,11 @@ export interface FirstInventory {
   readonly servers: readonly Machine[];
   readonly agents: readonly Machine[];
   readonly version: string;
-  readonly token: { readonly from: 'text'; readonly text: string } | { readonly from: 'environment' };
-  readonly context: string;
+  readonly token:
+    | { readonly from: 'text'; readonly text: string }
+    | { readonly from: 'environment' | 'server' };
+  /** Without it, the cluster is named after the inventory file. */
+  readonly context: string | undefined;
 }
 
 /** `debian@10.0.0.1:2222`, `[fd00::1]:22`, `fd00::1`, `node1.lan`. @throws FleetError (usage) */
@@ -66,18 +70,6 @@ export function firstInventory(desired: FirstInventory): string {
       const name = isAddress ? `${role}${index + 1}` : scalar(machine.host);
       return [`        ${name}:`, ...vars.map((line) => `          ${line}`)];
     });
-  const token =
-    desired.token.from === 'text'
-      ? [
-          '    # The secret that nodes join with (fleet rotate token makes another). Keep this file private, or move the value to',
-          "    # a vault (ansible-vault encrypt_string) or to the environment (\"{{ lookup('env', 'FLEET_TOKEN') }}\").",
-          `    token: ${scalar(desired.token.text)}`,
-        ]
-      : [
-          '    # The secret that nodes join with, from the environment. Set FLEET_TOKEN once and for all, for example',
-          '    # to the output of: openssl rand -hex 32',
-          `    token: "{{ lookup('env', 'FLEET_TOKEN') }}"`,
-        ];
   return `${[
     `# yaml-language-server: $schema=./${editorSchemaFile}`,
     '---',
@@ -99,18 +91,20 @@ export function firstInventory(desired: FirstInventory): string {
       ? ['    # Who logs in; sudo (or doas) makes it root.', '    # ansible_user: debian']
       : ['    # Who logs in; sudo (or doas) makes it root.', `    ansible_user: ${scalar(sharedUser)}`]),
     '',
-    '    # A version (v1.33.1+k3s1), a minor (v1.33: its newest) or a channel (stable, latest). Change it and run',
+    `    # A version (${exampleVersion}), a minor (${exampleMinor}: its newest) or a channel (stable, latest). Change it and run`,
     '    # fleet up again for a rolling upgrade. With a minor or a channel, any fleet up may upgrade.',
     `    k3s_version: ${scalar(desired.version)}`,
     '',
-    ...token,
+    ...tokenLines(desired.token),
     '',
     '    # Where the API is reached: by agents, by other servers and by your kubectl. A name or address of a load',
     '    # balancer, else the first server.',
     `    api_endpoint: "{{ hostvars[groups['server'][0]]['ansible_host'] | default(groups['server'][0]) }}"`,
     '',
-    '    # The name of this cluster in ~/.kube/config.',
-    `    cluster_context: ${scalar(desired.context)}`,
+    '    # The name of this cluster, also in ~/.kube/config. Default: shop for shop.yml, k3s-ansible for inventory.yml.',
+    desired.context === undefined
+      ? '    # cluster_context: home'
+      : `    cluster_context: ${scalar(desired.context)}`,
     '',
     '    # Extra flags of k3s, and its config file.',
     '    # extra_server_args: --disable traefik',
@@ -118,6 +112,29 @@ export function firstInventory(desired: FirstInventory): string {
     '    # server_config_yaml: |',
     '    #   write-kubeconfig-mode: "0600"',
   ].join('\n')}\n`;
+}
+
+function tokenLines(token: FirstInventory['token']): string[] {
+  const fromEnvironment = `"{{ lookup('env', 'FLEET_TOKEN') }}"`;
+  switch (token.from) {
+    case 'text':
+      return [
+        '    # The secret that nodes join with (fleet rotate token makes another). Keep this file private, or move the value to',
+        `    # a vault (ansible-vault encrypt_string) or to the environment (${fromEnvironment}).`,
+        `    token: ${scalar(token.text)}`,
+      ];
+    case 'environment':
+      return [
+        '    # The secret that nodes join with, from the environment. Set FLEET_TOKEN once and for all, for example',
+        '    # to the output of: openssl rand -hex 32',
+        `    token: ${fromEnvironment}`,
+      ];
+    case 'server':
+      return [
+        '    # The first server generates the secret that nodes join with, and fleet reads it from there. A restore on new',
+        '    # machines needs it: fleet snapshot get downloads it with each snapshot.',
+      ];
+  }
 }
 
 /** A YAML scalar that reads back as the same text. JSON strings are YAML. */

@@ -6,6 +6,7 @@ import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
 import { parseApiEndpoint } from '../rules/api-endpoint.ts';
 import { splitAssignment } from '../rules/env-file.ts';
+import { exampleVersion } from '../rules/example-version.ts';
 import type { NodeMarks } from '../rules/node-marks.ts';
 import type { Chart } from './charts/chart.ts';
 import { type MaintenanceWindow, parseMaintenanceWindow } from './maintenance-window.ts';
@@ -321,7 +322,7 @@ function missingVersion(host: string): never {
   throw usageError({
     code: 'K3S_VERSION_MISSING',
     message: 'k3s_version is not set',
-    fix: 'Set it in the vars of the cluster, e.g. "k3s_version: v1.33.4+k3s1" or "k3s_version: stable".',
+    fix: `Set it in the vars of the cluster, e.g. "k3s_version: ${exampleVersion}" or "k3s_version: stable".`,
     host,
   });
 }

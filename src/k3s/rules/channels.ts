@@ -1,4 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
+import { exampleVersion } from './example-version.ts';
 import { compareVersions, type K3sVersion, mustParseVersion } from './version.ts';
 
 /** The release that each channel points to. @see https://docs.k3s.io/upgrades/manual#release-channels */
@@ -33,7 +34,7 @@ export function releaseOn(channels: Channels, channel: string): K3sVersion {
   throw new FleetError({
     code: 'CHANNEL_UNKNOWN',
     message: `there is no channel ${channel}`,
-    fix: `Give an exact version, e.g. v1.33.4+k3s1, or one of the channels ${[...channels.keys()].slice(0, 8).join(', ')}.`,
+    fix: `Give an exact version, e.g. ${exampleVersion}, or one of the channels ${[...channels.keys()].slice(0, 8).join(', ')}.`,
   });
 }
 

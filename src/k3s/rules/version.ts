@@ -1,5 +1,6 @@
 import semver from 'semver';
 import { type Problem, usageError } from '../../core/errors.ts';
+import { exampleMinor, exampleVersion } from './example-version.ts';
 
 /**
  * A k3s release: `vMAJOR.MINOR.PATCH[-rcN]+k3sN`. semver calls `+k3sN` build metadata and ignores it when ordering
@@ -40,7 +41,7 @@ export function versionProblem(text: string): Problem {
     message: `${JSON.stringify(text)} is not a k3s version`,
     fix: /^v?\d+\.\d+\.\d+(?:[-_. ]k3s\d+)?$/.test(text)
       ? `k3s versions end in +k3sN: perhaps v${text.replace(/^v|[-_. ]k3s\d+$/g, '')}+${/k3s\d+$/.exec(text)?.[0] ?? 'k3s1'}.`
-      : 'Write a published version, e.g. v1.33.4+k3s1, or a channel: stable, latest, v1.33.',
+      : `Write a published version, e.g. ${exampleVersion}, or a channel: stable, latest, ${exampleMinor}.`,
   };
 }
 

@@ -1,7 +1,9 @@
-/** Message and fix of the codes whose texts are built at run time and cannot be read from the sources. */
-export const errorTexts: Readonly<Record<string, { readonly message?: string; readonly fix?: string }>> = {
+import { exampleMinor, exampleVersion } from '../../k3s/rules/example-version.ts';
+
+/** The meaning and the fix of codes whose texts are built at run time, or say too little without their values. */
+export const writtenTexts: Readonly<Record<string, { readonly message?: string; readonly fix?: string }>> = {
   ADDON_NOT_RUNNING: {
-    message: 'k3s add-ons are not running, or are still starting.',
+    message: 'k3s add-ons cannot run, or no node can run CoreDNS.',
     fix: 'Inspect the pods that the warning names: kubectl describe pods -n kube-system POD.',
   },
   ADDRESS_TWICE: { message: 'Two hosts of the inventory have the same address.' },
@@ -15,16 +17,25 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
   BECOME_FAILED: {
     fix: 'Run the command that the error shows as the login user on the host, and allow it there.',
   },
+  CA_NOT_TRUSTED: {
+    message: 'Custom CAs do not chain to the current root CA of the cluster.',
+    fix: 'Issue the new CAs from that root, or cross-sign the new root with it: see docs/certificates.md.',
+  },
   CERTIFICATE_ENDS: { message: 'Certificates of a node expire within 30 days, or have expired.' },
+  CHANNEL_REFUSED: { message: 'The SSH server of a host did not start another session.' },
   CHART_INVALID: { fix: 'Correct the file of the local chart that the error names.' },
   CHART_NOT_FOUND: {
     message: 'A Helm chart or its version is not in the repository.',
     fix: 'Check its name and version.',
   },
+  CHART_SETTING: { message: 'An entry of `charts` is not valid.' },
   CLUSTERS_OVERLAP: {
+    message: 'Two clusters use the same address or name.',
     fix: 'Change the address or name in one of the clusters, unless they are in separate networks.',
   },
   CLUSTER_MAY_BE_AWAY: { message: 'No reachable server has a cluster, but an unreachable one may have it.' },
+  COMMAND_FAILED: { message: 'A command on a host exited with an error.' },
+  CONFIG_YAML: { message: 'A variable that holds a k3s config file is not a valid one.' },
   CONNECTION_SETTING_INVALID: {
     message: 'A connection variable has an invalid value.',
     fix: 'Correct the variable that the error names.',
@@ -33,7 +44,15 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
     message: 'A connection was dropped and is being retried.',
     fix: 'No action is needed unless it happens often.',
   },
-  DOWNLOAD_FAILED: { fix: 'Check the address, the network and HTTPS_PROXY.' },
+  CONTEXT_TAKEN: {
+    message: 'The kubeconfig has a context of this name for another cluster.',
+    fix: 'Set cluster_context to another name, or delete the context if the other cluster is gone.',
+  },
+  DOCKER_FAILED: { message: 'A Docker command of `fleet try` failed.' },
+  DOWNLOAD_FAILED: {
+    message: 'A file could not be downloaded.',
+    fix: 'Check the address, the network and HTTPS_PROXY.',
+  },
   EXCESS_ARGUMENT: { fix: 'See `fleet help COMMAND`.' },
   FILE_ABSENT: { fix: 'Correct the path, unless fleet runs on another machine.' },
   FILE_REFUSED: { fix: 'Free some space or change the permissions, then run the same command again.' },
@@ -45,7 +64,41 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
     message: "A host is in the cluster's group, but is neither a server nor an agent.",
     fix: 'Add it to the server or agent group, or remove it from the cluster group.',
   },
+  HOST_UNREACHABLE: { message: 'fleet cannot open an SSH connection to a host, or has lost it.' },
+  IMAGE_NOT_FOUND: { message: 'A registry does not have a container image, or denies access to it.' },
+  INI_QUOTES: {
+    message: 'A quote in an INI inventory is not closed.',
+    fix: 'Close the quote, or escape it with a backslash.',
+  },
+  INI_SECTION: {
+    message: 'A section header in an INI inventory is not valid.',
+    fix: 'Write [name], [name:vars] or [name:children], without spaces.',
+  },
+  INI_VARIABLE: {
+    message: 'A variable in an INI inventory is not written as name=value.',
+    fix: 'Write name=value without spaces.',
+  },
+  INSTALL_SCRIPT_WRONG: { message: 'The k3s install script is not the expected file.' },
+  INVENTORY_GROUP_SKIPPED: {
+    message: 'A key of the inventory is in the place of a group but is not a dict, so it is skipped.',
+    fix: 'Move variables below "vars:" of a group, or remove the key.',
+  },
+  INVENTORY_GROUP_UNKNOWN: {
+    message: 'An INI inventory refers to a group that no section defines.',
+    fix: 'Add the section, or correct the name.',
+  },
+  INVENTORY_LEVEL: {
+    message: 'A key such as "hosts:" or "vars:" is at the wrong level of a YAML inventory.',
+    fix: 'Put it below a group, such as "all:" or "k3s_cluster:".',
+  },
   INVENTORY_NAME: { fix: 'Correct the name of the host or group in that line.' },
+  INVENTORY_OBJECT: {
+    message: 'An inventory object that was passed to the library contains a value that is not plain data.',
+  },
+  INVENTORY_PLUGIN: {
+    message: 'The file configures an inventory plugin of Ansible, which fleet cannot run.',
+    fix: 'Write its result to a file: ansible-inventory -i FILE --list --yaml > inventory.yml',
+  },
   INVENTORY_PROGRAM_ANSWER: {
     message: 'An inventory program printed something other than one JSON object of groups.',
   },
@@ -53,8 +106,33 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
     message: 'An inventory program could not be run, failed or took too long.',
     fix: 'Run it with --list by hand.',
   },
-  K3S_SETTING: { fix: 'Correct the setting at that position; the error lists the values that k3s accepts.' },
-  LEFT_OUT: { fix: 'Make the host reachable, then run the same command again.' },
+  INVENTORY_RANGE: { message: 'A range of hosts in the inventory is not valid.' },
+  INVENTORY_SHAPE: {
+    message: 'A YAML inventory, or a group in it, does not have the expected structure.',
+    fix: 'Write a dict of groups, each with "hosts:", "children:" or "vars:".',
+  },
+  INVENTORY_TERRAFORM: { message: 'The inventory is a file of Terraform.' },
+  JUMP_REFUSED: {
+    message: 'A jump host does not allow forwarding to the host.',
+    fix: 'Allow forwarding on the jump host: AllowTcpForwarding and PermitOpen in its sshd_config.',
+  },
+  K3S_NETWORK: { message: 'The pod, service or node addresses of the cluster do not fit together.' },
+  K3S_SETTING: {
+    message: 'A k3s flag or config key has a name or a value that k3s does not accept.',
+    fix: 'Correct the setting at that position; the error lists the values that k3s accepts.',
+  },
+  K3S_VERSION_FORM: {
+    fix: `Write a version such as ${exampleVersion}, a minor version such as "${exampleMinor}", or a channel.`,
+  },
+  KEY_UNSUPPORTED: {
+    message: 'The private key is on a FIDO token, which the built-in SSH client cannot use.',
+    fix: 'Set ssh_transport: openssh.',
+  },
+  LEFT_BEHIND: { message: 'Files, devices or processes remain on a host after k3s was uninstalled.' },
+  LEFT_OUT: {
+    message: 'A host was skipped because it is unreachable.',
+    fix: 'Make the host reachable, then run the same command again.',
+  },
   LIMIT_MEANINGLESS: {
     message:
       'A removal, a restore or a rotation of the token, the CAs or the encryption keys cannot be limited to some hosts.',
@@ -91,9 +169,15 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
     fix: 'To delete the data of that server, run: fleet reset --limit HOST.',
     message: 'A server runs a separate SQLite cluster, while the others form an etcd cluster.',
   },
+  PLAN_STALE: {
+    message:
+      'The hosts, the inventory or its files have changed since the plan was saved. Nothing was changed.',
+  },
+  PLAYBOOK_DUPLICATE_KEY: { message: 'A key is written twice in one mapping.' },
   PLAYBOOK_FILE_MISSING: { fix: 'Check the path. The error lists the folders that were searched.' },
   PLAYBOOK_HANDLER_UNKNOWN: { fix: 'Correct the name in notify, or add the handler.' },
   PLAYBOOK_KEY_UNKNOWN: { fix: 'Correct the key; the error suggests a similar one.' },
+  PLAYBOOK_NOT_A_LIST: { message: 'A playbook must be a list of plays.' },
   PLAYBOOK_ROLE_MISSING: { fix: 'Check the name of the role, or install it beside the playbook.' },
   PLAYBOOK_SETTING: {
     message:
@@ -104,6 +188,8 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
   PLAYBOOK_STEP_UNKNOWN: { fix: 'See `fleet doc` for all steps.' },
   PLAYBOOK_TASK: { fix: 'Write a task as `- name: …` with its step below.' },
   PLAYBOOK_TASKS_NOT_A_LIST: { fix: 'Begin each task with a dash.' },
+  PLAYBOOK_TEMPLATE: { message: 'A Jinja template in a playbook is not valid.' },
+  PLAYBOOK_TWO_DOCUMENTS: { fix: 'Split the file, or remove the second "---".' },
   PREFLIGHT: {
     message: 'A check of `fleet check` has found a problem that does not prevent k3s from starting.',
     fix: 'See docs/reference/preflight.md.',
@@ -117,14 +203,22 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
     message: 'A step refuses to change a host. The message says why.',
     fix: 'Follow the fix that the error shows.',
   },
+  ROLLED_BACK: {
+    message:
+      'k3s did not become ready on a node after a change or an upgrade, so fleet restored the previous files and version there.',
+    fix: 'Correct the line of the inventory that the error names, then run the same command again.',
+  },
+  RPM_METADATA: { message: 'The metadata of an RPM repository cannot be used.' },
   SCRIPT_UNSENDABLE: { fix: 'Report it: this is a bug in fleet.' },
   SELINUX_PACKAGES: {
+    message: 'The k3s SELinux policy or one of its dependencies is not in the RPM repositories.',
     fix: 'Name repositories that have the packages with --rpm-repo, or check --selinux-url.',
   },
   SELINUX_POLICY_READ_ONLY: {
     fix: 'Install k3s-selinux with rpm-ostree or transactional-update, and reboot. The error has the command.',
   },
   SERVER_COUNT: { message: 'With this number of servers, the etcd quorum does not survive a failure.' },
+  SIGN_KEY: { message: 'A key for signing or verifying a bundle is not in a supported format.' },
   SSH_OPTION_IGNORED: {
     message: 'An ssh option has no effect on the built-in SSH client.',
     fix: 'Remove it, or use ssh_transport: openssh.',
@@ -134,6 +228,32 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
     fix: 'Correct the line that the error names.',
   },
   STEP_UNKNOWN: { fix: 'See `fleet doc` for all steps.' },
+  TEMPLATE_FAILED: {
+    message: 'A Jinja template failed for the values that it was given.',
+    fix: 'Correct the template or the value.',
+  },
+  TEMPLATE_LIMIT: {
+    message: 'A Jinja template needs too much time or memory.',
+    fix: 'Make the template smaller.',
+  },
+  TEMPLATE_NEEDS_FACTS: {
+    message: 'A Jinja template uses facts of a host that fleet has not connected to.',
+    fix: 'Write a literal value for hosts that are not nodes of the cluster.',
+  },
+  TEMPLATE_NEEDS_MACHINE: {
+    message:
+      'A Jinja template needs a program, an environment variable or a file that --no-programs forbids.',
+    fix: 'Run `fleet validate` without --no-programs where you trust the inventory.',
+  },
+  TEMPLATE_SYNTAX: {
+    message: 'A Jinja template has a syntax error.',
+    fix: 'Correct the template. In YAML, !unsafe before a value keeps its braces.',
+  },
+  TEMPLATE_UNDEFINED: {
+    message: 'A Jinja template uses a variable that is not defined.',
+    fix: 'Define it, correct the name, or write "| default(…)" after it.',
+  },
+  TOO_MANY_UNAVAILABLE: { fix: 'Repair the agents that are not Ready, or raise max_unavailable.' },
   TWO_CLUSTERS: {
     message: 'Servers of the inventory belong to different clusters.',
     fix: 'Run fleet status, then remove or reset the servers of the unwanted cluster.',
@@ -146,6 +266,8 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
     fix: 'Bring them back, or continue without them: fleet up --tolerate-down.',
     message: 'Hosts of the cluster cannot be reached.',
   },
+  UPLOAD_REFUSED: { message: 'A file failed its check on the host, and was not installed.' },
+  VARIABLE_TYPE: { message: 'An inventory variable has a value of the wrong type.' },
   VARIABLE_TYPO: { fix: 'If you meant the suggested variable, correct the name.' },
   VARIABLE_UNKNOWN: { fix: 'See `fleet explain` for all variables.' },
   VAULT_DAMAGED: { message: 'A vault value is incomplete or was changed.' },
@@ -153,17 +275,16 @@ export const errorTexts: Readonly<Record<string, { readonly message?: string; re
     message: 'A vault password file or program cannot be used, or there is no terminal to ask on.',
     fix: 'Check --vault-id and --vault-password-file.',
   },
-  K3S_VERSION_FORM: {
-    fix: 'Write a version such as v1.33.4+k3s1, a minor version such as "v1.33", or a channel.',
+  WAIT_HOPELESS: {
+    message:
+      'A wait cannot succeed any more, for example because k3s exits at each start. The error gives the reason.',
+    fix: 'Correct the cause, then run the same command again.',
   },
-  PLAYBOOK_DUPLICATE_KEY: { message: 'A key is written twice in one mapping.' },
-  PLAYBOOK_NOT_A_LIST: { message: 'A playbook must be a list of plays.' },
-  PLAYBOOK_TWO_DOCUMENTS: { fix: 'Split the file, or remove the second "---".' },
+  WAIT_TIMED_OUT: { message: 'A condition was not met before its deadline.' },
   YAML_SEVERAL_DOCUMENTS: { fix: 'Remove the second "---", or split the file.' },
   YAML_SYNTAX: { fix: 'Check the indentation and the quotes of the line that the error names.' },
   YAML_VALUE: {
     fix: 'Correct the value, or put it into quotes.',
     message: 'A value cannot be read, for example because of an unknown tag.',
   },
-  TOO_MANY_UNAVAILABLE: { fix: 'Repair the agents that are not Ready, or raise max_unavailable.' },
 };

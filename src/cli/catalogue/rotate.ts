@@ -1,0 +1,60 @@
+import type { CatalogueEntry } from '../command.ts';
+import { changeGroups } from './shared.ts';
+
+const wholeCluster = { groups: changeGroups, usual: ['inventory', 'check', 'yes'], without: ['limit'] };
+
+const subcommands: readonly CatalogueEntry[] = [
+  {
+    name: 'certs',
+    summary: 'Renew the certificates and keys of the nodes, and the kubeconfig',
+    groups: changeGroups,
+    usual: ['inventory', 'limit', 'check', 'yes'],
+    examples: [['Renew the certificates of every node', 'fleet rotate certs']],
+  },
+  {
+    name: 'token',
+    summary: 'Generate a new token, and restart every node with it',
+    ...wholeCluster,
+    examples: [['Replace a token that has leaked', 'fleet rotate token']],
+  },
+  {
+    name: 'encryption-keys',
+    summary: 'Encrypt all Secrets with a new key, or for the first time',
+    ...wholeCluster,
+    examples: [['Rotate the key without a prompt', 'fleet rotate encryption-keys --yes']],
+  },
+  {
+    name: 'ca',
+    summary: 'Replace the certificate authorities',
+    details:
+      'The new CAs are signed by the old ones, so that they stay trusted; --path installs custom CAs instead.',
+    ...wholeCluster,
+    flags: [
+      {
+        flags: '--path <folder>',
+        description:
+          'A directory with custom CAs, as for `k3s certificate rotate-ca`: server-ca.crt, server-ca.key and the four other CAs.',
+        completes: 'folder',
+      },
+    ],
+    usual: ['path', ...wholeCluster.usual],
+    examples: [
+      ['Generate new CAs', 'fleet rotate ca'],
+      ['Install custom CAs', 'fleet rotate ca --path ./new-ca'],
+    ],
+  },
+];
+
+export const rotateCommand: CatalogueEntry = {
+  name: 'rotate',
+  summary: 'Rotate certificates, CAs, the token or the encryption keys',
+  details: 'Servers restart one at a time. Except for `certs`, a snapshot is saved first.',
+  arguments: [{ name: '<what>', description: 'certs, token, encryption-keys or ca.' }],
+  groups: changeGroups,
+  subcommands,
+  usual: wholeCluster.usual,
+  examples: [
+    ['Renew the certificates of every node', 'fleet rotate certs'],
+    ['Replace a token that has leaked', 'fleet rotate token'],
+  ],
+};
