@@ -8,7 +8,9 @@ COPY package.json package-lock.json .npmrc ./
 # Without scripts: they would compile what ssh2 can do without, and build fleet before its sources are here.
 RUN npm ci --ignore-scripts
 COPY . .
-RUN npm run build && npm pack --ignore-scripts && mkdir /fleet && tar -xzf fleet-k3s-*.tgz -C /fleet --strip-components 1
+# The image contains this Node, so `fleet licenses` includes it.
+RUN npm run build && node --import tsx scripts/licenses/add-node.ts /usr/local/LICENSE
+RUN npm pack --ignore-scripts && mkdir /fleet && tar -xzf fleet-k3s-*.tgz -C /fleet --strip-components 1
 
 FROM ${DEBIAN}
 RUN export DEBIAN_FRONTEND=noninteractive \

@@ -14,3 +14,13 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: sh .ci/run
+
+  # Everything that fleet bundles is a devDependency: with --omit=dev nothing would be audited.
+  audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with: { node-version: 20 }
+      - run: npm audit --include=dev

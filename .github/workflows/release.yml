@@ -31,23 +31,25 @@ jobs:
       - run: npm run single-file -- ${{ matrix.platform }}
       # An ad hoc signature: without any, Apple's processors start no program.
       - if: runner.os == 'macOS'
-        run: codesign --force --sign - release/fleet-*
+        run: codesign --force --sign - release/fleet-${{ matrix.platform }}
       - name: Start it in an empty folder
         run: |
-          fleet=$(echo "$PWD"/release/fleet-*)
+          fleet=$PWD/release/fleet-${{ matrix.platform }}${{ runner.os == 'Windows' && '.exe' || '' }}
           cd "$(mktemp -d)"
           "$fleet" --version
           "$fleet" init --server 127.0.0.1
           "$fleet" validate
           "$fleet" up --list-steps
           "$fleet" doc service
+          "$fleet" licenses > licenses.txt
+          grep '^Node.js ' licenses.txt
       - if: runner.os != 'Windows'
-        run: cd release && tar -cJf "fleet-$PLATFORM.tar.xz" "fleet-$PLATFORM"
+        run: cd release && tar -cJf "fleet-$PLATFORM.tar.xz" "fleet-$PLATFORM"{,.LICENSES.txt,.cdx.json}
         env:
           PLATFORM: ${{ matrix.platform }}
           XZ_OPT: '-9'
       - if: runner.os == 'Windows'
-        run: cd release && 7z a -tzip -mx=9 fleet-windows-x64.zip fleet-windows-x64.exe
+        run: cd release && 7z a -tzip -mx=9 fleet-windows-x64.zip fleet-windows-x64.{exe,LICENSES.txt,cdx.json}
       - name: It is below 40 MB
         run: test "$(cat release/*.tar.xz release/*.zip 2> /dev/null | wc -c)" -lt 40000000
       - uses: actions/upload-artifact@v4

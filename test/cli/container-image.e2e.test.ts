@@ -16,6 +16,7 @@ import { git } from '../gitops/pipelines/repository.ts';
 /** A user of this machine whom the image does not know. */
 const stranger = 4321;
 const image = `fleet-test-image:${process.pid}`;
+const nodeLicense = 'The licence of the Node of the base image.';
 let folder: string;
 let nodes: FakeFleet;
 
@@ -36,6 +37,7 @@ async function nodeBase(debian: string): Promise<string> {
   const node = await realpath(process.execPath);
   await cp(node, path.join(context, 'node'));
   await cp(path.resolve(node, '../../lib/node_modules/npm'), path.join(context, 'npm'), { recursive: true });
+  await writeFile(path.join(context, 'LICENSE'), nodeLicense);
   const given = [process.env.NODE_EXTRA_CA_CERTS, path.join(process.env.HOME ?? '', '.npmrc')];
   for (const [index, name] of ['authorities', 'npmrc'].entries())
     await writeFile(path.join(context, name), await readFile(given[index] ?? '').catch(() => ''));
@@ -43,6 +45,7 @@ async function nodeBase(debian: string): Promise<string> {
     path.join(context, 'Dockerfile'),
     `FROM ${debian}
 COPY node /usr/local/bin/
+COPY LICENSE /usr/local/
 RUN node --version || { apt-get update -q && apt-get install -y -q --no-install-recommends libatomic1; }
 COPY npm /usr/local/lib/node_modules/npm
 RUN ln -s ../lib/node_modules/npm/bin/npm-cli.js /usr/local/bin/npm
@@ -148,6 +151,17 @@ test('a pipeline gets a shell, in which ssh-keygen and git work for any user', a
         code: 0,
         stdout: `true\n${version}\n`,
       });
+});
+
+test('the licences and the bill of materials include its Node', async () => {
+  const { stdout: text } = await docker('run', '--rm', image, 'licenses');
+  expect(text).toContain(`\nNode.js ${process.versions.node} (MIT)\n`);
+  expect(text).toContain(nodeLicense);
+  expect(text).toMatch(/^ssh2 \S+ \(MIT\)$/m);
+  const { components } = JSON.parse((await docker('run', '--rm', image, 'licenses', '-o', 'json')).stdout);
+  expect(components).toContainEqual(
+    expect.objectContaining({ name: 'node', version: process.versions.node }),
+  );
 });
 
 test('a user who cannot get a name is told which ones can', async () => {

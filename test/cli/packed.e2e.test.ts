@@ -208,6 +208,18 @@ describe('the installed package', () => {
     }
   });
 
+  test('prints its licences, and a bill of materials with the packages whose types it contains', () => {
+    const dist = join(project, 'node_modules/fleet-k3s/dist');
+    expect(installed('licenses')).toEqual({
+      code: 0,
+      out: readFileSync(join(dist, 'LICENSES.txt'), 'utf8'),
+      err: '',
+    });
+    const { components } = JSON.parse(installed('licenses', '--output', 'json').out);
+    const names = components.map(({ group, name }: { group?: string; name: string }) => group ?? name);
+    expect(names).toEqual(expect.arrayContaining(['ssh2', ...readdirSync(join(dist, 'types/packages'))]));
+  });
+
   test('has modules for steps and their tests, with whole types', () => {
     writeFileSync(
       join(project, 'motd.ts'),

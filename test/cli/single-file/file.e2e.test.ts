@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import about from '../../../package.json' with { type: 'json' };
+import { nodes } from '../../../scripts/single-file/nodes.ts';
 import { releasesIn } from '../../airgap/releases-folder.ts';
 import { runCommand } from '../../fleet/docker.ts';
 import { nodeImage } from '../../fleet/image.ts';
@@ -118,6 +119,15 @@ describe('fleet as one file', () => {
     expect(run(person, play)).toMatchObject({ code: 0 });
     expect(readFileSync(note, 'utf8')).toBe('function\n');
     expect(run(person, play).err).toMatch(/Nothing to change/);
+  });
+
+  it("prints the licences, with Node's, that are also beside it for its archive", () => {
+    const text = readFileSync(`${file}.LICENSES.txt`, 'utf8');
+    expect(run(newPerson(), ['licenses'])).toEqual({ code: 0, out: text, err: '' });
+    expect(text).toContain(`\nNode.js ${nodes['linux-x64'].version} (MIT)\n`);
+    expect(text).toContain('- OpenSSL, located at deps/openssl, is licensed as follows');
+    expect(text).toMatch(/^ssh2 \S+ \(MIT\)$/m);
+    expect(run(newPerson(), ['licenses', '-o', 'json']).out).toBe(readFileSync(`${file}.cdx.json`, 'utf8'));
   });
 
   it('leaves options for Node to Node', () => {
