@@ -78,6 +78,8 @@ export interface HostQuery<Value> {
   readonly host?: string;
   /** The step never alters this fact, regardless of its `alters`. For queries that many steps share. */
   readonly isContext?: true;
+  /** Check mode uses the present result even after a change that touches the fact. */
+  readonly isStable?: true;
 }
 
 /** A query that yields the error instead of failing the step. */
@@ -116,6 +118,14 @@ export type Queries<Observed> = { readonly [Name in keyof Observed]: Query<Obser
 /** Queries the step's host. */
 export function ask<Value>(fact: Fact<Value>): HostQuery<Value> {
   return { of: 'host', fact };
+}
+
+/**
+ * Queries the step's host for a step that reads only parts of the fact that neither it nor an earlier change alters, such as the
+ * distribution among the host's facts. Such a query never makes the step "known after apply".
+ */
+export function askStable<Value>(fact: Fact<Value>): HostQuery<Value> {
+  return { of: 'host', fact, isContext: true, isStable: true };
 }
 
 /** Queries the step's host, which may be unreachable. Such a host does not fail the run when the initial facts are gathered. */

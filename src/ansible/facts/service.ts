@@ -164,3 +164,9 @@ function activeOfOpenRc(status: string): string {
   if (/starting/.test(status)) return 'activating';
   return 'inactive';
 }
+
+/** The `touches` of a change to one unit or service, under each name by which a task may query it. */
+export function touchesOfUnit(unit: string): readonly string[] {
+  const name = unit.replace(/\.service$/, '');
+  return [name, `${name}.service`].flatMap((each) => [`service:${each}`, `service:${each} *`]);
+}

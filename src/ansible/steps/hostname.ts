@@ -1,7 +1,9 @@
 import { lines, sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { hostFacts } from '../facts/host.ts';
 import { hostName } from '../facts/host-name.ts';
+import { setupFacts } from '../facts/setup-facts.ts';
 import { anything, argumentsOf, text } from './arguments.ts';
 import { run } from './run-action.ts';
 
@@ -54,7 +56,7 @@ export const hostnameStep = defineStep({
       {
         diff: [{ subject: 'host name', before: inUse === desired ? onDisk : inUse, after: desired }],
         after: { name: { ...observed.name, inUse: desired, onDisk: desired } },
-        touches: ['host:*', 'file:/etc/hostname', 'content:/etc/hostname'],
+        touches: [hostFacts.key, setupFacts.key, 'file:/etc/hostname', 'content:/etc/hostname'],
         result: () => result,
       },
     );

@@ -1,8 +1,9 @@
 import { sh } from '../../core/shell.ts';
-import { ask, type Queries } from '../../engine/fact.ts';
+import { ask, askStable, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type Content, type FileState, noContent, noFile } from '../facts/file.ts';
 import { type KernelModuleState, kernelModule } from '../facts/kernel-module.ts';
+import { sysctlInUse } from '../facts/sysctl.ts';
 import { argumentsOf, choice, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { type FileTarget, fileTargetQueries, planFileWrite } from './file-write.ts';
@@ -23,6 +24,8 @@ const args = argumentsOf(['name'], {
 
 interface Observed extends FileTarget {
   readonly module: KernelModuleState;
+  /** Only for br_netfilter: the parameter that Kubernetes requires. */
+  readonly bridgeFilter?: string;
   /** The modprobe.d file with the module's parameters, if there are any. */
   readonly options?: FileState;
   readonly optionsText?: Content;
@@ -37,7 +40,13 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
     freeForm: 'name',
     examples: [`- ${name}: name=br_netfilter persistent=present`],
     look(args): Queries<Observed> {
-      const site = { module: ask(kernelModule(args.name)), ...fileTargetQueries(fileOf(args)) };
+      const site = {
+        module: ask(kernelModule(args.name)),
+        ...fileTargetQueries(fileOf(args)),
+        ...(args.name === 'br_netfilter'
+          ? { bridgeFilter: askStable(sysctlInUse('net.bridge.bridge-nf-call-iptables')) }
+          : {}),
+      };
       if (args.params === undefined) return site;
       const {
         file: options,
@@ -60,7 +69,8 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
       if (state === 'present' && observed.module === 'available') {
         const parameters = (args.params ?? '').split(/\s+/).filter((word) => word !== '');
         parts.add('not loaded', run(`load ${module}`, sh`modprobe -- ${module} ${parameters}`));
-        parts.after = { module: 'loaded' };
+        // The default of the parameter. Source: Documentation/networking/ip-sysctl.rst of Linux.
+        parts.after = { module: 'loaded', ...(module === 'br_netfilter' ? { bridgeFilter: '1' } : {}) };
       }
       if (state === 'absent' && observed.module === 'loaded') {
         parts.add('currently loaded', run(`unload ${module}`, sh`modprobe -r -- ${module}`));
@@ -86,11 +96,25 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
       return parts.plan(unchanged(`${module} is ${observed.module}`, { name: module }), {
         subject: module,
         after: parts.after,
-        touches: ['sysctl:*', 'kernel-module:*'],
+        touches: parts.after.module === undefined ? [] : effectsOf(module),
         result: () => ({ name: module, state }),
       });
     },
   });
+}
+
+/** The kernel parameters that come with the modules of k3s. None of these modules needs another of them. Source: `modinfo`, /proc/sys. */
+const knownParameters: Readonly<Record<string, readonly string[]>> = {
+  overlay: [],
+  br_netfilter: ['net.bridge.*'],
+  nf_conntrack: ['net.netfilter.*', 'net.nf_conntrack_max'],
+};
+
+/** The facts that loading or unloading a module can change. */
+function effectsOf(module: string): readonly string[] {
+  return Object.hasOwn(knownParameters, module)
+    ? (knownParameters[module] ?? []).map((name) => `sysctl:${name}`)
+    : ['sysctl:*', 'kernel-module:*'];
 }
 
 function optionsFile({ name }: { readonly name: string }): string {

@@ -73,7 +73,10 @@ export function planPackages(
   const refresh = refreshLists(manager, desired);
   if (requested.length === 0) {
     return isStale && desired.refreshOlderThanS !== undefined
-      ? packageChange(observed, desired, oldLists, [refresh], { result: () => ({ cache_updated: true }) })
+      ? packageChange(observed, desired, oldLists, [refresh], {
+          touches: ['package:*'],
+          result: () => ({ cache_updated: true }),
+        })
       : unchanged('the package lists are recent enough', { cache_updated: false });
   }
   if (desired.state === 'absent') return planAbsent(observed, manager, requested, desired);
@@ -181,7 +184,7 @@ function packageChange(
   options: PackageOptions,
   because: string,
   runs: readonly [Run, ...Run[]],
-  more: Pick<Change<{ packages: PackageState }>, 'diff' | 'result'>,
+  more: Pick<Change<{ packages: PackageState }>, 'diff' | 'touches' | 'result'>,
 ): PackagePlan {
   return change(because, [...waitForPackages(lock, options), ...runs], {
     touches: packageEffects,

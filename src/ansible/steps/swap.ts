@@ -5,6 +5,7 @@ import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type FileState, fileAt } from '../facts/file.ts';
+import { touchesOfUnit } from '../facts/service.ts';
 import {
   isSwapLine,
   maskedUnitsFile,
@@ -103,7 +104,10 @@ done`,
   const after = { ...swap, inUse: [], stopped, ...(isPersistent ? { inFstab: [], units: [], masked } : {}) };
   return parts.plan(unchanged('no swap is in use and none is configured'), {
     after: { swap: after },
-    touches: ['file:/etc/fstab', 'content:/etc/fstab', 'service:*', 'mount:*'],
+    touches: [
+      ...['file:/etc/fstab', 'content:/etc/fstab', 'mount:*'],
+      ...swap.units.flatMap((unit) => touchesOfUnit(unit)),
+    ],
   });
 }
 

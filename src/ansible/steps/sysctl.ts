@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { sh } from '../../core/shell.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, askStable } from '../../engine/fact.ts';
 import { defineStep, type Notice, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { normalSysctlValue, sysctlInUse, sysctlPath } from '../facts/sysctl.ts';
 import {
@@ -44,8 +44,8 @@ export const sysctlStep = defineStep({
     value: 1
     sysctl_file: /etc/sysctl.d/90-k3s.conf`,
   ],
-  look: ({ name, sysctl_file = sysctlConf }) => ({
-    inUse: ask(sysctlInUse(name)),
+  look: ({ name, state, sysctl_file = sysctlConf }) => ({
+    inUse: (state === 'absent' ? askStable : ask)(sysctlInUse(name)),
     files: ask(sysctlFiles),
     settings: ask(sysctlSettings(name)),
     ...fileTargetQueries(sysctl_file),

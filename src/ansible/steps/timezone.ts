@@ -2,6 +2,8 @@ import { lines, sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { timezone } from '../facts/clock.ts';
+import { hostFacts } from '../facts/host.ts';
+import { setupFacts } from '../facts/setup-facts.ts';
 import { argumentsOf, choice, text } from './arguments.ts';
 import { run } from './run-action.ts';
 
@@ -42,7 +44,14 @@ export const timezoneStep = defineStep({
       {
         diff: [{ subject: 'time zone', before: zone.name, after: desired }],
         after: { zone: { ...zone, name: desired, noted: zone.noted === undefined ? undefined : desired } },
-        touches: ['clock:*', 'host:*', 'file:/etc/localtime', 'file:/etc/timezone', 'content:/etc/timezone'],
+        touches: [
+          'clock:*',
+          hostFacts.key,
+          setupFacts.key,
+          'file:/etc/localtime',
+          'file:/etc/timezone',
+          'content:/etc/timezone',
+        ],
       },
     );
   },

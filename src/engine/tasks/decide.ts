@@ -35,6 +35,8 @@ interface QueriedFact {
   readonly optional: boolean;
   /** Whether the step's change can alter it. */
   readonly isAlterable: boolean;
+  /** From `askStable`. */
+  readonly isStable: boolean;
   /** The predicted facts of the host in check mode. Absent for a task that really runs. */
   readonly predictions: PredictedFacts | undefined;
 }
@@ -67,6 +69,7 @@ export class Decider {
           session: this.context.sessionOf(host, ready.task.become),
           optional: asked.of === 'each',
           isAlterable: !('isContext' in asked) && ready.task.step.alters?.includes(queryName) !== false,
+          isStable: 'isStable' in asked,
           predictions: isPlanned ? this.context.predictionsOf(host) : undefined,
         }));
       });
@@ -187,6 +190,7 @@ export class Decider {
   }
 
   #isUnpredictable(asked: QueriedFact): boolean {
+    if (asked.isStable) return false;
     return asked.predictions?.isEmpty === false && asked.predictions.isUnknown(this.#namesOf(asked));
   }
 

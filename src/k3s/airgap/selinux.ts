@@ -1,13 +1,12 @@
 import { dirname } from 'node:path/posix';
 import { inEnglish } from '../../ansible/facts/english.ts';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
-import { packageEffects } from '../../ansible/facts/package.ts';
 import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
 import { waitForPackageLockScript } from '../../ansible/steps/package-scripts.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action, Reboot } from '../../engine/action.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, askStable } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type AirgapFile, baseName, selinuxFilesIn } from '../facts/airgap-folder.ts';
 import { type K3sTraces, k3sTraces } from '../facts/traces.ts';
@@ -59,7 +58,7 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
     return {
       policy: ask(selinuxPolicy),
       traces: ask(k3sTraces({ dataFolder: k3sServerLocation, systemdFolder: systemdDir })),
-      facts: ask(hostFacts),
+      facts: askStable(hostFacts),
       folder: askAirgapFolder(node),
     };
   },
@@ -87,7 +86,6 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
         {
           diff: [{ subject: 'package k3s-selinux', before: undefined, after: 'installed' }],
           after: { policy: { ...policy, installed: [...policy.installed, 'k3s-selinux'] } },
-          touches: packageEffects,
         },
       );
     }
@@ -128,7 +126,7 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
             ? { ...policy, isInNextBoot: true }
             : { ...policy, installed: [...policy.installed, 'k3s-selinux'] },
         },
-        touches: runsK3s ? packageEffects : 'everything',
+        touches: runsK3s ? [] : 'everything',
       },
     );
   },

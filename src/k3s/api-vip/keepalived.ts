@@ -1,9 +1,9 @@
 import { type PackageState, packages, packagesWhere } from '../../ansible/facts/package.ts';
-import { planPackages } from '../../ansible/steps/package-change.ts';
 import { sh } from '../../core/shell.ts';
-import { ask, type Queries } from '../../engine/fact.ts';
+import { ask, askStable, type Queries } from '../../engine/fact.ts';
 import { type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type VipService, vipService } from '../facts/keepalived.ts';
+import { planRequiredPackages } from '../host/required-packages.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import { type VipNetwork, vipNetwork } from './facts/vip-network.ts';
@@ -20,12 +20,13 @@ const lacksKeepalived = sh`! PATH=$PATH:/usr/sbin:/sbin command -v keepalived > 
 export const k3sKeepalivedStep = nodeStep<Observed>({
   name: 'k3s_keepalived',
   summary: 'keepalived is installed on servers that share a virtual IP (api_vip).',
+  alters: ['own'],
   look(node): Queries<Observed> {
     if (node.role !== 'server' || node.settings.apiVip.length === 0) return {};
     return {
       own: ask(vipService),
       network: ask(vipNetwork),
-      packages: ask(packagesWhere(lacksKeepalived, packages(['keepalived'], undefined, false))),
+      packages: askStable(packagesWhere(lacksKeepalived, packages(['keepalived'], undefined, false))),
     };
   },
   plan({ own, network, packages: state }, { settings }): Plan<Observed> {
@@ -38,7 +39,7 @@ export const k3sKeepalivedStep = nodeStep<Observed>({
         'api_vip needs keepalived, and the host has no supported package manager',
         'Install keepalived by hand, and run fleet up again.',
       );
-    const plan = planPackages({ packages: state }, { names: ['keepalived'], state: 'present' });
+    const plan = planRequiredPackages(state, ['keepalived']);
     if (plan.verdict === 'unchanged')
       return refuse('the package keepalived is installed, but its program is missing', 'Reinstall it.');
     return plan.verdict === 'refuse' ? plan : { ...plan, because: `api_vip needs it: ${plan.because}` };

@@ -6,9 +6,9 @@ import {
   packages,
   packagesWhere,
 } from '../../ansible/facts/package.ts';
-import { planPackages } from '../../ansible/steps/package-change.ts';
-import { ask } from '../../engine/fact.ts';
+import { askStable } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { planRequiredPackages } from './required-packages.ts';
 
 /** The package that contains `apparmor_parser`. The RHEL family has none, because it uses SELinux. */
 const parserPackages: Readonly<Partial<Record<PackageManager, string>>> = {
@@ -30,8 +30,8 @@ export const k3sAppArmorStep = defineStep<ReturnType<typeof Type.Object>, Observ
   args: Type.Object({}, { additionalProperties: false }),
   examples: ['- k3s_apparmor:\n'],
   look: () => ({
-    appArmor: ask(appArmor),
-    packages: ask(
+    appArmor: askStable(appArmor),
+    packages: askStable(
       packagesWhere(lacksAppArmorParser, packages(['apparmor', 'apparmor-parser'], undefined, false)),
     ),
   }),
@@ -47,7 +47,7 @@ export const k3sAppArmorStep = defineStep<ReturnType<typeof Type.Object>, Observ
         'Install the package that contains apparmor_parser, or boot with apparmor=0.',
       );
     }
-    const plan = planPackages({ packages: observed.packages }, { names: [name], state: 'present' });
+    const plan = planRequiredPackages(observed.packages, [name]);
     if (plan.verdict !== 'change') {
       return plan.verdict === 'refuse'
         ? plan

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { type FileState, fileAt } from '../../ansible/facts/file.ts';
+import { touchesOfUnit } from '../../ansible/facts/service.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
@@ -36,7 +37,7 @@ export const k3sCgroupMountsStep = defineStep<typeof args, Observed>({
       const script = sh`[ ! -L /etc/runlevels/boot/cgroups ] || rc-update del cgroups boot || exit 1
 rm -f ${marker}; rmdir ${posix.dirname(marker)} 2> /dev/null; true`;
       return change('fleet has enabled the service cgroups', [run('disable the service cgroups', script)], {
-        touches: ['service:*'],
+        touches: touchesOfUnit('cgroups'),
       });
     }
     const unmounted = observed.boot?.unmounted;
@@ -48,7 +49,7 @@ if [ ! -L "$1" ]; then mkdir -p ${posix.dirname(marker)}; : > ${marker}; rc-upda
 # OpenRC does not start a service that it takes for started.
 rc-service cgroups zap > /dev/null; rc-service cgroups start`;
     return change('no cgroups are mounted', [run('start and enable the service cgroups', script)], {
-      touches: ['service:*'],
+      touches: touchesOfUnit('cgroups'),
     });
   },
 });

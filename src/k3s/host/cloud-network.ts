@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { touchesOfUnit } from '../../ansible/facts/service.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { lines, sh } from '../../core/shell.ts';
@@ -64,7 +65,7 @@ export const k3sCloudNetworkStep = defineStep<typeof args, { readonly network: C
             ),
           ),
         ],
-        { touches: ['service:*', 'file:*'] },
+        { touches: disabled.flatMap((unit) => touchesOfUnit(unit)) },
       );
     }
     if (busy.length === 0) return unchanged('nm-cloud-setup is not running');
@@ -81,7 +82,10 @@ export const k3sCloudNetworkStep = defineStep<typeof args, { readonly network: C
           ),
         ),
       ],
-      { after: { network: { busy: [], disabled: all } }, touches: ['service:*', 'file:*'] },
+      {
+        after: { network: { busy: [], disabled: all } },
+        touches: busy.flatMap((unit) => touchesOfUnit(unit)),
+      },
     );
   },
 });

@@ -1,9 +1,10 @@
-import { type Content, contentOf } from '../../ansible/facts/file.ts';
+import { type Content, contentOf, touchesOfPath } from '../../ansible/facts/file.ts';
 import { type UfwState, ufwState } from '../../ansible/facts/firewall.ts';
 import { argumentsOf, choice, list } from '../../ansible/steps/arguments.ts';
 import { ask, askEach, type Queries } from '../../engine/fact.ts';
 import { type Change, change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import {
+  firewalldFolder,
   type K3sFirewalld,
   k3sFirewalld,
   nodeAddresses,
@@ -120,6 +121,6 @@ function mergePlans(parts: readonly FirewallPart[], idle: string): Plan<Observed
   return change(changes.map((part) => part.because).join('; '), [first, ...rest], {
     diff: changes.flatMap((part) => part.diff ?? []),
     after: {},
-    touches: ['firewall:*', 'service:*', 'file:*', 'content:*'],
+    touches: ['firewall:*', ...['/etc/ufw', firewalldFolder].flatMap((path) => touchesOfPath(path, 'below'))],
   });
 }

@@ -1,3 +1,4 @@
+import { touchesOfPath } from '../../ansible/facts/file.ts';
 import {
   laterSetting,
   type SysctlFiles,
@@ -75,7 +76,7 @@ export const k3sIpv6Step = nodeStep<Observed>({
     return parts.plan(warning === undefined ? unchanged('IPv6 is on') : unchangedBut('IPv6 is on', warning), {
       warning,
       after: parts.after,
-      touches: ['sysctl:*', 'file:*', 'content:*', 'digest:*'],
+      touches: ['sysctl:net.ipv6.*', ...touchesOfPath(ipv6SysctlFile)],
     });
   },
 });

@@ -2,12 +2,12 @@ import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { type KernelModuleState, kernelModule } from '../../ansible/facts/kernel-module.ts';
 import { type PackageState, packages } from '../../ansible/facts/package.ts';
 import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
-import { planPackages } from '../../ansible/steps/package-change.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, askStable } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
+import { planRequiredPackages } from './required-packages.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag(
@@ -35,11 +35,12 @@ export const k3sKernelPackagesStep = defineStep<typeof args, Observed>({
     'If the system has the kernel modules for k3s in a separate package, that package is installed. If a reboot into a new kernel is pending, the host can be rebooted first.',
   args,
   examples: ['- k3s_kernel_packages:\n', '- k3s_kernel_packages: allow_reboot=true\n'],
+  alters: ['bridge', 'vxlan'],
   look: (_args, host) => ({
-    facts: ask(hostFacts),
+    facts: askStable(hostFacts),
     bridge: ask(kernelModule('br_netfilter')),
     vxlan: ask(kernelModule('vxlan')),
-    packages: ask(packages([], undefined, false)),
+    packages: askStable(packages([], undefined, false)),
     service: askService(k3sNode(host)),
   }),
   plan(observed, args): Plan<Observed> {
@@ -67,7 +68,7 @@ export const k3sKernelPackagesStep = defineStep<typeof args, Observed>({
           ? 'the kernel has all modules'
           : 'fleet knows no package with the missing modules',
       );
-    const plan = planPackages(observed, { names: [name], state: 'present' });
+    const plan = planRequiredPackages(observed.packages, [name]);
     if (plan.verdict !== 'change') {
       return plan.verdict === 'refuse'
         ? plan
@@ -76,7 +77,11 @@ export const k3sKernelPackagesStep = defineStep<typeof args, Observed>({
             'The package is for another kernel: reboot the host into the newest one.',
           );
     }
-    return { ...plan, because: `the kernel has no ${missing.join(', ')}: ${plan.because}` };
+    return {
+      ...plan,
+      because: `the kernel has no ${missing.join(', ')}: ${plan.because}`,
+      touches: ['kernel-module:*'],
+    };
   },
 });
 

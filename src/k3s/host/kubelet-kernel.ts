@@ -12,7 +12,7 @@ import { ChangeParts } from '../../ansible/steps/change-parts.ts';
 import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, askStable } from '../../engine/fact.ts';
 import { change, type Notice, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type DifferingParameter, differingKernelParameters } from '../facts/kubelet-host.ts';
 import { askConfigFiles, type ConfigFiles, desiredSettings } from '../node/host-settings.ts';
@@ -45,7 +45,7 @@ export const k3sKubeletKernelStep = nodeStep<Observed>({
   look: () => ({
     ...askConfigFiles(),
     ...fileTargetQueries(kubeletSysctlFile),
-    facts: ask(hostFacts),
+    facts: askStable(hostFacts),
     differing: ask(differingKernelParameters),
     files: ask(sysctlFiles),
     ...Object.fromEntries(

@@ -1,11 +1,6 @@
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { type KernelModuleState, kernelModule } from '../../ansible/facts/kernel-module.ts';
-import {
-  type PackageManager,
-  type PackageState,
-  packageEffects,
-  packages,
-} from '../../ansible/facts/package.ts';
+import { type PackageManager, type PackageState, packages } from '../../ansible/facts/package.ts';
 import { type ServiceState, service } from '../../ansible/facts/service.ts';
 import { planPackages, unknownManager } from '../../ansible/steps/package-change.ts';
 import { sh } from '../../core/shell.ts';
@@ -110,7 +105,6 @@ export const k3sLonghornStep = nodeStep<Partial<Observed>>({
         ...(rules ? [{ subject: rulePath, before: observed.rule.text, after: rule }] : []),
         ...(shares ? [{ subject: bootScriptPath, before: observed.bootScript.text, after: bootScript }] : []),
       ],
-      touches: [...packageEffects, `content:${rulePath}`, `content:${bootScriptPath}`],
     });
   },
 });

@@ -1,15 +1,15 @@
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
-import { type PackageState, packageEffects, packages, packagesWhere } from '../../ansible/facts/package.ts';
+import { type PackageState, packages, packagesWhere } from '../../ansible/facts/package.ts';
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
-import { planPackages } from '../../ansible/steps/package-change.ts';
 import { dnf, zypper } from '../../ansible/steps/package-scripts.ts';
 import { lines, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, askStable } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
 import { policyKeyUrl, policyRepository, selinuxTarget } from '../rules/selinux-source.ts';
 import { type SelinuxPolicy, selinuxPolicy } from './facts/selinux-policy.ts';
+import { planRequiredPackages } from './required-packages.ts';
 import { hasPolicyPackage, noPolicyNotice, readOnlyNotice, withoutPolicy } from './selinux-obstacles.ts';
 
 const args = argumentsOf([], {
@@ -37,8 +37,8 @@ export const k3sSelinuxStep = defineStep<typeof args, Observed>({
   ],
   look: () => ({
     policy: ask(selinuxPolicy),
-    facts: ask(hostFacts),
-    packages: ask(
+    facts: askStable(hostFacts),
+    packages: askStable(
       packagesWhere(sh`[ -r /sys/fs/selinux/enforce ]`, packages(['policycoreutils'], undefined, false)),
     ),
   }),
@@ -51,7 +51,7 @@ export const k3sSelinuxStep = defineStep<typeof args, Observed>({
     if (!hasPolicyPackage(system)) {
       // k3s' install script labels files with restorecon, if the host has it.
       if (state.manager === 'apt' && !isOffline) {
-        const plan = planPackages({ packages: state }, { names: ['policycoreutils'], state: 'present' });
+        const plan = planRequiredPackages(state, ['policycoreutils']);
         if (plan.verdict !== 'unchanged') return plan;
       }
       return unchangedBut('k3s has no SELinux policy for this system', noPolicyNotice(policy, facts));
@@ -72,7 +72,7 @@ export const k3sSelinuxStep = defineStep<typeof args, Observed>({
     }
     return change(`SELinux is ${policy.mode}, and k3s-selinux is not installed`, [script], {
       diff: [{ subject: 'package k3s-selinux', before: undefined, after: 'installed' }],
-      touches: packageEffects,
+      after: { policy: { ...policy, installed: [...policy.installed, 'k3s-selinux'] } },
     });
   },
 });

@@ -1,3 +1,4 @@
+import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { sudoPath, sudoPathFile } from '../../ansible/facts/sudo-path.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { fileTargetQueries, planFileWrite } from '../../ansible/steps/file-write.ts';
@@ -39,7 +40,7 @@ export const k3sSudoPathStep = defineStep({
         [{ kind: 'remove', path: sudoPathFile, danger: 'none' }],
         {
           diff: [{ subject: sudoPathFile, before: observed.content.text, after: undefined }],
-          touches: ['file:*', 'content:*', 'digest:*'],
+          touches: touchesOfPath(sudoPathFile),
         },
       );
     }

@@ -41,6 +41,7 @@ export const systemUpgradeStep = defineStep<typeof args, Observed>({
     'All packages have the newest version in the package lists of the host, and the host has been rebooted since, because running programs use the old ones until then.',
   args,
   examples: ['- system_upgrade:\n', '- system_upgrade:\n    nodes: true\n'],
+  alters: ['upgrades', 'reboot'],
   look(args, host): Queries<Observed> {
     if (args.wanted === false) return {};
     const { k3sServerLocation, systemdDir } = k3sNode(host).settings;

@@ -1,19 +1,15 @@
-import {
-  type PackageManager,
-  type PackageState,
-  packageEffects,
-  packages,
-} from '../../ansible/facts/package.ts';
+import { type PackageManager, type PackageState, packages } from '../../ansible/facts/package.ts';
+import { touchesOfUnit } from '../../ansible/facts/service.ts';
 import { type TimeService, timeService } from '../../ansible/facts/time-service.ts';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
-import { planPackages } from '../../ansible/steps/package-change.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { ask, askEach, type Queries } from '../../engine/fact.ts';
+import { ask, askEach, askStable, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { clockReading } from '../facts/clock-reading.ts';
 import { agreedTime, type ClockReading, clockError, differenceText } from '../rules/agreed-time.ts';
 import { companions } from './companions.ts';
+import { planRequiredPackages } from './required-packages.ts';
 
 const args = argumentsOf([], { wanted: flag('Whether the step does anything. Default true.') });
 
@@ -52,7 +48,7 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
     const names = [...new Set(Object.values(defaultServices).map((each) => each.package))];
     return {
       time: ask(timeService),
-      packages: ask(packages(names, undefined, false)),
+      packages: askStable(packages(names, undefined, false)),
       clocks: askEach(
         companions(host).map(({ name }) => name),
         clockReading,
@@ -77,14 +73,14 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
       return change(
         `its clock is ${differenceText(skew.offsetS)}, though ${active} runs`,
         [restartOf(active), ...waitForSync],
-        { after, touches: ['service:*'] },
+        { after, touches: touchesOfUnit(active) },
       );
     }
     const [installed] = time.installed;
     if (installed !== undefined) {
       return change(`${installed} is not running`, [enableAndStart(installed), ...waitForSync], {
         after: { ...after, time: { ...time, active: [installed] } },
-        touches: ['service:*'],
+        touches: touchesOfUnit(installed),
       });
     }
     const { manager } = state;
@@ -95,7 +91,7 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
       );
     }
     const { package: name, service } = defaultServices[manager];
-    const plan = planPackages({ packages: state }, { names: [name], state: 'present' });
+    const plan = planRequiredPackages(state, [name]);
     if (plan.verdict === 'refuse') return plan;
     const [first, ...rest] = [
       ...(plan.verdict === 'change' ? plan.actions : []),
@@ -105,7 +101,7 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
     if (first === undefined) return unchanged('a time service runs');
     return change('no time service is installed', [first, ...rest], {
       ...(plan.verdict === 'change' && plan.diff !== undefined ? { diff: plan.diff } : {}),
-      touches: packageEffects,
+      touches: touchesOfUnit(service),
     });
   },
 });

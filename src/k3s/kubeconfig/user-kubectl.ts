@@ -4,7 +4,7 @@ import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import type { Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { changedMeanwhile } from '../../engine/action.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, askStable } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { k3sNode, loginName } from '../node/node.ts';
@@ -37,11 +37,13 @@ export const k3sUserKubectlStep = defineStep<typeof args, Observed>({
     'The login user of a server can use kubectl there, with a copy of the kubeconfig in ~/.kube/config.',
   args,
   examples: ['- k3s_user_kubectl:\n', '- k3s_user_kubectl: {state: absent}\n'],
+  alters: ['user'],
   look(_args, host) {
     const node = k3sNode(host);
+    const needsCopy = node.settings.userKubectl && loginName(host) !== 'root';
     return {
       user: ask(userKubectl(loginName(host))),
-      kubeconfig: ask(serverKubeconfig),
+      kubeconfig: (needsCopy ? ask : askStable)(serverKubeconfig),
       service: askService(node),
     };
   },

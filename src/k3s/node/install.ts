@@ -1,5 +1,6 @@
 import { dirname } from 'node:path/posix';
 import { isDeepStrictEqual } from 'node:util';
+import { touchesOfUnit } from '../../ansible/facts/service.ts';
 import { Secret } from '../../core/secret.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
@@ -189,7 +190,7 @@ function planInstallation(
             ]
           : []),
       ],
-      touches: ['service:*', 'file:*'],
+      touches: [...touchesOfUnit(unitName(node.role)), 'file:/usr/local/bin/*', `file:${there.envPath}`],
       after: {
         there: {
           ...there,

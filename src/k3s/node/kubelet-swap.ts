@@ -5,7 +5,7 @@ import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask, type Fact, type Queries } from '../../engine/fact.ts';
+import { ask, askStable, type Fact, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { settingValues } from '../rules/effective-setting.ts';
 import { configFolder, fleetConfigPath } from '../rules/paths.ts';
@@ -75,7 +75,7 @@ export const k3sKubeletSwapStep = defineStep<typeof args, Partial<Observed>>({
     if (args.wanted === false) return {};
     const node = k3sNode(host);
     return {
-      facts: ask(hostFacts),
+      facts: askStable(hostFacts),
       config: ask(contentOf(fleetConfigPath)),
       copies: ask(kubeletCopies(node.settings.k3sServerLocation, banner)),
       ...fileTargetQueries(kubeletSwapConfig(node)?.path ?? kubeletSwapPath),

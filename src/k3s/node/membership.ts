@@ -4,7 +4,7 @@ import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { duplicatesRules, type Iptables, iptables } from '../../ansible/facts/iptables.ts';
 import { type SelinuxState, selinuxState } from '../../ansible/facts/selinux.ts';
 import { fileTargetQueries } from '../../ansible/steps/file-write.ts';
-import { ask, askEach } from '../../engine/fact.ts';
+import { ask, askEach, askStable } from '../../engine/fact.ts';
 import { type HostView, refuse, unchanged } from '../../engine/step.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
 import type { ServerData } from '../facts/server-data.ts';
@@ -45,10 +45,10 @@ export const k3sMembershipStep = nodeStep<Observed>({
   look: (node, host) => ({
     ...fileTargetQueries(fleetConfigPath),
     inUse: askService(node),
-    selinux: ask(selinuxState),
+    selinux: askStable(selinuxState),
     servers: askServersData(node, node.role === 'agent' ? [] : node.servers),
     ports: node.role === 'agent' ? askEach([], contentOf(fleetConfigPath)) : askKeptPorts(node),
-    iptables: ask(iptables),
+    iptables: askStable(iptables),
     routes: ask(nodeRoutes(otherAddresses(host))),
     keptConfig: ask(keptFleetConfig),
   }),

@@ -4,7 +4,7 @@ import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { withJob } from '../../ansible/steps/cron.ts';
 import { lines, raw, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, askStable } from '../../engine/fact.ts';
 import {
   change,
   defineStep,
@@ -15,8 +15,8 @@ import {
   unchangedBut,
 } from '../../engine/step.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import { serverData } from '../facts/server-data.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
-import { askServerData } from '../node/queries.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type CronSchedule, cronSchedule } from '../rules/cron-schedule.ts';
@@ -69,12 +69,13 @@ export const k3sSnapshotScheduleStep = defineStep<typeof args, Observed>({
     'A server on SQLite saves scheduled snapshots with a systemd timer or cron, using the etcd-snapshot settings. On etcd, k3s schedules them.',
   args,
   examples: ['- k3s_snapshot_schedule:\n', '- k3s_snapshot_schedule: {state: absent}\n'],
+  alters: ['schedule'],
   look(_args, host) {
     const node = k3sNode(host);
     return {
       hostName: ask(hostName),
-      // Several servers never share SQLite.
-      ...(node.servers.length === 1 ? { data: askServerData(node) } : {}),
+      // Several servers never share SQLite. Before the first start, `startsOnSqlite` gives the datastore.
+      ...(node.servers.length === 1 ? { data: askStable(serverData(node.settings.k3sServerLocation)) } : {}),
       schedule: ask(snapshotSchedule(node.settings.systemdDir)),
     };
   },
