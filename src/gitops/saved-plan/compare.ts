@@ -10,6 +10,7 @@ import {
 } from '../../engine/approval/decisions.ts';
 import type { EventOf, StampedEvent } from '../../engine/event.ts';
 import { problemIn } from '../../engine/event-error.ts';
+import { writtenRecord } from '../../k3s/facts/written-files.ts';
 import { decisionKey } from '../decision-key.ts';
 import type { PlannedCluster } from './format.ts';
 
@@ -29,23 +30,33 @@ export function differencesFrom(saved: PlannedCluster, now: PlannedCluster): rea
     ].map(oneLine);
   if (saved.tokenDigest !== now.tokenDigest) return ['the token in the inventory has changed'];
   const [before, after] = [decisionsOf(saved.events), decisionsOf(now.events)];
-  const decisions = compareDecisions(before, after);
+  // The approval covers any result of a task that was known only after apply, and a later fleet may decide that task in advance.
+  const open = undecidedKeys(before);
+  const decisions = compareDecisions(before, after).filter((one) => !open.has(decisionKey(one)));
   if (before.length > 0 && after.length === 0)
     return [
       'nothing is left to change: another run has applied the changes, or the inventory no longer requires them',
     ];
   const differences = [
-    ...tasksText(withoutConsequences(decisions, after)),
+    ...tasksText(withoutRecordUpdates(withoutConsequences(decisions, after), saved, now)),
     ...orderText(wavesIn(saved.events), wavesIn(now.events)),
   ];
   return differences.length > 0 ? differences : [...settingsText(saved, now), ...newDangers(saved, now)];
 }
 
-/** Tasks that are known only after apply have no digests, but their dangers can differ. */
+/** The tasks that have no digest, however often they occur. */
+function undecidedKeys(decisions: readonly Decision[]): ReadonlySet<string> {
+  const undecided = groupBy(decisions, decisionKey).filter((same) =>
+    same.every(({ digest }) => digest === undefined),
+  );
+  return new Set(undecided.map(([first]) => decisionKey(first)));
+}
+
+/** Tasks that were known only after apply have no digests, but their dangers can differ. */
 function newDangers(saved: PlannedCluster, now: PlannedCluster): readonly string[] {
   const approval = new Approval(saved.events);
   const unnamed = now.events.flatMap((event) =>
-    event.kind === 'task-finished' && event.knownAfterApply === true
+    event.kind === 'task-finished' && event.status === 'would-change'
       ? approval.unnamed(event.dangers ?? [], event).map((danger) => ({ ...danger, host: event.host }))
       : [],
   );
@@ -60,6 +71,37 @@ function withoutConsequences(
   const undecided = new Set(now.filter(({ digest }) => digest === undefined).map(decisionKey));
   const certain = differences.filter((one) => !undecided.has(decisionKey(one)));
   return certain.length > 0 ? certain : differences;
+}
+
+/**
+ * Each task that writes a managed file also writes the record of all of them, so one changed file changes the digests of the host's
+ * later tasks. Those are hidden unless their diff has changed too.
+ */
+function withoutRecordUpdates(
+  differences: readonly Difference[],
+  saved: PlannedCluster,
+  now: PlannedCluster,
+): readonly Difference[] {
+  const [before, after] = [recordedDiffs(saved), recordedDiffs(now)];
+  const hosts = new Set<string>();
+  return differences.filter((one) => {
+    const key = decisionKey(one);
+    if (!before.has(key) && !after.has(key)) return true;
+    const follows = hosts.has(one.host) && before.get(key) === after.get(key);
+    hosts.add(one.host);
+    return !follows;
+  });
+}
+
+/** The diffs of the tasks that write the record of managed files, by task. */
+function recordedDiffs({ events }: PlannedCluster): ReadonlyMap<string, string> {
+  return new Map(
+    events.flatMap((event) =>
+      event.kind === 'task-finished' && event.actions?.some((action) => action.includes(writtenRecord))
+        ? [[decisionKey(event), JSON.stringify(event.diff ?? [])] as const]
+        : [],
+    ),
+  );
 }
 
 function tasksText(differences: readonly Difference[]): readonly string[] {

@@ -1,5 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import { KeyedDigests, newSalt } from '../../core/keyed-digest.ts';
+import { decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import type { ClusterRun } from '../../k3s/operation/cluster-run.ts';
 import type { OperationContext } from '../../k3s/operation/context.ts';
@@ -52,16 +53,18 @@ export async function planWithDigests(
   };
 }
 
+/** @param saved the plan that this one is compared with */
 function plannedCluster(
   run: ClusterRun,
   digests: KeyedDigests,
   events: readonly StampedEvent[],
+  saved?: PlannedCluster,
 ): PlannedCluster {
-  const variableDigests = digestsOfVariables(run, digests, events);
+  const hasUndecided = decisionsOf(saved?.events ?? events).some(({ digest }) => digest === undefined);
   return {
     tokenDigest: digests.of('', []),
     events,
-    ...(variableDigests === undefined ? {} : { variableDigests }),
+    ...(hasUndecided ? { variableDigests: digestsOfVariables(run, digests) } : {}),
   };
 }
 
@@ -83,7 +86,7 @@ export async function applySavedPlan(
   const run = await prepareUp(loaded, 'up', options, context);
   const digests = new KeyedDigests(plan.salt, run.digestKey);
   const verify = (events: readonly StampedEvent[]): void => {
-    const differences = differencesFrom(saved, plannedCluster(run, digests, events));
+    const differences = differencesFrom(saved, plannedCluster(run, digests, events, saved));
     if (differences.length > 0) throw stale(differences, plan, path);
     const held = events.find((event) => event.kind === 'warning' && event.code === 'OUTSIDE_WINDOW');
     // Otherwise hosts would be prepared now, and the plan would be stale when the window opens.

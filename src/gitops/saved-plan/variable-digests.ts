@@ -2,8 +2,6 @@ import { controlPaths, writtenSetting } from '../../clusters/inputs.ts';
 import type { KeyedDigests } from '../../core/keyed-digest.ts';
 import { secretsIn, withSecretsRevealed } from '../../core/secret.ts';
 import { jsonText } from '../../core/whole-number.ts';
-import { decisionsOf } from '../../engine/approval/decisions.ts';
-import type { StampedEvent } from '../../engine/event.ts';
 import { allVariables } from '../../k3s/inventory/variables.ts';
 import type { ClusterRun } from '../../k3s/operation/cluster-run.ts';
 
@@ -13,16 +11,11 @@ const nodeVariables = allVariables()
   .map(({ name }) => name)
   .filter((name) => !controlPaths.includes(name));
 
-/**
- * One digest per variable, over all hosts. They detect changes that affect only tasks which are known after apply.
- * @returns `undefined` if the plan has no such tasks
- */
+/** One digest per variable, over all hosts. They detect changes that affect only tasks which are known after apply. */
 export function digestsOfVariables(
   { fleet, plays, leaders = [] }: ClusterRun,
   digests: KeyedDigests,
-  events: readonly StampedEvent[],
-): Readonly<Record<string, string>> | undefined {
-  if (decisionsOf(events).every(({ digest }) => digest !== undefined)) return undefined;
+): Readonly<Record<string, string>> {
   const names = new Set([...leaders, ...plays.flatMap(({ hosts }) => hosts.map(({ name }) => name))]);
   const hosts = [...names].sort().flatMap((name) => fleet.hosts.get(name) ?? []);
   return Object.fromEntries(
