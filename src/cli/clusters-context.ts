@@ -12,6 +12,7 @@ import { wavesText } from '../ui/clusters-order.ts';
 import { clustersTable } from '../ui/clusters-table.ts';
 import type { ClustersView } from '../ui/clusters-view.ts';
 import { comparisonText } from '../ui/comparison-text.ts';
+import { versionChanges } from '../ui/plan-summary.ts';
 import { briefPlanText, planText } from '../ui/plan-summary-text.ts';
 import { problemView } from '../ui/problem-view.ts';
 import { columnText } from '../ui/table.ts';
@@ -132,7 +133,7 @@ function planPrinter(
         : row.state === 'well'
           ? plan.filter(({ kind }) => kind === 'warning')
           : plan;
-      ended.set(row.name, { row, events });
+      ended.set(row.name, { row: { ...row, versions: versionChanges(plan) }, events });
       if (isComment || plan.length === 0) return;
       const text = settings.diff ? planText(plan, settings, palette) : briefPlanText(plan, palette);
       if (text === '') return;
@@ -146,6 +147,7 @@ function planPrinter(
           clustersText(
             all.map(({ row }) => row),
             console,
+            'plan',
           ),
         );
       const plans = all.map(({ row: { name, fault }, events }) => ({ name, events, fault }));
@@ -159,7 +161,11 @@ function planPrinter(
 }
 
 /** A line for each cluster, as wide as the terminal. */
-export function clustersText(rows: readonly ClusterRow[], { out, outPalette }: Console): string {
-  const table = clustersTable(rows, out.isTTY === true ? process.stdout.columns : undefined);
+export function clustersText(
+  rows: readonly ClusterRow[],
+  { out, outPalette }: Console,
+  kind?: 'plan',
+): string {
+  const table = clustersTable(rows, out.isTTY === true ? process.stdout.columns : undefined, kind);
   return columnText(table.head, table.rows, outPalette);
 }

@@ -1,8 +1,10 @@
 import { asFleetErrors, type Problem } from '../core/errors.ts';
+import { oncePer } from '../core/once-per.ts';
 import type { Approval } from '../engine/approval/approval.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn } from '../engine/event-error.ts';
 import { countPlan } from '../engine/plan-counts.ts';
+import { newRunId } from '../engine/run-id.ts';
 import {
   Interrupted,
   isNotice,
@@ -29,6 +31,8 @@ export type MemberOperation<Report = undefined> = (
 
 /** Error codes that postpone a cluster instead of failing it. */
 const postponingCodes: ReadonlySet<string> = new Set(['OUTSIDE_WINDOW', 'PAUSED']);
+
+const invocationOf = oncePer((_pass: PassObserver) => newRunId());
 
 /** Runs an operation on one cluster. Its errors become part of the result. */
 export async function runOnMember<Report>(
@@ -66,14 +70,16 @@ export async function runOnMember<Report>(
   let exception: unknown;
   let thrown: readonly Problem[] = [];
   const target = { member, inventory, approval: { dryRun: isPlan, approved: approval ?? true } };
-  const { status, report, summary } = await operation(target, { emit, signal }).catch(
-    (error: unknown): MemberOutcome<Report> => {
-      if (error instanceof Interrupted) return { status: 'interrupted' };
-      exception = error;
-      thrown = asFleetErrors(error).map((one) => maskProblem(one.toFault(), inventory.redactor));
-      return { status: 'failed' };
-    },
-  );
+  const { status, report, summary } = await operation(target, {
+    emit,
+    signal,
+    invocation: invocationOf(observer),
+  }).catch((error: unknown): MemberOutcome<Report> => {
+    if (error instanceof Interrupted) return { status: 'interrupted' };
+    exception = error;
+    thrown = asFleetErrors(error).map((one) => maskProblem(one.toFault(), inventory.redactor));
+    return { status: 'failed' };
+  });
   const { fault: reported, ...figures } = summary ?? {};
   const isPlanned = isPlan && (status === 'unchanged' || status === 'would-change');
   const drift = isPlanned ? countPlan(plan).toChange : figures.drift;

@@ -52,6 +52,11 @@ export const eventSchemas = [
     run: Type.String({
       description: 'Identifier of the run, sortable by time. It ends with the cluster, if there is one.',
     }),
+    invocation: Type.Optional(
+      Type.String({
+        description: 'With `--all`: an identifier that the runs of one command share, sortable by time.',
+      }),
+    ),
     command: Type.String({ description: 'The fleet command, without its arguments.' }),
     mode,
     sources: Type.Array(Type.String(), { description: 'The inventory as the user named it.' }),

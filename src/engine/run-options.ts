@@ -13,6 +13,8 @@ export interface RunOptions {
   readonly command: string;
   /** The cluster, for the identifier of the run: unique among the clusters that share a journal directory. */
   readonly cluster?: string;
+  /** See `invocation` of the event `run-started`. */
+  readonly invocation?: string;
   readonly fleet: Fleet;
   readonly plays: readonly Play[];
   /** Opens connections and chooses the user that tasks run as. */

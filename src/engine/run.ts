@@ -78,6 +78,7 @@ export class Run {
     this.#emit({
       kind: 'run-started',
       run: this.id,
+      ...(this.options.invocation === undefined ? {} : { invocation: this.options.invocation }),
       command: this.options.command,
       mode,
       sources: [...this.options.fleet.sources],

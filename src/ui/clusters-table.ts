@@ -20,21 +20,18 @@ const GAP = 2;
 /** Placeholders for an empty cell. */
 const unknown: ReadonlySet<string> = new Set(['', '-', '?']);
 
-const columns: readonly Column[] = [
-  { title: 'CLUSTER', minWidth: 16, cut: 'middle', cell: ({ name }) => ({ text: name }) },
-  { title: 'STATE', cell: ({ state }) => ({ text: stateWords[state], paint: statePaints[state] }) },
-  {
-    title: 'READY',
-    cell: ({ nodes }) =>
-      nodes === undefined
-        ? { text: '-' }
-        : {
-            text: `${nodes.ready}/${nodes.all}`,
-            paint: nodes.ready === nodes.all ? 'green' : 'red',
-          },
-  },
-  { title: 'K3S', minWidth: 12, cell: ({ versions }) => ({ text: versions.join(', ') || '-' }) },
-  { title: 'DRIFT', cell: ({ drift }) => driftCell(drift) },
+const nameColumn: Column = {
+  title: 'CLUSTER',
+  minWidth: 16,
+  cut: 'middle',
+  cell: ({ name }) => ({ text: name }),
+};
+const versionColumn: Column = {
+  title: 'K3S',
+  minWidth: 12,
+  cell: ({ versions }) => ({ text: versions.join(', ') || '-' }),
+};
+const lastColumns: readonly Column[] = [
   {
     title: 'LABELS',
     minWidth: 10,
@@ -52,6 +49,38 @@ const columns: readonly Column[] = [
   },
 ];
 
+const statusColumns: readonly Column[] = [
+  nameColumn,
+  { title: 'STATE', cell: ({ state }) => ({ text: stateWords[state], paint: statePaints[state] }) },
+  {
+    title: 'READY',
+    cell: ({ nodes }) =>
+      nodes === undefined
+        ? { text: '-' }
+        : {
+            text: `${nodes.ready}/${nodes.all}`,
+            paint: nodes.ready === nodes.all ? 'green' : 'red',
+          },
+  },
+  versionColumn,
+  { title: 'DRIFT', cell: ({ drift }) => driftCell(drift) },
+  ...lastColumns,
+];
+
+/** A plan has changes, not drift: most of them come from an edit of the inventory. */
+const planColumns: readonly Column[] = [
+  nameColumn,
+  {
+    title: 'PLAN',
+    cell: ({ state, drift = 0 }) => ({
+      text: state === 'changed' ? `${drift} to change` : state === 'well' ? 'no changes' : stateWords[state],
+      paint: statePaints[state],
+    }),
+  },
+  versionColumn,
+  ...lastColumns,
+];
+
 /**
  * The table of `fleet status --all` and other read-only commands, for `columnText`: failed clusters first, then drifted ones.
  * Empty columns are omitted.
@@ -60,11 +89,12 @@ const columns: readonly Column[] = [
 export function clustersTable(
   rows: readonly ClusterRow[],
   width = Number.POSITIVE_INFINITY,
+  kind: 'status' | 'plan' = 'status',
 ): { readonly head: readonly string[]; readonly rows: readonly (readonly Cell[])[] } {
   const sorted = [...rows].sort(
     (a, b) => stateOrder.indexOf(a.state) - stateOrder.indexOf(b.state) || inOrder.compare(a.name, b.name),
   );
-  const filled = columns
+  const filled = (kind === 'plan' ? planColumns : statusColumns)
     .map((column) => {
       const cells = sorted
         .map((row) => column.cell(row))

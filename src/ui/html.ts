@@ -6,6 +6,7 @@ import { visible } from '../core/terminal-text.ts';
 import { count, nameList, taskTitle } from '../core/wording.ts';
 import type { StampedEvent, TaskStatus } from '../engine/event.ts';
 import { problemIn } from '../engine/event-error.ts';
+import { clusterInRunId } from '../engine/run-id.ts';
 import { createPalette } from './color.ts';
 import { diffView } from './diff-view.ts';
 import { htmlStyle } from './html-style.ts';
@@ -16,36 +17,75 @@ type TaskEnd = StampedEventOf<'task-finished'>;
 
 const plain = createPalette(false);
 
-/** A run as one self-contained page: the result, the errors, a timeline for each host, and every change with its diff. */
-export function htmlReport(events: readonly StampedEvent[]): string {
-  const started = events.findLast((event) => event.kind === 'run-started');
+/** The last run of a journal, which may begin with the confirmed plan. */
+interface Run {
+  readonly started: StampedEventOf<'run-started'> | undefined;
+  readonly finished: StampedEventOf<'run-finished'> | undefined;
+  readonly events: readonly StampedEvent[];
+  readonly status: string;
+}
+
+function lastRun(journal: readonly StampedEvent[]): Run {
+  const started = journal.findLast((event) => event.kind === 'run-started');
+  const events = journal.slice(started === undefined ? 0 : journal.indexOf(started));
   const finished = events.findLast((event) => event.kind === 'run-finished');
-  // A journal may contain the confirmed plan before the run; the page shows the last of them.
-  const from = started === undefined ? 0 : events.indexOf(started);
-  const runEvents = events.slice(from);
-  const ends = runEvents.filter((event) => event.kind === 'task-finished');
-  const status = finished?.status ?? 'broken off';
-  const title = `fleet ${started?.command ?? 'run'}: ${status}`;
+  return { started, finished, events, status: finished?.status ?? 'broken off' };
+}
+
+/** The statuses of runs, the most urgent first. */
+const urgency = ['failed', 'broken off', 'interrupted', 'changed', 'would-change', 'unchanged'];
+
+/**
+ * The journals of one command as a self-contained page. Each run has its result, its errors, a timeline for each host, and every
+ * change with its diff. Several runs are folded, the failed ones first and open.
+ */
+export function htmlReport(...journals: readonly (readonly StampedEvent[])[]): string {
+  const runs = journals
+    .map(lastRun)
+    .toSorted((a, b) => urgency.indexOf(a.status) - urgency.indexOf(b.status));
+  const [worst = lastRun([])] = runs;
+  const command = `fleet ${worst.started?.command ?? 'run'}${runs.length > 1 ? ' --all' : ''}`;
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
-<title>${escapeHtml(title)}</title>
+<title>${escapeHtml(`${command}: ${worst.status}`)}</title>
 <style>${htmlStyle}</style>
 <main>
-<header>
-<h1>fleet ${escapeHtml(started?.command ?? 'run')} <span class="badge ${escapeHtml(status)}">${escapeHtml(status)}</span></h1>
-<p>${headline(started, finished, runEvents)}</p>
-${tiles(ends)}
-</header>
-${problemsSection(runEvents)}
-${timelineSection(runEvents)}
-${changesSection(ends)}
-${recapSection(finished)}
+<h1>${escapeHtml(command)} ${badge(worst)}</h1>
+${runs.length > 1 ? foldedRuns(runs) : runSections(worst)}
 </main>
 </html>
 `;
+}
+
+function badge({ status }: Run): string {
+  return `<span class="badge ${escapeHtml(status)}">${escapeHtml(status)}</span>`;
+}
+
+function foldedRuns(runs: readonly Run[]): string {
+  const clusterOf = ({ started }: Run): string => clusterInRunId(started?.run ?? '') ?? '';
+  const folded = runs.map(
+    (run) =>
+      `<details${run.status === 'failed' ? ' open' : ''}><summary><b>${escapeHtml(clusterOf(run))}</b> ${badge(run)}</summary>
+${runSections(run)}
+</details>`,
+  );
+  const clusters = count(new Set(runs.map(clusterOf)).size, 'cluster');
+  return [`<header><p>${clusters}</p></header>`, ...folded].join('\n');
+}
+
+function runSections({ started, finished, events }: Run): string {
+  const ends = events.filter((event) => event.kind === 'task-finished');
+  return `<header>
+<p>${headline(started, finished, events)}</p>
+${tiles(ends)}
+</header>
+${problemsSection(events)}
+${timelineSection(events)}
+${changesSection(ends)}
+${recapSection(finished)}`;
 }
 
 /** Every string from outside this file must go through this function. */

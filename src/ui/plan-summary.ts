@@ -127,6 +127,11 @@ function leftOutOf({ leftOut }: Waves): readonly ShownDanger[] {
   }));
 }
 
+/** `v1.35.2+k3s1 → v1.36.3+k3s1` for each version that a plan replaces. */
+export function versionChanges(events: readonly StampedEvent[]): readonly string[] {
+  return [...new Set(versionLines(events).flatMap((line) => line.match(/v\S+ → v[^\s,]+/g) ?? []))];
+}
+
 /** The summary lines of waves that change the k3s version. */
 export function versionLines(events: readonly StampedEvent[]): readonly string[] {
   const planned = events.findLast((event) => event.kind === 'waves-planned');

@@ -47,3 +47,25 @@ test('a file that is not a journal is refused, with its line', () => {
   expect(fleet(['report', 'none.jsonl'], { cwd }).code).toBe(64);
   expect(fleet(['report'], { cwd })).toMatchObject({ code: 64, err: expect.stringContaining('NO_JOURNAL') });
 });
+
+test('after --all the page has every cluster of that command, and no earlier run', () => {
+  const cwd = emptyFolder();
+  mkdirSync(join(cwd, '.fleet', 'journal'), { recursive: true });
+  for (const [run, invocation] of [
+    ['20261120-115900-ffffff-old', '20261120-115900-000000'],
+    ['20261120-120000-000001-north', '20261120-120000-bbbbbb'],
+    ['20261120-120001-cccccc-alone', undefined],
+    ['20261120-120002-dddddd-south', '20261120-120000-bbbbbb'],
+  ]) {
+    const events = recordedRun.map((event) =>
+      event.kind === 'run-started' ? { ...event, run, invocation } : event,
+    );
+    writeFileSync(
+      join(cwd, '.fleet', 'journal', `${run}.jsonl`),
+      events.map((event) => JSON.stringify(event)).join('\n'),
+    );
+  }
+  const { out } = fleet(['report'], { cwd });
+  expect(out).toContain('<title>fleet up --all: failed</title>');
+  expect([...out.matchAll(/<summary><b>([^<]*)/g)].map(([, name]) => name)).toEqual(['north', 'south']);
+});

@@ -38,7 +38,7 @@ describe('fleet show', () => {
     const { code, out } = fleet(['show', 'all.plan'], { cwd });
     expect(code).toBe(0);
     expect(out).toContain('wave 1 of 2 (lab): lab');
-    expect(out).toMatch(/lab +drifted +7 to change/);
+    expect(out).toMatch(/lab +7 to change/);
     expect(fleet(['show', 'all.plan', '--diff'], { cwd }).out).toContain('+ site=north');
   });
 });

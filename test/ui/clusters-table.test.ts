@@ -27,6 +27,20 @@ describe('the table of clusters', () => {
     ]);
   });
 
+  test('of a plan counts changes and names versions, and calls nothing drift', () => {
+    const planned = { labels: {}, nodes: undefined };
+    const rows = [
+      row('shop-1', { ...planned, versions: [] }),
+      row('shop-2', { ...planned, state: 'changed', drift: 5, versions: ['v1.35.2+k3s1 → v1.36.3+k3s1'] }),
+    ];
+    const table = clustersTable(rows, 80, 'plan');
+    expect(columnText(table.head, table.rows, createPalette(false)).split('\n')).toEqual([
+      'CLUSTER  PLAN         K3S',
+      'shop-2   5 to change  v1.35.2+k3s1 → v1.36.3+k3s1',
+      'shop-1   no changes   -',
+    ]);
+  });
+
   test('leaves out columns in which nothing is known', () => {
     expect(drawn([row('a', { labels: {} })])[0]).toBe('CLUSTER  STATE  READY  K3S           DRIFT');
     expect(drawn([row('a', { labels: {}, nodes: undefined, versions: [], drift: undefined })])).toEqual([

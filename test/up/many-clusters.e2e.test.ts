@@ -60,7 +60,9 @@ describe('three clusters in one folder', () => {
     const built = await fleet(0, 'up', '--yes');
     expect(begun(built).sort()).toEqual([...names]);
     expect(await versions()).toEqual([old, old, old]);
-    expect((await fleet(0, 'plan')).stdout).toMatch(/canary +ok/);
+    expect((await fleet(0, 'plan')).stdout).toMatch(/canary +no changes/);
+    const { stdout: page } = await lab.cli.run(['report'], { inventory: null });
+    expect([...page.matchAll(/<summary><b>([^<]*)/g)].map(([, name]) => name).sort()).toEqual([...names]);
   });
 
   test('a broken one stops the upgrade by the rule; once mended, the same command continues', async () => {

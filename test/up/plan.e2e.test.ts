@@ -23,6 +23,7 @@ const changes = (ended: Ended, status: Finished['status']): ReadonlyMap<string, 
 describe('three servers and an agent, never touched before', () => {
   let lab: Lab;
   let plan: Ended;
+  let planWithPreparation: Ended;
   let up: Ended;
   let before: { files: FilesystemSnapshot; living: string }[];
   let after: typeof before;
@@ -43,6 +44,13 @@ describe('three servers and an agent, never touched before', () => {
     });
     before = await look();
     plan = await lab.cli.plan();
+    const preparation = {
+      timezone: 'Europe/Berlin',
+      hostname: 'new-{{ inventory_hostname }}',
+      time_sync: true,
+      system_upgrade: true,
+    };
+    planWithPreparation = await lab.cli.run(['plan', '--output', 'json', '-e', JSON.stringify(preparation)]);
     after = await look();
     up = await lab.cli.up();
   });
@@ -96,6 +104,16 @@ describe('three servers and an agent, never touched before', () => {
     expect(await on(lab, agent?.name ?? '', 'systemctl cat k3s-agent')).toContain(
       `--node-ip=${agent?.address}`,
     );
+  });
+
+  test('a time zone, a host name and packages leave no other task undecided', () => {
+    const undecided = (ended: Ended): string[] =>
+      [...changes(ended, 'would-change').values()]
+        .filter(({ knownAfterApply, step }) => knownAfterApply === true && step !== 'system_upgrade')
+        .map(taskName)
+        .sort();
+    expect(planWithPreparation.code).toBe(2);
+    expect(undecided(planWithPreparation)).toEqual(undecided(plan));
   });
 
   test('a plan says of a task that it depends on an earlier change only where it does', () => {

@@ -227,7 +227,7 @@ describe('two clusters', () => {
     );
     const { stderr, stdout } = await fleet(4, 'up', 'all.plan');
     expect(stderr).toContain('no cluster was changed');
-    expect(stdout).toMatch(/east +drifted/);
+    expect(stdout).toMatch(/east +\d+ to change/);
     expect(stdout).toMatch(/west +failed .*PLAN_STALE.*Time zone/);
     await copyFile(`${west}~`, west);
   });

@@ -1,15 +1,16 @@
 import { writeFileSync } from 'node:fs';
 import { usageError } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
-import { journalPath, lastJournal, readJournal } from '../../k3s/operation/journals.ts';
+import { journalPath, lastJournals, readJournal } from '../../k3s/operation/journals.ts';
 import { htmlReport } from '../../ui/html.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 
-/** Draws a journal as an HTML timeline. */
+/** Draws the journals of one command as an HTML timeline. */
 export const report: RunCommand = async ({ arguments: [named], flags, console }) => {
-  const path = named === undefined ? lastJournal() : journalPath(named);
-  const html = htmlReport(readJournal(path));
+  const paths = named === undefined ? lastJournals() : [journalPath(named)];
+  const html = htmlReport(...paths.map(readJournal));
+  const path = paths.at(-1) ?? '';
   // HTML on a terminal is useless, so it goes to a file.
   const beside = console.out.isTTY === true ? `${path.replace(/\.jsonl$/, '')}.html` : undefined;
   const out = flags.text('out') ?? beside;

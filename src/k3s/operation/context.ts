@@ -30,6 +30,8 @@ export interface ConfirmRequest {
 
 /** How an operation talks to its caller. A callback is absent if nobody can answer it. */
 export interface OperationContext {
+  /** Joins the journals of several clusters: see `invocation` of the event `run-started`. */
+  readonly invocation?: string;
   readonly emit: (event: OperationEvent) => void;
   readonly confirm?: (request: ConfirmRequest) => Promise<boolean | string>;
   /** On abort, running actions finish and no new one starts. */

@@ -9,7 +9,8 @@ import type { StampedEvent } from '../../engine/event.ts';
 /** Relative to the working directory. */
 export const journalFolder = '.fleet/journal';
 
-export function lastJournal(): string {
+/** The journal of the last run and, after `--all`, those of the other runs of that command, oldest first. */
+export function lastJournals(): readonly string[] {
   const names = journals();
   const last = names.at(-1);
   if (last === undefined) {
@@ -19,7 +20,18 @@ export function lastJournal(): string {
       fix: 'Run this where `fleet up` was run, or name a journal file.',
     });
   }
-  return join(journalFolder, last);
+  const invocation = invocationIn(last);
+  // An invocation begins with its time, like the names of the journals, and its runs start later.
+  const since = invocation?.replace(/-[^-]*$/, '') ?? last;
+  return names
+    .filter((name) => name === last || (name > since && invocationIn(name) === invocation))
+    .map((name) => join(journalFolder, name));
+}
+
+function invocationIn(name: string): string | undefined {
+  const [first = ''] = orElse(() => readFileSync(join(journalFolder, name), 'utf8'), '').split('\n', 1);
+  const event = parseEvent(first);
+  return event?.kind === 'run-started' ? event.invocation : undefined;
 }
 
 function journals(): string[] {

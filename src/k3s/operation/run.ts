@@ -183,6 +183,7 @@ async function withRun(
   const run = openRun({
     ...prepared,
     summarize: summarizeChange,
+    invocation: context.invocation,
     signal: stop.signal,
     emit: (event) => {
       record(event);

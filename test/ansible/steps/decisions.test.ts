@@ -305,6 +305,24 @@ describe('kernel modules', () => {
   ])('%s', (_what, step, state, args, actions) => {
     expect(what(decide(step, state, { name: 'overlay', ...args }))).toEqual(actions);
   });
+
+  test.each([
+    ['overlay', 'available', []],
+    ['br_netfilter', 'available', ['sysctl:net.bridge.*']],
+    ['br_netfilter', 'loaded', []],
+    ['wireguard', 'available', ['sysctl:*', 'kernel-module:*']],
+  ] as const)(
+    '%s, %s: check mode doubts only the facts that loading it can change',
+    (name, state, touches) => {
+      expect(decide('kernel_module', observed(state), { name })).toMatchObject({ touches });
+    },
+  );
+
+  test('check mode knows the default of the bridge filter that br_netfilter adds', () => {
+    expect(decide('kernel_module', observed('available'), { name: 'br_netfilter' })).toMatchObject({
+      after: { bridgeFilter: '1' },
+    });
+  });
 });
 
 describe('messages and failures', () => {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { StampedEvent } from '../../../src/engine/event.ts';
 import { differencesFrom } from '../../../src/gitops/saved-plan/compare.ts';
+import { writtenRecord } from '../../../src/k3s/facts/written-files.ts';
 
 function planWith(...dangers: string[]) {
   const undecided: StampedEvent = {
@@ -27,4 +28,46 @@ test('a saved plan is stale if a task that is known after apply has a new danger
   expect(differencesFrom(saved, planWith('delete the volume two'))).toEqual([
     'new: Delete the volume two on a1',
   ]);
+});
+
+const task = (name: string, more: object) =>
+  ({ ...planWith().events[0], task: name, knownAfterApply: undefined, ...more }) as StampedEvent;
+const planOf = (...events: StampedEvent[]) => ({ tokenDigest: '', events });
+
+test('a task that the saved plan left open may be decided now, but neither with a new danger nor with other variables', () => {
+  const zone = task('Time zone', { digest: 'a' });
+  const saved = {
+    ...planOf(zone, task('Config', { knownAfterApply: true })),
+    variableDigests: { swap: '1' },
+  };
+  const now = (...events: StampedEvent[]) => ({ ...saved, ...planOf(zone, ...events) });
+  expect(differencesFrom(saved, now())).toEqual([]);
+  expect(differencesFrom(saved, now(task('Config', { digest: 'b' })))).toEqual([]);
+  const dangers = [{ kind: 'removes', what: 'delete the data' }];
+  expect(differencesFrom(saved, now(task('Config', { digest: 'b', dangers })))).toEqual([
+    'new: Delete the data on a1',
+  ]);
+  expect(differencesFrom(saved, { ...now(), variableDigests: { swap: '2' } })).toEqual([
+    expect.stringMatching(/^changed variables.*: swap$/),
+  ]);
+});
+
+test('a changed file is not blamed on the later tasks that record it too', () => {
+  const writes = (name: string, digest: string, after: string) =>
+    task(name, {
+      digest,
+      actions: [`write ${writtenRecord} (0600 root:root)`],
+      diff: [{ subject: name, after }],
+    });
+  const saved = planOf(writes('Registries', 'a', 'docker.io'), writes('Config', 'b', 'x'));
+  const blamed = (registry: string, registriesDigest: string, config: string) =>
+    differencesFrom(
+      saved,
+      planOf(writes('Registries', registriesDigest, registry), writes('Config', 'd', config)),
+    );
+  const [registries, config] = ['Registries', 'Config'].map((name) => `changed since the plan: ${name} (a1)`);
+  expect(blamed('quay.io', 'c', 'x')).toEqual([registries]);
+  expect(blamed('quay.io', 'c', 'y')).toEqual([registries, config]);
+  // A changed secret shows in no diff.
+  expect(blamed('docker.io', 'a', 'x')).toEqual([config]);
 });
