@@ -28,6 +28,8 @@ const OUTPUT_MARGIN = 6;
 const RESERVED_ROWS = 4;
 /** Leaves half of a screen of 24 rows to the finished stages. */
 const MOST_LIVE_LINES = 12;
+/** A redraw of 12 lines takes about 10 ms, on the thread that also serves the connections. */
+const REDRAW_EVERY_MS = 200;
 
 /**
  * One stage as a listr2 task, with the rows as its output, and a second task for the notice. listr2 takes no tasks once it runs, and
@@ -130,15 +132,18 @@ function listOptions({ screen, palette }: LiveTerminal, refresh: () => void): Li
     spinner: new RefreshingSpinner(refresh),
     formatOutput: 'truncate',
     showErrorMessage: false,
-    // listr2 puts this icon before the first line only, where it would single out one host.
-    icon: { [Level.OUTPUT]: ' ' },
+    collapseSkips: false,
+    showSkipMessage: false,
+    // listr2 puts these icons before the first line of the output only, where they would single out one host.
+    icon: { [Level.OUTPUT]: ' ', [Level.SKIPPED_WITH_COLLAPSE]: ' ' },
     // listr2 decides on colour by stdout, and does not know --color.
     color: {
       [Level.WAITING]: paint(palette.dim),
       [Level.PENDING]: paint(palette.cyan),
       [Level.COMPLETED]: paint(palette.green),
       [Level.FAILED]: paint(palette.red),
-      [Level.SKIPPED_WITH_COLLAPSE]: paint(palette.yellow),
+      [Level.SKIPPED_WITHOUT_COLLAPSE]: paint(palette.yellow),
+      [Level.SKIPPED_WITH_COLLAPSE]: paint(String),
     },
   };
 }
@@ -172,12 +177,12 @@ class RefreshingSpinner extends Spinner {
     super();
   }
 
-  override start(redraw?: () => void, intervalMs = 100): void {
+  override start(redraw?: () => void): void {
     this.#timer = setInterval(() => {
       this.spin();
       this.refresh();
       redraw?.();
-    }, intervalMs).unref();
+    }, REDRAW_EVERY_MS).unref();
   }
 
   override stop(): void {

@@ -57,7 +57,7 @@ describe.skipIf(process.getuid?.() !== 0 || !existsSync('/usr/bin/script'))('on 
     go.open();
     expect(await ended).toBe(130);
     expect(readdirSync(cwd).filter((name) => name.endsWith('.done'))).toEqual(['a.done']);
-    expect((await terminal.lines())[0]).toMatch(/^↓ Slow {2}2 hosts · interrupted/);
+    expect((await terminal.lines())[0]).toMatch(/^⚠ Slow {2}2 hosts · interrupted/);
     expect(isCursorVisible(terminal)).toBe(true);
   });
 

@@ -272,7 +272,7 @@ describe('Ctrl-C', () => {
     expect(lines.at(-1)).toBe('* Stopping after the running actions. Press Ctrl-C again to stop at once.');
     at(1, failed('agent-1', 'INTERRUPTED'), finished('interrupted'));
     await renderer.end();
-    expect((await terminal.lines())[0]).toBe('↓ Servers and agents  1 host · interrupted · 1.0s');
+    expect((await terminal.lines())[0]).toBe('⚠ Servers and agents  1 host · interrupted · 1.0s');
   });
 
   test('is left to fleet, and so are the streams of the process', async () => {
