@@ -7,6 +7,13 @@ import { StageLines } from '../ui/stage-lines.ts';
 import type { Console, Outlet } from './console.ts';
 import type { Settings } from './settings.ts';
 
+let log: PlainRenderer | undefined;
+
+/** A log holds lines back for a moment. A second Ctrl-C or a crash ends the process without another event. */
+function flushLog(): void {
+  void log?.end();
+}
+
 /** Chooses how a run is shown: JSON lines on request, the live view on a terminal, otherwise plain lines. */
 export async function rendererFactory(
   settings: Pick<Settings, 'output' | 'quiet' | 'verbose' | 'diff'>,
@@ -22,14 +29,11 @@ export async function rendererFactory(
     const { TerminalRenderer } = await import('../ui/terminal.ts');
     return (run) => new TerminalRenderer({ screen: process.stderr, palette, ...run });
   }
-  return (run) =>
-    new PlainRenderer({
-      out: err,
-      palette,
-      verbose: settings.verbose,
-      diff: settings.diff,
-      ...run,
-    });
+  process.off('exit', flushLog).on('exit', flushLog);
+  return (run) => {
+    log = new PlainRenderer({ out: err, palette, verbose: settings.verbose, diff: settings.diff, ...run });
+    return log;
+  };
 }
 
 /** Chooses how the work outside of a run is shown: downloads, and the start of machines. */

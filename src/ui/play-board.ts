@@ -1,6 +1,8 @@
 import { formatDeadline, formatDuration } from '../core/duration-text.ts';
+import { groupBy } from '../core/grouping.ts';
+import { hostsInWords } from '../core/host-names.ts';
 import { kept } from '../core/once-per.ts';
-import { count, nameList, oneLine, taskTitle } from '../core/wording.ts';
+import { count, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
 import type { Frame, LiveContent, Row, Summary } from './live-content.ts';
@@ -36,6 +38,11 @@ interface HostState {
   /** The first failed task whose `rescue` ran. */
   rescued?: Finished;
 }
+
+/** More hosts are written as ranges. */
+const MOST_NAMES = 4;
+/** Longer lists of hosts are only counted, so that the sentence after them is not cut. */
+const LONGEST_NAMES = 72;
 
 const nothing = (): void => {};
 
@@ -248,15 +255,24 @@ export class PlayBoard implements LiveContent {
   }
 
   #changeRows(): readonly Row[] {
-    const hostsByText = new Map<string, string[]>();
-    for (const event of this.#changes)
-      kept(hostsByText, oneLine(event.summary?.past ?? taskTitle(event)), () => []).push(oneLine(event.host));
-    return [...hostsByText].map(([text, hosts]) => this.#hostsRow('done', hosts, text));
+    return groupBy(this.#changes, changeText).map((alike) => {
+      const [first] = alike;
+      if (first.summary?.hostless === true) return { state: 'done', text: changeText(first) };
+      const changed = new Set(alike.map(({ host }) => host));
+      const hosts = [...this.#hosts.keys()].filter((host) => changed.has(host));
+      return this.#hostsRow('done', hosts, changeText(first));
+    });
   }
 
   #hostsRow(state: Row['state'], hosts: readonly string[], text: string): Row {
-    return { state, text: `${this.palette.bold(`${nameList([...new Set(hosts)], 3)}:`)} ${text}` };
+    const names = hosts.length <= MOST_NAMES ? hosts.map(oneLine).join(', ') : hostsInWords(hosts);
+    const fits = hosts.length === 1 || names.length <= LONGEST_NAMES;
+    return { state, text: `${this.palette.bold(`${fits ? names : count(hosts.length, 'host')}:`)} ${text}` };
   }
+}
+
+function changeText(event: Finished): string {
+  return event.summary === undefined ? taskTitle(event) : oneLine(event.summary.past);
 }
 
 function reasonOf(event: Finished): string {

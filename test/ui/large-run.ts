@@ -1,4 +1,4 @@
-import type { Event } from '../../src/engine/event.ts';
+import type { Event, EventOf } from '../../src/engine/event.ts';
 
 export const largePlay = 'Servers and agents';
 
@@ -22,12 +22,12 @@ export function failed(host: string, code = 'DISK_FULL', message = 'no room for 
   return { kind: 'host-failed', host, error: { code, message } };
 }
 
-export function started(host: string): Event {
+export function started(host: string): EventOf<'task-started'> {
   const summary = { imperative: 'start k3s', past: 'started k3s' };
   return { kind: 'task-started', ...taskOn(host, 'Start or restart k3s'), because: 'it is stopped', summary };
 }
 
-export function changed(host: string, past = 'started k3s'): Event {
+export function changed(host: string, past = 'started k3s'): EventOf<'task-finished'> {
   return {
     kind: 'task-finished',
     ...taskOn(host, 'Start or restart k3s'),

@@ -163,6 +163,31 @@ describe('what stays on the screen', () => {
     ]);
   });
 
+  test('names each host once and in order, many hosts as ranges, and none for a change to the cluster', async () => {
+    const { terminal, renderer, at } = view();
+    const hosts = numbered(300);
+    const long = numbered(3, 'x'.repeat(60));
+    const summary = { imperative: 'install a chart', past: 'installed a chart', hostless: true } as const;
+    at(0, ...startOn([...hosts, ...long]), ...hosts.toReversed().map((host) => changed(host)));
+    at(0, ...['agent-2', 'agent-1', 'agent-2'].map((host) => changed(host, 'enabled IP forwarding')));
+    at(0, ...long.map((host) => changed(host, 'set the time zone')), { ...changed('agent-1'), summary });
+    await renderer.end();
+    expect((await terminal.lines()).slice(1)).toEqual([
+      '    300 hosts (agent-[1:300]): started k3s',
+      '    agent-1, agent-2: enabled IP forwarding',
+      '    3 hosts: set the time zone',
+      '    installed a chart',
+    ]);
+  });
+
+  test('has no stage for the bookkeeping of fleet', async () => {
+    const { terminal, renderer, at } = view();
+    const summary = { imperative: 'keep the state', past: 'kept the state', minor: true } as const;
+    at(0, ...startOn(three), { ...started('agent-1'), summary }, { ...changed('agent-1'), summary });
+    await renderer.end();
+    expect(await terminal.lines()).toEqual([]);
+  });
+
   test.each(['skipped', 'unchanged'] as const)('never names a play whose tasks are %s', async (status) => {
     const { terminal, renderer, at } = view();
     at(0, ...startOn(three, 'Virtual address of the API'));
