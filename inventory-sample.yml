@@ -38,7 +38,7 @@ k3s_cluster:
 
     # --- The cluster ---------------------------------------------------------------------------
     # What to run: a release, the newest of a minor (v1.36), or a channel (stable, latest).
-    k3s_version: v1.36.3+k3s1
+    k3s_version: v1.36.4+k3s1
     # The secret that nodes join with. Without it, the first server generates one. Keep it out of this file:
     # token: "{{ lookup('env', 'K3S_TOKEN') }}"
     # The address of the API for new nodes and kubectl: a load balancer, a virtual IP, or, as here, the first server.
