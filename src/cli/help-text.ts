@@ -1,5 +1,5 @@
 import type { Palette } from '../ui/color.ts';
-import { paragraph, wrappedDefinitions } from '../ui/wrap-words.ts';
+import { paragraph, wrappedDefinitions } from '../ui/paragraphs.ts';
 import { lookAlikes, topics } from './catalogue/topics.ts';
 import type { Command } from './command.ts';
 import { actionOf, findCommand, needsSubcommand, offeredFlags } from './commands.ts';

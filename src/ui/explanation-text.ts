@@ -1,7 +1,7 @@
 import type { Explanation } from '../k3s/preflight/explanations.ts';
 import type { Palette } from './color.ts';
 import type { ErrorCode } from './error-codes/error-codes.ts';
-import { paragraph } from './wrap-words.ts';
+import { paragraph } from './paragraphs.ts';
 
 /** The output of `fleet explain CODE`. */
 export function errorText({ code, meaning, messages, fixes }: ErrorCode, palette: Palette): string {

@@ -5,7 +5,7 @@ const columns = 80;
 
 /**
  * Breaks plain text at spaces into lines that begin with `margin`. A word that is longer than a line, such as a URL, stays whole, so that
- * it can be copied. Not wrap-ansi, which is too slow to load for help.
+ * it can be copied. Unlike `wrapProse`, which keeps the commands in an error whole, it holds the width.
  */
 export function paragraph(text: string, margin = ''): string[] {
   const lines: string[] = [];
