@@ -80,7 +80,7 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
     remarks: [
       ...(unmentioned.length === 0
         ? []
-        : [`Decided only after these changes: ${nameList(titlesOf(unmentioned))}.`]),
+        : [`Decided only after these changes: ${undecidedText(unmentioned)}.`]),
       ...rollouts.flatMap(({ strangers }) =>
         strangers.length === 0 || changes.some(({ step }) => step === 'k3s_strangers')
           ? []
@@ -166,19 +166,22 @@ function wavesInWords(waves: readonly [PlannedWave, ...PlannedWave[]]): string {
 
 /** One sentence for each change of a built-in task, with all its hosts: `Enable IP forwarding on server-1 and agent-1.` */
 function sentences(ends: readonly TaskEnd[]): readonly PlacedLine[] {
-  return groupBy(ends, imperativeOf).map((same) => {
-    const [first] = same;
-    const hosts = hostsInWords([...new Set(same.map(({ host }) => host))]);
-    const phrase = capitalized(imperativeOf(first));
-    const text = first.summary?.hostless === true ? phrase : onHosts(phrase, hosts);
-    return { text: `${text}.`, more: [], at: first.sequence };
-  });
+  return groupBy(ends, imperativeOf).map((same) => ({
+    text: `${capitalized(withHosts(imperativeOf(same[0]), same))}.`,
+    more: [],
+    at: same[0].sequence,
+  }));
 }
 
-/** `Uncordon the node` becomes `Uncordon a and b`. */
-function onHosts(phrase: string, hosts: string): string {
+/** `uncordon the node` becomes `uncordon a and b`; other phrases end with `on a and b`. */
+function withHosts(phrase: string, ends: readonly [TaskEnd, ...TaskEnd[]]): string {
+  const [{ summary }] = ends;
+  if (summary?.hostless === true) return phrase;
+  const hosts = hostsInWords([...new Set(ends.map(({ host }) => host))]);
   const node = /(?<=^\w+ )the node\b/;
-  return node.test(phrase) ? phrase.replace(node, () => hosts) : `${phrase} on ${hosts}`;
+  return summary !== undefined && node.test(phrase)
+    ? phrase.replace(node, () => hosts)
+    : `${phrase} on ${hosts}`;
 }
 
 /** With more changes than this, only the task names are shown. */
@@ -227,6 +230,9 @@ function shortened(reason: string): string {
     : `${reason.slice(0, LONGEST_REASON).replace(/[^\s,;]*$/, '')}…`;
 }
 
-function titlesOf(ends: readonly TaskEnd[]): readonly string[] {
-  return [...new Set(ends.map(({ task, summary }) => imperativeOf({ task, summary })))];
+function undecidedText(ends: readonly TaskEnd[]): string {
+  const titleOf = ({ task, summary }: TaskEnd): string => imperativeOf({ task, summary });
+  const tasks = groupBy(ends, titleOf);
+  if (tasks.length > MOST_REASONS) return nameList(tasks.map(([first]) => titleOf(first)));
+  return tasks.map((same) => withHosts(titleOf(same[0]), same)).join('; ');
 }

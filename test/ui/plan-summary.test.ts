@@ -134,7 +134,7 @@ Plan: 12 to change on 4 hosts, 0 unchanged. --diff shows each.`);
       changeOf('a', 'Merge the kubeconfig', { knownAfterApply: true }),
       wavesOf([], { strangers: ['laptop'] }),
     );
-    expect(text).toContain('Decided only after these changes: Merge the kubeconfig.');
+    expect(text).toContain('Decided only after these changes: Merge the kubeconfig on a.');
     expect(text).toContain('Not in the inventory, and left alone: laptop.');
   });
 

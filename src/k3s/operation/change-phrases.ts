@@ -88,7 +88,7 @@ const hostPhrases: Readonly<Record<string, Entry>> = {
   k3s_hosts: ({ args }) =>
     args.state === 'absent'
       ? 'remove the cluster nodes from /etc/hosts'
-      : 'list the cluster nodes in /etc/hosts',
+      : 'write the cluster nodes to /etc/hosts',
   k3s_ipv6: reversible('enable IPv6', 'remove the IPv6 settings'),
   k3s_ipv6_forwarding: reversible('enable IPv6 forwarding', 'remove the IPv6 forwarding settings'),
   k3s_keepalived: 'install keepalived',
