@@ -228,9 +228,10 @@ export class PlainRenderer implements Renderer {
   }
 
   #dangerStarted(danger: HostDanger): void {
-    this.#dangers.push(danger);
-    if (this.options.announces !== true) return;
     const key = dangerKey(danger);
+    const isNew = !this.#dangers.some((one) => one.host === danger.host && dangerKey(one) === key);
+    this.#dangers.push(danger);
+    if (this.options.announces !== true || !isNew) return;
     this.#lines.add(danger.host, key, (hosts) =>
       dangersView(
         this.#dangers
@@ -243,8 +244,10 @@ export class PlainRenderer implements Renderer {
 
   #watchSilence(): NodeJS.Timeout {
     return setInterval(() => {
-      const reminders = this.#work.reminders().map(({ hosts, text }) => this.#withHosts(hosts, text));
-      this.#line(reminders.length === 0 ? 'still running' : reminders.join('\n'));
+      const reminders = this.#work.reminders();
+      for (const { hosts, text } of reminders) for (const host of hosts) this.#hostLine(host, text);
+      if (reminders.length === 0) this.#line('still running');
+      this.#lines.flush();
     }, MAX_SILENCE_MS).unref();
   }
 
@@ -255,11 +258,7 @@ export class PlainRenderer implements Renderer {
   }
 
   #hostLine(host: string, text: string): void {
-    this.#lines.add(host, text, (hosts) => this.#withHosts(hosts, text));
-  }
-
-  #withHosts(hosts: readonly string[], text: string): string {
-    return `${this.options.palette.bold(`${namesOf(hosts)}:`)} ${text}`;
+    this.#lines.add(host, text, (hosts) => `${this.options.palette.bold(`${namesOf(hosts)}:`)} ${text}`);
   }
 
   #line(text: string): void {

@@ -132,7 +132,7 @@ describe('the changes in a log', () => {
 
   test('announce the same danger of several hosts in one line', () => {
     begin(['a', 'b'], { announces: true });
-    for (const host of ['a', 'b'])
+    for (const host of ['b', 'a', 'a', 'b'])
       send({
         kind: 'task-started',
         ...task(host),
