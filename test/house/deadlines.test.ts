@@ -23,6 +23,8 @@ const unscaledTimers: Readonly<Record<string, string>> = {
   'ssh/password-prompt.ts': 'a pause',
   'ssh/ssh2-login.ts': 'scaled in the target',
   'k3s/operation/query-hosts.ts': 'scaled by the caller',
+  'ui/grouped-lines.ts': 'a delay of output',
+  'ui/wait-reasons.ts': 'a delay of output',
   'ui/clusters-page/dom.ts': 'runs in the browser',
   'ui/clusters-page/controls.ts': 'runs in the browser',
 };
