@@ -54,9 +54,9 @@ export class ClustersBoard implements LiveContent {
     const { dim } = this.options.palette;
     const clock = dim(formatDuration(this.#now() - work.since).padEnd(4));
     return {
-      state: 'running',
+      state: work.wait === undefined ? 'running' : 'waiting',
       name: oneLine(name),
-      text: `${clock}  ${work.now().join(dim(' · ')) || 'starting'}`,
+      text: `${clock}  ${work.status(this.#now()).join(dim(' · ')) || 'starting'}`,
     };
   }
 }

@@ -1,14 +1,23 @@
 import { formatDeadline } from '../core/duration-text.ts';
 import { kept } from '../core/once-per.ts';
-import { count, oneLine, taskTitle } from '../core/wording.ts';
+import { count, oneLine } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import { dangersStarted } from './dangers.ts';
-import { progressText } from './play-board.ts';
 import { dispatch, type EventHandlers, ignoredProgress, type StampedEventOf, taskKey } from './renderer.ts';
+import { imperativeOf } from './task-words.ts';
+import { progressText, TransferRate } from './transfer-text.ts';
 
 type TaskActivity = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
+
+interface RunningTask {
+  readonly host: string;
+  readonly title: string;
+  readonly rate: TransferRate;
+  wait?: string | undefined;
+  progress?: StampedEventOf<'task-progress'>;
+}
 
 const nothing = (): void => {};
 
@@ -18,8 +27,8 @@ export class ClusterWork {
   readonly dangers: HostDanger[] = [];
   /** The first warning of each code. */
   readonly warnings = new Map<string, ShownProblem>();
-  /** The status text of each running task, by host, task and item. */
-  readonly #tasks = new Map<string, { readonly host: string; readonly text: string }>();
+  /** By host, task and item. */
+  readonly #tasks = new Map<string, RunningTask>();
   readonly #reached = new Set<string>();
   #hosts = 0;
   #changed = 0;
@@ -37,9 +46,15 @@ export class ClusterWork {
     dispatch(this.#handlers, event);
   }
 
-  /** Short strings for the progress and the current task. */
-  now(): readonly string[] {
-    const doing = [...this.#tasks.values()].at(-1)?.text ?? this.#awaited;
+  /** What a host or the next wave waits for. */
+  get wait(): string | undefined {
+    return [...this.#tasks.values()].find(({ wait }) => wait !== undefined)?.wait ?? this.#awaited;
+  }
+
+  /** Short strings for the progress, and for a wait or else the latest task. */
+  status(now: number): readonly string[] {
+    const latest = [...this.#tasks.values()].at(-1);
+    const doing = this.wait ?? (latest && taskText(latest, now));
     const connecting =
       this.#part === undefined && this.#hosts > 0
         ? [`${this.#reached.size} of ${count(this.#hosts, 'host')} reached`]
@@ -64,6 +79,7 @@ export class ClusterWork {
     },
     'play-started': () => {
       this.#part = '';
+      this.#awaited = undefined;
     },
     'batch-started': (event) => {
       this.#part = event.of === 1 ? '' : `batch ${event.number} of ${event.of}`;
@@ -75,15 +91,21 @@ export class ClusterWork {
     'wave-waiting': (event) => {
       this.#awaited = `${oneLine(event.host)}: waiting for ${oneLine(event.what)}: ${oneLine(event.reason)}`;
     },
-    'task-started': (event) => this.#setActivity(event),
+    'task-started': (event) => {
+      this.#taskOf(event);
+    },
     'task-waiting': (event) => {
       const { what, reason, deadlineMs } = event;
-      this.#setActivity(
-        event,
-        `waiting up to ${formatDeadline(deadlineMs)} for ${oneLine(what)}: ${oneLine(reason)}`,
-      );
+      const awaited = `${oneLine(what)}: ${oneLine(reason)}`;
+      this.#taskOf(event).wait =
+        `${oneLine(event.host)}: waiting up to ${formatDeadline(deadlineMs)} for ${awaited}`;
     },
-    'task-progress': (event) => this.#setActivity(event, progressText(event)),
+    'task-progress': (event) => {
+      const task = this.#taskOf(event);
+      task.wait = undefined;
+      task.progress = event;
+      task.rate.report(event.done ?? 0, Date.parse(event.at));
+    },
     'task-finished': (event) => {
       this.#tasks.delete(taskKey(event));
       if (event.status === 'changed' || event.status === 'would-change') this.#changed += 1;
@@ -99,11 +121,19 @@ export class ClusterWork {
     'run-finished': nothing,
   };
 
-  #setActivity(event: TaskActivity, detail?: string): void {
-    const text = `${oneLine(event.host)}: ${taskTitle(event)}`;
-    this.#tasks.set(taskKey(event), {
+  #taskOf(event: TaskActivity): RunningTask {
+    // A task runs only after the conditions for its wave are met.
+    this.#awaited = undefined;
+    return kept(this.#tasks, taskKey(event), () => ({
       host: event.host,
-      text: detail === undefined ? text : `${text} · ${detail}`,
-    });
+      title: imperativeOf(event),
+      rate: new TransferRate(),
+    }));
   }
+}
+
+/** The amounts of a transfer come before the title, because a long line is cut. */
+function taskText({ host, title, progress, rate }: RunningTask, now: number): string {
+  const amounts = progress === undefined ? '' : `${progressText(progress, rate.bytesPerSecond(now))} · `;
+  return `${oneLine(host)}: ${amounts}${title}`;
 }

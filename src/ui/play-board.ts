@@ -10,8 +10,6 @@ import { dispatch, type EventHandlers, ignoredProgress, type StampedEventOf, tas
 import { imperativeOf } from './task-words.ts';
 import { progressText, TransferRate } from './transfer-text.ts';
 
-export { progressText };
-
 type Finished = StampedEventOf<'task-finished'>;
 type TaskActivity = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
 

@@ -3,7 +3,7 @@ import { ClustersTerminal } from '../../src/ui/clusters-terminal.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { row } from './clusters-rows.ts';
 import { EmulatedTerminal } from './emulated-terminal.ts';
-import { numbered } from './large-run.ts';
+import { numbered, started, taskOn, waiting } from './large-run.ts';
 import { recordedRun, stamp } from './recorded-run.ts';
 
 const start = new Date(2026, 10, 20, 12, 0, 0).getTime();
@@ -41,6 +41,26 @@ test('shows what a running cluster waits for', async () => {
   const upTo = recordedRun.findIndex((event) => event.kind === 'task-waiting');
   for (const event of recordedRun.slice(3, upTo + 1)) view.event('shop-1', event);
   await terminal.showing(/batch 1 of 3 · 1 changed .*waiting.*it\s+is\s+NotReady/s);
+});
+
+test('puts a waiting cluster first, and shows the bytes and the rate of a transfer', async () => {
+  const { terminal, view } = clusters(2);
+  const at = (ms: number) => ({ at: new Date(start + ms).toISOString(), sequence: 1 });
+  const sent = {
+    kind: 'task-progress',
+    ...taskOn('a', 'download k3s'),
+    text: '',
+    total: 9e6,
+    unit: 'bytes',
+  } as const;
+  for (const name of ['shop-1', 'shop-2']) view.working(name);
+  view.event('shop-1', { ...sent, done: 0, ...at(-2000) });
+  view.event('shop-1', { ...sent, done: 4e6, ...at(0) });
+  for (const event of stamp([waiting('a'), started('b')])) view.event('shop-2', event);
+  expect((await terminal.showing(/waiting/)).slice(1)).toEqual([
+    '    shop-2  0.0s  a: waiting up to 5m for a to be Ready: it is NotReady',
+    '    shop-1  0.0s  a: 4.0 MB of 9.0 MB, 2.0 MB/s · download k3s',
+  ]);
 });
 
 test('fits the screen with 50 running clusters, and keeps the ends of long names', async () => {
