@@ -105,12 +105,17 @@ function valuesAfterNames(
   return spans;
 }
 
+/** A flag that is the subject of a sentence, or its last word: `--token is required`. */
+const sentenceAfterFlag = /^(?:is|was|must|cannot|requires|and|or|\(?likely:) \S/;
+
 /** `--token VALUE`, `--token=VALUE`, and `"--token", "VALUE"` in a list. */
 function inArguments(text: string): Span[] {
   const flag = /(?<![\w-])--?([A-Za-z][\w-]*)(?:=|["']?(,?)\s+)/;
   return valuesAfterNames(text, flag, ({ 0: { length }, 1: name = '', 2: comma = '', index }) => {
     if (!isSecretName(name)) return undefined;
     const start = index + length;
+    if (/\s/.test(text.charAt(start - 1)) && sentenceAfterFlag.test(text.slice(start, start + 20)))
+      return undefined;
     const quote = text.charAt(start);
     const isItem = comma !== '' && /["']/.test(quote);
     return [
@@ -147,7 +152,34 @@ function inPairs(text: string): Span[] {
   const inComments = Array.from(text.matchAll(/(?<=^|\s)#.*/g)).flatMap(({ 0: comment, index }) =>
     inLines(comment).map(([from, to]): Span => [from + index, to + index]),
   );
-  return [...(inDocuments(text) ?? inLines(text)), ...inComments];
+  return [...withoutErrorMessages(text, inDocuments(text) ?? inLines(text)), ...inComments];
+}
+
+/** The line up to the colon, if it reports a failure and is not a key: `Failed to migrate node-password secrets: `. */
+const failureBeforeColon =
+  /\b(?:fail(?:ed|ure|s)?|unable|cannot|could not|error|invalid|missing|wrong|waiting)\b[^\n]*? [\w.-]+:[ \t]+$/i;
+/** The first words of the errors that Go programs, Kubernetes and libc put after a colon. */
+const errorMessageStart =
+  /^(?:(?:failed|unable|cannot|could|error|invalid|unexpected|timed|no|not|the|is|must|permission|access|connection|context|dial|open|read|rpc|too|secrets?|nodes?|namespaces?|resource|operation|internal|get|put|post|patch|delete) ["\w/]|(?:etcdserver|x509|tls|unauthorized|forbidden|timeout|eof)(?::|$))/i;
+
+/**
+ * Programs chain errors with colons, so a message can look like a pair with a secret key. The value stays readable if both sides of
+ * the colon read like an error; it is then searched for further pairs.
+ */
+function withoutErrorMessages(text: string, spans: readonly Span[]): Span[] {
+  return spans.flatMap(([from, to]): Span[] => {
+    const before = text.slice(Math.max(text.lastIndexOf('\n', from - 1) + 1, from - 300), from);
+    const value = text.slice(from, to);
+    const firstLine = value.slice(0, lineEnd(value, 0));
+    // Kubernetes Secrets, in the plural, are objects and no value.
+    const isMessage =
+      errorMessageStart.test(firstLine) || (/ secrets:\s+$/i.test(before) && /^\S+ \S+ \S/.test(firstLine));
+    if (!isMessage || !failureBeforeColon.test(before)) return [[from, to]];
+    return withoutErrorMessages(
+      text,
+      inLines(value).map(([start, end]): Span => [from + start, from + end]),
+    );
+  });
 }
 
 /** Fallback for invalid YAML: after each secret key, the rest of the line and the more indented lines below it. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Secret, withHiddenParts } from '../../src/core/secret.ts';
 import { isReference, isSecretKey, isSecretName } from '../../src/core/secret-places.ts';
+import { logCauses } from '../../src/k3s/rules/log-causes.ts';
 
 describe('a name', () => {
   it.each([
@@ -147,4 +148,29 @@ describe('a template in the place of a secret', () => {
     '123abc{{',
     '{%x',
   ])('%s may be the secret itself', (text) => expect(isReference(text)).toBe(false));
+});
+
+describe('an error message', () => {
+  it.each([
+    'Failed to migrate node-password secrets: secrets "a.node-password.k3s" is forbidden',
+    'k3s failed to start\nk3s exited: Failed to migrate node-password secrets: runtime core not ready\nlikely: a: b',
+    'failed to get token: context deadline exceeded',
+    'level=error msg="unable to verify password: connection refused"',
+    'invalid flag use; --token is required',
+    'unknown flag: --my-secret\nlikely: a typo',
+    ...logCauses.map(({ cause }) => `k3s exited: a\nlikely: ${cause}\nrolled back: /etc/a`),
+  ])('keeps its advice: %s', (text) => expect(withHiddenParts(text)).toBe(text));
+
+  it.each([
+    'failed to parse token: hunter2',
+    'failed to parse token: hunter2 is too short',
+    'wrong password: correct hunter2 battery staple',
+    'failed to load secrets: hunter2',
+    'db password: not hunter2',
+    'password: failed to hunter2',
+    'error: x\npassword: not hunter2',
+    'failed to read secrets: invalid value for password: hunter2',
+    'failed to get token: cannot reach https://me:hunter2@example.org',
+    'failed to get token: cannot run k3s --token hunter2',
+  ])('keeps no secret: %s', (text) => expect(String(withHiddenParts(text))).not.toContain('hunter2'));
 });
