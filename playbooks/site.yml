@@ -155,7 +155,17 @@
     - name: Objects of own manifests
       k3s_applied_manifests:
       run_once: true
-    # A warning names the add-ons that are not running. To wait for them, add `wait: true`.
+    # A warning names the add-ons that cannot start. To wait for them, add `wait: true`.
     - name: Check k3s' own add-ons
       k3s_addons:
+      run_once: true
+
+# After the charts and manifests, which may bring the network plugin.
+- name: Cluster DNS
+  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  gather_facts: false
+  become: true
+  steps:
+    - name: Cluster DNS
+      k3s_dns:
       run_once: true

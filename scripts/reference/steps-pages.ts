@@ -10,6 +10,7 @@ const listedK3sSteps: readonly string[] = [
   'k3s_applied_manifests',
   'k3s_certificates',
   'k3s_config',
+  'k3s_dns',
   'k3s_drain',
   'k3s_firewall',
   'k3s_helm_charts',

@@ -118,6 +118,8 @@ export interface UploadPace {
   readonly bytesPerSecond?: number;
 }
 
+type WaitProblem = Pick<Problem, 'code' | 'message' | 'fix'>;
+
 /** Polls a fact until a condition is met. */
 export interface Wait {
   readonly kind: 'wait';
@@ -146,8 +148,8 @@ export interface Wait {
    * that does not meet the condition.
    */
   readonly retry?: (value: unknown) => ShellScript | undefined;
-  /** The error when the wait fails, instead of the default one. */
-  readonly fault?: (reason: string) => Pick<Problem, 'code' | 'message' | 'fix'>;
+  /** The error when the wait fails, instead of the default one. The evidence follows the reason, on lines of its own. */
+  readonly fault?: (reason: string, standard: WaitProblem) => WaitProblem;
 }
 
 /** Reboots the host and waits until it responds with a new boot id. */

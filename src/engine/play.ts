@@ -1,4 +1,4 @@
-import type { Place } from '../core/errors.ts';
+import type { FleetError, Place } from '../core/errors.ts';
 import type { Fleet, Host, Variables } from './fleet.ts';
 import type { AnyStep } from './step.ts';
 
@@ -205,6 +205,10 @@ export interface Play {
   readonly anyErrorsFatal: boolean;
   /** The run ends if more hosts of a batch fail. */
   readonly maxFailPercentage?: number;
+  /** Adds what the operation knows to the error of a task, such as its cause in the inventory. Without it, the place of an error is its task. */
+  readonly explain?: (error: FleetError, host: string) => FleetError;
+  /** Receives the result of each task that succeeds. */
+  readonly onResult?: (step: string, result: Readonly<Record<string, unknown>>) => void;
   /** At least one task has `ignore_unreachable`. */
   readonly ignoresUnreachable?: true;
   /** Defaults of all roles in the play: the lowest precedence. */

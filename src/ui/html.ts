@@ -10,7 +10,7 @@ import { clusterInRunId } from '../engine/run-id.ts';
 import { createPalette } from './color.ts';
 import { diffView } from './diff-view.ts';
 import { htmlStyle } from './html-style.ts';
-import { sortProblems } from './problem-view.ts';
+import { isConsequence, sortProblems } from './problem-view.ts';
 import type { StampedEventOf } from './renderer.ts';
 
 type TaskEnd = StampedEventOf<'task-finished'>;
@@ -132,7 +132,7 @@ function problemsSection(events: readonly StampedEvent[]): string {
     event.kind === 'task-finished' ? [] : (problemIn(event) ?? []),
   );
   if (problems.length === 0) return '';
-  const items = sortProblems(problems).map((problem) => {
+  const items = sortProblems(problems.filter((one) => !isConsequence(one, problems))).map((problem) => {
     const subject = [problem.host, problem.step].filter((part) => part !== undefined).map(escapeHtml);
     const where =
       problem.where === undefined ? '' : `<p class="where">${escapeHtml(formatPlace(problem.where))}</p>`;

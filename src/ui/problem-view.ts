@@ -1,9 +1,18 @@
 import { formatPlace, type Place } from '../core/errors.ts';
+import { escapeRegExp } from '../core/glob.ts';
 import { groupBy } from '../core/grouping.ts';
 import { visible } from '../core/terminal-text.ts';
 import { indent, nameList, oneLine } from '../core/wording.ts';
 import type { ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
+
+/** Names of the task in playbooks/k3s.yml that passes on the error of another task. Old journals have the second. */
+const reportingTasks: readonly string[] = ['Report the failure', 'The change has failed'];
+
+/** Whether the error is that of another task, which the engine has counted as rescued. */
+export function isPassedOn({ step }: ShownProblem): boolean {
+  return reportingTasks.includes(step ?? '');
+}
 
 /** One error with its place and its fix. @param places all places of an error that occurs several times */
 export function problemView(
@@ -14,7 +23,8 @@ export function problemView(
 ): string {
   const paint = mark === 'error' ? palette.red : palette.yellow;
   const [first = '', ...more] = visible(problem.message).trimEnd().split('\n');
-  const subject = [problem.host, problem.step].filter((part) => part !== undefined).map(oneLine);
+  const step = isPassedOn(problem) ? undefined : problem.step;
+  const subject = [problem.host, step].filter((part) => part !== undefined).map(oneLine);
   const head = [
     paint(palette.bold(mark)) + paint(`[${oneLine(problem.code)}]`),
     ...(subject.length === 0 ? [] : [palette.bold(`${subject.join(', ')}:`)]),
@@ -30,7 +40,9 @@ export function problemView(
 
 /** Several errors without repetitions, sorted by file and line, then by host. An error in several places is shown once, with all of them. */
 export function problemsView(problems: readonly ShownProblem[], palette: Palette, mark = 'error'): string {
-  const distinct = sharedByHosts(sortProblems(withoutRepeats(problems)));
+  const distinct = sharedByHosts(
+    sortProblems(withoutRepeats(problems).filter((one) => !isConsequence(one, problems))),
+  );
   return groupBy(distinct, ({ code, host, step, message, fix }) =>
     JSON.stringify([code, host, step, message, fix]),
   )
@@ -43,6 +55,11 @@ export function problemsView(problems: readonly ShownProblem[], palette: Palette
       ),
     )
     .join('\n');
+}
+
+/** Whether an error only says that the rollout stopped because of a host whose own error is among `all`. */
+export function isConsequence({ code, host }: ShownProblem, all: readonly ShownProblem[]): boolean {
+  return code === 'TOO_MANY_UNAVAILABLE' && all.some((other) => other.code !== code && other.host === host);
 }
 
 export function sortProblems(problems: readonly ShownProblem[]): ShownProblem[] {
@@ -72,12 +89,24 @@ export function withoutRepeats(problems: readonly ShownProblem[]): ShownProblem[
 
 /** Merges equal errors of several hosts into one that names them all. */
 function sharedByHosts(problems: readonly ShownProblem[]): ShownProblem[] {
-  return groupBy(problems, ({ host, ...rest }) =>
-    JSON.stringify([host === undefined, rest.code, rest.message, rest.fix, rest.step, rest.where]),
-  ).map(([first, ...more]) => {
-    const names = [first, ...more].flatMap(({ host }) => host ?? []);
-    return names.length < 2 ? first : { ...first, host: nameList(names) };
+  const keyOf = ({ host, code, fix, step, where }: ShownProblem, message: string): string =>
+    JSON.stringify([host === undefined, code, message, fix, step, where]);
+  const equal = groupBy(problems, (one) => keyOf(one, one.message));
+  // Errors that differ only in the name of their own host are equal too.
+  return groupBy(equal, ([one, other]) =>
+    keyOf(one, other === undefined ? withHostAs(one, '\0') : one.message),
+  ).map((groups) => {
+    const [[first]] = groups;
+    const names = groups.flat().flatMap(({ host }) => host ?? []);
+    if (names.length < 2) return first;
+    const host = nameList(names);
+    return { ...first, host, message: groups.length > 1 ? withHostAs(first, host) : first.message };
   });
+}
+
+function withHostAs({ host, message }: ShownProblem, text: string): string {
+  if (host === undefined) return message;
+  return message.replace(new RegExp(`(?<=^|\\s)${escapeRegExp(host)}(?=[:,;]?(?:\\s|$))`, 'g'), () => text);
 }
 
 /** Makes a path inside the current directory relative. */

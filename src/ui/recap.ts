@@ -5,12 +5,12 @@ import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { ShownProblem } from '../engine/event-error.ts';
 import type { Palette } from './color.ts';
 import { dangersView } from './dangers.ts';
-import { problemsView } from './problem-view.ts';
+import { isConsequence, isPassedOn, problemsView } from './problem-view.ts';
 import type { StampedEventOf } from './renderer.ts';
 import { alignColumns, type Cell } from './table.ts';
 
 type Finished = StampedEventOf<'run-finished'>;
-type Counts = Finished['hosts'][string];
+type Counts = Finished['hosts'][string] & { readonly interrupted: number };
 
 /** With more hosts than this, hosts with equal counts share a line. */
 const MOST_LINES = 24;
@@ -18,32 +18,56 @@ const MOST_LINES = 24;
 /** The end of a run's output: a line per host, the dangers that were started, every error with its fix, and the result. */
 export function recapView(
   event: Finished,
-  problems: readonly ShownProblem[],
+  reported: readonly ShownProblem[],
   palette: Palette,
   dangers: readonly HostDanger[] = [],
 ): string {
-  const table = hostTable(event.hosts, failedHosts(event, problems), palette);
+  const problems = reported.filter(({ code }) => code !== 'INTERRUPTED');
+  const hosts = countsByHost(event, reported);
+  const table = hostTable(hosts, palette);
+  const verdict = verdictLine(event, hosts, palette);
+  if (problems.length === 0 && (event.status === 'changed' || event.status === 'unchanged')) {
+    // The last lines of `up` name the new cluster.
+    const others = dangers.filter(({ kind }) => kind !== 'creates');
+    return [
+      ...table.map((line, index) => `${index === 0 ? palette.bold('Recap') : '     '}  ${line}`),
+      ...(others.length === 0 ? [] : [dangersView(others, palette)]),
+      verdict,
+    ].join('\n');
+  }
+  const hasStopped = problems.some((one) => isConsequence(one, problems));
   return [
     ...(table.length === 0 ? [] : [palette.bold('Recap'), ...table.map((line) => `  ${line}`), '']),
     ...(dangers.length === 0 ? [] : [dangersView(dangers, palette), '']),
     ...(problems.length === 0 ? [] : [problemsView(problems, palette), '']),
-    verdictLine(event, problems, palette),
+    ...(hasStopped ? ['The rollout stopped there, and k3s on the remaining nodes was not changed.'] : []),
+    verdict,
   ].join('\n');
 }
 
-/** Hosts with a failed step, and hosts that could not be reached. */
-function failedHosts(event: Finished, problems: readonly ShownProblem[]): ReadonlySet<string> {
-  const isNamed = (name: string): boolean => problems.some(({ host }) => host === name);
-  const all = Object.entries(event.hosts).filter(([name, { failed }]) => failed > 0 || isNamed(name));
-  return new Set(all.map(([name]) => name));
+/** The events count a task that Ctrl-C stopped as failed, and a host that was not reached has no failed task. */
+function countsByHost(event: Finished, problems: readonly ShownProblem[]): ReadonlyMap<string, Counts> {
+  const hostsWith = (isInterrupt: boolean): ReadonlySet<string | undefined> =>
+    new Set(problems.filter(({ code }) => (code === 'INTERRUPTED') === isInterrupt).map(({ host }) => host));
+  const [interrupted, failed] = [hostsWith(true), hostsWith(false)];
+  const passedOn = new Set(problems.filter(isPassedOn).map(({ host }) => host));
+  return new Map(
+    Object.entries(event.hosts).map(([host, counts]) => [
+      host,
+      failed.has(host)
+        ? {
+            ...counts,
+            failed: Math.max(1, counts.failed),
+            ignored: Math.max(0, counts.ignored - Number(passedOn.has(host))),
+            interrupted: 0,
+          }
+        : { ...counts, ...(interrupted.has(host) ? { failed: 0, interrupted: 1 } : { interrupted: 0 }) },
+    ]),
+  );
 }
 
-function hostTable(hosts: Finished['hosts'], failed: ReadonlySet<string>, palette: Palette): string[] {
-  const rows = Object.entries(hosts).map(([host, counts]) => ({
-    name: oneLine(host),
-    // A host that was not reached has no failed step, but counts as failed.
-    counts: failed.has(host) && counts.failed === 0 ? { ...counts, failed: 1 } : counts,
-  }));
+function hostTable(hosts: ReadonlyMap<string, Counts>, palette: Palette): string[] {
+  const rows = [...hosts].map(([host, counts]) => ({ name: oneLine(host), counts }));
   const shown =
     rows.length <= MOST_LINES
       ? rows
@@ -73,6 +97,7 @@ const paints = {
   skipped: 'cyan',
   failed: 'red',
   ignored: 'red',
+  interrupted: 'yellow',
 } as const satisfies Record<string, keyof Palette>;
 
 function countsKey(counts: Counts): string {
@@ -89,10 +114,10 @@ const verdicts = {
 } as const satisfies Record<Finished['status'], { say: (hosts: string) => string; paint: keyof Palette }>;
 
 /** The last line: the result, the number of changes, and the duration. */
-function verdictLine(event: Finished, problems: readonly ShownProblem[], palette: Palette): string {
+function verdictLine(event: Finished, hosts: ReadonlyMap<string, Counts>, palette: Palette): string {
   const all = Object.values(event.hosts);
   const changed = all.reduce((sum, counts) => sum + counts.changed, 0);
-  const failed = failedHosts(event, problems).size;
+  const failed = [...hosts.values()].filter((counts) => counts.failed > 0).length;
   // An unreachable host has neither steps nor round trips.
   const reached = all.filter((counts) => Object.values(counts).some((number) => number > 0)).length;
   const leftOut = reached === 0 || failed > 0 || event.status === 'interrupted' ? 0 : all.length - reached;

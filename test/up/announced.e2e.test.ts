@@ -24,11 +24,15 @@ afterAll(async () => {
 const dangers = (text: string) => text.split('\n').flatMap((line) => /^\s*! (.*)/.exec(line)?.[1] ?? []);
 const result = (text: string) => text.slice(text.lastIndexOf('Recap'));
 
-test('with --yes a new cluster is announced when it begins, and again in the result', async () => {
+test('with --yes a new cluster is announced when it begins, and the last lines name it', async () => {
   await lab.write({ k3s_version: 'stable' });
   const { stderr } = await lab.cli.run(['up', '--yes', '--limit', '!agent-2'], { expect: 0 });
-  expect(dangers(stderr)).toEqual(Array(2).fill('Begin a new cluster on server-1'));
-  expect(dangers(result(stderr))).toHaveLength(1);
+  expect(dangers(stderr)).toEqual(['Begin a new cluster on server-1']);
+  expect(stderr).not.toContain('warning');
+  expect(result(stderr).trimEnd().split('\n').slice(3)).toEqual([
+    `Cluster k3s-ansible is ready: k3s ${newer}, 2 nodes.`,
+    expect.stringMatching(/^kubectl .*--context k3s-ansible get nodes$/),
+  ]);
 });
 
 test('after a channel has gone back the nodes stay, and a new node gets their version', async () => {
@@ -111,7 +115,7 @@ test('a saved plan names its deletion before it runs, and in the result', async 
   const planned = await lab.cli.run(['plan', '--out', 'removal.plan'], { expect: 2 });
   expect(dangers(planned.stdout).join('\n')).toMatch(/Delete .*two/);
   const { stderr } = await lab.cli.run(['up', 'removal.plan'], { expect: 0 });
-  expect(dangers(stderr.slice(0, stderr.indexOf('Play:')))).toEqual(dangers(planned.stdout));
+  expect(dangers(stderr.slice(0, stderr.search(/^server-1: /m)))).toEqual(dangers(planned.stdout));
   expect(dangers(result(stderr)).sort()).toEqual(dangers(planned.stdout).sort());
 });
 

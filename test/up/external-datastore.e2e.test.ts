@@ -113,7 +113,7 @@ describe.each([
       said.push(up);
       expect(faults(up).map(({ host, step }) => [host, step])).toEqual([['server-1', 'k3s_service']]);
       expect(faults(up)[0]?.message).toMatch(
-        /k3s keeps logging: .*password authentication failed.*likely: the database refuses/,
+        /k3s keeps logging: .*password authentication failed.*\nlikely: the database refuses/,
       );
       expect(await on(lab, 'server-2', 'ls /etc/systemd/system/k3s.service 2> /dev/null || echo none')).toBe(
         'none',

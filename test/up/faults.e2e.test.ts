@@ -113,7 +113,7 @@ describe('three servers and two agents', () => {
     // The message contains the log line, its likely cause and a fix.
     expect(problem?.message).toMatch(/not authorized|Failed to validate connection/);
     expect(problem?.message).toMatch(/likely: .*token/);
-    expect(problem?.fix).toMatch(/run the same command again/);
+    expect(problem?.fix).toMatch(/run fleet up again/);
     expect(Object.keys(await clusterNodes(lab.cli))).not.toContain('agent-2');
     expect(endedAs(up.events, 'changed').filter((name) => !name.startsWith('agent-2'))).toEqual([]);
   });

@@ -105,7 +105,7 @@ echo 'level=fatal msg="this build cannot start"' >&2; exit 1
     expect(failures(up).map(({ host }) => host)).toEqual(['server-1']);
     expect(failures(up)[0]?.error).toMatchObject({ code: 'ROLLED_BACK' });
     expect(failures(up)[0]?.error.message).toContain(`${first} runs here again`);
-    expect(failures(up)[0]?.error.message).toMatch(/Put back: .*\/usr\/local\/bin\/k3s/);
+    expect(failures(up)[0]?.error.message).toMatch(/rolled back: .*\/usr\/local\/bin\/k3s/);
     expect(failures(up)[0]?.error.message).toMatch(/this build cannot start/);
     expect(await lab.versions()).toEqual(all(first));
     expect(await lab.cordoned()).toEqual([]);

@@ -123,6 +123,8 @@ describe('three servers and an agent', () => {
       expect(problem).toMatchObject({ host: 'server-1', error: { code: 'ROLLED_BACK' } });
       expect(problem?.error.message).toContain(reason);
       expect(problem?.error.message).toContain('likely: k3s does not understand its config or arguments');
+      expect(problem?.error.message.split('unknown flag')).toHaveLength(2);
+      expect(problem?.error.where?.file).toBe(lab.nodes.inventoryPath);
       await lab.nodes.writeInventory({});
       await lab.cli.plan({ expect: 0 });
     },

@@ -1,6 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import { checkDrift, checkDriftOfAll } from '../../gitops/drift/check-drift.ts';
 import type { ClusterDrift } from '../../gitops/drift/cluster-drift.ts';
+import { clusterName } from '../../k3s/inventory/cluster.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import type { InventoryOptions } from '../../k3s/operation/loaded-cluster.ts';
 import { driftLine, driftLineOfAll } from '../../ui/drift-line.ts';
@@ -23,10 +24,11 @@ export const drift: RunCommand = (invocation) => {
     const { drift: found, saveBaseline } = await checkDrift(loaded, options, context).finally(
       listenForInterrupts(),
     );
+    const named = { ...found, cluster: clusterName(loaded.fleet, loaded.cluster()) };
     showDrift(invocation, [found], {
       json: () => found,
-      line: () => driftLine(found),
-      text: () => driftView(found, console.outPalette),
+      line: () => driftLine(named),
+      text: () => driftView(named, console.outPalette),
     });
     if (settings.output !== 'json') console.errors(found.errors.map((problem) => new FleetError(problem)));
     await saveBaseline();

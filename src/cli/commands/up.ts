@@ -8,6 +8,7 @@ import { withAllClusters } from '../one-or-all.ts';
 import { runChange } from '../operate.ts';
 import { runOptions } from '../options.ts';
 import { plannedInvocation } from '../saved-plan-flags.ts';
+import { showCluster } from '../show-cluster.ts';
 
 /** Brings the cluster to the state that the inventory describes, or applies a saved plan. */
 export const up: RunCommand = (invocation) => {
@@ -15,7 +16,7 @@ export const up: RunCommand = (invocation) => {
   if (path !== undefined) return upSaved(invocation, path);
   return wantsListing(invocation)
     ? listSteps(invocation, 'up')
-    : runChange(invocation, { operation: applyCluster });
+    : runChange(invocation, { operation: applyCluster, onSuccess: showCluster(invocation) });
 };
 
 async function upSaved(typed: Invocation, path: string): Promise<ExitCode> {
@@ -26,6 +27,7 @@ async function upSaved(typed: Invocation, path: string): Promise<ExitCode> {
     return runChange(invocation, {
       operation: (loaded, options, context) =>
         applySavedPlan(loaded, { ...options, plan, path, saved }, context),
+      onSuccess: showCluster(invocation),
     });
   const { applySavedPlans } = await import('../../gitops/saved-plan/several-clusters.ts');
   // The plan names its clusters.

@@ -1,9 +1,9 @@
 import { overallStatus } from '../../clusters/context.ts';
 import { FleetError, FleetErrors } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
-import { count } from '../../core/wording.ts';
+import { count, oneLine } from '../../core/wording.ts';
 import type { Fleet } from '../../engine/fleet.ts';
-import { clustersOf } from '../../k3s/inventory/cluster.ts';
+import { clusterName, clustersOf } from '../../k3s/inventory/cluster.ts';
 import { type InventoryOptions, varsNearbyText } from '../../k3s/operation/loaded-cluster.ts';
 import { safeJson } from '../../ui/json.ts';
 import { problemView, sortProblems } from '../../ui/problem-view.ts';
@@ -65,8 +65,8 @@ function sorted(report: ValidationReport): ValidationReport {
 
 function summary(fleet: Fleet, unchecked: number): string {
   const clusters = (ifReadable(() => clustersOf(fleet)) ?? []).map(
-    ({ name, servers, agents }) =>
-      `cluster ${name}: ${count(servers.length, 'server')}, ${count(agents.length, 'agent')}`,
+    (cluster) =>
+      `cluster ${oneLine(clusterName(fleet, cluster))}: ${count(cluster.servers.length, 'server')}, ${count(cluster.agents.length, 'agent')}`,
   );
   const exception = unchecked === 0 ? '' : `, as far as it was checked (${count(unchecked, 'exception')})`;
   return [

@@ -140,10 +140,11 @@ async function giveUp(wait: Wait, session: HostSession, code: string, reason: st
   };
   const hopeless = {
     code: 'WAIT_HOPELESS',
-    message: `waiting for ${wait.what} is pointless: ${reason}${evidence}`,
+    message: `stopped waiting for ${wait.what}: ${reason}${evidence}`,
     fix: 'Fix the reported problem, then run the same command again: it continues where it stopped.',
   };
-  const problem = wait.fault?.(`${reason}${evidence}`) ?? (code === 'WAIT_HOPELESS' ? hopeless : timedOut);
+  const standard = code === 'WAIT_HOPELESS' ? hopeless : timedOut;
+  const problem = wait.fault?.(`${reason}${evidence}`, standard) ?? standard;
   const fix = code === 'WAIT_TIMED_OUT' ? `${problem.fix ?? ''} ${slowHostAdvice}`.trim() : problem.fix;
   return new FleetError({ ...problem, fix, host: session.host });
 }

@@ -7,7 +7,7 @@ import { asData } from '../as-data.ts';
 import type { TaskStatus } from '../event.ts';
 import type { Variables } from '../fleet.ts';
 import { asHostError, isUnreachable } from '../hosts/host-error.ts';
-import type { Task } from '../play.ts';
+import type { Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
 import type { AnyChange, Notice } from '../step.ts';
 import { TaskFailed } from './failed-task.ts';
@@ -38,6 +38,7 @@ const notOverridable =
 export class Conclusions {
   constructor(
     private readonly context: RunContext,
+    private readonly play: Pick<Play, 'explain' | 'onResult'>,
     private readonly host: string,
     private readonly report: TaskReport,
     private readonly registered: Registered,
@@ -172,6 +173,7 @@ export class Conclusions {
     const printed = typeof stdout === 'string' && stdout !== '' ? shortened(stdout) : undefined;
     const output = printed && isSecretName(task.register ?? '') ? MASK : printed;
     this.#finished(ready, scope, changed === true ? 'changed' : 'unchanged', because, { ...ending, output });
+    this.play.onResult?.(task.step.name, evaluated);
     return withSecretArgumentsMasked(evaluated, ready.secrets);
   }
 
@@ -180,7 +182,8 @@ export class Conclusions {
     const { task } = named;
     // `no_log` also hides the output of a command.
     const shown = task.noLog ? new FleetError({ ...error.toFault(), message: hiddenText }) : error;
-    const placed = shown.within({ host: this.host, step: task.step.name, where: task.where });
+    const ofStep = shown.within({ host: this.host, step: task.step.name });
+    const placed = this.play.explain?.(ofStep, this.host) ?? ofStep.within({ where: task.where });
     const failed = withSecretArgumentsMasked(
       { failed: true, msg: error.message, ...result, changed: result.changed ?? false },
       named.secrets,

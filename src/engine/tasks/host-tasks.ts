@@ -55,7 +55,7 @@ export class HostTasks {
     const state = context.stateOf(host.name);
     this.report = new TaskReport(context, play, host.name, state);
     this.registered = new Registered(context, state);
-    this.#conclusions = new Conclusions(context, host.name, this.report, this.registered, callbacks);
+    this.#conclusions = new Conclusions(context, play, host.name, this.report, this.registered, callbacks);
     this.#decider = new Decider(context, host);
     const applier = new Applier(context, host.name, this.#decider, this.report, forks);
     this.#queue = new TaskQueue(host.name, this.#decider, applier, context.signal);

@@ -1,12 +1,14 @@
 import { FleetError } from '../../core/errors.ts';
 import { KeyedDigests, newSalt } from '../../core/keyed-digest.ts';
+import { oneLine } from '../../core/wording.ts';
 import { decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import type { ClusterRun } from '../../k3s/operation/cluster-run.ts';
-import type { OperationContext } from '../../k3s/operation/context.ts';
+import { note, type OperationContext } from '../../k3s/operation/context.ts';
 import type { LoadedCluster } from '../../k3s/operation/loaded-cluster.ts';
 import { planRun, type RunOutcome, verifyAndApply } from '../../k3s/operation/run.ts';
 import { prepareUp, type UpOptions } from '../../k3s/up/up.ts';
+import { applyUntilUsable, type UpOutcome } from '../../k3s/up/usable-cluster.ts';
 import { differencesFrom } from './compare.ts';
 import { type PlannedCluster, type PlanOptions, planCommand, type SavedPlan, writePlan } from './format.ts';
 import { digestsOfVariables } from './variable-digests.ts';
@@ -81,7 +83,7 @@ export async function applySavedPlan(
   loaded: LoadedCluster,
   options: UpOptions & PlanFile & { readonly saved: PlannedCluster },
   context: OperationContext,
-): Promise<RunOutcome> {
+): Promise<UpOutcome> {
   const { saved, plan, path } = options;
   const run = await prepareUp(loaded, 'up', options, context);
   const digests = new KeyedDigests(plan.salt, run.digestKey);
@@ -91,8 +93,11 @@ export async function applySavedPlan(
     const held = events.find((event) => event.kind === 'warning' && event.code === 'OUTSIDE_WINDOW');
     // Otherwise hosts would be prepared now, and the plan would be stale when the window opens.
     if (held?.kind === 'warning' && !options.dryRun) throw new FleetError({ ...held, blame: 'run' });
+    note(context, `The saved plan ${oneLine(path)} still matches the cluster and the inventory.`);
   };
-  return verifyAndApply({ ...run, digests }, verify, options, context);
+  return applyUntilUsable(run, options, context, (one) =>
+    verifyAndApply({ ...one, digests }, verify, options, context),
+  );
 }
 
 const SHOWN = 20;

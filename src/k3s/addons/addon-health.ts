@@ -47,7 +47,8 @@ function problemOf(
 function reasonOf({ name, reason, phase, message }: AddonPod): string {
   const [first = ''] = message.split('\n');
   const detail = first === '' ? '' : `: ${brief(first)}`;
-  return `pod ${name} is ${reason === '' ? phase : reason}${detail}`;
+  const state = phase === 'Running' ? 'not ready' : phase;
+  return `pod ${name} is ${reason === '' ? state : reason}${detail}`;
 }
 
 /** Whether waiting makes sense. */

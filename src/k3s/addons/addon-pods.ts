@@ -1,6 +1,6 @@
 import { dirname } from 'node:path/posix';
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
-import { sh } from '../../core/shell.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import {
   condition,
@@ -75,6 +75,10 @@ const items = new ObjectTable(
   'item',
 );
 
+/** Lists the workloads of kube-system, for `parseWorkloads`. */
+export const listWorkloads: ShellScript = sh`echo "now $(date +%s)"
+${kubectlGet('deployments.apps,pods,helmcharts.helm.cattle.io')} -n kube-system ${items.output}`;
+
 /**
  * @param folder `server/manifests`
  * @param evenIfNew also queries a cluster under a minute old, where add-ons are still starting and kubectl takes up to a second
@@ -87,12 +91,11 @@ enabled=
 for one in ${Object.keys(addonsWithPods)}; do [ ! -e ${folder}/"$one" ] || { echo "enabled $one"; enabled=yes; }; done
 [ -n "$enabled" ] || exit 0
 ${evenIfNew ? sh`` : sh`! ${isNewCluster(dirname(folder))} || exit 0`}
-echo "now $(date +%s)"
-${kubectlGet('deployments.apps,pods,helmcharts.helm.cattle.io')} -n kube-system ${items.output}`,
+${listWorkloads}`,
     parse: (answer) => {
       const { stdout, code } = answer;
       if (stdout.startsWith('ran')) return { kind: 'ran' };
-      return code === 0 ? parseItems(stdout) : { kind: 'unavailable', because: lastError(answer) };
+      return code === 0 ? parseWorkloads(stdout) : { kind: 'unavailable', because: lastError(answer) };
     },
     volatile: true,
   };
@@ -108,7 +111,7 @@ export function withoutDisabled(addons: AddonPods, disabled: readonly string[]):
   return { ...addons, enabled: addons.enabled.filter((addon) => !names.includes(addon)) };
 }
 
-function parseItems(stdout: string): AddonPods {
+export function parseWorkloads(stdout: string): Extract<AddonPods, { kind: 'seen' }> {
   const nowS = Number(linesOf(stdout, 'now')[0] ?? 0);
   const rows = items.rows(stdout);
   const ofKind = (kind: string) => rows.filter((row) => row.kind === kind);

@@ -30,7 +30,7 @@ interface Observed {
 export const k3sAddonsStep = defineStep<typeof args, Observed>({
   name: 'k3s_addons',
   summary:
-    'Checks that the enabled k3s add-ons are running: CoreDNS, local storage, metrics-server, Traefik. If not, a warning names the pods and the reason. Skipped once they have run with the installed version.',
+    'Checks that the enabled k3s add-ons are running: CoreDNS, local storage, metrics-server, Traefik. A warning names the pods that cannot start, and the reason. Skipped once they have run with the installed version.',
   readsOnly: true,
   args,
   examples: ['- k3s_addons: {wait: true}\n  run_once: true\n', '- k3s_addons:\n  run_once: true\n'],
@@ -66,17 +66,15 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
         imperative: true,
       });
     }
-    const isStarting = problems.every(mayRecover);
+    const stuck = problems.filter((problem) => !mayRecover(problem));
+    if (stuck.length === 0)
+      return unchanged(`still starting: ${problems.map(({ addon }) => addon).join(', ')}`);
     return unchangedBut('some k3s add-ons are not running', {
       code: 'ADDON_NOT_RUNNING',
-      message: isStarting
-        ? `k3s add-ons are still starting: ${problems.map(({ addon }) => addon).join(', ')}`
-        : `k3s add-ons are not running: ${problemsText(problems)}`,
+      message: `k3s add-ons are not running: ${problemsText(stuck)}`,
       fix: waitsForNetwork
         ? 'flannel-backend is none: install a network plugin, and they start.'
-        : isStarting
-          ? 'Run fleet status to check on them.'
-          : `Look at the pods: kubectl describe pods -n kube-system ${problems.flatMap(({ pod }) => pod?.name ?? []).join(' ')}`.trim(),
+        : `Look at the pods: kubectl describe pods -n kube-system ${stuck.flatMap(({ pod }) => pod?.name ?? []).join(' ')}`.trim(),
     });
   },
 });

@@ -29,6 +29,7 @@ export { uriStep } from '../../ansible/steps/uri.ts';
 export { waitForStep } from '../../ansible/steps/wait-for.ts';
 export { waitForConnectionStep } from '../../ansible/steps/wait-for-connection.ts';
 export { k3sAddonsStep } from '../addons/addons.ts';
+export { k3sDnsStep } from '../addons/dns.ts';
 export { k3sAirgapStep } from '../airgap/airgap.ts';
 export { k3sChartsStep } from '../airgap/charts.ts';
 export { k3sImagesStep } from '../airgap/images.ts';

@@ -149,15 +149,15 @@ export function isSame(one: string, other: string): boolean {
   return kind(one) === kind(other);
 }
 
-/** The last k3s log lines, truncated, for the error of a failed start. */
+/** For the error of a failed start: a heading with the command that shows the k3s log, and its last lines, truncated. */
 export function lastLogLines(role: Role): Fact<string> {
   const unit = unitName(role);
   return {
     key: `k3s:log:${role}`,
     sh: sh`unit=${unit}; ${orFormerUnit}
+if [ -d /run/systemd/system ]; then echo "journalctl -u $unit"; else echo ${`tail /var/log/${unit}.log`}; fi
 { if [ -d /run/systemd/system ]; then journalctl -u "$unit.service" -n 400 -o cat --no-pager; else tail -n 400 ${`/var/log/${unit}.log`}; fi; } 2> /dev/null | { grep -E '^(time=|panic: |fatal error: )' || true; } | tail -n 8 | cut -c 1-300`,
-    parse: ({ stdout }) =>
-      stdout.trim() === '' ? '' : `the last lines of the k3s log:\n${stdout.trimEnd()}`,
+    parse: ({ stdout }) => stdout.trimEnd().replace(/^.+/, 'the last lines of the k3s log ($&):'),
     volatile: true,
   };
 }

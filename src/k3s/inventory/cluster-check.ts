@@ -6,11 +6,12 @@ import { disabledComponents, manifestProblem } from '../rules/addons.ts';
 import { secretKeys } from '../rules/config-text.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
+import { exampleVersion } from '../rules/example-version.ts';
 import { disagreements } from '../rules/known-flags.ts';
 import { type K3sVersion, parseVersion } from '../rules/version.ts';
 import { checkAddressForms, checkEndpointPort } from './address-check.ts';
 import { checkCharts } from './charts/known/check.ts';
-import { type Cluster, groupToSetIn } from './cluster.ts';
+import { type Cluster, clusterName, groupToSetIn } from './cluster.ts';
 import { checkNetworks } from './network-check.ts';
 import { checkNodeNames } from './node-name-check.ts';
 import { checkK3sSettings } from './settings-check.ts';
@@ -30,7 +31,7 @@ export function checkCluster(
   const agents = cluster.agents.map((host) => writtenNode(host, 'agent'));
   checkRoles(cluster, findings);
   checkAddresses(cluster, findings);
-  checkServerCount(cluster, servers, findings);
+  checkServerCount(fleet, cluster, servers, findings);
   checkVersionSet(fleet, cluster, findings);
   for (const node of [...servers, ...agents]) checkSettings(node, findings);
   // Only a warning before a run, which tests whether an unusual address works, and also checks node names that come from the hosts.
@@ -38,7 +39,7 @@ export function checkCluster(
     checkAddressForms(node, asksHosts ? 'warning' : 'error', findings);
   if (!asksHosts) checkNodeNames([...servers, ...agents], findings);
   checkEndpointPort(servers, findings);
-  checkAgreement(cluster, servers, findings);
+  checkAgreement(fleet, cluster, servers, findings);
   checkNetworks(servers, agents, asksHosts, findings);
   for (const node of servers) checkManifestNames(node, findings);
   checkCharts(servers, agents, findings, asksHosts);
@@ -82,12 +83,17 @@ function checkAddresses(cluster: Cluster, findings: SharedFindings): void {
   }
 }
 
-function checkServerCount(cluster: Cluster, servers: readonly WrittenNode[], findings: SharedFindings): void {
+function checkServerCount(
+  fleet: Fleet,
+  cluster: Cluster,
+  servers: readonly WrittenNode[],
+  findings: SharedFindings,
+): void {
   const count = servers.length;
   if (count === 0 || count % 2 === 1 || servers.some(hasExternalDatastore)) return;
   findings.warn({
     code: 'SERVERS_EVEN',
-    message: `cluster "${cluster.name}" has ${count} servers with embedded etcd: ${count === 2 ? 'if one fails, the other stops too' : `${count} survive no more failures than ${count - 1}`}`,
+    message: `cluster "${clusterName(fleet, cluster)}" has ${count} servers with embedded etcd: ${count === 2 ? 'if one fails, the other stops too' : `${count} survive no more failures than ${count - 1}`}`,
     fix: `Make it ${count - 1} or ${count + 1} servers: move one to "${cluster.agentGroup}", or add one.`,
     where: servers[0]?.host.where,
   });
@@ -106,15 +112,15 @@ function checkVersionSet(fleet: Fleet, cluster: Cluster, findings: SharedFinding
   const names = missing.slice(0, 5).map((host) => host.name);
   const subject =
     missing.length === cluster.nodes.length
-      ? `cluster "${cluster.name}"`
+      ? `cluster "${clusterName(fleet, cluster)}"`
       : `${names.join(', ')}${missing.length > names.length ? ' …' : ''}`;
   const isEmpty = first.vars.has('k3s_version');
   findings.error({
     code: 'K3S_VERSION_MISSING',
     message: `k3s_version is not set for ${subject}`,
     fix: isEmpty
-      ? 'Give it a value there, e.g. "k3s_version: v1.33.4+k3s1" or "k3s_version: stable".'
-      : `Set it in the vars of "${groupToSetIn(fleet, cluster, missing)}", e.g. "k3s_version: v1.33.4+k3s1" or "k3s_version: stable".`,
+      ? `Give it a value there, e.g. "k3s_version: ${exampleVersion}" or "k3s_version: stable".`
+      : `Set it in the vars of "${groupToSetIn(fleet, cluster, missing)}", e.g. "k3s_version: ${exampleVersion}" or "k3s_version: stable".`,
     where: isEmpty ? first.vars.where('k3s_version') : first.where,
   });
 }
@@ -141,7 +147,12 @@ function checkEmbeddedRegistry(
   findings.report('error', variableProblem(host, 'embedded_registry', problem), 'embedded_registry');
 }
 
-function checkAgreement(cluster: Cluster, servers: readonly WrittenNode[], findings: SharedFindings): void {
+function checkAgreement(
+  fleet: Fleet,
+  cluster: Cluster,
+  servers: readonly WrittenNode[],
+  findings: SharedFindings,
+): void {
   const settings = servers.map(({ host, config, args }) => ({ host: host.name, config, args }));
   for (const { setting, values, isFatal } of disagreements(settings)) {
     const shown = secretKeys.has(setting)
@@ -149,7 +160,7 @@ function checkAgreement(cluster: Cluster, servers: readonly WrittenNode[], findi
       : [...values].map(([host, value]) => `${value} on ${host}`).join(', ');
     const problem = {
       code: 'SERVERS_DISAGREE',
-      message: `the servers of "${cluster.name}" disagree on ${setting}, which ${isFatal ? 'must' : 'should'} be the same on all: ${shown}`,
+      message: `the servers of "${clusterName(fleet, cluster)}" disagree on ${setting}, which ${isFatal ? 'must' : 'should'} be the same on all: ${shown}`,
       fix: `Set it once, in the variables of the group ${cluster.serverGroup}.`,
     };
     if (isFatal) findings.error(problem);

@@ -10,6 +10,7 @@ import {
   words,
   yamlText,
 } from '../../ansible/inventory/variable-kinds.ts';
+import { exampleVersion } from '../rules/example-version.ts';
 import { supportedReleases } from '../rules/supported-releases.ts';
 
 /** Variables for k3s and the cluster: addresses, networks, labels, files and charts. */
@@ -17,7 +18,7 @@ export const clusterVariables = {
   k3s_version: text({
     scope: 'node',
     description: `The k3s version to run: a version, a minor version (its newest release), or a channel. Change it to upgrade the cluster node by node. New clusters: ${supportedReleases.oldest} to ${supportedReleases.newest}.`,
-    example: 'v1.33.4+k3s1',
+    example: exampleVersion,
   }),
   token: text({
     scope: 'node',
@@ -107,7 +108,7 @@ export const clusterVariables = {
     scope: 'control',
     default: 'k3s-ansible',
     description:
-      'The name of the cluster, its user and its context in the kubeconfig. If another cluster already uses the default, the context is named after the group or the inventory.',
+      'The name of the cluster, and of its context and user in the kubeconfig. With the default, an inventory such as shop.yml or clusters/shop/hosts.yml names the cluster, or else its group, unless these names are generic.',
     example: 'home',
   }),
   cluster_labels: Type.Record(Type.String(), Type.Union([Type.String(), Type.Number(), Type.Boolean()]), {

@@ -4,6 +4,7 @@ import { oncePer } from '../../core/once-per.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
+import { inventoryName, isGeneric } from './inventory-name.ts';
 import { hasLikelyServers, noCluster } from './no-cluster.ts';
 import { isOfTechnoTim } from './techno-tim/values.ts';
 
@@ -23,6 +24,9 @@ export interface Cluster {
 /** The group of a cluster in inventories of k3s-ansible. */
 const DEFAULT_NAME = 'k3s_cluster';
 
+/** The name and kubeconfig context of a cluster that nothing else names, as in k3s-ansible. */
+export const defaultClusterName = 'k3s-ansible';
+
 /**
  * The clusters of an inventory. Hosts belong to different clusters if `server_group` or `agent_group` differ, or if their servers
  * have a different `token`, `cluster_context` or `api_endpoint`.
@@ -31,31 +35,49 @@ const DEFAULT_NAME = 'k3s_cluster';
 export const clustersOf: (fleet: Fleet) => readonly Cluster[] = oncePer(findClusters);
 
 /**
- * The cluster with this name, or the only one. The name can be that of its group, its `cluster_context`, or a group of its nodes.
+ * The cluster with this name, or the only one. The name can also be that of its group, its `cluster_context`, or a group of its nodes.
  * @throws FleetError `CLUSTER_UNKNOWN`, `CLUSTER_AMBIGUOUS` or `CLUSTER_NONE`.
  */
 export function clusterOf(fleet: Fleet, name?: string): Cluster {
   const clusters = clustersOf(fleet);
   const [first, second] = clusters;
+  const names = (): readonly string[] => {
+    const all = clusters.map((cluster) => clusterName(fleet, cluster));
+    // Clusters in different kubeconfig files may have the same `cluster_context`.
+    return new Set(all).size === all.length ? all : clusters.map((cluster) => cluster.name);
+  };
   if (name !== undefined) {
     const match =
       clusters.find((cluster) => cluster.name === name) ??
       clusters.find((cluster) => contextValue(firstNodeOf(cluster)) === name) ??
-      clusterInGroup(fleet, clusters, name);
+      clusterInGroup(fleet, clusters, name) ??
+      clusters.find((cluster) => clusterName(fleet, cluster) === name);
     if (match !== undefined) return match;
     throw usageError({
       code: 'CLUSTER_UNKNOWN',
       message: `there is no cluster "${name}"`,
-      fix: `Known clusters: ${clusters.map((cluster) => cluster.name).join(', ') || 'none'}.`,
+      fix: `Known clusters: ${names().join(', ') || 'none'}.`,
     });
   }
   if (first === undefined) throw noCluster(fleet);
   if (second === undefined) return first;
   throw usageError({
     code: 'CLUSTER_AMBIGUOUS',
-    message: `the inventory has ${clusters.length} clusters: ${clusters.map((cluster) => cluster.name).join(', ')}`,
-    fix: `Choose one: --cluster ${first.name}`,
+    message: `the inventory has ${clusters.length} clusters: ${names().join(', ')}`,
+    fix: `Choose one: --cluster ${names()[0]}`,
   });
+}
+
+/**
+ * The one name of a cluster for people, which is also its kubeconfig context: its `cluster_context`, or else the name that `--all` gives
+ * it: that of its inventory, or of its group if the inventory has several clusters.
+ */
+export function clusterName(fleet: Fleet, cluster: Cluster): string {
+  const context = contextValue(firstNodeOf(cluster));
+  if (context !== undefined && context !== '' && context !== defaultClusterName) return context;
+  const { name } = wholeCluster(fleet, cluster);
+  if (clustersOf(fleet).length > 1) return name;
+  return inventoryName(fleet.sources) ?? (isGeneric(name) ? defaultClusterName : name);
 }
 
 /** The cluster that contains this host. */

@@ -7,7 +7,7 @@ export const rolloutVariables = {
     scope: 'node',
     minimum: 1,
     default: 300,
-    description: 'How many seconds to wait until a node is Ready.',
+    description: 'How many seconds to wait until a node is Ready, and at the end until cluster DNS runs.',
   }),
   k3s_start_timeout: seconds({
     scope: 'node',

@@ -1,4 +1,5 @@
 import type { HostView } from '../../engine/step.ts';
+import { clusterName, defaultClusterName } from '../inventory/cluster.ts';
 import { contextNames } from '../inventory/unique-names.ts';
 import {
   clientUrl,
@@ -17,6 +18,11 @@ import { clustersUsingEntry, type ReachedCluster } from './rules/kubeconfig-clus
 export interface Identity {
   /** Candidate context names, in order of preference. */
   readonly names: readonly string[];
+  /**
+   * Set if scripts may know the cluster by the default name, although it has another. `kept`: an existing context of that name stays up to
+   * date. `added`: the inventory asks for it.
+   */
+  readonly defaultName?: 'kept' | 'added';
   /** Its CAs in base64. */
   readonly authorities: readonly string[];
   /** `HOST:PORT` of its API. */
@@ -27,8 +33,12 @@ export function identityOf(node: K3sNodeView, host: HostView, authorities: reado
   const { cluster, peer, settings, servers } = node;
   const ports = new Set([endpointPort(node), ...servers.map((server) => listenPortOf(peer(server)))]);
   const own = serverAddresses(node).flatMap((address) => [...ports].map((port) => httpsUrl(address, port)));
+  const fallbacks = contextNames(host.fleet, cluster, settings.clusterContext).slice(1);
+  const names = [...new Set([clusterName(host.fleet, cluster), ...fallbacks])];
+  const isRenamed = settings.clusterContext === defaultClusterName && !names.includes(defaultClusterName);
   return {
-    names: contextNames(host.fleet, cluster, settings.clusterContext),
+    names,
+    ...(isRenamed ? { defaultName: host.vars.has('cluster_context') ? 'added' : 'kept' } : {}),
     authorities,
     addresses: new Set([clientUrl(node), endpointUrl(node), ...own].map(hostAndPort)),
   };
@@ -41,6 +51,8 @@ export interface Choice {
   readonly local: LocalKubeconfig;
   /** The other cluster that uses the preferred name. */
   readonly taken: ReachedCluster | undefined;
+  /** The file with a second context for the cluster, under the default name. */
+  readonly withDefaultName?: LocalKubeconfig;
 }
 
 /**
@@ -49,6 +61,30 @@ export interface Choice {
  * entry of this cluster.
  */
 export function chooseContext(all: LocalKubeconfig, identity: Identity): Choice {
+  const chosen = chooseAmongNames(all, identity);
+  if (identity.defaultName === undefined) return chosen;
+  const former = chooseAmongNames(all, { ...identity, names: [defaultClusterName] });
+  if (former.name === undefined) return chosen;
+  const [old] = reachedBy(former);
+  const [current] = reachedBy(chosen);
+  // Beside the context that fleet wrote, one with another address is the user's, for example through a VPN.
+  const isUsers =
+    old !== undefined &&
+    current !== undefined &&
+    current.server !== old.server &&
+    !isAtAddress(current, identity);
+  if (chosen.name === undefined) return { ...former, taken: chosen.taken };
+  if (isUsers) return former;
+  return old === undefined && identity.defaultName === 'kept'
+    ? chosen
+    : { ...chosen, withDefaultName: former.local };
+}
+
+function reachedBy({ name, local }: Choice): readonly ReachedCluster[] {
+  return name === undefined ? [] : clustersUsingEntry(local.text?.reveal() ?? '', name);
+}
+
+function chooseAmongNames(all: LocalKubeconfig, identity: Identity): Choice {
   const found = identity.names.map((name, index) => {
     const local = localOf(name, all);
     const reached = clustersUsingEntry(local.text?.reveal() ?? '', name);
@@ -81,7 +117,8 @@ export interface ExistingContext {
 }
 
 export function existingContexts(all: LocalKubeconfig, identity: Identity): readonly ExistingContext[] {
-  return identity.names.flatMap((name) => {
+  const names = [...identity.names, ...(identity.defaultName === undefined ? [] : [defaultClusterName])];
+  return names.flatMap((name) => {
     const { path, text } = localOf(name, all);
     if (text === undefined || !hasEntry(text.reveal(), name)) return [];
     const isAtOwnAddress = clustersUsingEntry(text.reveal(), name).some((one) => isAtAddress(one, identity));

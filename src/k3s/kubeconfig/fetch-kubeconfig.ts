@@ -1,5 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
-import { requireServer } from '../inventory/cluster.ts';
+import { clusterName, requireServer } from '../inventory/cluster.ts';
 import { clientUrl } from '../node/api-address.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
@@ -52,7 +52,7 @@ export async function fetchKubeconfig(loaded: LoadedCluster, context: OperationC
     );
   }
   const node = nodeViewOf(loaded, host);
-  const entry = entryFromK3s(text.reveal(), node.settings.clusterContext, clientUrl(node));
+  const entry = entryFromK3s(text.reveal(), clusterName(loaded.fleet, loaded.cluster()), clientUrl(node));
   if (entry === undefined) {
     throw new FleetError({
       code: 'NO_KUBECONFIG',

@@ -15,6 +15,7 @@ import {
   unchanged,
   unchangedBut,
 } from '../../engine/step.ts';
+import { clusterName, defaultClusterName } from '../inventory/cluster.ts';
 import { clientUrl, k3sNode } from '../node/node.ts';
 import {
   type Choice,
@@ -46,6 +47,9 @@ interface Observed {
   readonly local: LocalKubeconfig;
 }
 
+/** The result of the step, if the kubeconfig contains the cluster. */
+export type KubeconfigResult = { readonly context: string; readonly path: string };
+
 const args = argumentsOf([], {
   state: choice(
     ['present', 'absent', 'free'],
@@ -60,7 +64,7 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
   name: 'k3s_kubeconfig',
   writesLocally: true,
   summary:
-    'The kubeconfig on the control node contains the cluster under the name cluster_context, with the address api_vip or api_endpoint. The rest of the file stays as it is.',
+    'The kubeconfig on the control node contains the cluster under its name (see cluster_context), with the address api_vip or api_endpoint. The rest of the file stays as it is.',
   args,
   examples: ['- k3s_kubeconfig:\n  run_once: true\n'],
   look(_args, host) {
@@ -91,20 +95,33 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
         'Check /etc/rancher/k3s/k3s.yaml on the servers.',
       );
     }
-    const { name, taken } = chosen;
+    const { name, taken, withDefaultName } = chosen;
     const { path, text, currentElsewhere } = chosen.local;
-    const mayBeCurrent = currentElsewhere !== true;
-    if (describes(text?.reveal(), { ...entry, name }, mayBeCurrent))
-      return unchanged(`${path} has the context ${name}`);
-    const merged = (now: Secret | undefined): Secret => {
+    const result: KubeconfigResult = { context: name, path };
+    const contexts = [
+      { name, file: chosen.local, mayBeCurrent: currentElsewhere !== true },
+      ...(withDefaultName === undefined
+        ? []
+        : [{ name: defaultClusterName, file: withDefaultName, mayBeCurrent: false }]),
+    ];
+    const outdated = contexts.filter(
+      (one) => !describes(one.file.text?.reveal(), { ...entry, name: one.name }, one.mayBeCurrent),
+    );
+    const [first] = outdated;
+    if (first === undefined) return unchanged(`${path} has the context ${name}`, result);
+    const otherFiles = outdated.map(({ file }) => file).filter((file) => file.path !== first.file.path);
+    const merged = (path: string, now: Secret | undefined): Secret => {
       // Another run may have added its cluster in the meantime. The step is then planned again.
       const still = chooseContext(withSaved(observed.local, path, now), identity);
-      if (still.name !== name) {
+      if (still.name !== name || still.withDefaultName?.path !== withDefaultName?.path) {
         const [message, fix, code] = contextTaken(still, url);
         throw new FleetError({ code: still.name === undefined ? code : 'CHANGED_MEANWHILE', message, fix });
       }
       try {
-        return new Secret(mergeKubeconfig(now?.reveal(), { ...entry, name }, mayBeCurrent));
+        let merging = now?.reveal();
+        for (const one of outdated.filter(({ file }) => file.path === path))
+          merging = mergeKubeconfig(merging, { ...entry, name: one.name }, one.mayBeCurrent);
+        return new Secret(merging ?? '');
       } catch (thrown) {
         throw usageError({
           code: 'KUBECONFIG_FAULT',
@@ -115,13 +132,30 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
         });
       }
     };
+    const save = ({ path }: LocalKubeconfig): Save => ({
+      kind: 'save',
+      path,
+      content: (now) => merged(path, now),
+      mode: '0600',
+      backup: true,
+    });
     try {
       return change(
-        changeReason(chosen.local, name, authoritiesIn([remote])),
-        [{ kind: 'save', path, content: merged, mode: '0600', backup: true }],
+        changeReason(first.file, first.name, authoritiesIn([remote])),
+        [save(first.file), ...otherFiles.map(save)],
         {
-          diff: [{ subject: path, before: undefined, after: `context ${name} at ${url}\n` }],
-          after: { local: withSaved(observed.local, path, merged(text)) },
+          diff: outdated.map((one) => ({
+            subject: one.file.path,
+            before: undefined,
+            after: `context ${one.name} at ${url}\n`,
+          })),
+          after: {
+            local: [first.file, ...otherFiles].reduce(
+              (local, file) => withSaved(local, file.path, merged(file.path, file.text)),
+              observed.local,
+            ),
+          },
+          result: () => result,
           ...(taken === undefined || hasEntry(text?.reveal() ?? '', name)
             ? {}
             : { warning: renamedContextNotice(path, name, taken) }),
@@ -164,6 +198,7 @@ function renamedContextNotice(path: string, name: string, { context, server }: R
 function withoutContext(observed: Observed, host: HostView, knownAuthority: string): Plan<Observed> {
   const node = k3sNode(host);
   const { clusterContext } = node.settings;
+  const ownName = clusterName(host.fleet, node.cluster);
   const authorities = [
     ...(knownAuthority === '' ? [] : [knownAuthority]),
     ...authoritiesIn([...observed.remote.values()]),
@@ -171,7 +206,7 @@ function withoutContext(observed: Observed, host: HostView, knownAuthority: stri
   const identity = identityOf(node, host, authorities);
   const there = existingContexts(observed.local, identity);
   const [first] = there;
-  if (first === undefined) return unchanged(`${observed.local.path} has no context ${clusterContext}`);
+  if (first === undefined) return unchanged(`${observed.local.path} has no context ${ownName}`);
   const staying = node.servers.filter((server) => !isInPlay(host, server));
   if (staying.length > 0) return unchanged(`the cluster continues on ${staying.join(', ')}`);
   if (authorities.length === 0) {
@@ -184,7 +219,7 @@ function withoutContext(observed: Observed, host: HostView, knownAuthority: stri
   }
   const [own, ...more] = there.filter(
     ({ name, authority, isAtOwnAddress }) =>
-      (name === clusterContext || isAtOwnAddress) &&
+      (name === clusterContext || name === ownName || isAtOwnAddress) &&
       authority !== undefined &&
       authorities.includes(authority),
   );

@@ -23,6 +23,7 @@ import { mayBeReady } from './facts/start-probes.ts';
 import { withProcess } from './facts/with-process.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
 import { brief, startFailureReason, startProgress } from './start-failure.ts';
+import { startFault } from './start-fault.ts';
 import { k3sSetting } from './written-settings.ts';
 
 /** The nodes as each server reports them, and the state of k3s on the servers. */
@@ -121,6 +122,7 @@ export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wai
     hopeless: (now, first) => startFailureReason(now.process, first.process),
     deadlineMs: settings.nodeReadyTimeoutS * 1000,
     evidence: lastLogLines(role),
+    fault: startFault('k3s failed before the node was Ready'),
   });
 }
 

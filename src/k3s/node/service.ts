@@ -18,6 +18,7 @@ import type { ObservedNodes } from './own-node.ts';
 import { askNodes, askServerData, askService } from './queries.ts';
 import { holdsEtcd, nodeWait, serverToAsk, withReadyNode } from './readiness.ts';
 import { startFailureReason, startProgress } from './start-failure.ts';
+import { startFault } from './start-fault.ts';
 
 interface Observed extends ObservedNodes {
   readonly service: InUse;
@@ -202,6 +203,7 @@ export function startWait(node: K3sNodeView, before: InUse, continues = false): 
       isOld(now) && now.restarts === first.restarts ? undefined : startFailureReason(now, first),
     deadlineMs: node.settings.k3sStartTimeoutS * 1000,
     evidence: lastLogLines(node.role),
+    fault: startFault('k3s failed to start'),
   });
 }
 

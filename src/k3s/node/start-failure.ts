@@ -4,7 +4,8 @@ import { causeOf, type LogCause } from '../rules/log-causes.ts';
 /** What a start waits for, as one short sentence. */
 export function startProgress({ state, ending, complaint }: StartState): string {
   if (state === 'deactivating') return `it is ${state}`;
-  if (ending !== undefined && ending !== '') return `k3s exited${likely(ending) ?? `: ${brief(ending)}`}`;
+  // The error has k3s' reason, if it exits again.
+  if (ending !== undefined && ending !== '') return `k3s exited${likely(ending) ?? ', and is started again'}`;
   if (complaint === undefined) return `it is ${state}`;
   const isLasting = causeOf(complaint.text)?.stays === true;
   // Of another complaint its beginning is enough: k3s adds the errors that led to it, which mostly pass.

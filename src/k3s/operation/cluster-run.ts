@@ -1,17 +1,20 @@
 import { bundledPlaybook } from '../../ansible/playbook/bundled.ts';
+import type { FleetError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
-import { firstNodeOf, wholeCluster } from '../inventory/cluster.ts';
+import type { Fleet } from '../../engine/fleet.ts';
+import { clusterName, firstNodeOf, wholeCluster } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
-import { uniqueName } from '../inventory/unique-names.ts';
 import { note, type OperationContext } from './context.ts';
+import { withInventoryPlace } from './inventory-place.ts';
 import { type InventoryOptions, type LoadedCluster, varsNearbyText } from './loaded-cluster.ts';
 import { type PlaybookOptions, type PlaybookRun, preparePlaybook } from './playbook-run.ts';
 import { confirmAndApply, type RunOutcome } from './run.ts';
 
 /** A run of a bundled playbook on one cluster. */
 export interface ClusterRun extends PlaybookRun {
-  /** The name of its kubeconfig context, which identifies a cluster even if all clusters name their groups alike. */
   readonly clusterName: string;
+  /** The value of `cluster_context`, which `--confirm` accepts too. */
+  readonly clusterContext: string;
   /** The key of its `KeyedDigests`: the token, or empty if the inventory has none. */
   readonly digestKey: string;
 }
@@ -22,11 +25,13 @@ interface BundledPlaybook {
   readonly playbook: string;
   /** The user's extra variables take precedence. */
   readonly vars?: Readonly<Record<string, unknown>>;
+  /** The inventory in which the causes of errors are searched, if fleet has overridden some of its variables. */
+  readonly written?: Fleet;
 }
 
 export async function prepareClusterRun(
   loaded: LoadedCluster,
-  { command, playbook, vars = {} }: BundledPlaybook,
+  { command, playbook, vars = {}, written = loaded.fleet }: BundledPlaybook,
   options: PlaybookOptions,
   context: OperationContext,
 ): Promise<ClusterRun> {
@@ -43,12 +48,20 @@ export async function prepareClusterRun(
   const path = bundledPlaybook(playbook);
   const run = await preparePlaybook(narrowed, { command, path, isForCluster: true }, options, context);
   const settings = settingsOf(firstNodeOf(cluster));
+  const name = clusterName(loaded.fleet, cluster);
+  const explain = (error: FleetError, hostName: string): FleetError => {
+    const host = written.hosts.get(hostName);
+    const role = cluster.servers.some((server) => server.name === hostName) ? 'server' : 'agent';
+    return host === undefined ? error : withInventoryPlace(error, { host, role, command });
+  };
   return {
     ...run,
+    plays: run.plays.map((play) => ({ ...play, explain })),
     // The locks on all servers allow one run at a time per cluster, even with --limit.
     leaders: wholeCluster(loaded.fleet, cluster).servers.map((host) => host.name),
-    cluster: uniqueName(loaded.fleet, cluster),
-    clusterName: settings.clusterContext,
+    cluster: name,
+    clusterName: name,
+    clusterContext: settings.clusterContext,
     digestKey: settings.token?.reveal() ?? '',
   };
 }

@@ -85,13 +85,19 @@ export async function confirmAndApply(
   );
 }
 
+interface ClusterNames {
+  readonly clusterName: string;
+  /** Accepted too, because scripts pass it. */
+  readonly clusterContext?: string;
+}
+
 /**
  * Like `confirmAndApply`, and requires the name of the cluster, so that the wrong one is not destroyed.
  * @param texts.summary for the error without a name: `fleet reset destroys a cluster`
  * @throws FleetError NOBODY_TO_ASK or WRONG_CLUSTER
  */
 export async function confirmByNameAndApply(
-  prepared: PreparedRun & { readonly clusterName: string },
+  prepared: PreparedRun & ClusterNames,
   texts: { readonly summary: string; readonly question: string },
   options: ApprovalOptions,
   context: OperationContext,
@@ -100,7 +106,7 @@ export async function confirmByNameAndApply(
   const { clusterName } = prepared;
   const { question } = texts;
   if (options.clusterName !== undefined) {
-    requireName(clusterName, options.clusterName);
+    requireName(prepared, options.clusterName);
     return confirmAndApply(prepared, question, options, context);
   }
   const { confirm } = context;
@@ -112,13 +118,13 @@ export async function confirmByNameAndApply(
     });
   }
   return applyIfConfirmed(prepared, context, async (request) => {
-    requireName(clusterName, await confirm({ ...request, question, clusterName }));
+    requireName(prepared, await confirm({ ...request, question, clusterName }));
     return true;
   });
 }
 
-function requireName(clusterName: string, answer: string | boolean): void {
-  if (answer === clusterName) return;
+function requireName({ clusterName, clusterContext }: ClusterNames, answer: string | boolean): void {
+  if (answer === clusterName || answer === clusterContext) return;
   throw usageError({
     code: 'WRONG_CLUSTER',
     message: `the cluster is called ${JSON.stringify(clusterName)}, not ${JSON.stringify(answer)}; nothing was changed`,

@@ -2,8 +2,7 @@ import { readArguments } from '../../ansible/steps/read-arguments.ts';
 import type { Host } from '../../engine/fleet.ts';
 import type { TaskBecome } from '../../engine/play.ts';
 import type { AnyStep } from '../../engine/step.ts';
-import type { Cluster } from '../inventory/cluster.ts';
-import { uniqueName } from '../inventory/unique-names.ts';
+import { type Cluster, clusterName } from '../inventory/cluster.ts';
 import { connectionsTo } from './connect.ts';
 import type { OperationContext } from './context.ts';
 import type { LoadedCluster } from './loaded-cluster.ts';
@@ -31,7 +30,7 @@ export async function prepareStep(
   const name = task.name ?? task.step.name;
   return {
     command: task.command,
-    ...(task.cluster === undefined ? {} : { cluster: uniqueName(loaded.fleet, task.cluster) }),
+    ...(task.cluster === undefined ? {} : { cluster: clusterName(loaded.fleet, task.cluster) }),
     fleet: loaded.fleet,
     plays: [
       {

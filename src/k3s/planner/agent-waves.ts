@@ -112,7 +112,7 @@ function batchRoom(view: ClusterView, touched: ReadonlySet<string>): number | Re
     broken.length === 0
       ? 'Bring them back first, or raise max_unavailable.'
       : 'Fix what failed there first, or raise max_unavailable; then run again.',
-    unavailable[0]?.host,
+    (broken[0] ?? unavailable[0])?.host,
   );
   return unavailable.every(({ observed, host }) => observed !== undefined && !failed.has(host))
     ? mayPass(refusal)

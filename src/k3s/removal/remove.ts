@@ -4,7 +4,7 @@ import { count, nameList, oneLine } from '../../core/wording.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { type K3sNode, k3sNodes } from '../../k3s/facts/nodes.ts';
-import { type Cluster, requireServer } from '../../k3s/inventory/cluster.ts';
+import { type Cluster, clusterName, requireServer } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { addressOf, k3sNode, nodeNameOf } from '../../k3s/node/node.ts';
 import { confirmPlaybook } from '../operation/cluster-run.ts';
@@ -79,7 +79,7 @@ function namedIn(words: readonly string[], { fleet }: LoadedCluster, cluster: Cl
       if (!cluster.nodes.includes(host)) {
         throw usage(
           'NOT_A_K3S_NODE',
-          `${host.name} is not a node of the cluster ${cluster.name}`,
+          `${host.name} is not a node of the cluster ${clusterName(fleet, cluster)}`,
           'See `fleet inventory --graph`.',
         );
       }

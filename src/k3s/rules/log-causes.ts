@@ -8,6 +8,8 @@ export interface LogCause {
   readonly passes?: true;
   /** k3s repeats the error until a setting or the cluster changes. */
   readonly stays?: true;
+  /** Earlier lines of the log have the details. */
+  readonly isInLog?: true;
 }
 
 export const logCauses: readonly LogCause[] = [
@@ -83,6 +85,7 @@ export const logCauses: readonly LogCause[] = [
     line: /critical configuration value mismatch/,
     cause: 'a setting that all servers must share differs on this one; the log names it',
     final: true,
+    isInLog: true,
   },
   {
     line: /password authentication failed|Access denied for user|invalid user ID or password/i,

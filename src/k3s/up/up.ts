@@ -4,6 +4,7 @@ import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { confirmAndApply, planRun, type RunOutcome } from '../operation/run.ts';
+import { applyUntilUsable, type UpOutcome } from './usable-cluster.ts';
 
 export interface UpOptions extends PlaybookOptions {
   /** Remove nodes that are missing from the inventory. */
@@ -17,8 +18,10 @@ export async function applyCluster(
   loaded: LoadedCluster,
   options: UpOptions,
   context: OperationContext,
-): Promise<RunOutcome> {
-  return confirmAndApply(await prepareUp(loaded, 'up', options, context), 'Do it?', options, context);
+): Promise<UpOutcome> {
+  return applyUntilUsable(await prepareUp(loaded, 'up', options, context), options, context, (run) =>
+    confirmAndApply(run, 'Do it?', options, context),
+  );
 }
 
 /** Plans what `applyCluster` would change. */

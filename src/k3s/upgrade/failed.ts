@@ -2,6 +2,7 @@ import type { Static, TUnsafe } from '@sinclair/typebox';
 import { anything, argumentsOf } from '../../ansible/steps/arguments.ts';
 import type { Place } from '../../core/errors.ts';
 import { defineStep, type Plan, refuse } from '../../engine/step.ts';
+import { rolledBackLine } from '../node/start-fault.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { rejectedFolder } from './rollback.ts';
 
@@ -35,17 +36,14 @@ export const k3sFailedStep = defineStep<typeof args, Record<never, never>>({
   plan(_observed, { error, rollback }: Static<typeof args>): Plan<Record<never, never>> {
     const { changed, put_back: paths, version } = (rollback ?? {}) as Readonly<Record<string, unknown>>;
     const fix = error.fix ?? 'Fix the reported cause, then run the same command again.';
-    const origin = {
-      step: error.step,
-      where: error.where,
-    };
+    const origin = { step: error.step, where: error.where };
     if (changed !== true || !Array.isArray(paths))
       return { ...refuse(error.message, fix, error.code), origin };
     const hasRejected = paths.some((path) => path !== binaryPath);
     return {
       ...refuse(
-        `the change failed and was rolled back: ${String(version)} runs here again as before, and its node is Ready. Put back: ${paths.join(', ')}.\nWhat failed: ${error.message}`,
-        `Correct the inventory and run the same command again.${hasRejected ? ` The rejected configuration is in ${rejectedFolder} on the host.` : ''}`,
+        `${error.message}\n${rolledBackLine(paths, String(version))}`,
+        `${fix}${hasRejected ? ` The rejected files are in ${rejectedFolder}.` : ''}`,
         'ROLLED_BACK',
       ),
       origin,

@@ -3,7 +3,6 @@ import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
-import type { Answer } from '../../ssh/connection.ts';
 import { imagesFolderOf } from '../airgap/needs.ts';
 import { restoreImages } from '../facts/images.ts';
 import type { InUse } from '../facts/in-use.ts';
@@ -93,12 +92,19 @@ ${restoreImages(imagesFolderOf(node), version)}`,
 /** Adds the original failure to the error of a wait, and not to the lines that are shown while waiting. */
 function afterFailure(wait: Action, failure: string | undefined): Action {
   if (wait.kind !== 'wait' || failure === undefined) return wait;
-  const { evidence } = wait;
-  const what = `${wait.what} as before the change`;
-  if (evidence === undefined) return { ...wait, what };
-  const parse = (answer: Answer) =>
-    `${evidence.parse(answer)}\nthe change had failed: ${failure.split('\n')[0]}`;
-  return { ...wait, what, evidence: { ...evidence, parse } };
+  return {
+    ...wait,
+    what: `${wait.what} as before the change`,
+    fault: (reason, standard) => {
+      const { message, ...problem } = wait.fault?.(reason, standard) ?? standard;
+      const known = message.split('\n');
+      const original = failure.split('\n', 2).filter((line, index) => index === 0 || !known.includes(line));
+      return {
+        ...problem,
+        message: `the previous files were restored, but ${message}\nthe change had failed: ${original.join('\n')}`,
+      };
+    },
+  };
 }
 
 /**

@@ -17,8 +17,9 @@ import { prepareClusterRun } from '../operation/cluster-run.ts';
 import { note, type OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
-import { confirmAndApply, type RunOutcome, succeeded } from '../operation/run.ts';
+import { confirmAndApply, succeeded } from '../operation/run.ts';
 import { siteVars, type UpOptions } from '../up/up.ts';
+import { applyUntilUsable, type UpOutcome } from '../up/usable-cluster.ts';
 
 export interface UpgradeOptions extends UpOptions {
   /** A version or channel. Default: `k3s_version`. */
@@ -32,7 +33,7 @@ export async function upgradeCluster(
   loaded: LoadedCluster,
   options: UpgradeOptions,
   context: OperationContext,
-): Promise<RunOutcome> {
+): Promise<UpOutcome> {
   const withVersion = async (version: string): Promise<LoadedCluster> => {
     const pinned = await loaded.withVariables({ k3s_version: version }, context);
     FleetErrors.throwIfAny(pinned.toleratedErrors);
@@ -42,7 +43,7 @@ export async function upgradeCluster(
   const versions = await versionsToInstall(target, options, context);
   const isPath = versions.length > 1;
   if (isPath) note(context, `${versions.length} upgrades, one after the other: ${versions.join(', then ')}.`);
-  let outcome: RunOutcome = { status: 'unchanged', errors: [], plan: [] };
+  let outcome: UpOutcome = { status: 'unchanged', errors: [], plan: [] };
   for (const [index, version] of versions.entries()) {
     const later = versions.slice(index + 1);
     // The first plan with changes names the later upgrades, so its approval covers them.
@@ -52,17 +53,19 @@ export async function upgradeCluster(
     const vars = { ...siteVars(options), upgrade_target: versions.at(-1) };
     const run = await prepareClusterRun(
       await withVersion(version),
-      { command: 'upgrade', playbook: 'upgrade', vars },
+      { command: 'upgrade', playbook: 'upgrade', vars, written: target.fleet },
       own,
       context,
     );
     if (isPath && !options.dryRun) note(context, `Upgrade ${index + 1} of ${versions.length}: ${version}`);
     const question = later.length > 0 ? `Do it, and the ${later.length} after it?` : 'Do it?';
-    const current = await confirmAndApply(run, question, own, context);
+    const current = await applyUntilUsable(run, own, context, (one) =>
+      confirmAndApply(one, question, own, context),
+    );
     if (options.dryRun && later.length > 0)
       note(context, `These versions follow, each with a separate plan: ${later.join(', ')}.`);
     if (options.dryRun || !succeeded(current)) return current;
-    if (!isCovered) outcome = current;
+    outcome = isCovered ? { ...outcome, cluster: current.cluster } : current;
   }
   return outcome;
 }

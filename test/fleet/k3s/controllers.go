@@ -34,7 +34,15 @@ func (c *controllers) run() {
 	leading := false
 	var seen int64
 	var lastNodes, lastAll time.Time
-	for ; ; time.Sleep(300 * time.Millisecond) {
+	// A Deployment needs several passes until its pod runs, and every installation waits for CoreDNS.
+	var hurryUntil time.Time
+	pause := func() time.Duration {
+		if time.Now().Before(hurryUntil) {
+			return 40 * time.Millisecond
+		}
+		return 300 * time.Millisecond
+	}
+	for ; ; time.Sleep(pause()) {
 		if c.s.store.ready() != nil {
 			leading = false
 			continue
@@ -45,6 +53,7 @@ func (c *controllers) run() {
 			continue
 		}
 		if !was {
+			hurryUntil = time.Now().Add(time.Second)
 			// What was seen before may be long past: start the clocks anew. The names stay, so that a node that was deleted meanwhile is missed.
 			c.beatSeen = map[string]string{}
 			for name := range c.beatAt {
@@ -570,7 +579,9 @@ func (c *controllers) pods() {
 			c.helmPod(p, n)
 		case !podReady(p) && (strAt(p, "status", "phase") == "Pending" || strAt(p, "status", "phase") == "Running"):
 			c.pending = true
-			if c.podStart[uid].IsZero() {
+			if strAt(p, "metadata", "labels", "k8s-app") == "kube-dns" {
+				c.startPod(p, n)
+			} else if c.podStart[uid].IsZero() {
 				c.podStart[uid] = time.Now()
 			} else if time.Since(c.podStart[uid]) > 600*time.Millisecond {
 				c.startPod(p, n)

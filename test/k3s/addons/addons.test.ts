@@ -51,18 +51,18 @@ describe("k3s' own add-ons", () => {
       }),
       false,
     ],
-  ])('are awaited only if that can help, and named if they do not run: %s', async (_name, addons, helps) => {
-    expect(actionsIn(await plan(addons, { wait: true })).length).toBe(helps ? 1 : 0);
-    expect(await plan(addons)).toMatchObject({
-      verdict: 'unchanged',
-      warning: {
+  ])(
+    'are awaited only if that can help, and named if they cannot start: %s',
+    async (_name, addons, helps) => {
+      expect(actionsIn(await plan(addons, { wait: true })).length).toBe(helps ? 1 : 0);
+      const warning = {
         code: 'ADDON_NOT_RUNNING',
-        message: expect.stringMatching(
-          helps ? /still starting: coredns/ : /are not running: (coredns|traefik): /,
-        ),
-      },
-    });
-  });
+        message: expect.stringMatching(/are not running: (coredns|traefik): /),
+      };
+      expect(await plan(addons)).toMatchObject({ verdict: 'unchanged', ...(helps ? {} : { warning }) });
+      expect('warning' in (await plan(addons))).toBe(!helps);
+    },
+  );
 
   it('do not count if they are disabled, although k3s has not deleted their files yet', async () => {
     const addons = seen([pod('coredns-1')], 1, { enabled: ['coredns', 'local-path-provisioner', 'traefik'] });
@@ -74,7 +74,10 @@ describe("k3s' own add-ons", () => {
   });
 
   it('are not awaited without a network, which is installed later', async () => {
-    const addons = seen([pod('coredns-1', { phase: 'Pending', isReady: false, reason: 'Unschedulable' })], 0);
+    const addons = seen(
+      [pod('coredns-1', { phase: 'Pending', isReady: false, reason: 'Unschedulable', ageS: 60 })],
+      0,
+    );
     const vars = { server_config_yaml: 'flannel-backend: none' };
     expect((await plan(addons, { wait: true }, vars)).verdict).toBe('unchanged');
     expect(await plan(addons, {}, vars)).toMatchObject({
@@ -112,9 +115,7 @@ describe("k3s' own add-ons", () => {
       });
       return fact.parse({ ...answer, code: answer.status ?? 1 });
     };
-    expect(await plan(await asked())).toMatchObject({
-      warning: { message: 'k3s add-ons are still starting: coredns' },
-    });
+    expect(await plan(await asked())).toEqual({ verdict: 'unchanged', because: 'still starting: coredns' });
     const before = Date.now() / 1000 - 90;
     utimesSync(join(folder, 'tls/server-ca.crt'), before, before);
     // There is no kubectl here.

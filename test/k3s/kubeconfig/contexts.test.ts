@@ -190,3 +190,70 @@ describe('a cluster_context that belongs to another cluster', () => {
     expect(leadsTo(saved(plan, left))).toEqual({ home: 'T1VSUw==' });
   });
 });
+
+describe('a cluster that has the name of its inventory', () => {
+  type Context = Parameters<typeof kubeconfigOf>[0];
+  const hostInShop = async (vars: object = {}): Promise<HostView> => {
+    const host = await hostWith(vars);
+    return { ...host, fleet: Object.create(host.fleet, { sources: { value: ['clusters/shop.yml'] } }) };
+  };
+  const other: Context = ['other', '10.9.9.9', 'VEhFSVJT'];
+
+  it.each<[string, Context[], object, string, string[]]>([
+    ['gets a context of that name', [], {}, 'shop', ['shop']],
+    [
+      'keeps its earlier context up to date',
+      [['k3s-ansible', '10.0.0.1', 'QkVGT1JF']],
+      {},
+      'shop',
+      ['k3s-ansible', 'shop'],
+    ],
+    [
+      'gets the default too if the inventory sets it',
+      [],
+      { cluster_context: 'k3s-ansible' },
+      'shop',
+      ['shop', 'k3s-ansible'],
+    ],
+    [
+      "leaves another cluster's default context alone",
+      [['k3s-ansible', '10.9.9.9', 'VEhFSVJT']],
+      {},
+      'shop',
+      ['shop'],
+    ],
+    [
+      'falls back to the default if its name is taken',
+      [['shop', '10.9.9.9', 'VEhFSVJT']],
+      {},
+      'k3s-ansible',
+      ['k3s-ansible'],
+    ],
+  ])('%s', async (_what, contexts, vars, context, own) => {
+    const host = await hostInShop(vars);
+    const before = kubeconfigOf(other, ...contexts);
+    const observed = { remote: ours, local: localOf(before) };
+    const after = saved(decided(k3sKubeconfigStep, observed, host), before);
+    expect(Object.entries(leadsTo(after)).flatMap(([name, ca]) => (ca === 'T1VSUw==' ? name : []))).toEqual(
+      own,
+    );
+    expect(settled(k3sKubeconfigStep, observed, host)).toMatchObject({
+      verdict: 'unchanged',
+      result: { context, path },
+    });
+    const reset = decided(k3sKubeconfigStep, { remote: ours, local: localOf(after) }, host, {
+      state: 'absent',
+    });
+    expect(reset).toHaveProperty('actions.length', own.length);
+  });
+
+  it('leaves a context of that name alone that its user made for another address', async () => {
+    const before = kubeconfigOf(['k3s-ansible', '10.0.0.1', 'T1VSUw=='], ['shop', 'vpn', 'T1VSUw==']);
+    expect(
+      decided(k3sKubeconfigStep, { remote: ours, local: localOf(before) }, await hostInShop()),
+    ).toMatchObject({
+      verdict: 'unchanged',
+      result: { context: 'k3s-ansible' },
+    });
+  });
+});

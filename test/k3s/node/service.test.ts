@@ -321,7 +321,7 @@ describe('waiting for the start', () => {
     [
       'ended twice for other reasons',
       { restarts: 1, earlier: [taken], ending: 'panic: x' },
-      /k3s exited: panic: x/,
+      /^k3s exited, /,
       undefined,
     ],
     [
@@ -331,7 +331,7 @@ describe('waiting for the start', () => {
       /k3s exited: h/,
     ],
     ['joining after another', { restarts: 2, earlier: [learners, learners] }, /it is activating/, undefined],
-    ['given up by systemd', { state: 'failed', ending: 'x' }, /k3s exited: x/, /k3s exited: x/],
+    ['given up by systemd', { state: 'failed', ending: 'x' }, /^k3s exited, /, /k3s exited: x/],
     [
       'refused',
       said(refused),

@@ -1,0 +1,129 @@
+import { commaParts } from '../../core/words.ts';
+import { type Wait, waitUntil } from '../../engine/action.ts';
+import { askEach } from '../../engine/fact.ts';
+import { change, type Plan, unchanged } from '../../engine/step.ts';
+import type { K3sNode } from '../facts/nodes.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { type ObservedNodes, ownNode } from '../node/own-node.ts';
+import { askNodes } from '../node/queries.ts';
+import { usesCustomCni } from '../node/readiness.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import type { Taint } from '../rules/node-marks.ts';
+import { type DnsState, dnsDisabled, dnsState } from './dns-state.ts';
+
+interface Observed extends ObservedNodes {
+  /** Empty on a host without an API server. */
+  readonly dns: ReadonlyMap<string, DnsState | undefined>;
+}
+
+/** The result of `k3s_dns`. */
+export type ClusterState = {
+  /** `unknown` on a host without an API server, `pending` only in check mode. */
+  readonly dns: DnsState['kind'] | 'unknown';
+  /** Why there is no cluster DNS. */
+  readonly because?: string;
+  /** The k3s versions of the nodes, without repetitions. */
+  readonly versions: readonly string[];
+  /** Without servers in the inventory, only the step's own node counts. */
+  readonly nodes: number;
+  readonly ready: number;
+};
+
+/** Runs on one node of the cluster, a server if there is one: `run_once`. */
+export const k3sDnsStep = nodeStep<Observed>({
+  name: 'k3s_dns',
+  summary:
+    'Waits up to node_ready_timeout until CoreDNS has an available pod. Does not wait if CoreDNS is disabled, if the cluster has no network plugin yet, or if no node can run CoreDNS.',
+  readsOnly: true,
+  look: (node) => ({
+    ...askNodes(node),
+    dns: askEach(hasApi(node) ? [node.host] : [], dnsStateOn(node)),
+  }),
+  plan(observed, node, host): Plan<Observed> {
+    const { answer } = ownNode(node, host, observed);
+    const nodes = answer !== undefined && 'nodes' in answer ? answer.nodes : undefined;
+    const stateWith = (dns: ClusterState['dns'], because?: string): ClusterState => ({
+      dns,
+      ...(because === undefined ? {} : { because }),
+      versions: [...new Set(nodes?.map(({ version }) => version))].filter((version) => version !== ''),
+      nodes: nodes?.length ?? 0,
+      ready: nodes?.filter(({ ready }) => ready).length ?? 0,
+    });
+    const without = (because: string) => unchanged(`no cluster DNS: ${because}`, stateWith('off', because));
+    if (!hasApi(node)) return unchanged('only a server can check cluster DNS', stateWith('unknown'));
+    const dns: DnsState = observed.dns.get(node.host) ?? {
+      kind: 'pending',
+      because: 'the server does not answer',
+    };
+    if (dns.kind === 'running') return unchanged('CoreDNS is running', stateWith('running'));
+    if (dns.kind === 'off') return without(dns.because);
+    if (commaParts(k3sSetting(node, 'disable') ?? '').includes('coredns'))
+      return without(dnsDisabled.because);
+    const hasCustomCni = usesCustomCni(node);
+    if (hasCustomCni && nodes?.some(({ ready }) => ready) !== true)
+      return without('flannel-backend is none, and no other network plugin runs yet');
+    if (nodes !== undefined && !nodes.some((one) => canRunCoreDns(one, node))) {
+      return {
+        ...without('no node can run CoreDNS'),
+        warning: {
+          code: 'ADDON_NOT_RUNNING',
+          message:
+            'the cluster has no DNS, because no node is schedulable and free of taints that CoreDNS does not tolerate',
+          fix: 'Add a node without taints, or remove a taint or a cordon.',
+        },
+      };
+    }
+    // The run has left out a node that is down. Kubernetes moves its pods only after five minutes.
+    if (
+      !hasCustomCni &&
+      dns.pod?.phase === 'Running' &&
+      dns.pod.reason === '' &&
+      nodes?.some(({ ready }) => !ready)
+    )
+      return without('CoreDNS is down, and so is a node');
+    if (host.vars.get('ansible_check_mode') === true)
+      return unchanged(`CoreDNS is not running: ${dns.because}`, stateWith('pending', dns.because));
+    return change(`CoreDNS is not running: ${dns.because}`, [dnsWait(node)], {
+      changesNothing: true,
+      imperative: true,
+      result: () => stateWith('running'),
+    });
+  },
+});
+
+function hasApi(node: K3sNodeView): boolean {
+  return node.role === 'server' && k3sSetting(node, 'disable-apiserver') !== 'true';
+}
+
+function dnsStateOn({ settings }: K3sNodeView): ReturnType<typeof dnsState> {
+  return dnsState(`${settings.k3sServerLocation}/server`);
+}
+
+/** The tolerations are those of manifests/coredns.yaml in k3s. */
+function canRunCoreDns({ unschedulable, marks }: K3sNode, server: K3sNodeView): boolean {
+  const isTolerated = ({ key, effect }: Taint): boolean =>
+    effect === 'PreferNoSchedule' ||
+    key === 'CriticalAddonsOnly' ||
+    (key === 'node-role.kubernetes.io/control-plane' && effect === 'NoSchedule');
+  // Kubernetes, a network plugin or k3s' cloud controller removes these when the node has started.
+  const isTemporary = ({ key }: Taint): boolean =>
+    /^node\.(?:kubernetes|cilium)\.io\//.test(key) ||
+    (key === 'node.cloudprovider.kubernetes.io/uninitialized' &&
+      k3sSetting(server, 'disable-cloud-controller') !== 'true');
+  return !unschedulable && (marks?.taints ?? []).every((taint) => isTolerated(taint) || isTemporary(taint));
+}
+
+function dnsWait(node: K3sNodeView): Wait {
+  return waitUntil({
+    what: 'cluster DNS',
+    fact: dnsStateOn(node),
+    holds: (now) => now.kind !== 'pending' || now.because,
+    deadlineMs: node.settings.nodeReadyTimeoutS * 1000,
+    fault: (_reason, { message }) => ({
+      code: 'DNS_NOT_READY',
+      message: `k3s runs, but CoreDNS does not: ${message}`,
+      fix: 'For the cause, run kubectl describe pods -n kube-system -l k8s-app=kube-dns. Then run the same command again; to wait longer, raise node_ready_timeout.',
+    }),
+  });
+}

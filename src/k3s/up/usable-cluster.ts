@@ -1,0 +1,52 @@
+import type { CompiledPlay } from '../../ansible/playbook/compile-play.ts';
+import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
+import { type KubeconfigResult, k3sKubeconfigStep } from '../kubeconfig/kubeconfig.ts';
+import type { ClusterRun } from '../operation/cluster-run.ts';
+import type { OperationContext } from '../operation/context.ts';
+import { type ApprovalOptions, applyRun, type RunOutcome, succeeded } from '../operation/run.ts';
+
+/** What a user needs after `up`. */
+export interface ClusterSummary extends ClusterState {
+  readonly name: string;
+  /** Absent if the run had no server. */
+  readonly kubeconfig?: KubeconfigResult;
+}
+
+export interface UpOutcome extends RunOutcome {
+  /** Absent after a failure or a dry run, and if tags left out the check of cluster DNS. */
+  readonly cluster?: ClusterSummary;
+}
+
+/**
+ * Runs site.yml until the cluster can be used. A plan without changes is not applied, so the wait for cluster DNS then follows alone.
+ * @param apply plans the run, has it approved, and applies it
+ */
+export async function applyUntilUsable(
+  run: ClusterRun,
+  { dryRun }: ApprovalOptions,
+  context: OperationContext,
+  apply: (run: ClusterRun) => Promise<RunOutcome>,
+): Promise<UpOutcome> {
+  const results = new Map<string, unknown>();
+  const plays = run.plays.map(
+    (play): CompiledPlay => ({ ...play, onResult: (step, result) => results.set(step, result) }),
+  );
+  const stateNow = (): ClusterState | undefined => results.get(k3sDnsStep.name) as ClusterState | undefined;
+  let outcome = await apply({ ...run, plays });
+  if (dryRun) return outcome;
+  if (succeeded(outcome) && stateNow()?.dns === 'pending') {
+    const waiting = plays.filter(({ tasks }) =>
+      tasks.some((task) => task.kind === 'task' && task.step === k3sDnsStep),
+    );
+    outcome = {
+      ...(await applyRun({ ...run, plays: waiting, waves: undefined }, {}, context)),
+      plan: outcome.plan,
+    };
+  }
+  const state = stateNow();
+  if (!succeeded(outcome) || state === undefined) return outcome;
+  const kubeconfig = results.get(k3sKubeconfigStep.name) as Partial<KubeconfigResult> | undefined;
+  const { context: name, path } = kubeconfig ?? {};
+  const merged = name === undefined || path === undefined ? {} : { kubeconfig: { context: name, path } };
+  return { ...outcome, cluster: { ...state, name: run.clusterName, ...merged } };
+}

@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+import type { ClusterSummary } from '../../src/k3s/up/usable-cluster.ts';
+import { clusterSummaryView } from '../../src/ui/cluster-summary.ts';
+import { createPalette } from '../../src/ui/color.ts';
+
+const healthy: ClusterSummary = {
+  name: 'shop',
+  dns: 'running',
+  versions: ['v1.36.4+k3s1'],
+  nodes: 3,
+  ready: 3,
+  kubeconfig: { context: 'shop', path: '/me/.kube/config' },
+};
+const command = 'kubectl --context shop get nodes';
+
+it.each<[Partial<ClusterSummary>, string, string]>([
+  [{}, 'is ready: k3s v1.36.4+k3s1, 3 nodes.', command],
+  [{ ready: 2 }, 'runs k3s v1.36.4+k3s1; 2 of 3 nodes are Ready.', command],
+  [
+    { dns: 'off', because: 'CoreDNS is disabled' },
+    'runs k3s v1.36.4+k3s1 without cluster DNS: CoreDNS is disabled.',
+    command,
+  ],
+  [
+    { kubeconfig: { context: 'my shop', path: '/srv/a b.yaml' } },
+    'is ready: k3s v1.36.4+k3s1, 3 nodes.',
+    "kubectl --kubeconfig '/srv/a b.yaml' --context 'my shop' get nodes",
+  ],
+  [
+    { dns: 'unknown', kubeconfig: undefined },
+    'runs k3s v1.36.4+k3s1; cluster DNS was not checked.',
+    'On a server of the cluster: sudo k3s kubectl get nodes',
+  ],
+])('the last lines of up with %j', (more, state, next) => {
+  expect(clusterSummaryView({ ...healthy, ...more }, createPalette(false), ['/me/.kube/config'])).toBe(
+    `Cluster shop ${state}\n${next}`,
+  );
+});
