@@ -218,7 +218,7 @@ function parserError(error: CommanderError, command: Command | undefined): Fleet
 
 /** `-i, --inventory <path>` as commander quotes it becomes `--inventory`. */
 function longName(flags: string): string {
-  return /--[a-z-]+/.exec(flags)?.[0] ?? flags;
+  return /--[a-z0-9-]+/.exec(flags)?.[0] ?? flags;
 }
 
 function misuse(code: string, message: string, command: Command | undefined, fix?: string): FleetError {

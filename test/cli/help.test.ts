@@ -207,3 +207,8 @@ test('the hints for other tools name only commands that exist', () => {
   for (const words of named)
     expect(() => parseCommandLine(['--help', ...words]), words.join(' ')).not.toThrow();
 });
+
+test.each(['doc service', 'explain api_endpoint'])('`fleet %s` fits 80 columns', (line) => {
+  const { code, out } = fleet(line.split(' '));
+  expect({ code, wide: tooWide(out) }).toEqual({ code: 0, wide: [] });
+});

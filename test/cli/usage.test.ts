@@ -38,6 +38,7 @@ describe('a mistake on the command line', () => {
       'json',
     ],
     ['a flag without its value', ['up', '--limit'], '--limit needs a value', 'fleet help up'],
+    ['such a flag with a digit', ['init', '--k3s-version'], '--k3s-version needs a value', 'fleet help init'],
     ['an argument too many', ['plan', 'now'], 'fleet plan takes no argument', 'fleet help plan'],
     [
       'a release without its flag',

@@ -36,7 +36,8 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
     arguments: [
       {
         name: '[journal]',
-        description: 'A run ID or a journal file. Default: the last run.',
+        description:
+          'A run ID or a journal file. Default: the last run, or all clusters of the last command with --all.',
         completes: 'file',
       },
     ],

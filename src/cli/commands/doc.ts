@@ -3,6 +3,7 @@ import type { AnyStep } from '../../engine/step.ts';
 import { mustHaveStep, projectSteps } from '../../k3s/all-steps/project-steps.ts';
 import type { Palette } from '../../ui/color.ts';
 import { safeJson } from '../../ui/json.ts';
+import { paragraph } from '../../ui/paragraphs.ts';
 import { type ShownSchema, typeWords, valueWords } from '../../ui/schema-words.ts';
 import { definitionLines } from '../../ui/table.ts';
 import type { RunCommand } from '../command.ts';
@@ -41,11 +42,11 @@ function stepText(step: AnyStep, palette: Palette): string {
       ...(argument.aliases === undefined ? [] : [`also ${argument.aliases.join(', ')}`]),
     ];
     const title = `  ${palette.cyan(name)} ${palette.dim(`(${notes.join('; ')})`)}`;
-    return argument.description === undefined ? title : `${title}\n${indent(argument.description, '      ')}`;
+    return [title, ...paragraph(argument.description ?? '', '      ')].join('\n');
   });
   return [
-    `${palette.bold(step.name)}: ${step.summary}`,
-    ...(schema.description === undefined ? [] : [schema.description]),
+    paragraph(`${step.name}: ${step.summary}`).join('\n').replace(step.name, palette.bold),
+    ...paragraph(schema.description ?? ''),
     ...(step.aliases === undefined ? [] : [palette.dim(`Also called ${step.aliases.join(', ')}.`)]),
     ...(step.freeForm === undefined ? [] : [palette.dim(`A free-form string sets ${step.freeForm}.`)]),
     '',
