@@ -1,0 +1,55 @@
+import { expect, it, vi } from 'vitest';
+import { k3sDnsStep } from '../../../src/k3s/addons/dns.ts';
+import type { ClusterRun } from '../../../src/k3s/operation/cluster-run.ts';
+import { applyRun, type PreparedRun, type RunOutcome } from '../../../src/k3s/operation/run.ts';
+import { applyUntilUsable, type UpOutcome } from '../../../src/k3s/up/usable-cluster.ts';
+
+vi.mock(import('../../../src/k3s/operation/run.ts'), async (original) => ({
+  ...(await original()),
+  applyRun: vi.fn(),
+}));
+
+const run = {
+  clusterName: 'shop',
+  plays: [
+    { name: 'Nodes', tasks: [] },
+    { name: 'Cluster DNS', tasks: [{ kind: 'task', step: k3sDnsStep }] },
+  ],
+} as unknown as ClusterRun;
+const context = { emit: () => {}, signal: new AbortController().signal };
+
+/** A run in which the step `k3s_dns` finds this state. */
+function finding(
+  dns: string,
+  status: RunOutcome['status'] = 'unchanged',
+): (run: PreparedRun) => Promise<RunOutcome> {
+  return async ({ plays: [play] }) => {
+    play?.onResult?.('k3s_kubeconfig', { context: 'shop', path: '/config' });
+    play?.onResult?.('k3s_dns', { dns });
+    return { status, errors: [], plan: [] };
+  };
+}
+
+it('a run that succeeds describes the cluster, and a dry run does not', async () => {
+  const outcome = (dryRun: boolean): Promise<UpOutcome> =>
+    applyUntilUsable(run, { dryRun }, context, finding('running'));
+  expect((await outcome(false)).cluster).toEqual({
+    name: 'shop',
+    dns: 'running',
+    kubeconfig: { context: 'shop', path: '/config' },
+  });
+  expect((await outcome(true)).cluster).toBeUndefined();
+});
+
+it.each([
+  ['running', 'unchanged', 'running'],
+  ['pending', 'failed', undefined],
+] as const)(
+  'a plan without changes is followed by the wait for DNS alone, which ends as %s',
+  async (dns, status, shown) => {
+    vi.mocked(applyRun).mockImplementation(finding(dns, status));
+    const outcome = await applyUntilUsable(run, {}, context, finding('pending'));
+    expect(vi.mocked(applyRun).mock.lastCall?.[0].plays.map(({ name }) => name)).toEqual(['Cluster DNS']);
+    expect([outcome.status, outcome.cluster?.dns]).toEqual([status, shown]);
+  },
+);
