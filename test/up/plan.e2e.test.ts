@@ -44,6 +44,8 @@ describe('three servers and an agent, never touched before', () => {
     });
     before = await look();
     plan = await lab.cli.plan();
+    after = await look();
+    // After the comparison, because apt rebuilds its own cache whenever it is queried.
     const preparation = {
       timezone: 'Europe/Berlin',
       hostname: 'new-{{ inventory_hostname }}',
@@ -51,7 +53,6 @@ describe('three servers and an agent, never touched before', () => {
       system_upgrade: true,
     };
     planWithPreparation = await lab.cli.run(['plan', '--output', 'json', '-e', JSON.stringify(preparation)]);
-    after = await look();
     up = await lab.cli.up();
   });
 
