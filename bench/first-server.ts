@@ -31,7 +31,7 @@ until k3s kubectl get nodes --no-headers 2> /dev/null | grep -qw Ready; do sleep
 After=network-online.target
 [Service]
 Type=notify
-ExecStart=/usr/local/bin/k3s server
+ExecStart=/usr/local/bin/k3s server --disable=coredns
 KillMode=process
 Delegate=yes
 LimitNOFILE=1048576
@@ -114,7 +114,11 @@ async function commandOf(
   { workbench, nodes, folder }: { workbench: Workbench; nodes: FakeFleet; folder: string },
 ): Promise<Command> {
   if (way === 'fleet up') {
-    await nodes.writeInventory({ kubeconfig: path.join(nodes.directory, 'kubeconfig') });
+    // Both ways end at Ready: with CoreDNS, fleet would also wait for its pod, whose image may be missing.
+    await nodes.writeInventory({
+      kubeconfig: path.join(nodes.directory, 'kubeconfig'),
+      extra_server_args: '--disable=coredns',
+    });
     return {
       argv: ['node', workbench.packed.entry, 'up', '-i', nodes.inventoryPath, '--yes'],
       cwd: nodes.directory,

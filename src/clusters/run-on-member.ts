@@ -82,7 +82,8 @@ export async function runOnMember<Report>(
   });
   const { fault: reported, ...figures } = summary ?? {};
   const isPlanned = isPlan && (status === 'unchanged' || status === 'would-change');
-  const drift = isPlanned ? countPlan(plan).toChange : figures.drift;
+  const { toChange, undecided } = countPlan(plan);
+  const drift = isPlanned ? toChange + undecided : figures.drift;
   const fault =
     status === 'failed'
       ? (thrown[0] ?? firstError ?? reported ?? genericFailure(pass.command))
