@@ -104,7 +104,8 @@ echo 'level=fatal msg="this build cannot start"' >&2; exit 1
     const up = await lab.cli.up({ expect: 1 });
     expect(failures(up).map(({ host }) => host)).toEqual(['server-1']);
     expect(failures(up)[0]?.error).toMatchObject({ code: 'ROLLED_BACK' });
-    expect(failures(up)[0]?.error.message).toContain(`${first} runs here again`);
+    expect(failures(up)[0]?.error.message).toContain(`${first} runs as before`);
+    expect(failures(up)[0]?.error.fix).toContain('Correct k3s_version, then run fleet up again');
     expect(failures(up)[0]?.error.message).toMatch(/rolled back: .*\/usr\/local\/bin\/k3s/);
     expect(failures(up)[0]?.error.message).toMatch(/this build cannot start/);
     expect(await lab.versions()).toEqual(all(first));

@@ -24,6 +24,8 @@ interface Source {
 }
 
 const startCodes: ReadonlySet<string> = new Set(['WAIT_HOPELESS', 'WAIT_TIMED_OUT', 'ROLLED_BACK']);
+/** How systemd reports a program that the host cannot execute. */
+const brokenBinary = /Exec format error|status=\d+\/(?:ILL|SEGV)/;
 const settingCodes = /^(?:K3S_SETTING|SETTING_FIXED|DATASTORE_\w+)$/;
 const releaseSteps = /^k3s_(?:release|upgrade_path|upgradable|airgap|stage|images|binary)$/;
 const variableByCode: Readonly<Record<string, string>> = {
@@ -75,7 +77,7 @@ function causeOfStart({ message }: FleetError, host: Host, role: Role): Cause | 
     return namedSetting('K3S_TOKEN --token', all, host) ?? { variable: 'token' };
   const registries = suspects.find(({ isIn }) => isIn(registriesPath));
   if (registries !== undefined && /registr(?:y|ies)/i.test(reason)) return registries;
-  if (hasNewBinary) return { variable: 'k3s_version' };
+  if (hasNewBinary || brokenBinary.test(reason)) return { variable: 'k3s_version' };
   return changed.length === 1 ? changed[0] : undefined;
 }
 

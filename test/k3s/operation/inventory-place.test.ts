@@ -65,6 +65,7 @@ it.each<[string, readonly string[], string | undefined]>([
   ['cannot read registries.yaml', [], '13:5'],
   ['something else', ['/etc/rancher/k3s/registries.yaml'], '13:5'],
   ['panic: nil pointer', [binary, config], '4:5'],
+  ['Failed to execute /usr/local/bin/k3s: Exec format error', [], '4:5'],
   ['not authorized (likely: the token is wrong)', [], '5:5'],
   ['kubelet exited: dial tcp 10.0.0.1:6443: connection refused', [], undefined],
 ])('the cause of %j after a rollback of %j is at %s', (reason, restored, position) => {
