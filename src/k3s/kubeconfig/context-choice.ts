@@ -18,11 +18,8 @@ import { clustersUsingEntry, type ReachedCluster } from './rules/kubeconfig-clus
 export interface Identity {
   /** Candidate context names, in order of preference. */
   readonly names: readonly string[];
-  /**
-   * Set if scripts may know the cluster by the default name, although it has another. `kept`: an existing context of that name stays up to
-   * date. `added`: the inventory asks for it.
-   */
-  readonly defaultName?: 'kept' | 'added';
+  /** Whether scripts may know the cluster by the default name, as with k3s-ansible, although it has another. */
+  readonly hasDefaultAlias?: boolean;
   /** Its CAs in base64. */
   readonly authorities: readonly string[];
   /** `HOST:PORT` of its API. */
@@ -35,10 +32,9 @@ export function identityOf(node: K3sNodeView, host: HostView, authorities: reado
   const own = serverAddresses(node).flatMap((address) => [...ports].map((port) => httpsUrl(address, port)));
   const fallbacks = contextNames(host.fleet, cluster, settings.clusterContext).slice(1);
   const names = [...new Set([clusterName(host.fleet, cluster), ...fallbacks])];
-  const isRenamed = settings.clusterContext === defaultClusterName && !names.includes(defaultClusterName);
   return {
     names,
-    ...(isRenamed ? { defaultName: host.vars.has('cluster_context') ? 'added' : 'kept' } : {}),
+    hasDefaultAlias: settings.clusterContext === defaultClusterName && !names.includes(defaultClusterName),
     authorities,
     addresses: new Set([clientUrl(node), endpointUrl(node), ...own].map(hostAndPort)),
   };
@@ -62,7 +58,7 @@ export interface Choice {
  */
 export function chooseContext(all: LocalKubeconfig, identity: Identity): Choice {
   const chosen = chooseAmongNames(all, identity);
-  if (identity.defaultName === undefined) return chosen;
+  if (identity.hasDefaultAlias !== true) return chosen;
   const former = chooseAmongNames(all, { ...identity, names: [defaultClusterName] });
   if (former.name === undefined) return chosen;
   const [old] = reachedBy(former);
@@ -75,9 +71,8 @@ export function chooseContext(all: LocalKubeconfig, identity: Identity): Choice 
     !isAtAddress(current, identity);
   if (chosen.name === undefined) return { ...former, taken: chosen.taken };
   if (isUsers) return former;
-  return old === undefined && identity.defaultName === 'kept'
-    ? chosen
-    : { ...chosen, withDefaultName: former.local };
+  // The alias comes only with the first context, so that it never moves here after another cluster was reset.
+  return old === undefined && current !== undefined ? chosen : { ...chosen, withDefaultName: former.local };
 }
 
 function reachedBy({ name, local }: Choice): readonly ReachedCluster[] {
@@ -117,7 +112,7 @@ export interface ExistingContext {
 }
 
 export function existingContexts(all: LocalKubeconfig, identity: Identity): readonly ExistingContext[] {
-  const names = [...identity.names, ...(identity.defaultName === undefined ? [] : [defaultClusterName])];
+  const names = [...identity.names, ...(identity.hasDefaultAlias === true ? [defaultClusterName] : [])];
   return names.flatMap((name) => {
     const { path, text } = localOf(name, all);
     if (text === undefined || !hasEntry(text.reveal(), name)) return [];

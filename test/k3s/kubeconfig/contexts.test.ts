@@ -200,7 +200,7 @@ describe('a cluster that has the name of its inventory', () => {
   const other: Context = ['other', '10.9.9.9', 'VEhFSVJT'];
 
   it.each<[string, Context[], object, string, string[]]>([
-    ['gets a context of that name', [], {}, 'shop', ['shop']],
+    ['gets a context of that name, and the default one for scripts', [], {}, 'shop', ['shop', 'k3s-ansible']],
     [
       'keeps its earlier context up to date',
       [['k3s-ansible', '10.0.0.1', 'QkVGT1JF']],
@@ -208,13 +208,7 @@ describe('a cluster that has the name of its inventory', () => {
       'shop',
       ['k3s-ansible', 'shop'],
     ],
-    [
-      'gets the default too if the inventory sets it',
-      [],
-      { cluster_context: 'k3s-ansible' },
-      'shop',
-      ['shop', 'k3s-ansible'],
-    ],
+    ['does not take the default name later', [['shop', '10.0.0.1', 'QkVGT1JF']], {}, 'shop', ['shop']],
     [
       "leaves another cluster's default context alone",
       [['k3s-ansible', '10.9.9.9', 'VEhFSVJT']],
