@@ -50,7 +50,9 @@ const statsOfAll = sh`nl='
 // 81a4 0 0 2287 1700000000 1700000000 1700000000 1 1234 2049 root root
 const statOfEach = sh`if [ -L "$p" ]; then
   stat -c ${STAT_FORMAT} -- "$p"
-  if [ -e "$p" ]; then stat -L -c ${STAT_FORMAT} -- "$p"; readlink -f -- "$p"; else echo broken; readlink -f -- "$p" || echo; fi
+  if [ -e "$p" ]; then stat -L -c ${STAT_FORMAT} -- "$p"; readlink -f -- "$p"
+  # BusyBox 1.35 resolves a dangling link from the working directory.
+  else echo broken; (cd "\${p%/*}/" && readlink -f -- "$p") || echo; fi
   readlink -- "$p"
 elif [ -e "$p" ]; then
   case $stats in

@@ -29,6 +29,7 @@ import { swapState } from '../../../src/ansible/facts/swap.ts';
 import { sysctlInUse } from '../../../src/ansible/facts/sysctl.ts';
 import { sysctlFiles, sysctlSettings } from '../../../src/ansible/facts/sysctl-files.ts';
 import { timeService } from '../../../src/ansible/facts/time-service.ts';
+import { sh } from '../../../src/core/shell.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
 import { k3sFirewalld, nodeAddresses, ufwFiltersIpv6 } from '../../../src/k3s/facts/firewall.ts';
 import {
@@ -339,3 +340,12 @@ describe('facts about this machine', () => {
     expect(host.memoryTotalKiB).toBeGreaterThan(100_000);
   });
 });
+
+test.runIf(available.includes('busybox'))(
+  "BusyBox's readlink finds the target of a dangling link beside the link",
+  () => {
+    const fact = fileAt(at('broken'));
+    const answer = runIn('dash', sh`readlink() { busybox readlink "$@"; }\n${fact.sh}`);
+    expect(fact.parse(answer).realPath).toBe(at('nowhere'));
+  },
+);
