@@ -20,12 +20,14 @@ export interface UpOutcome extends RunOutcome {
 /**
  * Runs site.yml until the cluster can be used. A plan without changes is not applied, so the wait for cluster DNS then follows alone.
  * @param apply plans the run, has it approved, and applies it
+ * @param wait applies a run that changes nothing
  */
 export async function applyUntilUsable(
   run: ClusterRun,
   { dryRun }: ApprovalOptions,
   context: OperationContext,
   apply: (run: ClusterRun) => Promise<RunOutcome>,
+  wait: typeof apply = (waiting) => applyRun(waiting, {}, context),
 ): Promise<UpOutcome> {
   const results = new Map<string, unknown>();
   const plays = run.plays.map(
@@ -39,7 +41,7 @@ export async function applyUntilUsable(
       tasks.some((task) => task.kind === 'task' && task.step === k3sDnsStep),
     );
     outcome = {
-      ...(await applyRun({ ...run, plays: waiting, waves: undefined }, {}, context)),
+      ...(await wait({ ...run, plays: waiting, waves: undefined })),
       plan: outcome.plan,
     };
   }

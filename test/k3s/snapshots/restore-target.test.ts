@@ -98,7 +98,7 @@ describe('a snapshot of SQLite', () => {
 
 describe('the command line', () => {
   it('lists its subcommands', () => {
-    expect(fleet(['snapshot', 'burn']).err).toContain('save, ls, list, get, delete, schedule, restore');
+    expect(fleet(['snapshot', 'burn']).err).toContain('save, ls, get, delete, schedule, restore');
     expect(fleet(['rotate', 'tyres']).err).toContain('certs, token, encryption-keys, ca');
   });
 });

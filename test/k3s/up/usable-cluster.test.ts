@@ -1,13 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { k3sDnsStep } from '../../../src/k3s/addons/dns.ts';
 import type { ClusterRun } from '../../../src/k3s/operation/cluster-run.ts';
-import { applyRun, type PreparedRun, type RunOutcome } from '../../../src/k3s/operation/run.ts';
+import type { PreparedRun, RunOutcome } from '../../../src/k3s/operation/run.ts';
 import { applyUntilUsable, type UpOutcome } from '../../../src/k3s/up/usable-cluster.ts';
-
-vi.mock(import('../../../src/k3s/operation/run.ts'), async (original) => ({
-  ...(await original()),
-  applyRun: vi.fn(),
-}));
 
 const run = {
   clusterName: 'shop',
@@ -47,9 +42,9 @@ it.each([
 ] as const)(
   'a plan without changes is followed by the wait for DNS alone, which ends as %s',
   async (dns, status, shown) => {
-    vi.mocked(applyRun).mockImplementation(finding(dns, status));
-    const outcome = await applyUntilUsable(run, {}, context, finding('pending'));
-    expect(vi.mocked(applyRun).mock.lastCall?.[0].plays.map(({ name }) => name)).toEqual(['Cluster DNS']);
+    const wait = vi.fn(finding(dns, status));
+    const outcome = await applyUntilUsable(run, {}, context, finding('pending'), wait);
+    expect(wait.mock.lastCall?.[0].plays.map(({ name }) => name)).toEqual(['Cluster DNS']);
     expect([outcome.status, outcome.cluster?.dns]).toEqual([status, shown]);
   },
 );
