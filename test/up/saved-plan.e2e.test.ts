@@ -106,8 +106,11 @@ describe('a server and two agents', () => {
       await lab.nodes.start(agent);
       const planned = await lab.cli.run(['show', 'lab.plan', '--diff'], { inventory: null, expect: 0 });
       const done = await up(0, '--output', 'json');
-      for (const name of ['k3s binary', 'Start or restart k3s']) {
-        expect(planned.stdout).toContain(name);
+      for (const [name, sentence] of [
+        ['k3s binary', 'Install k3s v1.'],
+        ['Start or restart k3s', 'Start or restart k3s'],
+      ]) {
+        expect(planned.stdout).toContain(sentence);
         expect(endedAs(done.events, 'changed')).toContain(`agent-2: ${name}`);
       }
       expect(Object.keys(await clusterNodes(lab.cli)).sort()).toEqual(['agent-1', 'agent-2', 'server-1']);

@@ -42,7 +42,8 @@ export const machineVariables = {
   }),
   hostname: text({
     scope: 'node',
-    description: 'The new host name of the host. If it is not set, the name is not changed.',
+    description:
+      'The new host name of the host. If it is not set, the name is not changed. sudo looks the name up, and waits if no DNS server answers: hosts_entries prevents that.',
     example: '{{ inventory_hostname }}',
   }),
   hosts_entries: flag({
