@@ -144,10 +144,10 @@ test('a machine that was killed is started again at the same address, however lo
 });
 
 test('more servers and agents join side by side', () => {
-  const grown = tryOut('--servers', '3', '--agents', '2', ...source);
+  const grown = tryOut('--servers', '3', '--agents', '2', '--verbose', ...source);
   expect(grown).toMatchObject({
     code: 0,
-    err: expect.stringMatching(/^server-2, server-3, agent-2: installed k3s /m),
+    err: expect.stringMatching(/^wave 2 of 2: .* on server-2, server-3, agent-2 /m),
   });
   expect(nodes()).toEqual(['agent-1', 'agent-2', 'server-1', 'server-2', 'server-3']);
   expect(fleet(['status', '-i', inventory], { cwd: home })).toMatchObject({ code: 0 });

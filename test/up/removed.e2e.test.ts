@@ -41,7 +41,12 @@ test('the log of a first up of three nodes has at most 30 lines', () => {
   expect(log).toMatch(/^server-\d.*: enabled IP forwarding$/m);
   expect(log).toMatch(/^server-\d.*: wrote the manifest app\.yml$/m);
   expect(log).toMatch(/^server-3: installed k3s v1\.\S+$/m);
-  expect(log.trimEnd().split('\n').length, log).toBeLessThanOrEqual(30);
+  // The number of waits depends on the load of this machine. With k3s 1.36, three nodes logged four.
+  const withoutWaits = log
+    .trimEnd()
+    .split('\n')
+    .filter((line) => !/(^|: )(still |waiting up to )/.test(line));
+  expect(withoutWaits.length, log).toBeLessThanOrEqual(30 - 4);
 });
 
 const warnings = (ended: Ended): string[] =>
