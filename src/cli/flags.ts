@@ -38,7 +38,7 @@ export const flagGroups = {
     {
       flags: '-i, --inventory <path>',
       description:
-        'Inventory file, directory, executable or host list `a,b,`. Default: ./inventory.yml, or else that of ansible.cfg.',
+        'Inventory file, directory, executable or host list `a,b,`. Default: ./inventory.yml, or else the inventory in ansible.cfg.',
       repeatable: true,
       completes: 'file',
       env: 'FLEET_INVENTORY',
