@@ -79,7 +79,10 @@ const common = {
   format: 'esm',
   platform: 'node',
   target: 'node20',
-  external: ['cpu-features'],
+  // Optional packages of ssh2 and BullMQ.
+  external: ['cpu-features', 'pg', '@valkey/valkey-glide'],
+  // Of BullMQ's ES modules only those in use are bundled. This entry of msgpackr looks for no native binding.
+  alias: { bullmq: 'bullmq/dist/esm/index.js', msgpackr: 'msgpackr/pack' },
   banner: { js: requireForPackages },
   define: { __dirname: 'import.meta.dirname', __filename: 'import.meta.filename' },
   logLevel: 'warning',

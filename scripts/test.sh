@@ -42,12 +42,13 @@ wanted curl curl
 wanted ip iproute2
 wanted ps procps
 wanted python3 python3
+wanted redis-server redis-server
 wanted sudo sudo
 wanted xz xz-utils
 wanted zstd zstd
 wanted /usr/sbin/sshd openssh-server
 if [ -n "$missing" ]; then
-  # Debian starts what it installs, and nobody has asked for an sshd on this machine.
+  # Debian starts what it installs, and nobody has asked for an sshd or a Redis on this machine.
   policy=/usr/sbin/policy-rc.d
   if [ -e "$policy" ]; then policy=; else printf '#!/bin/sh\nexit 101\n' > "$policy" && chmod 755 "$policy"; fi
   # shellcheck disable=SC2086
@@ -55,6 +56,9 @@ if [ -n "$missing" ]; then
   rm -f $policy
   case $missing in
   *openssh-server*) if [ -d /run/systemd/system ]; then systemctl disable --now ssh.service ssh.socket > /dev/null 2>&1 || :; fi ;;
+  esac
+  case $missing in
+  *redis-server*) if [ -d /run/systemd/system ]; then systemctl disable --now redis-server.service > /dev/null 2>&1 || :; fi ;;
   esac
 fi
 
