@@ -37,8 +37,9 @@ const tiers: readonly Tier[] = [
     shared: playbooks,
     members: [
       ...commands('check', 'doc', 'drift', 'kubeconfig', 'lifecycle', 'plan', 'play', 'remove', 'reset'),
-      ...commands('rotate', 'snapshot', 'status', 'try', 'up', 'upgrade'),
+      ...commands('rotate', 'snapshot', 'status', 'try', 'up', 'upgrade', 'worker'),
       'gitops/saved-plan/several-clusters.ts',
+      ...['cli/queued-clusters.ts', 'cli/queue-flags.ts', 'queue/worker.ts'],
     ],
   },
 ];

@@ -34,7 +34,7 @@ interface Columns<Report> {
 
 /** Runs a command on the clusters that `--all` selects. */
 export class AllClusters {
-  readonly context: ClustersContext;
+  context: ClustersContext;
 
   constructor(
     private readonly invocation: Invocation,
@@ -71,17 +71,12 @@ export class AllClusters {
     const { settings, console } = this.invocation;
     const isJson = settings.output === 'json';
     const cells = new Map<string, readonly string[]>();
-    const results = await inspectClusters<Report>(
-      { ...order, kind: 'query' },
-      async (target, context) => {
-        const { report, ...outcome } = await operation(target, context);
-        if (report !== undefined && columns !== undefined)
-          cells.set(target.member.name, columns.cells(report));
-        // The reports of thousands of clusters are kept only if they are printed.
-        return isJson ? { ...outcome, report } : outcome;
+    const results = await inspectClusters({ ...order, kind: 'query' }, operation, this.context, {
+      keeps: ({ name }, report) => {
+        if (columns !== undefined) cells.set(name, columns.cells(report));
+        return isJson ? report : undefined;
       },
-      this.context,
-    );
+    });
     const rows = results.map(({ row }) => row);
     if (isJson) {
       const clusters = results.map(({ row, report }) => ({ ...row, result: report }));
@@ -98,7 +93,7 @@ export class AllClusters {
 }
 
 /** Loads every cluster of the inventories, and chooses by `--cluster` and `--since`. */
-export async function loadAll(invocation: Invocation): Promise<AllClusters> {
+export async function loadAll(invocation: Invocation, tolerates?: readonly string[]): Promise<AllClusters> {
   const { command, settings, flags, console } = invocation;
   const { name, groups } = command;
   const { extraVars, limit, tags, skipTags, since } = settings;
@@ -110,6 +105,7 @@ export async function loadAll(invocation: Invocation): Promise<AllClusters> {
     changes: groups.includes('run') && name !== 'plan' && !settings.check,
     followsWaves: hasWaves || name === 'validate',
     wavesFile: settings.waves,
+    tolerates,
     fingerprint: keepsRecord ? [version, decidingFlags(flags), extraVars, limit, tags, skipTags] : undefined,
   };
   const { set, comparison } =

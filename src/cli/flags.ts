@@ -137,6 +137,19 @@ export const flagGroups = {
       description: 'With --all: start over, including the clusters that an unfinished earlier run completed.',
     },
   ],
+  queue: [
+    {
+      flags: '--queue <url>',
+      description:
+        'The Redis server through which --all hands out a job for each cluster to `fleet worker`: `redis://HOST` or `rediss://USER:PASSWORD@HOST:PORT/DATABASE`.',
+      env: 'FLEET_QUEUE',
+    },
+    {
+      flags: '--queue-timeout <time>',
+      description:
+        'How long to wait for an absent worker, for another job on a cluster, or for Redis. Default: 5m.',
+    },
+  ],
   changes: [
     {
       flags: '--since <commit>',
@@ -176,6 +189,7 @@ export const groupTitles: Readonly<Record<FlagGroup, string>> = {
   run: 'Run flags',
   clusters: 'Cluster flags',
   waves: 'Wave flags',
+  queue: 'Queue flags',
   changes: 'Git flags',
   trust: 'Trust flags',
   output: 'Output flags',

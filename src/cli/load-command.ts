@@ -36,4 +36,5 @@ export const commandLoaders: Readonly<Record<string, () => Promise<RunCommand>>>
   up: async () => (await import('./commands/up.ts')).up,
   upgrade: async () => (await import('./commands/upgrade.ts')).upgrade,
   validate: async () => (await import('./commands/validate.ts')).validate,
+  worker: async () => (await import('./commands/worker.ts')).worker,
 };

@@ -17,7 +17,8 @@ export async function oneOrAll(
   return withAllClusters(invocation, (all) => {
     const [first] = all.set.chosen;
     const isNamed = first !== undefined && first.name === settings.cluster && settings.output !== 'json';
-    if (isNamed) return one(inventoryOfMember(all.set.inventory, first, console.redactor));
+    if (isNamed && all.context.workers === undefined)
+      return one(inventoryOfMember(all.set.inventory, first, console.redactor));
     refuseSingleClusterFlags(invocation);
     return several(all);
   });
@@ -29,7 +30,9 @@ export async function withAllClusters(
   use: (all: AllClusters) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   const { loadAll } = await import('./all-clusters.ts');
-  return use(await loadAll(invocation));
+  if (invocation.settings.queue === undefined || !invocation.command.groups.includes('queue'))
+    return use(await loadAll(invocation));
+  return (await import('./queued-clusters.ts')).withQueuedClusters(invocation, use);
 }
 
 /** Flags that work only on a single cluster, by key. */

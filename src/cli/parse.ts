@@ -178,7 +178,8 @@ function parserError(error: CommanderError, command: Command | undefined): Fleet
       );
       return misuse(
         'UNKNOWN_FLAG',
-        `${name} has no flag ${quoted}`,
+        // The value may be a password.
+        `${name} has no flag ${flag}`,
         command,
         flagHint(flag) ?? (near && `Did you mean ${near}?`),
       );

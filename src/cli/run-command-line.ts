@@ -1,5 +1,6 @@
 import { asFleetErrors, usageError } from '../core/errors.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
+import type { Invocation } from './command.ts';
 import { findSubcommand } from './commands.ts';
 import { commentOnErrors, type ReportErrors, refuseLabel } from './comment.ts';
 import { Console } from './console.ts';
@@ -49,7 +50,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
       typed: parsed.shared,
       console,
     };
-    if (!all.all) refuseWavesWithoutAll(all);
+    if (!all.all && parsed.command.name !== 'worker') refuseWithoutAll(parsed.shared);
     if (!all.all && all.since !== undefined) {
       const { isTouched } = await import('./since.ts');
       if (!(await isTouched(invocation, all.since))) return exit.ok;
@@ -66,11 +67,18 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
 }
 
 /** @throws FleetError for flags that apply only with --all */
-function refuseWavesWithoutAll({ waves, fromStart }: Settings): void {
-  if (waves === undefined && !fromStart) return;
+function refuseWithoutAll({ fromStart, waves, queue, queueTimeout }: Invocation['typed']): void {
+  const given = {
+    '--from-start': fromStart,
+    '--waves': waves,
+    '--queue': queue,
+    '--queue-timeout': queueTimeout,
+  };
+  const [flag] = Object.entries(given).find(([, value]) => value) ?? [];
+  if (flag === undefined) return;
   throw usageError({
     code: 'FLAG_MEANINGLESS',
-    message: `${fromStart ? '--from-start' : '--waves'} applies only to runs on several clusters`,
+    message: `${flag} applies only to runs on several clusters`,
     fix: 'Add --all, or leave it out.',
   });
 }

@@ -23,8 +23,9 @@ export function settingsFrom(options: Readonly<Record<string, unknown>>, env: En
   };
   const inventory = flags.list('inventory');
   const vaultPasswordFiles = flags.list('vaultPasswordFile');
-  const forks = forksOf(flags.text('forks'));
+  const forks = countOf('--forks', flags.text('forks'));
   const timeout = secondsOf('--timeout', flags.text('timeout'));
+  const queueTimeout = secondsOf('--queue-timeout', flags.text('queueTimeout'));
   return {
     /** As named on the command line or by FLEET_INVENTORY; empty means the default. */
     inventory: (inventory.length > 0 ? inventory : present(env.FLEET_INVENTORY)).map(path),
@@ -34,6 +35,9 @@ export function settingsFrom(options: Readonly<Record<string, unknown>>, env: En
     all: flags.has('all'),
     waves: flags.text('waves'),
     fromStart: flags.has('fromStart'),
+    /** A URL, which may have a password. */
+    queue: (flags.text('queue') ?? env.FLEET_QUEUE) || undefined,
+    queueTimeoutMs: queueTimeout === undefined ? undefined : queueTimeout * 1000,
     /** Selects only clusters that use a file changed since this git commit. */
     since: flags.text('since'),
     /** The inventory may neither run programs nor read files outside its project. */
@@ -81,12 +85,12 @@ function secondsOf(flag: string, text: string | undefined): number | undefined {
   });
 }
 
-function forksOf(text: string | undefined): number | undefined {
+export function countOf(flag: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   if (/^[1-9][0-9]{0,5}$/.test(text)) return Number(text);
   throw usageError({
     code: 'FLAG_VALUE',
-    message: `--forks takes a whole number from 1, not ${JSON.stringify(text)}`,
-    fix: 'Write for example --forks 20.',
+    message: `${flag} takes a whole number from 1, not ${JSON.stringify(text)}`,
+    fix: `Write for example ${flag} 20.`,
   });
 }

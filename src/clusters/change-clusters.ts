@@ -8,7 +8,13 @@ import type { RolloutPause } from '../k3s/inventory/rollout-pauses.ts';
 import { note, warn } from '../k3s/operation/context.ts';
 import type { RunOutcome } from '../k3s/operation/run.ts';
 import type { ClusterState } from './cluster-row.ts';
-import { type ClustersContext, observed, overallStatus, type PassObserver } from './context.ts';
+import {
+  type ClustersContext,
+  type MemberResult,
+  observed,
+  overallStatus,
+  type PassObserver,
+} from './context.ts';
 import { inspectClusters } from './inspect-clusters.ts';
 import { type ClusterOrder, filterOrder, membersOf } from './load-clusters.ts';
 import type { Member } from './member.ts';
@@ -42,6 +48,8 @@ export async function changeClusters(
   const { record } = options;
   const { batches, waves } = order;
   const members = membersOf(order);
+  if (record !== undefined && (await resume(order, record, context)) && !options.fromStart)
+    return completedByWorkers(order, record, context);
   const doneAt = await completedBefore(members, options, context);
   const pending = filterOrder(order, (member) => doneAt(member) === undefined);
   const approvals = new Map<string, Approval>();
@@ -52,25 +60,32 @@ export async function changeClusters(
   }
   const pass = { ...pending, kind: 'change' } as const;
   const ends: End[] = [];
+  const recorded = async (member: Member, result: MemberResult<unknown> | undefined): Promise<End> => {
+    const end = result === undefined ? 'not-started' : endOf(result.row.state);
+    ends.push(end);
+    if (end === 'done') await record?.add(member).catch((error) => warn(context, notRecorded(member, error)));
+    return end;
+  };
   const areAllStarted = await observed(pass, context, (observer) =>
     rollOut({
       batches,
       atOnce: waves.atOnce,
       ...(waves.stopAfter === undefined ? {} : { stopAfter: failureLimit(waves.stopAfter, members.length) }),
       doneAt,
-      work: async (member) => {
-        const approval = approvals.get(member.name);
-        const { result } = await runOnMember(member, operation, {
+      open: async (waiting, stopAfter) => {
+        const batch = await context.workers?.release({
           pass,
           observer,
-          signal: context.stopRunning,
-          approval,
+          members: waiting,
+          stopAfter,
+          approvals,
         });
-        const end = endOf(result.row.state);
-        ends.push(end);
-        if (end === 'done')
-          await record?.add(member).catch((error) => warn(context, notRecorded(member, error)));
-        return end;
+        const change = async (member: Member): Promise<MemberResult<unknown> | undefined> => {
+          if (batch !== undefined) return batch.change(member);
+          const run = { pass, observer, signal: context.stopRunning, approval: approvals.get(member.name) };
+          return (await runOnMember(member, operation, run)).result;
+        };
+        return { work: async (member) => recorded(member, await change(member)), close: batch?.close };
       },
       pause: (pause, batch, ended) => pauseAfter(pause, batch, ended, observer, context),
       onStopped: (rule) => observer.stopped(rule),
@@ -84,6 +99,34 @@ export async function changeClusters(
   return ends.includes('failed') ? 'failed' : 'changed';
 }
 
+/**
+ * Reads the record, and adds the clusters that workers completed after an earlier command had died.
+ * @returns whether those were the last ones
+ */
+export async function resume(
+  order: ClusterOrder,
+  record: DoneRecord,
+  context: ClustersContext,
+): Promise<boolean> {
+  const completed = (await context.workers?.takeOver(order)) ?? new Map<Member, Date>();
+  for (const [member, at] of completed)
+    await record.add(member, at).catch((error) => warn(context, notRecorded(member, error)));
+  await record.read();
+  return completed.size > 0 && membersOf(order).every((member) => record.doneAt(member) !== undefined);
+}
+
+/** Ends a rollout whose last clusters were completed after its command had died. */
+export async function completedByWorkers(
+  order: ClusterOrder,
+  record: DoneRecord,
+  context: ClustersContext,
+): Promise<RolloutStatus> {
+  await record.remove();
+  note(context, `The workers have finished the rollout: ${count(membersOf(order).length, 'cluster')} done.`);
+  await observed({ ...order, batches: [], kind: 'change' }, context, async () => {});
+  return 'changed';
+}
+
 /** When earlier runs completed each cluster. If they completed all, this is a new rollout. */
 async function completedBefore(
   members: readonly Member[],
@@ -92,7 +135,6 @@ async function completedBefore(
 ): Promise<(member: Member) => Date | undefined> {
   const never = (): undefined => undefined;
   if (record === undefined) return never;
-  await record.read();
   const done = members.filter((member) => record.doneAt(member) !== undefined);
   if (fromStart || done.length === members.length) {
     await record.remove();
@@ -122,10 +164,12 @@ async function confirmPlans(
     });
   }
   let hasChanges = false;
-  const results = await inspectClusters({ ...order, kind: 'plan' }, operation, context, ({ name }, plan) => {
-    approvals.set(name, new Approval(plan));
-    const { toChange, undecided } = countPlan(plan);
-    hasChanges ||= toChange + undecided > 0;
+  const results = await inspectClusters({ ...order, kind: 'plan' }, operation, context, {
+    onPlan: ({ name }, plan) => {
+      approvals.set(name, new Approval(plan));
+      const { toChange, undecided } = countPlan(plan);
+      hasChanges ||= toChange + undecided > 0;
+    },
   });
   if (!hasChanges) return overallStatus(results) === 'failed' ? 'failed' : 'unchanged';
   return (await context.confirm(`Run fleet ${command} on ${count(results.length, 'cluster')}?`))

@@ -1,5 +1,5 @@
-import { selectHosts } from '../ansible/inventory/host-selection.ts';
-import { type FleetError, usageError } from '../core/errors.ts';
+import { hostsOfTerms, type PatternTerm, selectHosts, termsOf } from '../ansible/inventory/host-selection.ts';
+import { FleetError, usageError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
 import { nameList } from '../core/wording.ts';
 import type { Member } from './member.ts';
@@ -28,6 +28,28 @@ export function chooseClusters(members: readonly Member[], pattern: string): rea
     whole ?? selectHosts({ hosts, groups, unknown }, pattern).map((member) => member.name),
   );
   return members.filter(({ name, isUnread }) => chosen.has(name) || isUnread === true);
+}
+
+/**
+ * Matches patterns as `chooseClusters` does, but an unknown name or label matches nothing: a worker outlives the clusters that it names.
+ * The function throws FleetError HOSTS_PATTERN.
+ */
+export function clusterMatcher(members: readonly Member[]): (pattern: string) => readonly Member[] {
+  const nothing = { name: '', hosts: [] };
+  const known = {
+    hosts: new Map(members.map((member) => [member.name, member])),
+    groups: new Map([...groupsOf(members), [nothing.name, nothing]]),
+  };
+  const orNothing = (term: PatternTerm): PatternTerm => {
+    try {
+      hostsOfTerms(known, [{ ...term, operator: '' }]);
+      return term;
+    } catch (error) {
+      if (!(error instanceof FleetError) || error.code !== 'HOSTS_UNKNOWN') throw error;
+      return { operator: term.operator, name: nothing.name, kind: 'group' };
+    }
+  };
+  return (pattern) => hostsOfTerms(known, termsOf(known, [pattern]).map(orNothing));
 }
 
 /** The clusters of each label and alias. */

@@ -1,10 +1,12 @@
 import type { Problem } from '../core/errors.ts';
 import type { Redactor } from '../core/secret.ts';
+import type { Approval } from '../engine/approval/approval.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { OperationContext, OperationNotice } from '../k3s/operation/context.ts';
 import type { RunOutcome } from '../k3s/operation/run.ts';
 import type { ClusterRow } from './cluster-row.ts';
 import type { ClusterOrder } from './load-clusters.ts';
+import type { Member } from './member.ts';
 
 /** One pass over the clusters. A `query` pass shows no plan. */
 export interface Pass extends ClusterOrder {
@@ -33,6 +35,50 @@ export interface ClustersContext extends Pick<OperationContext, 'emit' | 'confir
   readonly signal: AbortSignal;
   /** Also stops the running clusters, after their running actions. */
   readonly stopRunning: AbortSignal;
+  /** If set, no operation runs in this process. */
+  readonly workers?: Workers;
+}
+
+/** How an operation runs on one cluster. */
+export interface MemberRun {
+  readonly pass: Pick<Pass, 'kind' | 'command' | 'inventory'>;
+  readonly observer: Pick<PassObserver, 'started' | 'event' | 'ended'>;
+  readonly signal: AbortSignal;
+  readonly approval?: Approval;
+  /** Default: one for each observer. */
+  readonly invocation?: string;
+}
+
+export interface EndedRun<Report> {
+  readonly result: MemberResult<Report>;
+  readonly details: MemberDetails;
+}
+
+/** Other processes that run the operation of a pass, each on the clusters that it reaches. */
+export interface Workers {
+  /** Rejects if they can no longer be reached. */
+  readonly lost: Promise<never>;
+  /** Runs an operation that changes nothing. */
+  inspect<Report>(member: Member, pass: Pass, observer: PassObserver): Promise<EndedRun<Report>>;
+  /** Lets them change the clusters of a batch. They finish it even if this process dies. */
+  release(batch: BatchToRelease): Promise<ReleasedBatch>;
+  /** Ends the batches that dead commands have left with these clusters. @returns when the workers completed clusters of this rollout */
+  takeOver(order: ClusterOrder): Promise<ReadonlyMap<Member, Date>>;
+}
+
+export interface BatchToRelease {
+  readonly pass: Pass;
+  readonly observer: PassObserver;
+  readonly members: readonly Member[];
+  /** No further cluster starts after this many failures. */
+  readonly stopAfter: number;
+  readonly approvals: ReadonlyMap<string, Approval>;
+}
+
+export interface ReleasedBatch {
+  /** `undefined` if the batch was stopped before a worker started on the cluster. */
+  change(member: Member): Promise<MemberResult<unknown> | undefined>;
+  close(): Promise<void>;
 }
 
 /** Runs a pass under its observer. Passwords are asked for first, because the observer may redraw the screen. */
@@ -44,7 +90,7 @@ export async function observed<Result>(
   await pass.inventory.connection?.passwords?.();
   const observer = await context.observe(pass);
   try {
-    return await run(observer);
+    return await Promise.race([run(observer), ...(context.workers ? [context.workers.lost] : [])]);
   } finally {
     await observer.end();
   }

@@ -23,8 +23,9 @@ export const controlPaths: readonly string[] = [
  * A hash of all inputs of an operation on a cluster: the values of fleet's variables on each node, the local files that they
  * name, and the command line. Templates are filled in, because they may read the environment.
  * @param folder the directory of the inventory
+ * @param checkout a path that is left out wherever a value has it
  */
-export function inputsOf(cluster: Cluster, folder: string, commandLine: unknown): string {
+export function inputsOf(cluster: Cluster, folder: string, commandLine: unknown, checkout = ''): string {
   const names = allVariables().map(({ name }) => name);
   const nodes = cluster.nodes.map((host) => [
     host.name,
@@ -32,7 +33,7 @@ export function inputsOf(cluster: Cluster, folder: string, commandLine: unknown)
     ...names.filter((name) => host.vars.has(name)).map((name) => [name, settingOf(host, name, folder)]),
   ]);
   return createHash('sha256')
-    .update(jsonText([commandLine, nodes]))
+    .update(jsonText([commandLine, nodes]).replaceAll(checkout, ''))
     .digest('hex');
 }
 

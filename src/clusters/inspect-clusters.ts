@@ -7,24 +7,31 @@ import { type MemberOperation, runOnMember } from './run-on-member.ts';
 
 /**
  * Runs an operation that changes nothing on all clusters, several at a time.
- * @param onPlan receives the plan of each cluster
  * @returns the results in the order of the clusters
  */
 export function inspectClusters<Report>(
   pass: Pass & { readonly kind: 'query' | 'plan' },
   operation: MemberOperation<Report>,
   context: ClustersContext,
-  onPlan?: (member: Member, plan: readonly StampedEvent[]) => void,
+  {
+    onPlan,
+    keeps = (_member, report) => report,
+  }: {
+    /** Receives the plan of each cluster. */
+    readonly onPlan?: (member: Member, plan: readonly StampedEvent[]) => void;
+    /** What is kept of a report: there may be thousands. */
+    readonly keeps?: (member: Member, report: Report) => Report | undefined;
+  } = {},
 ): Promise<readonly MemberResult<Report>[]> {
+  const { workers, stopRunning: signal } = context;
+  // Each worker has its own limit.
+  const atOnce = workers === undefined ? pass.waves.atOnce : Number.POSITIVE_INFINITY;
   return observed(pass, context, (observer) =>
-    pLimit(pass.waves.atOnce).map(membersOf(pass), async (member) => {
-      const { result, details } = await runOnMember(member, operation, {
-        pass,
-        observer,
-        signal: context.stopRunning,
-      });
+    pLimit(atOnce).map(membersOf(pass), async (member) => {
+      const { result, details } = await (workers?.inspect<Report>(member, pass, observer) ??
+        runOnMember(member, operation, { pass, observer, signal }));
       onPlan?.(member, details.plan);
-      return result;
+      return result.report === undefined ? result : { ...result, report: keeps(member, result.report) };
     }),
   );
 }

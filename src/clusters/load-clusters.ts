@@ -26,6 +26,8 @@ export interface ClusterSetOptions extends Pick<ReadOptions, 'fingerprint' | 'ch
   readonly followsWaves: boolean;
   /** Default: waves.yml beside the inventories. */
   readonly wavesFile?: string;
+  /** Codes of errors that do not keep a change from starting. */
+  readonly tolerates?: readonly string[];
 }
 
 /** Finds all clusters of the inventories, and chooses those that `inventory.cluster` matches. */
@@ -43,7 +45,7 @@ export async function loadClusters(
   const all = await readMembers(inventory, {
     checks: changes,
     compares: ['validate', 'check', 'plan', 'up'].includes(command),
-    tolerates: ['up', 'upgrade'].includes(command) ? [] : toleratedByExisting,
+    tolerates: options.tolerates ?? (['up', 'upgrade'].includes(command) ? [] : toleratedByExisting),
     wavesFile,
     fingerprint,
     changedFileOf,
@@ -61,6 +63,18 @@ export async function loadClusters(
 /** The chosen clusters in batches. */
 export interface ClusterOrder extends Pick<ClusterSet, 'command' | 'inventory' | 'waves'> {
   readonly batches: readonly Batch[];
+  /** What a worker needs to know besides the command and the cluster. */
+  readonly request?: (member: Member) => WorkRequest;
+}
+
+/** Plain data without secrets. `src/queue/job.ts` has its schema. */
+export interface WorkRequest {
+  /** Default: the command. */
+  readonly operation?: 'up';
+  readonly waitMs?: number;
+  readonly salt?: string;
+  readonly baseline?: object;
+  readonly saved?: object;
 }
 
 /** @throws FleetErrors if the waves do not match the clusters; before a change also if any chosen inventory has an error */

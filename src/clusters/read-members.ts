@@ -83,7 +83,7 @@ export async function readMembers(
   return all;
 }
 
-interface Inventory {
+export interface Inventory {
   readonly path: string;
   /** The name of its cluster, if it has only one: `shop-01` for `clusters/shop-01.yml`. */
   readonly name: string;
@@ -119,7 +119,8 @@ interface ReadMember extends Member {
   readonly claims: readonly Claim[];
 }
 
-async function membersIn(
+/** The clusters of one inventory; one unread member if it has errors. */
+export async function membersIn(
   options: InventoryOptions,
   { path: inventory, name }: Inventory,
   reading: ReadOptions,

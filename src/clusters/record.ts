@@ -61,8 +61,8 @@ export class DoneRecord {
   }
 
   /** @throws FleetError FILE_UNWRITABLE */
-  async add({ name, inputs = '' }: Member): Promise<void> {
-    const text = `${JSON.stringify({ format: 1, cluster: name, inputs, at: new Date().toISOString() })}\n`;
+  async add({ name, inputs = '' }: Member, at = new Date()): Promise<void> {
+    const text = `${JSON.stringify({ format: 1, cluster: name, inputs, at: at.toISOString() })}\n`;
     await writeWhole(join(this.#folder, `${digest(name)}.json`), '0600', (file) => file.writeFile(text));
   }
 

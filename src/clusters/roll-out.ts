@@ -4,7 +4,12 @@ import type { Member } from './member.ts';
 import type { Batch } from './order.ts';
 
 /** The outcome of a cluster, which decides whether the rollout continues. */
-export type End = 'done' | 'failed' | 'postponed' | 'interrupted';
+export type End = 'done' | 'failed' | 'postponed' | 'interrupted' | 'not-started';
+
+export interface OpenBatch {
+  readonly work: (member: Member) => Promise<End>;
+  readonly close?: () => Promise<void>;
+}
 
 export interface RollOutOptions {
   readonly batches: readonly Batch[];
@@ -13,7 +18,8 @@ export interface RollOutOptions {
   readonly stopAfter?: number;
   /** When an earlier run completed a cluster; `undefined` if it is pending. */
   readonly doneAt: (member: Member) => Date | undefined;
-  readonly work: (member: Member) => Promise<End>;
+  /** Called before the first cluster of a batch starts. @param stopAfter the number of further failures that stops the rollout */
+  readonly open: (pending: readonly Member[], stopAfter: number) => Promise<OpenBatch>;
   /** @param ended when the last cluster of the batch was done, and whether that was in this run. @returns whether to continue */
   readonly pause: (
     pause: RolloutPause,
@@ -36,32 +42,42 @@ export async function rollOut(options: RollOutOptions): Promise<boolean> {
   const isPending = (member: Member): boolean => options.doneAt(member) === undefined;
   let notStarted = batches.flatMap(({ clusters }) => clusters).filter(isPending).length;
   let isStopped = false;
-
-  const workOn = async (member: Member, { wave, stopAfter: inWave = Number.POSITIVE_INFINITY }: Batch) => {
-    if ((await options.work(member)) !== 'failed') return;
-    const ofWave = (failures.ofWave.get(wave) ?? 0) + 1;
-    failures.ofWave.set(wave, ofWave);
-    failures.all += 1;
-    if (isStopped || notStarted === 0 || (failures.all < stopAfter && ofWave < inWave)) return;
+  const stop = (rule: string): void => {
+    if (!isStopped) options.onStopped(rule);
     isStopped = true;
-    const failed = failures.all < stopAfter ? ofWave : failures.all;
-    options.onStopped(`${count(failed, 'cluster')} ${failed === 1 ? 'has' : 'have'} failed`);
   };
   const mayStart = (): boolean => !isStopped && !signal.aborted;
+
+  const workOn = async (waiting: readonly Member[], batch: Batch): Promise<void> => {
+    const { wave, stopAfter: inWave = Number.POSITIVE_INFINITY } = batch;
+    let ofWave = failures.ofWave.get(wave) ?? 0;
+    let isHeld = false;
+    const { work, close } = await options.open(waiting, Math.min(stopAfter - failures.all, inWave - ofWave));
+    const next = waiting.values();
+    const lane = async (): Promise<void> => {
+      while (mayStart() && !isHeld) {
+        const { value: member } = next.next();
+        if (member === undefined) return;
+        notStarted -= 1;
+        const end = await work(member);
+        if (end === 'failed') [ofWave, failures.all] = [ofWave + 1, failures.all + 1];
+        // A worker may apply the stop rule before the failure is known here.
+        if (end === 'not-started') [isHeld, notStarted] = [true, notStarted + 1];
+        if (notStarted === 0 || (failures.all < stopAfter && ofWave < inWave)) continue;
+        const failed = failures.all < stopAfter ? ofWave : failures.all;
+        stop(`${count(failed, 'cluster')} ${failed === 1 ? 'has' : 'have'} failed`);
+      }
+    };
+    await Promise.all(Array.from({ length: Math.min(options.atOnce, waiting.length) }, lane));
+    failures.ofWave.set(wave, ofWave);
+    await close?.();
+    if (isHeld && !signal.aborted) stop(`${batch.name} was closed while this command did not respond`);
+  };
 
   for (const batch of batches) {
     const waiting = batch.clusters.filter(isPending);
     const isNow = waiting.length > 0;
-    const next = waiting.values();
-    const worker = async (): Promise<void> => {
-      while (mayStart()) {
-        const { value: member } = next.next();
-        if (member === undefined) return;
-        notStarted -= 1;
-        await workOn(member, batch);
-      }
-    };
-    await Promise.all(Array.from({ length: Math.min(options.atOnce, waiting.length) }, worker));
+    if (isNow && mayStart()) await workOn(waiting, batch);
     if (notStarted === 0) return true;
     if (!mayStart()) return false;
     if (batch.pause === undefined) continue;

@@ -1,6 +1,5 @@
 import { asFleetErrors, type Problem } from '../core/errors.ts';
 import { oncePer } from '../core/once-per.ts';
-import type { Approval } from '../engine/approval/approval.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn } from '../engine/event-error.ts';
 import { countPlan } from '../engine/plan-counts.ts';
@@ -16,7 +15,7 @@ import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import type { ApprovalOptions, RunOutcome } from '../k3s/operation/run.ts';
 import type { ClusterRow, ClusterState } from './cluster-row.ts';
-import type { MemberDetails, MemberOutcome, MemberResult, Pass, PassObserver } from './context.ts';
+import type { EndedRun, MemberOutcome, MemberRun } from './context.ts';
 import { inventoryOfMember, type Member } from './member.ts';
 
 /** An operation on one of several clusters. It loads the cluster itself and never prompts. */
@@ -32,24 +31,14 @@ export type MemberOperation<Report = undefined> = (
 /** Error codes that postpone a cluster instead of failing it. */
 const postponingCodes: ReadonlySet<string> = new Set(['OUTSIDE_WINDOW', 'PAUSED']);
 
-const invocationOf = oncePer((_pass: PassObserver) => newRunId());
+const invocationOf = oncePer((_observer: object) => newRunId());
 
 /** Runs an operation on one cluster. Its errors become part of the result. */
 export async function runOnMember<Report>(
   member: Member,
   operation: MemberOperation<Report>,
-  {
-    pass,
-    observer,
-    signal,
-    approval,
-  }: {
-    readonly pass: Pass;
-    readonly observer: PassObserver;
-    readonly signal: AbortSignal;
-    readonly approval?: Approval;
-  },
-): Promise<{ readonly result: MemberResult<Report>; readonly details: MemberDetails }> {
+  { pass, observer, signal, approval, invocation = invocationOf(observer) }: MemberRun,
+): Promise<EndedRun<Report>> {
   const isPlan = pass.kind === 'plan';
   const inventory = inventoryOfMember(pass.inventory, member);
   const plan: StampedEvent[] = [];
@@ -73,7 +62,7 @@ export async function runOnMember<Report>(
   const { status, report, summary } = await operation(target, {
     emit,
     signal,
-    invocation: invocationOf(observer),
+    invocation,
   }).catch((error: unknown): MemberOutcome<Report> => {
     if (error instanceof Interrupted) return { status: 'interrupted' };
     exception = error;
@@ -89,10 +78,7 @@ export async function runOnMember<Report>(
       ? (thrown[0] ?? firstError ?? reported ?? genericFailure(pass.command))
       : closedWindow;
   const row: ClusterRow = {
-    name: member.name,
-    labels: member.labels,
-    inventory: member.inventory,
-    ...(member.cluster === undefined ? {} : { isOneOfSeveral: true }),
+    ...rowHeadOf(member),
     state: stateOf(status, firstError ?? thrown[0], drift),
     versions: [],
     ...figures,
@@ -105,6 +91,16 @@ export async function runOnMember<Report>(
   ];
   observer.ended(result, details);
   return { result, details };
+}
+
+/** The part of a row that does not depend on the operation. */
+export function rowHeadOf({
+  name,
+  labels,
+  inventory,
+  cluster,
+}: Member): Pick<ClusterRow, 'name' | 'labels' | 'inventory' | 'isOneOfSeveral'> {
+  return { name, labels, inventory, ...(cluster === undefined ? {} : { isOneOfSeveral: true }) };
 }
 
 function stateOf(status: RunOutcome['status'], error: Problem | undefined, drift = 0): ClusterState {

@@ -1,9 +1,12 @@
+import type { ChildProcess } from 'node:child_process';
 import { Readable } from 'node:stream';
 import type { Options, Result, ResultPromise } from 'execa';
 import { startDeadline } from './deadline.ts';
 import { findProgram } from './local-system.ts';
 import { whyFailed } from './system-failure.ts';
 import { scaled } from './timeout-factor.ts';
+
+export type { ChildProcess };
 
 export interface ProgramOptions {
   /** Before FLEET_TIMEOUT_FACTOR. */
@@ -40,6 +43,20 @@ export async function runProgram(
   options: ProgramOptions,
 ): Promise<ProgramResult> {
   return (await start(file, args, options, false)).result;
+}
+
+/** Starts this Node again, with a channel for messages. Signals to the process group, such as Ctrl-C, do not reach it. */
+export function startNodeChild(args: readonly string[], env: NodeJS.ProcessEnv): ChildProcess {
+  // Not imported, because most runs start no program.
+  const { spawn } = process.getBuiltinModule('node:child_process');
+  const child = spawn(process.execPath, args, {
+    env,
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+    detached: true,
+    windowsHide: true,
+  });
+  // Without a listener, a failed start would end this process. The child is then not `connected`.
+  return child.on('error', () => {});
 }
 
 /** Like `runProgram`, but yields stdout as it arrives. The program is killed if the caller stops reading. */

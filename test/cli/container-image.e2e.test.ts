@@ -12,6 +12,7 @@ import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../fleet/k3s-arti
 import { type FakeFleet, startNodes } from '../fleet/nodes.ts';
 import { PipelineLab } from '../gitops/pipelines/lab.ts';
 import { git } from '../gitops/pipelines/repository.ts';
+import { QueueLab } from '../queue/queue-lab.ts';
 
 /** A user of this machine whom the image does not know. */
 const stranger = 4321;
@@ -138,6 +139,45 @@ exec docker run --rm --network host --user root --volume '${tmpdir()}:${tmpdir()
   const night = await lab.night();
   expect(night, night?.log).toMatchObject({ outcome: 'success' });
   expect(await git(lab.repository.bare, 'for-each-ref')).toContain('refs/fleet/drift');
+});
+
+test('the worker of the Compose file in the docs checks the cluster', async () => {
+  const docs = await readFile(path.join(repositoryRoot, 'docs', 'many-clusters.md'), 'utf8');
+  const { services, configs } = parse(/## Workers.*?```yaml\n(.*?)```/s.exec(docs)?.[1] ?? '');
+  const withPassword = (text: string): string => text.replace(/\$\{REDIS_PASSWORD:\?}/, 'f00d');
+  const home = path.join(folder, 'home');
+  const { gateway, name: network } = nodes.network;
+  await using lab = await QueueLab.start(
+    {
+      'clusters/lab.yml': await readFile(path.join(home, 'clusters', 'inventory.yml'), 'utf8'),
+      '.gitignore': 'k3s\n',
+    },
+    () => [`bind 127.0.0.1 ${gateway}`, withPassword(configs['redis.conf'].content)],
+  );
+  const clone = await lab.newClone();
+  await cp(path.join(home, 'clusters', 'k3s'), path.join(clone, 'k3s'), { recursive: true });
+  await runCommand('chown', ['-R', `${stranger}:${stranger}`, clone]);
+  const { command, environment, volumes } = services.worker;
+  const mounts = [...volumes, `${lab.repository.bare}:${lab.repository.bare}:ro`].flatMap(
+    (volume: string) => ['--volume', volume.replace(/^\./, clone).replace(/^~/, home)],
+  );
+  const env = {
+    DOCKER_HOST: process.env.DOCKER_HOST,
+    FLEET_QUEUE: withPassword(environment.FLEET_QUEUE).replace(/@redis$/, `@${gateway}:${lab.redis.port}`),
+  };
+  const flags = ['--rm', '--network', network, '--user', `${stranger}:${stranger}`, '--env', 'FLEET_QUEUE'];
+  const worker = lab.start(command.split(' '), {
+    program: ['docker', 'run', ...flags, ...mounts, image],
+    env,
+  });
+  try {
+    await worker.untilSaid(/^Worker .* takes /m);
+    const plan = await lab.run(['plan', '--all']);
+    expect(plan, plan.stderr).toMatchObject({ code: 0, stdout: expect.stringMatching(/lab +no changes/) });
+  } finally {
+    worker.kill('SIGTERM');
+    expect(await worker.ended).toMatchObject({ code: 0 });
+  }
 });
 
 test('a pipeline gets a shell, in which ssh-keygen and git work for any user', async () => {

@@ -16,6 +16,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { version } from '../../src/core/fleet-version.ts';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
+import { statusThroughWorker } from '../queue/queue-lab.ts';
 import { startUpgradeLab, type UpgradeLab } from '../up/upgrade-lab.ts';
 import { withOwnLock } from './run-fleet.ts';
 
@@ -200,6 +201,11 @@ describe('the installed package', () => {
     const args = ['run', '-i', 'localhost,', '-e', 'ansible_connection=local', '--', 'echo', 'hello'];
     const [program = '', ...before] = [...withOwnLock, join(project, 'node_modules', '.bin', 'fleet')];
     expect(run(program, ...before, ...args)).toMatchObject({ code: 0, out: 'hello\n' });
+  });
+
+  test('is a worker, and hands out jobs', async () => {
+    const program = [join(project, 'node_modules/.bin/fleet')];
+    expect(await statusThroughWorker(program)).toEqual(['one: HOST_UNREACHABLE', 'two: HOST_UNREACHABLE']);
   });
 
   test('has help and documentation without a network', () => {

@@ -1,22 +1,21 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { fleet } from './run-fleet.ts';
+import { shops } from '../queue/queue-lab.ts';
+import { type Ended, emptyFolder, fleet } from './run-fleet.ts';
 
-/** The bytes of code that Node loads for a command line, as its report on coverage lists the files. */
-function loadedBytes(...args: readonly string[]): number {
+/** The files that Node loads for a command line, as its report on coverage lists them. */
+function loadedFiles(args: readonly string[], ended: Partial<Ended>): readonly URL[] {
   const folder = mkdtempSync(join(tmpdir(), 'fleet-loaded-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  expect(fleet(args, { env: { NODE_V8_COVERAGE: folder } })).toMatchObject({ code: 0, err: '' });
+  expect(fleet(args, { env: { NODE_V8_COVERAGE: folder } })).toMatchObject(ended);
   const urls = readdirSync(folder).flatMap((name) =>
     (
       JSON.parse(readFileSync(join(folder, name), 'utf8')) as { result: readonly { url: string }[] }
     ).result.map(({ url }) => url),
   );
-  return urls
-    .filter((url) => url.startsWith('file:'))
-    .reduce((sum, url) => sum + statSync(new URL(url)).size, 0);
+  return urls.filter((url) => url.startsWith('file:')).map((url) => new URL(url));
 }
 
 // The parser of the command line, yaml, typebox, ajv, undici and ssh2 have more than 100 kB each.
@@ -29,7 +28,23 @@ test.each([
   '__complete -- doc s',
   '__complete -- explain k',
 ])('`fleet %s` loads less code than any large package has', (line) => {
-  const bytes = loadedBytes(...line.split(' '));
+  const files = loadedFiles(line.split(' '), { code: 0, err: '' });
+  const bytes = files.reduce((sum, file) => sum + statSync(file).size, 0);
   expect(bytes).toBeGreaterThan(0);
   expect(bytes).toBeLessThan(100_000);
+});
+
+test('only --queue loads BullMQ and the client of Redis', () => {
+  const folder = emptyFolder();
+  const inventory = join(folder, 'clusters');
+  mkdirSync(join(inventory, 'group_vars'), { recursive: true });
+  for (const [name, text] of Object.entries(shops({ one: 'north' }))) writeFileSync(join(folder, name), text);
+  const loaded = (args: readonly string[], code: number): readonly string[] => {
+    const texts = loadedFiles(args, { code }).map((file) => readFileSync(file, 'utf8'));
+    return ['stalled-check', 'maxRetriesPerRequest'].filter((word) =>
+      texts.some((text) => text.includes(word)),
+    );
+  };
+  expect(loaded(['status', '--all', '-i', inventory], 1)).toEqual([]);
+  expect(loaded(['status', '--all', '-i', inventory, '--queue', 'redis://127.0.0.1:1'], 64)).toHaveLength(2);
 });

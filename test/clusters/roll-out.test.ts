@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Member } from '../../src/clusters/member.ts';
 import { failureLimit, inOrder } from '../../src/clusters/order.ts';
-import { type End, type RollOutOptions, rollOut } from '../../src/clusters/roll-out.ts';
+import { type End, type OpenBatch, type RollOutOptions, rollOut } from '../../src/clusters/roll-out.ts';
 import { parseWaves } from '../../src/clusters/waves-file.ts';
 import { asFleetErrors } from '../../src/core/errors.ts';
 import { membersWith, shops } from './members.ts';
@@ -14,24 +14,25 @@ async function told(
     ends = {},
     done = [],
     chosen = members,
+    work = async ({ name }) => {
+      notes.push(name);
+      return ends[name] ?? 'done';
+    },
     ...more
-  }: Partial<RollOutOptions> & {
+  }: Partial<RollOutOptions & OpenBatch> & {
     readonly ends?: Readonly<Record<string, End>>;
     readonly done?: readonly string[];
     readonly chosen?: readonly Member[];
   } = {},
+  notes: string[] = [],
 ): Promise<string[]> {
-  const notes: string[] = [];
   const file = parseWaves(waves, 'waves.yml');
   const areAllBegun = await rollOut({
     batches: inOrder(chosen, members, file),
     atOnce: file.atOnce,
     ...(file.stopAfter === undefined ? {} : { stopAfter: failureLimit(file.stopAfter, chosen.length) }),
     doneAt: ({ name }) => (done.includes(name) ? new Date(1000) : undefined),
-    work: async ({ name }) => {
-      notes.push(name);
-      return ends[name] ?? 'done';
-    },
+    open: async () => ({ work }),
     pause: async (_pause, { name }, { at, isNow }) => {
       notes.push(`pause after ${name}${isNow ? '' : `, done at ${at.getTime()}`}`);
       return true;

@@ -14,7 +14,7 @@ export async function writeCommandScript(entry: string, script: string): Promise
     format: 'cjs',
     platform: 'node',
     write: false,
-    external: ['cpu-features', 'ssh2/*'],
+    external: ['cpu-features', 'ssh2/*', 'pg', '@valkey/valkey-glide'],
     define: { 'import.meta': 'importMeta' },
     minifyWhitespace: true,
     logLevel: 'error',

@@ -8,6 +8,7 @@ const folders = [
   'library',
   'ui',
   'try',
+  'queue',
   'gitops',
   'validate',
   'clusters',
@@ -143,7 +144,7 @@ describe('the folders under src/', () => {
 
   it.each([
     // Releases of k3s are ordered otherwise than charts.
-    ['semver', ['k3s/rules/chart-version.ts', 'k3s/rules/version.ts']],
+    ['semver', ['k3s/rules/chart-version.ts', 'k3s/rules/version.ts', 'queue/redis.ts']],
     ['fastest-levenshtein', ['core/nearest.ts']],
   ])('use %s in its own places', (library, places) => {
     const importers = files.filter((file) => texts.get(file)?.includes(` from '${library}'`));

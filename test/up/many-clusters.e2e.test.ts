@@ -1,15 +1,17 @@
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { dockerClient } from '../fleet/docker.ts';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
+import { QueueLab } from '../queue/queue-lab.ts';
 import type { Ended } from './fleet-cli.ts';
 import { clusterNodes, on } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 
-/** Three clusters of one node each: built together, then upgraded with a canary while one of them is broken. */
+/** Three clusters of one node each: built together, upgraded with a canary while one of them is broken, then upgraded by workers. */
 
-const { first: old, patch: next } = testedReleases;
+const { first: old, patch: next, minor } = testedReleases;
 const names = ['canary', 'east', 'west'] as const;
 
 interface Inventory {
@@ -24,7 +26,7 @@ describe('three clusters in one folder', () => {
   let clusters: string;
 
   beforeAll(async () => {
-    lab = await startUpgradeLab({ servers: names }, [old, next]);
+    lab = await startUpgradeLab({ servers: names }, [old, next, minor].filter(Boolean) as [string]);
     clusters = path.join(lab.nodes.directory, 'clusters');
     await mkdir(path.join(clusters, 'group_vars'), { recursive: true });
     const { k3s_cluster: all } = parse(await readFile(lab.nodes.inventoryPath, 'utf8')) as Inventory;
@@ -92,5 +94,52 @@ describe('three clusters in one folder', () => {
     expect(await versions()).toEqual([next, next, next]);
     // Nothing is left, so that the next upgrade begins with the canary again.
     expect(await readdir(path.join(lab.cli.folder, '.fleet', 'waves'))).toEqual([]);
+  });
+
+  /** The inventories for a repository: without the key, which only workers have, and with a manifest of the repository. */
+  async function filesToCommit(): Promise<Record<string, string>> {
+    const read = (name: string): Promise<string> => readFile(path.join(clusters, name), 'utf8');
+    const { ansible_ssh_private_key_file: _key, ...vars } = parse(await read('group_vars/all.yml'));
+    const changed = { k3s_version: minor, extra_manifests: ['{{ inventory_dir }}/../shop.yaml'] };
+    const files = await Promise.all(
+      names.map(async (name) => [`clusters/${name}.yml`, await read(`${name}.yml`)]),
+    );
+    return {
+      ...Object.fromEntries(files),
+      'clusters/group_vars/all.yml': stringify({ ...vars, ...changed }),
+      'clusters/waves.yml': 'waves:\n  - clusters: tier=canary\n  - clusters: all\n',
+      'shop.yaml': 'apiVersion: v1\nkind: Namespace\nmetadata: {name: shop}\n',
+    };
+  }
+
+  test.skipIf(minor === '')('workers apply a saved plan, one of them in a closed network', async () => {
+    const { gateway } = lab.nodes.network;
+    await using queue = await QueueLab.start(await filesToCommit(), () => [`bind 127.0.0.1 ${gateway}`]);
+    const key = ['--private-key', lab.nodes.key];
+    await on(lab, 'west', 'iptables -I INPUT -i eth0 -p tcp --syn -j REJECT --reject-with tcp-reset');
+    await queue.worker(key);
+    const before = await queue.run(['status', '--all']);
+    expect(before.stdout).toMatch(/^west +failed.*HOST_UNREACHABLE.*\ncanary +drifted.*\neast +drifted/m);
+
+    const { State } = await (await dockerClient()).container
+      .getById(lab.nodes.node('west').containerId)
+      .inspect();
+    const site = await queue.worker([...key, '--cluster', 'west'], {
+      program: ['nsenter', `--net=/proc/${State.Pid}/ns/net`, process.execPath, inject('fleetCommand')],
+      env: { FLEET_QUEUE: queue.redis.url(gateway) },
+    });
+    const planned = await queue.run(['plan', '--all', '--out', 'upgrade.plan']);
+    expect(planned, planned.stdout + planned.stderr).toMatchObject({ code: 2 });
+    const applied = await queue.run(['up', 'upgrade.plan']);
+    expect(applied, applied.stdout + applied.stderr).toMatchObject({ code: 0 });
+    expect(begun(applied).slice(-3)[0]).toBe('canary');
+    expect(site.stderr).toMatch(/^west: up at \w+ changed/m);
+    for (const name of names) {
+      const running = await on(lab, name, 'k3s kubectl get nodes --output json');
+      expect(JSON.parse(running).items[0].status.nodeInfo.kubeletVersion).toBe(minor);
+    }
+    const after = await queue.run(['plan', '--all']);
+    expect(after, after.stdout + after.stderr).toMatchObject({ code: 0 });
+    expect(await queue.leftovers()).toEqual([]);
   });
 });

@@ -63,7 +63,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     details:
       'Prints a summary, with destructive and disruptive changes first; --diff adds every change with its diff. ' +
       'Exit code 0: nothing to do. 2: there are changes. 1: a host failed or the plan is refused.',
-    groups: [...waveGroups, 'changes'],
+    groups: [...waveGroups, 'queue', 'changes'],
     flags: [
       {
         flags: '--out <file>',
@@ -96,7 +96,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     arguments: [
       { name: '[plan]', description: 'A plan file from `fleet plan --out FILE`.', completes: 'file' },
     ],
-    groups: waveGroups,
+    groups: [...waveGroups, 'queue'],
     flags: [tolerateDown, now, prune, allowRemovedApis, forceBootstrap, ...startAt],
     usual: ['inventory', 'yes', 'limit', 'diff', 'extra-vars', 'ask-become-pass', 'all', 'verbose'],
     examples: [
@@ -126,7 +126,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     details:
       'Checks that every node is healthy, saves a snapshot, then upgrades the servers one at a time and after them the agents. Without --to, ' +
       'it uses k3s_version from the inventory, like `up`. Minor versions are never skipped.',
-    groups: waveGroups,
+    groups: [...waveGroups, 'queue'],
     flags: [
       { flags: '--to <version>', description: 'The target version or channel. Overrides k3s_version.' },
       {
@@ -167,7 +167,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       'With --wait: 0 once everything is healthy. ' +
       'JSON fields: `nodes`, `strangers` (cluster nodes that are not in the inventory), `api`, `charts`, `manifests`, `pods`, ' +
       '`addresses`, `errors`, and `missing` (the conditions that --wait would wait for).',
-    groups: readOnlyClusterGroups,
+    groups: [...readOnlyClusterGroups, 'queue'],
     flags: [
       {
         flags: '--wait',
@@ -192,7 +192,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
     details:
       'Checks the hosts like `fleet plan`, changes nothing, and compares the result with the last check, which is stored in a report file. Exit code 0: no drift. ' +
       '2: new drift. 5: only known drift. 6: some drift is gone and none is new. 1: a host failed; its known drift is kept for the next check.',
-    groups: readOnlyClusterGroups,
+    groups: [...readOnlyClusterGroups, 'queue'],
     flags: [
       {
         flags: '--report <file>',
@@ -208,6 +208,37 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       [
         'Check all clusters from cron, with one line for a chat',
         'fleet drift --all -i clusters/ --report drift.json --output line',
+      ],
+    ],
+  },
+  {
+    name: 'worker',
+    summary: 'Take the jobs that --all hands out through a queue',
+    details:
+      'Start it in a git clone of the inventories, on a machine that reaches the clusters. It runs each job on a commit of its branch, with its own keys and flags. ' +
+      'SIGTERM or Ctrl-C lets running actions finish, and returns their jobs to the queue.',
+    groups: ['inventory', 'connection', 'queue', 'output'],
+    flags: [
+      {
+        flags: '--branch <name>',
+        description:
+          'Take only commits of this branch of the remote. Default: the branch that is checked out.',
+      },
+      {
+        flags: '--operations <list>',
+        description: 'Take only these of up, upgrade, plan, status and drift, comma-separated. Default: all.',
+        repeatable: true,
+      },
+      { flags: '--at-once <number>', description: 'Number of clusters to work on in parallel. Default: 10.' },
+      tolerateDown,
+    ],
+    usual: ['queue', 'inventory', 'cluster', 'branch', 'operations', 'at-once'],
+    without: ['queue-timeout', 'ask-pass', 'ask-become-pass', 'ask-vault-pass', 'output'],
+    examples: [
+      ['Work for all clusters', 'fleet worker -i clusters --queue redis://queue.example.com'],
+      [
+        'Only look, at the clusters with one label',
+        'fleet worker -i clusters --cluster site=north --operations plan,status,drift',
       ],
     ],
   },

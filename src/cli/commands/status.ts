@@ -1,9 +1,8 @@
 import { overallStatus } from '../../clusters/context.ts';
-import { statusOutcome } from '../../clusters/outcomes.ts';
+import { statusOfMember } from '../../clusters/member-status.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
-import type { OperationContext } from '../../k3s/operation/context.ts';
-import { type InventoryOptions, withConnection } from '../../k3s/operation/loaded-cluster.ts';
+import { withConnection } from '../../k3s/operation/loaded-cluster.ts';
 import { type ClusterStatus, clusterStatus, statusDialTimeoutMs } from '../../k3s/status/status.ts';
 import { defaultStatusWaitMs } from '../../k3s/status/wait.ts';
 import { servicesText } from '../../ui/status-services.ts';
@@ -15,9 +14,6 @@ import { oneOrAll } from '../one-or-all.ts';
 import { noticeContext } from '../options.ts';
 import { writePage } from './report.ts';
 
-/** With --all this process works on other clusters meanwhile, and notices a response late. */
-const DIAL_TIMEOUT_AMONG_OTHERS_MS = 5_000;
-
 /** Shows the nodes with their role, version, service, etcd state, certificates and drift, and below them the workloads. */
 export const status: RunCommand = (invocation) => {
   const { flags, settings, console } = invocation;
@@ -25,17 +21,7 @@ export const status: RunCommand = (invocation) => {
   // With --wait, --timeout limits the whole command.
   const timeoutMs = flags.has('wait') ? undefined : settings.timeoutMs;
   const waitMs = flags.has('wait') ? (settings.timeoutMs ?? defaultStatusWaitMs) : undefined;
-  const statusOf = async (
-    inventory: InventoryOptions,
-    dialMs: number,
-    context: OperationContext,
-  ): Promise<ClusterStatus> => {
-    const loaded = await loadCluster(
-      withConnection(inventory, { timeoutMs, dialTimeoutMs: timeoutMs ?? dialMs }),
-      context,
-    );
-    return clusterStatus(loaded, { waitMs, forks: settings.forks }, context);
-  };
+  const options = { waitMs, forks: settings.forks };
   const refusePage = (): void => {
     if (page === undefined) return;
     throw usageError({
@@ -49,16 +35,18 @@ export const status: RunCommand = (invocation) => {
     invocation,
     async (inventory) => {
       refusePage();
-      const result = await statusOf(inventory, statusDialTimeoutMs, noticeContext(invocation));
+      const context = noticeContext(invocation);
+      const connection = { timeoutMs, dialTimeoutMs: timeoutMs ?? statusDialTimeoutMs };
+      const loaded = await loadCluster(withConnection(inventory, connection), context);
+      const result = await clusterStatus(loaded, options, context);
       if (settings.output === 'json') console.json(result.report);
       else printStatus(console, result);
       if (result.timeout !== undefined) console.errors([result.timeout]);
       return result.isHealthy ? exit.ok : exit.failed;
     },
     async (all) => {
-      const results = await all.query(async ({ inventory }, context) =>
-        statusOutcome(await statusOf(inventory, DIAL_TIMEOUT_AMONG_OTHERS_MS, context)),
-      );
+      const order = { ...all.order(), request: () => ({ waitMs }) };
+      const results = await all.query(statusOfMember({ ...options, timeoutMs }), undefined, order);
       if (page !== undefined) {
         const { clustersPage } = await import('../../ui/clusters-page.ts');
         writePage(

@@ -26,7 +26,7 @@ async function upSaved(typed: Invocation, path: string): Promise<ExitCode> {
   if (plan.rollout === undefined && saved !== undefined)
     return runChange(invocation, {
       operation: (loaded, options, context) =>
-        applySavedPlan(loaded, { ...options, plan, path, saved }, context),
+        applySavedPlan(loaded, { ...options, salt: plan.salt, file: { plan, path }, saved }, context),
       onSuccess: showCluster(invocation),
     });
   const { applySavedPlans } = await import('../../gitops/saved-plan/several-clusters.ts');

@@ -11,9 +11,11 @@ interface DangerSource {
 
 /** The dangers that a plan has listed. A run that was approved for that plan stops before any other. */
 export class Approval {
-  readonly #named = new Set<string>();
+  readonly #named: Set<string>;
 
-  constructor(planned: readonly Event[]) {
+  /** @param keys those of an approval in another process */
+  constructor(planned: readonly Event[], keys: readonly string[] = []) {
+    this.#named = new Set(keys);
     for (const event of planned) {
       if (event.kind === 'waves-planned')
         for (const danger of event.waves.flatMap(({ dangers = [] }) => dangers))
@@ -22,6 +24,10 @@ export class Approval {
       for (const danger of event.dangers ?? [])
         this.#named.add(isUndecided(danger) ? keyOfTask(danger, event) : keyOf(danger, event));
     }
+  }
+
+  get keys(): readonly string[] {
+    return [...this.#named];
   }
 
   /**

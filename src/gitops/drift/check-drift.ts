@@ -3,6 +3,8 @@ import type { ClusterRow } from '../../clusters/cluster-row.ts';
 import type { ClustersContext } from '../../clusters/context.ts';
 import { inspectClusters } from '../../clusters/inspect-clusters.ts';
 import { type ClusterSet, orderClusters } from '../../clusters/load-clusters.ts';
+import type { Member } from '../../clusters/member.ts';
+import type { MemberOperation } from '../../clusters/run-on-member.ts';
 import type { FleetError } from '../../core/errors.ts';
 import { nameList } from '../../core/wording.ts';
 import { fileNameFor } from '../../engine/run-id.ts';
@@ -15,7 +17,7 @@ import type { OperationContext } from '../../k3s/operation/context.ts';
 import type { LoadedCluster } from '../../k3s/operation/loaded-cluster.ts';
 import type { ClusterDrift } from './cluster-drift.ts';
 import { compareWithBaseline } from './compare.ts';
-import { detectDrift, isSameCluster, prepareDrift } from './detect.ts';
+import { detectDrift, isSameCluster, type PrepareOptions, prepareDrift } from './detect.ts';
 import { type Baseline, driftFolder, foreignReportError, readReport, writeReport } from './report-file.ts';
 
 export interface DriftOptions {
@@ -58,6 +60,40 @@ export interface DriftOfAll extends SavesBaseline {
   readonly left: readonly string[];
 }
 
+interface DriftRequest {
+  readonly salt: string;
+  /** The last check of a cluster with this name. */
+  readonly baseline?: Baseline;
+}
+
+interface MemberDrift {
+  readonly drift: ClusterDrift;
+  readonly next: Baseline;
+  /** Whether the baseline was about this cluster. Absent without one. */
+  readonly isSameCluster?: boolean;
+}
+
+/** Checks one of several clusters. */
+export function driftOfMember({
+  baseline: last,
+  ...options
+}: DriftRequest & Omit<PrepareOptions, 'name'>): MemberOperation<MemberDrift> {
+  return async ({ member: { name }, inventory }, context) => {
+    const target = await prepareDrift(await loadCluster(inventory, context), { ...options, name }, context);
+    const isSame = last && isSameCluster(last, target);
+    const { drift, next } = compareWithBaseline(
+      isSame ? last : undefined,
+      await detectDrift(target, context),
+    );
+    const [error] = drift.errors;
+    return {
+      status: error === undefined ? 'unchanged' : 'failed',
+      report: { drift, next, isSameCluster: isSame },
+      summary: { fault: error, drift: drift.new.length + drift.known.length },
+    };
+  };
+}
+
 /** Like `checkDrift`, with one report for all clusters. Clusters that are not selected keep their baseline. */
 export async function checkDriftOfAll(
   set: ClusterSet,
@@ -75,35 +111,14 @@ export async function checkDriftOfAll(
   // An unreadable inventory may hold any cluster.
   const areAllKnown = !set.all.some(({ isUnread }) => isUnread === true);
   if (baselines.size > 0 && areAllKnown && !names.some((name) => baselines.has(name))) throw foreignReport();
-  const updated = new Map<string, Baseline>();
-  /** For each cluster with a baseline of its name: whether that is the same cluster. */
-  const matches = new Set<boolean>();
-  const results = await inspectClusters<ClusterDrift>(
-    { ...orderClusters(set), kind: 'query' },
-    async ({ member: { name }, inventory }, memberContext) => {
-      const target = await prepareDrift(
-        await loadCluster(inventory, memberContext),
-        { name, salt, forks },
-        memberContext,
-      );
-      const last = baselines.get(name);
-      const isSame = last !== undefined && isSameCluster(last, target);
-      if (last !== undefined) matches.add(isSame);
-      const { drift, next } = compareWithBaseline(
-        isSame ? last : undefined,
-        await detectDrift(target, memberContext),
-      );
-      updated.set(name, next);
-      const [error] = drift.errors;
-      const differences = drift.new.length + drift.known.length;
-      return {
-        status: error === undefined ? 'unchanged' : 'failed',
-        report: drift,
-        summary: { fault: error, drift: differences },
-      };
-    },
+  const request = ({ name }: Member): DriftRequest => ({ salt, baseline: baselines.get(name) });
+  const results = await inspectClusters<MemberDrift>(
+    { ...orderClusters(set), kind: 'query', request },
+    (target, memberContext) => driftOfMember({ ...request(target.member), forks })(target, memberContext),
     context,
   );
+  const updated = new Map(results.map(({ row, report: found }) => [row.name, found?.next]));
+  const matches = new Set(results.map(({ report: found }) => found?.isSameCluster));
   if (matches.has(false) && !matches.has(true)) throw foreignReport();
   const existing = new Set(names);
   const left = areAllKnown ? [...baselines.keys()].filter((name) => !existing.has(name)) : [];
@@ -111,9 +126,9 @@ export async function checkDriftOfAll(
     left.includes(name) ? [] : (updated.get(name) ?? baselines.get(name) ?? []),
   );
   return {
-    clusters: results.map(({ row, report: drift }) => ({
+    clusters: results.map(({ row, report: found }) => ({
       row,
-      drift: drift ?? unchecked(row, baselines.get(row.name)),
+      drift: found?.drift ?? unchecked(row, baselines.get(row.name)),
     })),
     left,
     saveBaseline: () => writeReport(path, { salt, clusters: next }),

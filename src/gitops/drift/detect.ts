@@ -24,10 +24,19 @@ export interface DriftTarget {
   readonly about: Omit<Baseline, 'drift' | 'at'>;
 }
 
-/** Prepares the plan of `up`, in which hosts may be down. @param salt of the report */
+export interface PrepareOptions {
+  readonly name: string;
+  /** Of the report. */
+  readonly salt: string;
+  readonly forks?: number;
+  /** A temporary directory with the inventory. Its path is no part of the settings, although `inventory_dir` has it. */
+  readonly checkout?: string;
+}
+
+/** Prepares the plan of `up`, in which hosts may be down. */
 export async function prepareDrift(
   loaded: LoadedCluster,
-  { name, salt, forks }: { readonly name: string; readonly salt: string; readonly forks?: number },
+  { name, salt, forks, checkout }: PrepareOptions,
   context: OperationContext,
 ): Promise<DriftTarget> {
   const run = await prepareClusterRun(
@@ -39,7 +48,7 @@ export async function prepareDrift(
   const cluster = wholeCluster(loaded.fleet, loaded.cluster());
   const digests = new KeyedDigests(salt, run.digestKey);
   const [first] = cluster.nodes;
-  const settings = inputsOf(cluster, String(first?.vars.get('inventory_dir') ?? '.'), undefined);
+  const settings = inputsOf(cluster, String(first?.vars.get('inventory_dir') ?? '.'), undefined, checkout);
   const machines = cluster.nodes.flatMap((host) => machineOf(host, ''));
   return {
     loaded,

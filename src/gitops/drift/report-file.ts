@@ -26,7 +26,7 @@ const knownItem = Type.Object({
   since: time,
 });
 
-const baseline = Type.Object({
+export const baselineSchema = Type.Object({
   name: Type.String(),
   /** The fleet version of the check: another version may describe the same change differently. */
   fleet: Type.String(),
@@ -44,12 +44,12 @@ const reportSchema = Type.Object({
   format: Type.Literal(format),
   /** For `KeyedDigests`. */
   salt: Type.String({ minLength: 1 }),
-  clusters: Type.Array(baseline),
+  clusters: Type.Array(baselineSchema),
 });
 
 export type KnownItem = Static<typeof knownItem>;
 /** The stored result of the last check of a cluster. */
-export type Baseline = Static<typeof baseline>;
+export type Baseline = Static<typeof baselineSchema>;
 export type DriftReport = Pick<Static<typeof reportSchema>, 'salt' | 'clusters'>;
 
 /**

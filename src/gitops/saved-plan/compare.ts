@@ -44,6 +44,14 @@ export function differencesFrom(saved: PlannedCluster, now: PlannedCluster): rea
   return differences.length > 0 ? differences : [...settingsText(saved, now), ...newDangers(saved, now)];
 }
 
+/** A plan without the tasks that change nothing, which are most of its size. */
+export function whatIsCompared({ events, tokenDigest, variableDigests }: PlannedCluster): PlannedCluster {
+  const isCompared = (event: StampedEvent): boolean =>
+    event.kind === 'waves-planned' ||
+    (event.kind === 'task-finished' && !['unchanged', 'skipped'].includes(event.status));
+  return { tokenDigest, variableDigests, events: events.filter(isCompared) };
+}
+
 /** The tasks that have no digest, however often they occur. */
 function undecidedKeys(decisions: readonly Decision[]): ReadonlySet<string> {
   const undecided = groupBy(decisions, decisionKey).filter((same) =>

@@ -16,7 +16,7 @@ const FORMAT = 1;
 const names = Type.Array(Type.String());
 
 /** The plan of one cluster. The events hold its decisions and its wave order. */
-const clusterSchema = Type.Object({
+export const clusterSchema = Type.Object({
   name: Type.String(),
   /** As `--output json` prints them, with digests. */
   events: Type.Array(Type.Object({ kind: Type.String(), at: Type.String(), sequence: Type.Integer() })),

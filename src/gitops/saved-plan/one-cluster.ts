@@ -24,6 +24,13 @@ export interface SavePlanOptions extends UpOptions {
   readonly stored: PlanOptions;
 }
 
+export interface ApplyPlanOptions extends UpOptions {
+  readonly saved: PlannedCluster;
+  readonly salt: string;
+  /** For messages. A worker has no file. */
+  readonly file?: PlanFile;
+}
+
 /** Plans `up` and saves the plan. @throws FleetError PLAN_NOT_SAVED if a host failed */
 export async function savePlan(
   loaded: LoadedCluster,
@@ -81,19 +88,22 @@ export function notSaved(path: string, reason: string): FleetError {
 /** Plans again, and applies the plan if it does the same as the saved one. @throws FleetError PLAN_STALE */
 export async function applySavedPlan(
   loaded: LoadedCluster,
-  options: UpOptions & PlanFile & { readonly saved: PlannedCluster },
+  options: ApplyPlanOptions,
   context: OperationContext,
 ): Promise<UpOutcome> {
-  const { saved, plan, path } = options;
+  const { saved, salt, file } = options;
   const run = await prepareUp(loaded, 'up', options, context);
-  const digests = new KeyedDigests(plan.salt, run.digestKey);
+  const digests = new KeyedDigests(salt, run.digestKey);
   const verify = (events: readonly StampedEvent[]): void => {
     const differences = differencesFrom(saved, plannedCluster(run, digests, events, saved));
-    if (differences.length > 0) throw stale(differences, plan, path);
+    if (differences.length > 0) throw stale(differences, file);
     const held = events.find((event) => event.kind === 'warning' && event.code === 'OUTSIDE_WINDOW');
     // Otherwise hosts would be prepared now, and the plan would be stale when the window opens.
     if (held?.kind === 'warning' && !options.dryRun) throw new FleetError({ ...held, blame: 'run' });
-    note(context, `The saved plan ${oneLine(path)} still matches the cluster and the inventory.`);
+    note(
+      context,
+      `The saved plan${file ? ` ${oneLine(file.path)}` : ''} still matches the cluster and the inventory.`,
+    );
   };
   return applyUntilUsable(run, options, context, (one) =>
     verifyAndApply({ ...one, digests }, verify, options, context),
@@ -102,7 +112,7 @@ export async function applySavedPlan(
 
 const SHOWN = 20;
 
-export function stale(differences: readonly string[], plan: SavedPlan, path: string): FleetError {
+export function stale(differences: readonly string[], file: PlanFile | undefined): FleetError {
   const shown = differences.slice(0, SHOWN);
   const more = differences.length - shown.length;
   return new FleetError({
@@ -112,6 +122,6 @@ export function stale(differences: readonly string[], plan: SavedPlan, path: str
       ...shown.map((one) => `- ${one}`),
       ...(more === 0 ? [] : [`- and ${more} more`]),
     ].join('\n'),
-    fix: `Revert the differences and run it again, or save a new plan and have it approved: ${planCommand(plan, path)}`,
+    fix: `Revert the differences and run it again, or save a new plan and have it approved${file ? `: ${planCommand(file.plan, file.path)}` : '.'}`,
   });
 }

@@ -1,4 +1,9 @@
-import { changeClusters, type RolloutStatus } from '../../clusters/change-clusters.ts';
+import {
+  changeClusters,
+  completedByWorkers,
+  type RolloutStatus,
+  resume,
+} from '../../clusters/change-clusters.ts';
 import type { ClustersContext } from '../../clusters/context.ts';
 import { overallStatus } from '../../clusters/context.ts';
 import { inspectClusters } from '../../clusters/inspect-clusters.ts';
@@ -18,9 +23,11 @@ import { Redactor } from '../../core/secret.ts';
 import { nameList, oneLine } from '../../core/wording.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import type { UpOptions } from '../../k3s/up/up.ts';
+import { whatIsCompared } from './compare.ts';
 import type { PlannedCluster, Rollout, SavedPlan } from './format.ts';
 import { planCommand, writePlan } from './format.ts';
 import {
+  type ApplyPlanOptions,
   applySavedPlan,
   notSaved,
   type PlanFile,
@@ -29,6 +36,24 @@ import {
   stale,
 } from './one-cluster.ts';
 
+/** Plans one of several clusters. Its report is absent if the plan is incomplete. */
+export function planToSave(options: UpOptions & { readonly salt: string }): MemberOperation<PlannedCluster> {
+  return async ({ inventory }, context) => {
+    const { outcome, planned } = await planWithDigests(
+      await loadCluster(inventory, context),
+      options,
+      context,
+    );
+    return { status: outcome.status, report: planned };
+  };
+}
+
+/** Applies the saved plan of one of several clusters. */
+export function applyPlanned(options: ApplyPlanOptions): MemberOperation {
+  return async ({ inventory, approval }, context) =>
+    applySavedPlan(await loadCluster(inventory, context), { ...options, ...approval }, context);
+}
+
 /** Plans all clusters, and saves the plans with their order. @throws FleetError PLAN_NOT_SAVED if a cluster failed */
 export async function savePlans(
   order: ClusterOrder,
@@ -36,20 +61,9 @@ export async function savePlans(
   context: ClustersContext,
 ): Promise<RolloutStatus> {
   const salt = newSalt();
-  const plans = new Map<string, PlannedCluster>();
-  const results = await inspectClusters(
-    { ...order, kind: 'plan' },
-    async ({ member, inventory }, memberContext) => {
-      const { outcome, planned } = await planWithDigests(
-        await loadCluster(inventory, memberContext),
-        { ...options, salt },
-        memberContext,
-      );
-      if (planned !== undefined) plans.set(member.name, planned);
-      return outcome;
-    },
-    context,
-  );
+  const pass = { ...order, kind: 'plan', request: () => ({ salt }) } as const;
+  const results = await inspectClusters(pass, planToSave({ ...options, salt }), context);
+  const plans = new Map(results.flatMap(({ row, report }) => (report ? [[row.name, report] as const] : [])));
   const failed = membersOf(order).flatMap(({ name }) => (plans.has(name) ? [] : oneLine(name)));
   if (failed.length > 0) throw notSaved(options.path, `there are errors in ${nameList(failed)}`);
   await writePlan(options.path, {
@@ -88,7 +102,7 @@ function plannedMembers(all: readonly Member[], { plan, path }: PlanFile): reado
       all.find((member) => member.isUnread === true && member.inventory === inventory),
   );
   const gone = planned.filter((_, index) => found[index] === undefined).map(({ name }) => oneLine(name));
-  if (gone.length > 0) throw stale([`inventory no longer exists: ${nameList(gone)}`], plan, path);
+  if (gone.length > 0) throw stale([`inventory no longer exists: ${nameList(gone)}`], { plan, path });
   return all.filter((member) => found.includes(member));
 }
 
@@ -99,22 +113,26 @@ export async function applySavedPlans(
   context: ClustersContext,
 ): Promise<RolloutStatus> {
   const { plan, path } = options;
-  const order = orderClusters({ ...set, chosen: plannedMembers(set.all, options) });
-  const differences = orderDifferences(plan.rollout, rolloutOf(order));
-  if (differences.length > 0) throw stale(differences, plan, path);
+  const ordered = orderClusters({ ...set, chosen: plannedMembers(set.all, options) });
+  const differences = orderDifferences(plan.rollout, rolloutOf(ordered));
+  if (differences.length > 0) throw stale(differences, options);
   const clusters = new Map(plan.clusters.map((cluster) => [cluster.name, cluster]));
-  const operation: MemberOperation = async ({ member: { name }, inventory, approval }, memberContext) => {
+  const savedOf = ({ name }: Member): PlannedCluster => {
     const saved = clusters.get(name);
     if (saved === undefined) throw new Error(`${name} is not in the plan`);
-    return applySavedPlan(
-      await loadCluster(inventory, memberContext),
-      { ...options, ...approval, saved },
-      memberContext,
-    );
+    return saved;
+  };
+  const { salt } = plan;
+  const operation: MemberOperation = (target, memberContext) =>
+    applyPlanned({ ...options, salt, file: options, saved: savedOf(target.member) })(target, memberContext);
+  const order: ClusterOrder = {
+    ...ordered,
+    request: (member) => ({ operation: 'up', salt, saved: whatIsCompared(savedOf(member)) }),
   };
   // Clusters that an earlier run of this plan has completed would count as stale.
-  const record = new DoneRecord('up', plan.salt);
-  await record.read();
+  const record = new DoneRecord('up', salt);
+  if (options.dryRun) await record.read();
+  else if (await resume(order, record, context)) return completedByWorkers(order, record, context);
   const pending = filterOrder(order, (member) => record.doneAt(member) === undefined);
   const results = await inspectClusters({ ...pending, command: 'plan', kind: 'plan' }, operation, context);
   if (results.some(({ thrown }) => thrown.some(({ code }) => code === 'PLAN_STALE')))

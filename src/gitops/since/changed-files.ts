@@ -4,8 +4,8 @@ import { isFolder, realPath } from '../../ansible/inventory/control-machine.ts';
 import { globMatcher } from '../../core/glob.ts';
 import { pathKey, portablePath } from '../../core/local-system.ts';
 import { orElse } from '../../core/or-else.ts';
+import { git, worktreeRootOf } from '../git.ts';
 import { mergeBaseOf } from './commit.ts';
-import { git } from './git.ts';
 
 /** The differences between a commit and the working trees, with full paths. */
 export interface Differences {
@@ -45,14 +45,6 @@ export async function differencesSince(named: string, folders: readonly string[]
     commits: new Map(all.flatMap(({ commits }) => [...commits])),
     lacksHistory: all.some(({ lacksHistory }) => lacksHistory),
   };
-}
-
-/** The root of the working tree. For a deleted directory, that is found from its parent. */
-async function worktreeRootOf(folder: string): Promise<string> {
-  let there = folder;
-  while (!isFolder(there) && there !== dirname(there)) there = dirname(there);
-  // Windows' git writes `C:/shop`.
-  return resolve(((await git(there, 'rev-parse', '--show-toplevel')) ?? there).replace(/\r?\n$/, ''));
 }
 
 async function differencesIn(top: string, named: string, folders: readonly string[]): Promise<Differences> {

@@ -31,6 +31,8 @@ export interface StatusOptions {
   /** Wait this long for the cluster to become healthy, including its pods, charts and load balancers. */
   readonly waitMs?: number;
   readonly forks?: number;
+  /** The tasks of `up` that do not count as drift. */
+  readonly skipTags?: readonly string[];
 }
 
 /** The document of `fleet status --output json`. Secrets are masked. */
@@ -147,13 +149,13 @@ interface Drift {
 /** Plans `up` without the unreachable hosts. `undefined` if the plan fails. */
 async function driftOf(
   loaded: LoadedCluster,
-  { forks }: StatusOptions,
+  { forks, skipTags }: StatusOptions,
   context: OperationContext,
 ): Promise<Drift | undefined> {
   const run = await prepareClusterRun(
     loaded,
     { command: 'status', playbook: 'site' },
-    { forks, tolerateDown: true },
+    { forks, skipTags, tolerateDown: true },
     context,
   );
   const { status, plan } = await planRun(run, withNoticesOnly(context));

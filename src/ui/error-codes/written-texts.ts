@@ -56,6 +56,9 @@ export const writtenTexts: Readonly<Record<string, { readonly message?: string; 
   EXCESS_ARGUMENT: { fix: 'See `fleet help COMMAND`.' },
   FILE_ABSENT: { fix: 'Correct the path, unless fleet runs on another machine.' },
   FILE_REFUSED: { fix: 'Free some space or change the permissions, then run the same command again.' },
+  GIT_BRANCH: {
+    message: 'The clone of a worker has no branch checked out, or lacks the branch of --branch.',
+  },
   HOST_KEY_ACCEPTED: { fix: 'Compare its fingerprint with the fingerprint on the host.' },
   HOST_KEY_UNCHECKED: {
     fix: 'Use --host-key-checking accept-new, which adds unknown keys and refuses changed ones.',
@@ -112,6 +115,9 @@ export const writtenTexts: Readonly<Record<string, { readonly message?: string; 
     fix: 'Write a dict of groups, each with "hosts:", "children:" or "vars:".',
   },
   INVENTORY_TERRAFORM: { message: 'The inventory is a file of Terraform.' },
+  JOB_REFUSED: {
+    fix: 'Use the same version of fleet everywhere, and check -i, --cluster and --operations of the worker.',
+  },
   JUMP_REFUSED: {
     message: 'A jump host does not allow forwarding to the host.',
     fix: 'Allow forwarding on the jump host: AllowTcpForwarding and PermitOpen in its sshd_config.',

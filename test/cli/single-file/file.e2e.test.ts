@@ -19,6 +19,7 @@ import { releasesIn } from '../../airgap/releases-folder.ts';
 import { runCommand } from '../../fleet/docker.ts';
 import { nodeImage } from '../../fleet/image.ts';
 import { startReleaseServer } from '../../fleet/release-server.ts';
+import { statusThroughWorker } from '../../queue/queue-lab.ts';
 import { type Ended, emptyFolder, withOwnLock } from '../run-fleet.ts';
 import { builtFile } from './built-file.ts';
 
@@ -128,6 +129,11 @@ describe('fleet as one file', () => {
     expect(text).toContain('- OpenSSL, located at deps/openssl, is licensed as follows');
     expect(text).toMatch(/^ssh2 \S+ \(MIT\)$/m);
     expect(run(newPerson(), ['licenses', '-o', 'json']).out).toBe(readFileSync(`${file}.cdx.json`, 'utf8'));
+  });
+
+  it('is a worker, and hands out jobs', async () => {
+    const codes = await statusThroughWorker([file], { PATH: join(place, 'bin') });
+    expect(codes).toEqual(['one: HOST_UNREACHABLE', 'two: HOST_UNREACHABLE']);
   });
 
   it('leaves options for Node to Node', () => {

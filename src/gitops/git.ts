@@ -1,7 +1,9 @@
-import { usageError } from '../../core/errors.ts';
-import { type ProgramFailure, runProgram } from '../../core/local-program.ts';
-import { quote } from '../../core/shell.ts';
-import { slowHostAdvice } from '../../core/timeout-factor.ts';
+import { dirname, resolve } from 'node:path';
+import { isFolder } from '../ansible/inventory/control-machine.ts';
+import { usageError } from '../core/errors.ts';
+import { type ProgramFailure, runProgram } from '../core/local-program.ts';
+import { quote } from '../core/shell.ts';
+import { slowHostAdvice } from '../core/timeout-factor.ts';
 
 const TIMEOUT_MS = 120_000;
 const MAX_OUTPUT_BYTES = 256 * 1024 * 1024;
@@ -31,6 +33,14 @@ export async function git(folder: string, ...args: readonly string[]): Promise<s
   throw gitError(folder, args, stderr, failure);
 }
 
+/** The root of the working tree. For a file or a deleted directory, that is found from its parent. */
+export async function worktreeRootOf(folder: string): Promise<string> {
+  let there = folder;
+  while (!isFolder(there) && there !== dirname(there)) there = dirname(there);
+  // Windows' git writes `C:/shop`.
+  return resolve(((await git(there, 'rev-parse', '--show-toplevel')) ?? there).replace(/\r?\n$/, ''));
+}
+
 function gitError(
   folder: string,
   args: readonly string[],
@@ -40,8 +50,8 @@ function gitError(
   if (kind === 'not-found')
     return usageError({
       code: 'GIT_MISSING',
-      message: '--since needs git, which was not found',
-      fix: 'Install git, or leave out --since.',
+      message: 'git was not found',
+      fix: 'Install git: --since, --queue and fleet worker need it.',
     });
   const [, owned] =
     /(?:dubious ownership in repository at|unsafe repository \()\s*'([^\n]*?)'/.exec(stderr) ?? [];
@@ -54,13 +64,13 @@ function gitError(
   if (/not a git repository|must be run in a work tree/.test(stderr))
     return usageError({
       code: 'GIT_NO_REPOSITORY',
-      message: `${folder} is not in a git working tree, so --since has nothing to compare`,
-      fix: 'Leave out --since, or name an inventory that is kept in git.',
+      message: `${folder} is not in a git working tree`,
+      fix: 'Name an inventory that is kept in git: --since, --queue and fleet worker need one.',
     });
   const why = kind === 'timeout' ? `it ${reason}. ${slowHostAdvice}` : stderr.trim() || reason;
   return usageError({
     code: 'GIT_FAILED',
-    message: `git failed to list the changes: ${why}`,
+    message: `git ${args[0]} failed: ${why}`,
     fix: `Run it by hand: git -C ${quote(folder)} ${args.map(quote).join(' ')}`,
   });
 }

@@ -1,0 +1,43 @@
+import { usageError } from '../core/errors.ts';
+import { scaled } from '../core/timeout-factor.ts';
+import { flagOf } from '../gitops/saved-plan/format.ts';
+import { parseQueueAddress, type QueueAddress } from '../queue/address.ts';
+import type { HandOutOptions } from '../queue/hand-out.ts';
+import type { Invocation } from './command.ts';
+import { flagGroups, flagKey } from './flags.ts';
+
+const DEFAULT_TIMEOUT_MS = 5 * 60_000;
+
+/** Flags that would tell a worker what to do or how to log in, by key. */
+const notInJobs = [
+  ...['extraVars', 'playbookDir', 'limit', 'tags', 'skipTags', 'startAt', 'to', 'upgradePath'],
+  ...['tolerateDown', 'now', 'prune', 'allowRemovedApis', 'forceBootstrap'],
+  ...flagGroups.connection.map(flagKey),
+];
+
+export function queueAddress({ settings, typed, command, console }: Invocation): QueueAddress {
+  const address = parseQueueAddress(
+    settings.queue ?? '',
+    typed.queue === undefined ? 'FLEET_QUEUE' : '--queue',
+  );
+  if (address.password !== undefined) console.redactor.add(address.password);
+  // Replaces the arguments that `ps` shows.
+  if (address.password !== undefined && typed.queue !== undefined) process.title = `fleet ${command.name}`;
+  return address;
+}
+
+/** @throws FleetError FLAG_NOT_IN_JOB */
+export function handOutOptions(invocation: Invocation): Omit<HandOutOptions, 'commit'> {
+  const { settings, typed, flags } = invocation;
+  // A saved plan brings flags that were not typed. With --wait, --timeout is how long the status is waited for.
+  const given = { ...typed, ...settings, ...flags.values, ...(flags.has('wait') ? { timeout: false } : {}) };
+  const wrong = notInJobs.find((key) => [given[key as keyof typeof given] ?? []].flat().some(Boolean));
+  if (wrong !== undefined)
+    throw usageError({
+      code: 'FLAG_NOT_IN_JOB',
+      message: `${flagOf(wrong)} cannot be used with a queue: a job names only a commit, a cluster and an operation`,
+      fix: "Set it in the inventory and commit that, give it to `fleet worker`, or run without workers: --queue ''.",
+    });
+  const { queueTimeoutMs = DEFAULT_TIMEOUT_MS, diff, verbose } = settings;
+  return { address: queueAddress(invocation), timeoutMs: scaled(queueTimeoutMs), diff, verbose };
+}

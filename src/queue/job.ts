@@ -1,0 +1,111 @@
+import { type Static, Type } from '@sinclair/typebox';
+import type { ClusterRow } from '../clusters/cluster-row.ts';
+import type { MemberResult } from '../clusters/context.ts';
+import { isDict } from '../core/dict.ts';
+import { asFleetErrors, FleetError, type Problem, usageError } from '../core/errors.ts';
+import { version } from '../core/fleet-version.ts';
+import type { StampedEvent } from '../engine/event.ts';
+import { baselineSchema } from '../gitops/drift/report-file.ts';
+import { clusterSchema } from '../gitops/saved-plan/format.ts';
+import { schemaProblem } from '../k3s/facts/schema-problem.ts';
+import type { OperationNotice } from '../k3s/operation/context.ts';
+
+const operations = ['up', 'upgrade', 'plan', 'status', 'drift'] as const;
+export type Operation = (typeof operations)[number];
+
+/** Incremented when an older worker would misread a job. */
+export const JOB_FORMAT = 1;
+
+/** `status --wait` holds a worker for at most a day. */
+const LONGEST_WAIT_MS = 24 * 3_600_000;
+
+const id = Type.String({ pattern: '^[0-9a-f-]{1,64}$' });
+
+/** Everything that Redis can tell a worker. No field reaches a shell, or changes what an operation does to a host. */
+const jobSchema = Type.Object(
+  {
+    format: Type.Literal(JOB_FORMAT),
+    commit: Type.String({ pattern: '^(?:[0-9a-f]{40}|[0-9a-f]{64})$' }),
+    /** From the root of the repository. The worker looks it up among its own inventories. */
+    inventory: Type.String(),
+    cluster: Type.String(),
+    operation: Type.Union(operations.map((name) => Type.Literal(name))),
+    /** The same for all jobs of a command. */
+    invocation: id,
+    /** Only a job of a released wave may change a cluster; any other job plans. */
+    wave: Type.Optional(id),
+    /** The dangers that the user has confirmed. The operation stops before any other. */
+    approval: Type.Optional(Type.Array(Type.String())),
+    /** What the operation must be equal to, and the salt of its digests. */
+    saved: Type.Optional(Type.Omit(clusterSchema, ['name'])),
+    salt: Type.Optional(Type.String()),
+    baseline: Type.Optional(baselineSchema),
+    waitMs: Type.Optional(Type.Number({ minimum: 0, maximum: LONGEST_WAIT_MS })),
+    diff: Type.Optional(Type.Boolean()),
+    verbose: Type.Optional(Type.Boolean()),
+  },
+  { additionalProperties: false },
+);
+
+export type Job = Static<typeof jobSchema>;
+
+/** What a worker returns. Secrets are masked. */
+export interface JobResult extends Omit<MemberResult<unknown>, 'row'> {
+  readonly row: Pick<ClusterRow, 'state' | 'versions' | 'nodes' | 'drift' | 'fault'>;
+  readonly notices: readonly OperationNotice[];
+}
+
+/** A row of a job's log, as JSON. Each attempt begins with the name of its worker. */
+export type LogRow = { readonly worker: string } | { readonly events: readonly StampedEvent[] };
+
+/** Runs a job, and never rejects. On abort, running actions finish and no new one starts. */
+export type PerformJob = (
+  job: Job,
+  context: { readonly emit: (event: StampedEvent) => void; readonly signal: AbortSignal },
+) => Promise<JobResult>;
+
+/** The queue whose events name the jobs that have a new log row or a result. A missed event only delays the reader. */
+export const PROGRESS_QUEUE = 'progress';
+
+/** The operations with these names; all if there is no name. @throws FleetError FLAG_VALUE */
+export function operationsNamed(names: readonly string[]): Operation[] {
+  const wrong = names.find((name) => !operations.some((one) => one === name));
+  if (wrong === undefined) return operations.filter((name) => names.length === 0 || names.includes(name));
+  throw usageError({
+    code: 'FLAG_VALUE',
+    message: `--operations takes some of ${operations.join(', ')}, not ${JSON.stringify(wrong)}`,
+    fix: 'Write for example --operations plan,status,drift.',
+  });
+}
+
+/** @throws FleetError JOB_REFUSED */
+export function checkedJob(data: unknown, allowed: readonly Operation[]): Job {
+  if (!isDict(data) || data.format !== JOB_FORMAT)
+    throw jobRefused(
+      `it reads only jobs of format ${JOB_FORMAT}`,
+      `Use the same version of fleet everywhere: the worker has ${version}.`,
+    );
+  const problem = schemaProblem(jobSchema, data);
+  if (problem !== undefined)
+    throw jobRefused(problem, `Use the same version of fleet everywhere: the worker has ${version}.`);
+  const job = data as Job;
+  if (allowed.includes(job.operation)) return job;
+  throw jobRefused(`it was not started for ${job.operation}`, `Add ${job.operation} to its --operations.`);
+}
+
+export function jobRefused(reason: string, fix: string): FleetError {
+  return new FleetError({ code: 'JOB_REFUSED', message: `the worker refuses the job: ${reason}`, fix });
+}
+
+/** The result of a job that ended with an error outside of its operation. */
+export function failureOf(error: unknown): JobResult {
+  const thrown: readonly Problem[] = asFleetErrors(error).map((one) => one.toFault());
+  return { status: 'failed', row: { state: 'failed', versions: [], fault: thrown[0] }, thrown, notices: [] };
+}
+
+export const interruptedJob: JobResult = {
+  status: 'interrupted',
+  row: { state: 'working', versions: [] },
+  thrown: [],
+  notices: [],
+};

@@ -1,0 +1,103 @@
+import { clusterMatcher } from '../clusters/choose.ts';
+import type { Member } from '../clusters/member.ts';
+import { statusOfMember } from '../clusters/member-status.ts';
+import { type Inventory, inventoriesIn, membersIn } from '../clusters/read-members.ts';
+import { type MemberOperation, runOnMember } from '../clusters/run-on-member.ts';
+import { FleetErrors } from '../core/errors.ts';
+import { Redactor } from '../core/secret.ts';
+import { oneLine } from '../core/wording.ts';
+import { Approval } from '../engine/approval/approval.ts';
+import { originOf } from '../engine/event.ts';
+import { driftOfMember } from '../gitops/drift/check-drift.ts';
+import type { PlannedCluster } from '../gitops/saved-plan/format.ts';
+import { applyPlanned, planToSave } from '../gitops/saved-plan/several-clusters.ts';
+import { loadCluster } from '../k3s/load/load-cluster.ts';
+import type { OperationNotice } from '../k3s/operation/context.ts';
+import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
+import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
+import { applyCluster, planChanges, type UpOptions } from '../k3s/up/up.ts';
+import { upgradeCluster } from '../k3s/upgrade/upgrade.ts';
+import type { Tree } from './checkout.ts';
+import { pathsIn } from './commit.ts';
+import { failureOf, type Job, jobRefused, type PerformJob } from './job.ts';
+
+/** Runs jobs on the inventories of a tree, which is the working directory. @param options the worker's own */
+export function performerIn(tree: Tree, inventory: InventoryOptions, options: UpOptions): PerformJob {
+  const pathOf = pathsIn(tree.root);
+  let inventories: Promise<ReadonlyMap<string, Inventory>> | undefined;
+
+  /** Reads one inventory, not thousands. */
+  const memberOf = async (job: Job): Promise<Member> => {
+    inventories ??= Promise.all(inventory.sources.map((source) => inventoriesIn(source))).then(
+      (found) => new Map(found.flat().map((one) => [pathOf(one.path), one])),
+    );
+    const found = (await inventories).get(job.inventory);
+    const members = found ? await membersIn(inventory, found, { checks: false, tolerates: [] }) : [];
+    FleetErrors.throwIfAny(members.flatMap(({ errors }) => errors));
+    const member = clusterMatcher(members)(inventory.cluster ?? 'all').find(
+      ({ name }) => name === job.cluster,
+    );
+    if (member !== undefined) return member;
+    throw jobRefused(
+      `${oneLine(job.cluster)} in ${oneLine(job.inventory)} is not one of its clusters`,
+      'Check -i and --cluster of the worker.',
+    );
+  };
+
+  return async (job, { emit, signal }) => {
+    try {
+      const { operation, wave, approval, invocation } = job;
+      const isQuery = operation === 'status' || operation === 'drift';
+      const kind = isQuery ? 'query' : wave === undefined || operation === 'plan' ? 'plan' : 'change';
+      let redactor = new Redactor();
+      // Nobody uses the kubeconfig of a worker, and a plan must not depend on which worker makes it.
+      const own = { ...options, skipTags: ['kubeconfig'], diff: job.diff, verbose: job.verbose };
+      const { result, details } = await runOnMember(await memberOf(job), operationOf(job, own, tree), {
+        pass: { kind, command: operation, inventory },
+        observer: {
+          started: (_name, known) => {
+            redactor = known;
+          },
+          event: (_name, event) => emit(event),
+          ended: () => {},
+        },
+        signal,
+        approval: approval && new Approval([], approval),
+        invocation,
+      });
+      const { state, versions, nodes, drift, fault } = result.row;
+      return {
+        ...result,
+        row: redactor.maskDeep({ state, versions, nodes, drift, fault }, originOf),
+        notices: details.notices.map((notice) => masked(notice, redactor)),
+      };
+    } catch (error) {
+      return failureOf(error);
+    }
+  };
+}
+
+/** The same operations as a command without a queue runs. */
+function operationOf(job: Job, options: UpOptions, { root }: Tree): MemberOperation<unknown> {
+  const { operation, salt = '', saved, baseline, waitMs } = job;
+  const { forks, skipTags } = options;
+  if (operation === 'status')
+    return (target, context) =>
+      statusOfMember({ waitMs, forks, skipTags, timeoutMs: target.inventory.connection?.timeoutMs })(
+        target,
+        context,
+      );
+  if (operation === 'drift') return driftOfMember({ salt, baseline, forks, checkout: root });
+  if (operation === 'plan' && salt !== '') return planToSave({ ...options, salt });
+  if (operation === 'up' && saved !== undefined)
+    return applyPlanned({ ...options, salt, saved: saved as unknown as PlannedCluster });
+  const run = { up: applyCluster, upgrade: upgradeCluster, plan: planChanges }[operation];
+  return async ({ inventory, approval }, context) =>
+    run(await loadCluster(inventory, context), { ...options, ...approval }, context);
+}
+
+function masked(notice: OperationNotice, redactor: Redactor): OperationNotice {
+  return notice.kind === 'note'
+    ? { kind: 'note', message: redactor.mask(notice.message, 'own') }
+    : { kind: 'notice', warning: maskProblem(notice.warning, redactor) };
+}

@@ -1,0 +1,152 @@
+import { Queue, type QueueBaseOptions } from 'bullmq';
+import { Redis } from 'ioredis';
+import { coerce, lt } from 'semver';
+import { startDeadline } from '../core/deadline.ts';
+import { formatDeadline } from '../core/duration-text.ts';
+import { FleetError, type Problem } from '../core/errors.ts';
+import { whyFailed } from '../core/system-failure.ts';
+import { scaled } from '../core/timeout-factor.ts';
+import { oneLine } from '../core/wording.ts';
+import { type OperationContext, warn } from '../k3s/operation/context.ts';
+import type { QueueAddress } from './address.ts';
+
+/** Begins every key, also those of BullMQ. */
+export const PREFIX = 'fleet';
+
+/** How often commands and workers show that they are alive. */
+export const BEAT_MS = 2_000;
+
+const CONNECT_TIMEOUT_MS = 10_000;
+const OLDEST_VERSION = '6.2.0';
+
+/** Connects, and checks the server. A connection that breaks later is made again without end. @throws FleetError */
+export async function connect(
+  address: QueueAddress,
+  context: Pick<OperationContext, 'emit'>,
+): Promise<Redis> {
+  const { host, port, database: db, user: username, password, tls, shown } = address;
+  const redis = new Redis({
+    host,
+    port,
+    db,
+    username,
+    password: password?.reveal(),
+    tls,
+    // Before version 6 RESP3 is an error, and the version could not be named.
+    protocol: 2,
+    connectTimeout: scaled(CONNECT_TIMEOUT_MS),
+    // A link that drops without a reset would hold every command. BullMQ blocks for at most 10 s.
+    socketTimeout: scaled(30_000),
+    maxRetriesPerRequest: null,
+    retryStrategy: (attempts) => Math.min(attempts * 200, BEAT_MS),
+  });
+  // Each queue and worker listens.
+  redis.setMaxListeners(0);
+  let cancelDeadline = (): void => {};
+  try {
+    const info = await new Promise<string>((resolve, reject) => {
+      const timeoutMs = scaled(CONNECT_TIMEOUT_MS);
+      cancelDeadline = startDeadline(timeoutMs, () =>
+        reject(new Error(`no answer within ${formatDeadline(timeoutMs)}`)),
+      );
+      redis.on('error', reject);
+      redis.info().then(resolve, reject);
+    });
+    for (const warning of checkServer(info, shown)) warn(context, warning);
+    return redis;
+  } catch (error) {
+    redis.disconnect();
+    throw asQueueError(error, address) ?? unreachable(address, error);
+  } finally {
+    cancelDeadline();
+  }
+}
+
+function unreachable({ shown, tls }: QueueAddress, cause: unknown): FleetError {
+  const isCertificate = /certificate|altnames/i.test(whyFailed(cause));
+  return new FleetError({
+    code: 'QUEUE_UNREACHABLE',
+    message: `cannot connect to Redis at ${shown}: ${oneLine(whyFailed(cause))}`,
+    fix: isCertificate
+      ? 'Use a name that the certificate has, and name a private CA with NODE_EXTRA_CA_CERTS=FILE.'
+      : `Check that Redis runs there, and whether it needs ${tls ? 'redis:// without' : 'rediss:// for'} TLS.`,
+  });
+}
+
+/** An error that Redis has answered with, for users. It has no `cause`, because ioredis attaches the arguments of AUTH. */
+export function asQueueError(error: unknown, { shown }: QueueAddress): FleetError | undefined {
+  if (error instanceof FleetError) return error;
+  if (!(error instanceof Error) || error.name !== 'ReplyError') return undefined;
+  if (/^(?:NOAUTH|WRONGPASS)/.test(error.message))
+    return new FleetError({
+      code: 'QUEUE_LOGIN',
+      message: `Redis at ${shown} refuses the login: the user or password is missing or wrong`,
+      fix: 'Put both into the URL: FLEET_QUEUE=redis://USER:PASSWORD@HOST.',
+    });
+  return new FleetError({
+    code: 'QUEUE_REFUSED',
+    message: `Redis at ${shown} refuses a command: ${oneLine(error.message).replace(/, with args.*/, '')}`,
+    fix: 'Check the memory and disk of Redis, and that the user has the ACL rules ~fleet:* +@all -@dangerous +info +client|setname.',
+  });
+}
+
+/**
+ * @param info the answer to INFO, which hosted servers allow although they forbid CONFIG
+ * @returns the warnings
+ * @throws FleetError QUEUE_VERSION or QUEUE_SETTING
+ */
+export function checkServer(info: string, shown: string): readonly Problem[] {
+  const field = (name: string): string | undefined => new RegExp(`^${name}:(.*?)\\r?$`, 'm').exec(info)?.[1];
+  // Valkey reports the version of Redis that it is compatible with.
+  const version = coerce(field('redis_version'));
+  if (version !== null && lt(version, OLDEST_VERSION))
+    throw new FleetError({
+      code: 'QUEUE_VERSION',
+      message: `Redis at ${shown} has version ${version}, and fleet needs 6.2 or newer`,
+      fix: 'Upgrade Redis, or use Valkey.',
+    });
+  const policy = field('maxmemory_policy') ?? 'noeviction';
+  if (policy !== 'noeviction')
+    throw new FleetError({
+      code: 'QUEUE_SETTING',
+      message: `Redis at ${shown} may delete jobs when its memory is full: maxmemory-policy is ${oneLine(policy)}`,
+      fix: 'Set `maxmemory-policy noeviction` in redis.conf, and restart Redis.',
+    });
+  if (field('cluster_enabled') === '1' || field('role') === 'slave')
+    throw new FleetError({
+      code: 'QUEUE_SETTING',
+      message: `Redis at ${shown} is ${field('role') === 'slave' ? 'a replica' : 'part of a Redis Cluster'}`,
+      fix: 'Use the address of a primary with `cluster-enabled no`.',
+    });
+  if (field('aof_enabled') !== '0') return [];
+  return [
+    {
+      code: 'QUEUE_NOT_PERSISTENT',
+      message: `Redis at ${shown} loses its recent jobs when it restarts: appendonly is off`,
+      fix: 'Run `CONFIG SET appendonly yes`, and set `appendonly yes` in redis.conf.',
+    },
+  ];
+}
+
+/** For every object of BullMQ. They share the connection. */
+export function queueOptions(redis: Redis): QueueBaseOptions & { readonly prefix: string } {
+  return { connection: redis, prefix: PREFIX, skipVersionCheck: true };
+}
+
+/** A queue to add jobs to. Its stream of events is kept short: it has a copy of each result, and nobody reads it. */
+export function openQueue(redis: Redis, name: string): Queue {
+  const queue = new Queue(name, { ...queueOptions(redis), streams: { events: { maxLen: 10 } } });
+  // Each call reports its own error.
+  return queue.on('error', () => {});
+}
+
+/** Runs the commands of a transaction. ioredis returns their errors instead of throwing them. */
+export async function committed(transaction: ReturnType<Redis['multi']>): Promise<readonly unknown[]> {
+  const answers = await transaction.exec().catch((error: Error & { previousErrors?: Error[] }) => {
+    throw error.previousErrors?.[0] ?? error;
+  });
+  return (answers ?? []).map(([error, answer]) => {
+    if (error !== null) throw error;
+    return answer;
+  });
+}
