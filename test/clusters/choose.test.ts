@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { chooseClusters } from '../../src/clusters/choose.ts';
+import { chooseClusters, clusterMatcher } from '../../src/clusters/choose.ts';
 import { membersWith } from './members.ts';
 
 const members = membersWith({
@@ -48,5 +48,17 @@ describe('--cluster with --all', () => {
     const all = [{ ...first, isUnread: true as const }, ...more];
     expect(chooseClusters(all, 'site=south').map(({ name }) => name)).toEqual(['shop-1', 'shop-2']);
     expect(chooseClusters(all, 'shop-2').map(({ name }) => name)).toEqual(['shop-2']);
+  });
+});
+
+describe('--cluster of a worker', () => {
+  it.each([
+    ['site=north', ['shop-1', 'shop-10']],
+    ['site=west', []],
+    ['closed-shop,office', ['office']],
+    ['site=north:!closed-shop', ['shop-1', 'shop-10']],
+    ['site=north:&site=west', []],
+  ])('%s, where what is unknown matches nothing', (pattern, names) => {
+    expect(clusterMatcher(members)(pattern).map(({ name }) => name)).toEqual(names);
   });
 });

@@ -86,6 +86,16 @@ describe('a rollout over clusters', () => {
     ]);
   });
 
+  it('releases no other wave after a cluster that the workers did not start', async () => {
+    expect(await told(five, canaryFirst, { ends: { a: 'not-started' } })).toEqual([
+      'b',
+      canaryDone,
+      'a',
+      'stopped: wave 2 of 2 (all), batch 1 of 2 was closed while this command did not respond',
+      'some left',
+    ]);
+  });
+
   it('does not count postponed clusters as failed', async () => {
     const ends = { b: 'postponed', a: 'postponed', c: 'postponed' } as const;
     expect((await told(five, canaryFirst, { ends })).at(-1)).toBe('all begun');
