@@ -51,6 +51,16 @@ describe('a worker for one site that only looks', () => {
     expect(await lab.leftovers()).toEqual([]);
   });
 
+  test('an unreadable inventory fails as it does without a queue', async () => {
+    const clean = files['clusters/two.yml'] ?? '';
+    await lab.repository.commit('main', { 'clusters/two.yml': 'server:\n  hosts:\n    "a[3:1]":\n' });
+    onTestFinished(async () => void (await lab.repository.commit('main', { 'clusters/two.yml': clean })));
+    const args = ['status', '--all', '--cluster', 'tw*'];
+    const [local, queued] = await Promise.all([lab.run([...args, '--queue', '']), lab.run(args)]);
+    expect(queued.stderr).toContain('clusters/two.yml:3:');
+    expect([queued.code, queued.stdout]).toEqual([local.code, local.stdout]);
+  });
+
   test('no secret reaches Redis, also where an error quotes one', async () => {
     const clean = files['clusters/two.yml'] ?? '';
     const quoting = `${clean}    api_endpoint: "{{ lookup('file', 'no-' ~ token) }}"\n`;
