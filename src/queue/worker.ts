@@ -36,8 +36,8 @@ export interface WorkerOptions {
 /** Another worker gets a job 20 to 35 s after its worker died, and a job that kills four workers fails. */
 const leases = { lockDuration: 30_000, lockRenewTime: 10_000, stalledInterval: 2_500, maxStalledCount: 3 };
 
-/** Events are collected for this long, and sent as one log row. */
-const SENT_AFTER_MS = 200;
+/** Events are collected for this long, and sent as one log row: each row costs five round trips to Redis. */
+const SENT_AFTER_MS = 1_000;
 
 /** Takes jobs until the signal fires. Then running actions finish, and their jobs go back to the queue. @throws FleetError at the start */
 export async function runWorker(options: WorkerOptions, context: OperationContext): Promise<void> {
