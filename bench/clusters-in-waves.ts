@@ -58,7 +58,7 @@ export function clustersInWaves(): string {
 }
 
 /** Inventories of one server each, of which every hundredth is a canary. */
-function writeInventories(folder: string, count: number): void {
+export function writeShops(folder: string, count: number): void {
   mkdirSync(path.join(folder, 'group_vars'), { recursive: true });
   const write = (name: string, text: string): void => writeFileSync(path.join(folder, name), text);
   write('group_vars/all.yml', 'k3s_version: v1.36.3+k3s1\ntoken: changeme!\nansible_user: debian\n');
@@ -97,8 +97,8 @@ async function upgrade(folder: string, operation: MemberOperation): Promise<void
 async function measured(folder: string): Promise<Figures> {
   // The record of what is done is written below the current folder.
   process.chdir(folder);
-  writeInventories('few', 20);
-  writeInventories('many', CLUSTERS);
+  writeShops('few', 20);
+  writeShops('many', CLUSTERS);
   // What is loaded and compiled once belongs to no cluster.
   await upgrade('few', async () => ({ status: 'unchanged' }));
   const before = kept();

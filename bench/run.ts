@@ -19,6 +19,8 @@ import { inventories } from './inventories.ts';
 import { k3sAnsible } from './k3s-ansible.ts';
 import { neverWait } from './measure.ts';
 import { pushing } from './push.ts';
+import { queueOverhead } from './queue-overhead.ts';
+import { queueScale } from './queue-scale.ts';
 import { startup } from './startup.ts';
 import { stepsOnOneHost } from './steps-on-one-host.ts';
 import { type Workbench, withWorkbench } from './workbench.ts';
@@ -26,7 +28,7 @@ import { type Workbench, withWorkbench } from './workbench.ts';
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    /** For `up`, `no-op`, `status-all` and `push`, which otherwise use their own numbers. */
+    /** For `up`, `no-op`, `status-all`, `queue` and `push`, which otherwise use their own numbers. */
     nodes: { type: 'string' },
     /** For `against`. */
     commit: { type: 'string', default: 'HEAD' },
@@ -105,6 +107,18 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       for (const count of counts([values.quick ? 3 : 50]))
         say(await statusOfClusters(workbench, { count, rounds: Math.min(rounds, 3) }));
       return;
+    case 'queue':
+      for (const count of counts(values.quick ? [2] : [20, 50]))
+        say(await queueOverhead(workbench, { count, rounds }));
+      return;
+    case 'workers':
+      say(
+        await queueScale(
+          workbench,
+          values.quick ? { clusters: 200, counts: [1, 8] } : { clusters: 10_000, counts: [8, 4, 2, 1] },
+        ),
+      );
+      return;
     case 'push':
       say(
         await pushing(
@@ -117,7 +131,7 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       return;
     default:
       throw new Error(
-        `unknown part ${part}; the parts are startup, steps, up, no-op, first-server, against, k3s-ansible, connect, facts, inventories, clusters, status-all, push`,
+        `unknown part ${part}; the parts are startup, steps, up, no-op, first-server, against, k3s-ansible, connect, facts, inventories, clusters, status-all, queue, workers, push`,
       );
   }
 }
