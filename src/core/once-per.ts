@@ -3,7 +3,13 @@ export function oncePer<Key extends object, Rest extends readonly unknown[], Res
   compute: (key: Key, ...rest: Rest) => Result,
 ): (key: Key, ...rest: Rest) => Result {
   const cache = new WeakMap<Key, { readonly result: Result }>();
-  return (key, ...rest) => kept(cache, key, () => ({ result: compute(key, ...rest) })).result;
+  return (key, ...rest) => {
+    const known = cache.get(key);
+    if (known !== undefined) return known.result;
+    const result = compute(key, ...rest);
+    cache.set(key, { result });
+    return result;
+  };
 }
 
 /** The value of a key in a map, created on first use. */
@@ -19,8 +25,23 @@ export function kept<Key, Value>(
   return value;
 }
 
+const maxCachedStrings = 1000;
+
+/** Caches the result of a function for the latest strings, because many hosts share the same ones. */
+export function cacheByString<Result>(compute: (text: string) => Result): (text: string) => Result {
+  const cache = new Map<string, Result>();
+  return (text) => {
+    const known = cache.get(text);
+    if (known !== undefined) return known;
+    const result = compute(text);
+    if (cache.size >= maxCachedStrings) cache.clear();
+    cache.set(text, result);
+    return result;
+  };
+}
+
 /** Shorter strings are cheap to process, and must not evict a long one from the cache. */
-const LONG = 50_000;
+const LONG = 10_000;
 
 /** Caches the result for the last long string, such as a file that is queried many times in a row. */
 export function cacheLastLongString<Result>(compute: (text: string) => Result): (text: string) => Result {

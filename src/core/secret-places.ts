@@ -1,4 +1,5 @@
 import { isAlias, isMap, isNode, isPair, isScalar, isSeq, type Node, parseAllDocuments, visit } from 'yaml';
+import { cacheByString } from './once-per.ts';
 
 /** The text that replaces a secret. */
 export const MASK = '[secret]';
@@ -12,7 +13,9 @@ const namesObject = /(?:^|_)\w*(?:config|existing|pull)_?secrets?$/;
 const ACCOUNTS_FACT = 'getent_passwd';
 
 /** Whether the name of a variable, key, flag or header marks its value as secret: `db_password`, `--agent-token`, `apiKey`. */
-export function isSecretName(name: string): boolean {
+export const isSecretName = cacheByString(hasSecretEnd);
+
+function hasSecretEnd(name: string): boolean {
   const words = name
     .replace(/([a-z\d])([A-Z])/g, '$1_$2')
     .replace(/[^A-Za-z\d]+/g, '_')
@@ -54,27 +57,21 @@ const secretPatterns: readonly RegExp[] = [
   /\bsshpass\s+-p\s*("[^"]*"?|'[^']*'?|\S+)/dg,
 ];
 
-/** Cached, because many hosts share the same strings. */
-const spanCache = new Map<string, readonly Span[]>();
-const maxCachedTexts = 1000;
-
 /** Finds the secrets in a text: a config file, arguments, environment variables or a URL. Sorted, without overlaps. */
 export function secretSpans(text: string): readonly Span[] {
-  if (!markers.test(text)) return [];
-  const known = spanCache.get(text);
-  if (known !== undefined) return known;
-  const spans = mergeSpans(text, [
+  return markers.test(text) ? spansOf(text) : [];
+}
+
+const spansOf = cacheByString((text): readonly Span[] =>
+  mergeSpans(text, [
     ...secretPatterns.flatMap((pattern) =>
       Array.from(text.matchAll(pattern), ({ indices }): Span => indices?.[1] ?? indices?.[0] ?? [0, 0]),
     ),
     ...inArguments(text),
     ...inAssignments(text),
     ...inPairs(text),
-  ]);
-  if (spanCache.size >= maxCachedTexts) spanCache.clear();
-  spanCache.set(text, spans);
-  return spans;
-}
+  ]),
+);
 
 function mergeSpans(text: string, spans: Span[]): readonly Span[] {
   const kept: [number, number][] = [];

@@ -279,11 +279,14 @@ export class Redactor {
     if (value instanceof Secret) return value.toJSON();
     if (value instanceof Date) return value.toJSON();
     if (value === null || typeof value !== 'object' || value instanceof WholeFloat) return value;
-    const copy = Array.isArray(value)
-      ? value.map((item) => this.#maskDeep(item, origin, originOf))
-      : Object.fromEntries(
-          Object.entries(value).map(([key, item]) => [key, this.#maskDeep(item, originOf(key), originOf)]),
-        );
+    if (Array.isArray(value))
+      return keepingFloats(
+        value,
+        value.map((item) => this.#maskDeep(item, origin, originOf)),
+      );
+    const copy: Record<string, unknown> = { ...value };
+    for (const key of Object.keys(copy))
+      if (copy[key] !== undefined) copy[key] = this.#maskDeep(copy[key], originOf(key), originOf);
     return keepingFloats(value, copy);
   }
 }

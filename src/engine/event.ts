@@ -241,10 +241,15 @@ const origins: Readonly<Record<Exclude<Origin, 'name'>, readonly string[]>> = {
   own: ['fix', 'text', 'what', 'item', 'actions', 'awaits', 'running', 'imperative', 'past'],
 };
 
+const originByField: ReadonlyMap<string, Origin> = new Map(
+  Object.entries(origins).flatMap(([origin, fields]) =>
+    fields.map((field) => [field, origin as Origin] as const),
+  ),
+);
+
 /** The origin of a field's text, which decides how secrets are detected in it. Fields that are not listed hold names. */
 export function originOf(field: string): Origin {
-  const found = Object.entries(origins).find(([, fields]) => fields.includes(field));
-  return (found?.[0] as Origin | undefined) ?? 'name';
+  return originByField.get(field) ?? 'name';
 }
 
 /** One event as emitted, before it is stamped. */

@@ -188,10 +188,13 @@ const correctionName = (name: string): string => `${name} (correction)`;
 
 /** The queries of a step, plus the queries of their corrections. */
 export function withCorrections(queries: AnyQueries): AnyQueries {
-  const more = Object.entries(queries).flatMap(([name, asked]) =>
-    asked.of === 'control' && asked.correction ? [[correctionName(name), asked.correction.question]] : [],
-  );
-  return more.length === 0 ? queries : { ...queries, ...Object.fromEntries(more) };
+  let all = queries;
+  for (const name in queries) {
+    const asked = queries[name];
+    if (asked?.of === 'control' && asked.correction)
+      all = { ...all, [correctionName(name)]: asked.correction.question as EachQuery<unknown> };
+  }
+  return all;
 }
 
 /** Applies the corrections to the results of `withCorrections`. */

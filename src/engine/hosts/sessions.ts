@@ -24,7 +24,8 @@ export interface OpenConnection {
 export class Sessions {
   readonly clock = new ActionClock();
   readonly #predictions = new Map<string, PredictedFacts>();
-  readonly #sessions = new Map<string, HostSession>();
+  /** By host, then by the user that they become. */
+  readonly #sessions = new Map<string, Map<string, HostSession>>();
   /** The same sessions by the `become` of a task, because they are looked up for every query. */
   readonly #byBecome = new Map<TaskBecome | undefined, Map<string, HostSession>>();
   readonly #connections = new Map<string, Promise<Connection>>();
@@ -48,19 +49,19 @@ export class Sessions {
 
   #create(host: Host['name'], task: TaskBecome | undefined): HostSession {
     const become = this.#open.becomeOf(host, task);
-    const identity = `${host}\0${become?.method ?? ''}\0${become?.user ?? ''}`;
-    const known = this.#sessions.get(identity);
+    const identity = `${become?.method ?? ''}\0${become?.user ?? ''}`;
+    const ofHost = kept(this.#sessions, host, () => new Map());
+    const known = ofHost.get(identity);
     if (known !== undefined) return known;
     const session = new HostSession(host, {
       open: () => this.connect(host),
       tryAgain: () => void this.#unreached.delete(host),
       become,
-      siblings: (): readonly HostSession[] =>
-        [...this.#sessions.values()].filter((other) => other.host === host && other !== session),
+      siblings: (): readonly HostSession[] => [...ofHost.values()].filter((other) => other !== session),
       clock: this.clock,
       onLost: (reason) => this.#emit({ kind: 'host-lost', host, reason }),
     });
-    this.#sessions.set(identity, session);
+    ofHost.set(identity, session);
     return session;
   }
 
@@ -95,15 +96,16 @@ export class Sessions {
   }
 
   roundTripsOf(host: string): number {
-    return [...this.#sessions.values()].reduce(
-      (sum, session) => sum + (session.host === host ? session.roundTrips : 0),
+    return [...(this.#sessions.get(host)?.values() ?? [])].reduce(
+      (sum, { roundTrips }) => sum + roundTrips,
       0,
     );
   }
 
   forgetAll(): void {
     this.#unreached.clear();
-    for (const session of this.#sessions.values()) session.facts.forget('everything');
+    for (const ofHost of this.#sessions.values())
+      for (const session of ofHost.values()) session.facts.forget('everything');
   }
 
   predictionsOf(host: string): PredictedFacts {
@@ -112,11 +114,13 @@ export class Sessions {
 
   /** Discards the predictions that `act` makes on any host. Facts that it queries stay cached. */
   async discardingPredictions<Result>(act: () => Promise<Result>): Promise<Result> {
-    const before = new Map([...this.#predictions.values()].map((one) => [one, one.checkpoint()]));
+    const predicted = (): PredictedFacts[] => [...this.#predictions.values()].filter((one) => !one.isEmpty);
+    const restorers = predicted().map((one) => one.checkpoint());
     try {
       return await act();
     } finally {
-      for (const one of this.#predictions.values()) (before.get(one) ?? (() => one.clear()))();
+      for (const one of predicted()) one.clear();
+      for (const restore of restorers) restore();
     }
   }
 

@@ -1,12 +1,13 @@
-import { oncePer } from '../../core/once-per.ts';
+import { isDict } from '../../core/dict.ts';
+import { kept, oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
 import { Secret, secretsIn } from '../../core/secret.ts';
-import { withFloats } from '../../core/whole-float.ts';
+import { holdsFloats, withFloats } from '../../core/whole-float.ts';
 import { ask, type Queries, withCorrections } from '../fact.ts';
 import type { Fleet, Host, Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
-import type { HostView } from '../step.ts';
+import type { AnyStep, HostView } from '../step.ts';
 import { type PathFact, pathFacts } from './host-paths.ts';
 import type { LoopItem } from './loop.ts';
 
@@ -52,8 +53,7 @@ export function prepare(
   const vars = step.takesWritten ? (scope.asWritten?.() ?? scope) : scope;
   const templated = vars.template(written, where);
   const given = keepsFloats.has(step.name) ? withFloats(templated) : templated;
-  const secrets = secretsIn(given);
-  const args = context.checkArgs(step, given, where);
+  const { args, secrets } = checked(context, named.task, given);
   const { fleet, decrypt } = context;
   const view: HostView = {
     name: host.name,
@@ -66,7 +66,10 @@ export function prepare(
   };
   const forPaths = pathFacts(step, args);
   return {
-    ...named,
+    task: named.task,
+    name: named.name,
+    item: named.item,
+    startedAt: named.startedAt,
     secrets,
     args,
     view,
@@ -79,6 +82,42 @@ export function prepare(
     attempt,
     loopItem,
   };
+}
+
+interface CheckedArguments {
+  readonly args: unknown;
+  readonly secrets: readonly Secret[];
+}
+
+/** By run and step. */
+const checkedByText = oncePer((_checkArgs: RunContext['checkArgs']) =>
+  oncePer((_step: AnyStep) => new Map<string, CheckedArguments>()),
+);
+
+/** The number of different arguments of a step that are remembered. */
+const maxRemembered = 200;
+
+/** Checks arguments. Most hosts have the same few plain values, which are checked once. A custom step might modify them. */
+function checked(
+  { checkArgs }: Pick<RunContext, 'checkArgs'>,
+  { step, where }: Task,
+  given: unknown,
+): CheckedArguments {
+  const check = (): CheckedArguments => ({ args: checkArgs(step, given, where), secrets: secretsIn(given) });
+  if (step.takesWritten || !isPlain(given)) return check();
+  const known = checkedByText(checkArgs)(step);
+  if (known.size >= maxRemembered) known.clear();
+  return kept(known, JSON.stringify(given ?? null), check);
+}
+
+/** Whether JSON tells these arguments from all others, and is short. */
+function isPlain(given: unknown): boolean {
+  if (given === undefined || given === null) return true;
+  const isScalar = (value: unknown): boolean =>
+    typeof value === 'string'
+      ? value.length <= 200
+      : typeof value === 'boolean' || Number.isSafeInteger(value);
+  return isDict(given) && !holdsFloats(given) && Object.values(given).every(isScalar);
 }
 
 /** A prepared task with the arguments in which its paths are absolute. */
