@@ -6,10 +6,11 @@ import type { ActionClock } from './facts/action-clock.ts';
 import type { PredictedFacts } from './facts/predicted-facts.ts';
 import type { ControlFacts } from './hosts/control-facts.ts';
 import type { HostSession } from './hosts/host-session.ts';
-import type { Task, TaskBecome } from './play.ts';
+import type { Play, Task, TaskBecome } from './play.ts';
 import type { Intent } from './rolling/waves.ts';
 import type { RunOptions } from './run-options.ts';
 import type { Barrier } from './tasks/barrier.ts';
+import type { HostvarsWatch } from './tasks/hostvars-watch.ts';
 
 /** The value for `register`: plain data, including `changed` and `failed`. */
 export type TaskResult = Record<string, unknown>;
@@ -24,6 +25,8 @@ export interface HostState {
   readonly variables: Record<string, unknown>;
   /** Names of results that are unknown, because check mode does not make their change. */
   readonly awaited: Set<string>;
+  /** Grows with each change of `facts`, `included` or `variables`: see `variablesChanged`. */
+  revision: number;
   failed?: FleetError;
   readonly counts: { unchanged: number; changed: number; skipped: number; failed: number; ignored: number };
 }
@@ -34,8 +37,15 @@ export function newHostState(): HostState {
     included: {},
     variables: {},
     awaited: new Set(),
+    revision: 0,
     counts: { unchanged: 0, changed: 0, skipped: 0, failed: 0, ignored: 0 },
   };
+}
+
+/** Must follow every change of a host's variables, so that values that were rendered before it are not used again. */
+export function variablesChanged({ stateOf, hostvars }: RunContext, host: string): void {
+  stateOf(host).revision += 1;
+  hostvars.changed(host);
 }
 
 /** State shared by all hosts of a run. */
@@ -61,8 +71,11 @@ export interface RunContext
   /** The session with a host, as the user that the task asks for. */
   readonly sessionOf: (host: string, become: TaskBecome | undefined) => HostSession;
   readonly stateOf: (host: string) => HostState;
-  /** Without the hosts that take no part in the run. */
-  readonly knownStates: () => ReadonlyMap<string, HostState>;
+  /** `undefined` for a host that takes no part in the run. */
+  readonly knownStateOf: (host: string) => HostState | undefined;
+  /** The hosts that take part in the run. */
+  readonly knownHosts: () => Iterable<string>;
+  readonly hostvars: HostvarsWatch;
   readonly control: ControlFacts;
   /** Takes the lock of a host before the first change to it. @throws FleetError LOCKED */
   readonly beforeChange: (session: HostSession) => Promise<void>;
@@ -98,4 +111,6 @@ export interface BatchShared {
   fatal: boolean;
   /** Hosts of the batch that failed so far. */
   failures: number;
+  /** From `playVariables`, with the number of failures at that time. */
+  latest?: { readonly failures: number; readonly variables: Play['vars'] };
 }

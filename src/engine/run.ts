@@ -18,6 +18,7 @@ import { hostCounts, type RunResult, resultOf } from './run-result.ts';
 import { runBatch } from './tasks/batch-run.ts';
 import { batchesOf, endsTheRun } from './tasks/batches.ts';
 import { mayChange } from './tasks/entries.ts';
+import { HostvarsWatch } from './tasks/hostvars-watch.ts';
 
 /** Hosts worked on at the same time unless `--forks` says otherwise. ssh/ has a separate limit on connections. */
 const defaultForks = 100;
@@ -174,7 +175,9 @@ export class Run {
       },
       sessionOf: (host, become) => this.#sessions.of(host, become),
       stateOf: (host) => kept(states, host, newHostState),
-      knownStates: () => states,
+      knownStateOf: (host) => states.get(host),
+      knownHosts: () => states.keys(),
+      hostvars: new HostvarsWatch(),
       control: this.#control,
       signal,
       beforeChange: (session) => this.#locks.acquire(session),

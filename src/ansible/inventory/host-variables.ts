@@ -13,6 +13,7 @@ import { quotable, withSecretPlaces } from '../jinja/secretly.ts';
 import { renderFile, renderTemplate, testExpression } from '../jinja/template.ts';
 import { TemplateFile } from '../jinja/template-file.ts';
 import { isRenderedEmpty, isTemplate } from '../jinja/template-text.ts';
+import { drawCount } from '../jinja/unrepeatable.ts';
 import { LazyMap, toPlainNumber } from '../jinja/value.ts';
 import { fileAccesses } from './control-machine.ts';
 import { deepFreeze } from './deep-freeze.ts';
@@ -63,6 +64,7 @@ export class HostVariables implements Variables {
   readonly #scope: TemplateScope;
   /** The variables whose templates produced a whole float such as `1.0`. */
   readonly #floats = new Set<string>();
+  #hasReadOutside = false;
   #names: readonly string[] | undefined;
   #asWritten: HostVariables | undefined;
 
@@ -206,6 +208,10 @@ export class HostVariables implements Variables {
     return this.#asWritten;
   }
 
+  hasReadOutside(): boolean {
+    return this.#hasReadOutside || this.#asWritten?.hasReadOutside() === true;
+  }
+
   /** Wraps sensitive parts of a value in Secrets, by their names and positions. */
   #marked(name: string, value: unknown): unknown {
     return this.isAsWritten ? withBigintsAsStrings(value) : withSecretPlaces(name, value);
@@ -300,7 +306,7 @@ export class HostVariables implements Variables {
     if (loop >= 0)
       throw this.#loopError([...pendingVariables.slice(loop).map((one) => one.name), name], written);
     pendingVariables.push({ layers: this, name });
-    const accesses = fileAccesses();
+    const [accesses, draws] = [fileAccesses(), drawCount()];
     try {
       const templated = this.#template(this.#marked(name, asTyped(written)));
       if (templated instanceof WholeFloat) this.#floats.add(name);
@@ -316,6 +322,7 @@ export class HostVariables implements Variables {
       throw problem;
     } finally {
       pendingVariables.pop();
+      if (accesses !== fileAccesses() || draws !== drawCount()) this.#hasReadOutside = true;
     }
   }
 
@@ -363,7 +370,12 @@ function asTyped({ value, isWholeFloat }: WrittenValue): unknown {
 }
 
 function lastOf(layers: readonly VarLayer[], name: string): WrittenValue | undefined {
-  return layers.findLast((layer) => layer.has(name))?.get(name);
+  // The most frequent call of a run, so it allocates nothing.
+  for (let index = layers.length - 1; index >= 0; index -= 1) {
+    const written = layers[index]?.get(name);
+    if (written !== undefined) return written;
+  }
+  return undefined;
 }
 
 /** `vars` and the values of `hostvars`: a dict that templates a variable when it is read. */

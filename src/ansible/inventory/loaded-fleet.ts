@@ -50,6 +50,7 @@ export class LoadedFleet implements Fleet {
   readonly groups: ReadonlyMap<string, LoadedGroup>;
   readonly vars: HostVariables;
   readonly warnings: readonly FleetError[];
+  readonly #hostNames: readonly string[];
   readonly #selections = new Map<string, readonly Host[]>();
 
   /** The draft must be reconciled, and must not change afterwards. */
@@ -63,6 +64,7 @@ export class LoadedFleet implements Fleet {
     this.hosts = new Map(
       (all?.allHosts() ?? []).map((host) => [host.name, new LoadedHost(host, parts, shared)]),
     );
+    this.#hostNames = Object.freeze([...this.hosts.keys()]);
     this.vars = new HostVariables(shared, undefined, [], parts.extra);
     Object.freeze(this);
   }
@@ -72,7 +74,7 @@ export class LoadedFleet implements Fleet {
   }
 
   hostvars(variablesOf: (host: string) => Variables | undefined): HostVarsMap {
-    return new HostVarsMap([...this.hosts.keys()], variablesOf);
+    return new HostVarsMap(this.#hostNames, variablesOf);
   }
 
   /** The inventory directories, whose group_vars and host_vars are read. */

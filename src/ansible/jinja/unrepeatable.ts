@@ -6,6 +6,11 @@ export function unrepeatable<Value>(value: Value): Value {
   return value;
 }
 
+/** Counts such values. */
+export function drawCount(): number {
+  return draws;
+}
+
 /** Runs a rendering, and reports whether a second one is certain to give the same result. */
 export function withRepeatability<Result>(render: () => Result): {
   readonly result: Result;

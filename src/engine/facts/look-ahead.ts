@@ -1,16 +1,19 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { kept } from '../../core/once-per.ts';
-import { type ControlFact, type Fact, factAsked, hostsAsked } from '../fact.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { kept, oncePer } from '../../core/once-per.ts';
+import { type ControlFact, type EachQuery, type Fact, factAsked, hostsAsked } from '../fact.ts';
 import type { Host, Variables } from '../fleet.ts';
 import type { HostSession } from '../hosts/host-session.ts';
-import type { Entry, Play, Task } from '../play.ts';
+import type { DynamicInclude, Entry, Play, Task, TaskBecome } from '../play.ts';
 import type { WaveSource } from '../rolling/waves.ts';
 import type { RunContext } from '../run-context.ts';
 import { withVars } from '../tasks/entries.ts';
 import { passesOf } from '../tasks/loop.ts';
 import { prepare } from '../tasks/prepare.ts';
-import { playScope, playVariables, taskScope } from '../tasks/scope.ts';
+import { playVariables, TaskScopes, taskScope } from '../tasks/scope.ts';
 import { firstUnmet, provisionalTask } from '../tasks/task-keywords.ts';
+
+type ScopeOf = (entry: Task | DynamicInclude) => Variables;
 
 /** Queries to run before the first task. */
 export type QueryGroup =
@@ -40,6 +43,8 @@ export async function* lookAhead(
   const control = new Map<string, ControlFact<unknown>>();
   /** Whether the first task that needs a host waits for it. */
   const awaited = new Map<string, boolean>();
+  /** Queries on several hosts that were added already. A step may give all hosts the same one. */
+  const added = new WeakMap<EachQuery<unknown>, TaskBecome | undefined>();
   const add = (session: HostSession, fact: Fact<unknown>): void => {
     const keys = kept(known, session, () => new Set());
     if (keys.has(fact.key)) return;
@@ -60,35 +65,40 @@ export async function* lookAhead(
       );
     // Unlike `Decider`, this allocates no object per query and host: some steps query all hosts from every host.
     for (const asked of Object.values(stepQueries)) {
-      if (asked.of === 'control') control.set(asked.fact.key, asked.fact);
-      else
-        for (const name of hostsAsked(asked, host.name))
-          add(context.sessionOf(name, task.become), factAsked(asked, name));
+      if (asked.of === 'control') {
+        control.set(asked.fact.key, asked.fact);
+        continue;
+      }
+      if (asked.of === 'each' && added.has(asked) && added.get(asked) === task.become) continue;
+      for (const name of hostsAsked(asked, host.name))
+        add(context.sessionOf(name, task.become), factAsked(asked, name));
+      if (asked.of === 'each') added.set(asked, task.become);
     }
   };
-  const walk = (entry: Entry, play: Play, host: Host, base: Variables): void => {
+  const walk = (entry: Entry, play: Play, host: Host, scopeOf: ScopeOf): void => {
     if (entry.kind === 'block') {
-      for (const inner of [...entry.tasks, ...entry.always]) walk(inner, play, host, base);
+      for (const inner of [...entry.tasks, ...entry.always]) walk(inner, play, host, scopeOf);
       return;
     }
     ignoringErrors(() => {
-      const scope = taskScope(context, base, play.defaults, host, entry);
-      for (const pass of passesOf(entry, scope)) {
+      for (const pass of passesOf(entry, scopeOf(entry))) {
         ignoringErrors(() => {
           if (entry.kind === 'task') {
             // The first host runs it for all; if that one fails, the next host queries when its turn comes.
             if (!entry.runOnce || play.hosts[0]?.name === host.name) want(entry, host, pass);
           } else if (firstUnmet(entry.when, pass) === undefined) {
-            for (const inner of entry.load(pass)) walk(withVars(inner, entry.vars), play, host, pass);
+            const inside: ScopeOf = (inner) => taskScope(context, pass, play.defaults, host, inner);
+            for (const inner of entry.load(pass)) walk(withVars(inner, entry.vars), play, host, inside);
           }
         });
       }
     });
   };
+  const variablesOf = oncePer((play: Play) => playVariables(context, play, play.hosts));
   const ofPlays = plays.map((play) => ({
     play,
     names: new Set(play.hosts.map(({ name }) => name)),
-    variables: playVariables(context, play, play.hosts),
+    alike: plays.find((other) => haveSameVariables(other, play)) ?? play,
   }));
   for (const play of plays) {
     if (play.strategy !== 'rolling') continue;
@@ -98,12 +108,11 @@ export async function* lookAhead(
   const hosts = [...new Map(plays.flatMap((play) => play.hosts.map((host) => [host.name, host]))).values()];
   const isLeader = ({ name }: Host): boolean => leaders.includes(name);
   for (const host of [...hosts.filter((each) => !isLeader(each)), ...hosts.filter(isLeader)]) {
-    for (const { play, names, variables } of ofPlays) {
+    const scopesOf = oncePer((play: Play) => new TaskScopes(context, play, host));
+    for (const { play, names, alike } of ofPlays) {
       if (!names.has(host.name)) continue;
-      ignoringErrors(() => {
-        const base = playScope(context, play, host, variables);
-        for (const entry of play.tasks) walk(entry, play, host, base);
-      });
+      const scopeOf: ScopeOf = (task) => scopesOf(alike).of(task, variablesOf(alike));
+      for (const entry of play.tasks) walk(entry, play, host, scopeOf);
     }
     if (!isLeader(host)) {
       for (const [session, facts] of waiting) {
@@ -117,6 +126,17 @@ export async function* lookAhead(
   yield { of: 'control', facts: [...control.values()] };
   for (const [session, facts] of waiting)
     yield { of: 'host', session, facts, isAwaited: awaited.get(session.host) === true };
+}
+
+/** Except for `ansible_play_name`. A task whose queries depend on that asks them when its turn comes. */
+function haveSameVariables(one: Play, other: Play): boolean {
+  return (
+    one.fleet === other.fleet &&
+    one.varsFiles === other.varsFiles &&
+    one.hosts.length === other.hosts.length &&
+    one.hosts.every((host, index) => host === other.hosts[index]) &&
+    isDeepStrictEqual([one.vars, one.defaults], [other.vars, other.defaults])
+  );
 }
 
 function ignoringErrors(attempt: () => void): void {

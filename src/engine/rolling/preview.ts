@@ -2,7 +2,7 @@ import type { Event } from '../event.ts';
 import type { Host } from '../fleet.ts';
 import type { Sessions } from '../hosts/sessions.ts';
 import type { Play } from '../play.ts';
-import { type HostState, newHostState, type RunContext } from '../run-context.ts';
+import { type HostState, newHostState, type RunContext, variablesChanged } from '../run-context.ts';
 import { newShared } from '../tasks/batch-run.ts';
 import { HostRun } from '../tasks/host-run.ts';
 import type { Intent, PreviewedHost } from './waves.ts';
@@ -36,7 +36,7 @@ export async function preview(
     confirmTask: undefined,
     emit: (event) => void events.push(event),
     stateOf: (name) => (name === host.name ? state : context.stateOf(name)),
-    knownStates: () => new Map([...context.knownStates(), [host.name, state]]),
+    knownStateOf: (name) => (name === host.name ? state : context.knownStateOf(name)),
     onIntent: (intent) => void intents.push(intent),
   };
   await sessions.discardingPredictions(() => new HostRun(trial, play, host, [host], newShared([])).run());
@@ -54,6 +54,7 @@ export function replay(context: RunContext, { host, events, state }: Preview): v
   Object.assign(real.variables, state.variables);
   Object.assign(real.included, state.included);
   real.facts = state.facts;
+  variablesChanged(context, host.name);
   for (const name of Object.keys(real.counts) as (keyof HostState['counts'])[])
     real.counts[name] += state.counts[name];
   if (state.failed !== undefined) real.failed = state.failed;

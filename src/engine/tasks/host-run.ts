@@ -2,7 +2,7 @@ import { interrupted } from '../actions/wait.ts';
 import type { Host, Variables } from '../fleet.ts';
 import { asHostError, isUnreachable } from '../hosts/host-error.ts';
 import type { Block, DynamicInclude, Entry, Play, RoleRun, RoleVariables, Task } from '../play.ts';
-import type { BatchShared, HostState, RunContext } from '../run-context.ts';
+import { type BatchShared, type HostState, type RunContext, variablesChanged } from '../run-context.ts';
 import { actsElsewhere, mayBeFatal, meets, needsBarrier, type Position } from './barrier.ts';
 import { endsTheRun } from './batches.ts';
 import { withVars } from './entries.ts';
@@ -11,7 +11,7 @@ import { Handlers } from './handlers.ts';
 import { HostTasks } from './host-tasks.ts';
 import { includedPasses } from './loop.ts';
 import { templatedName } from './prepare.ts';
-import { playScope, playVariables, taskScope } from './scope.ts';
+import { nonePublished, playVariables, TaskScopes } from './scope.ts';
 import { SharedTasks } from './shared-tasks.ts';
 import { firstUnmet, provisionalTask } from './task-keywords.ts';
 import { readsAny, readsFiles, readsOthers } from './task-reads.ts';
@@ -27,17 +27,8 @@ const moment = { before: -2, during: -1, after: Number.MAX_SAFE_INTEGER } as con
 
 /** Runs a play on one host: blocks, includes, handlers and `meta`. */
 export class HostRun {
-  /** The play's variables on this host, with the facts and the number of failed hosts at the time they were computed. */
-  #latest:
-    | {
-        readonly facts: HostState['facts'];
-        readonly failures: number;
-        readonly variables: Play['vars'];
-        readonly scope: Variables;
-      }
-    | undefined;
   /** From roles that were included with `public`. */
-  #published: RoleVariables = { vars: {}, defaults: {} };
+  #published = nonePublished;
   /** After `meta: end_host`. */
   #isDone = false;
   /** In an `always`, or in forced handlers. */
@@ -47,6 +38,7 @@ export class HostRun {
   /** The number of blocks with a `rescue` around the current task. */
   #rescueDepth = 0;
   readonly #state: HostState;
+  readonly #scopes: TaskScopes;
   readonly #tasks: HostTasks;
   readonly #sharedTasks: SharedTasks;
   readonly #handlers: Handlers;
@@ -60,6 +52,7 @@ export class HostRun {
     private readonly shared: BatchShared,
   ) {
     this.#state = context.stateOf(host.name);
+    this.#scopes = new TaskScopes(context, play, host);
     this.#handlers = new Handlers(play.handlers, (handler) => this.#scopeOf(handler));
     this.#tasks = new HostTasks(
       context,
@@ -76,30 +69,13 @@ export class HostRun {
   }
 
   #scopeOf(task: Task | DynamicInclude): Variables {
-    const { facts } = this.#state;
-    const { failures } = this.shared;
-    // A task may have changed the files of `vars_files`.
-    if (
-      this.#latest?.facts !== facts ||
-      this.#latest.failures !== failures ||
-      this.play.varsFiles !== undefined
-    ) {
-      const variables =
-        this.#latest?.failures === failures
-          ? this.#latest.variables
-          : playVariables(this.context, this.play, this.batch);
-      this.#latest = {
-        facts,
-        failures,
-        variables,
-        scope: playScope(this.context, this.play, this.host, variables),
-      };
-    }
-    const { vars, defaults } = this.#published;
-    const base = this.#latest.scope.with(
-      this.#isPreviewRescue ? { ...vars, ansible_check_mode: true } : vars,
-    );
-    return taskScope(this.context, base, { ...this.play.defaults, ...defaults }, this.host, task);
+    const { context, play, batch, shared } = this;
+    if (shared.latest?.failures !== shared.failures)
+      shared.latest = { failures: shared.failures, variables: playVariables(context, play, batch) };
+    const published = this.#isPreviewRescue
+      ? { ...this.#published, vars: { ...this.#published.vars, ansible_check_mode: true } }
+      : this.#published;
+    return this.#scopes.of(task, shared.latest.variables, published);
   }
 
   /** Runs the tasks, then the handlers that they notified. A failure is reported and kept in the host's state. */
@@ -242,8 +218,9 @@ export class HostRun {
 
   /** As in Ansible, the variables about a failure are set only if a `rescue` follows. */
   #setFailureVariables(thrown: unknown): void {
-    if (thrown instanceof TaskFailed && this.#rescueDepth > 0)
-      Object.assign(this.#state.variables, failureVariables(thrown, this.#scopeOf(thrown.task)));
+    if (!(thrown instanceof TaskFailed) || this.#rescueDepth === 0) return;
+    Object.assign(this.#state.variables, failureVariables(thrown, this.#scopeOf(thrown.task)));
+    variablesChanged(this.context, this.host.name);
   }
 
   async #rescue(entries: readonly Entry[], at: Position, failed: unknown): Promise<void> {
@@ -383,7 +360,8 @@ export class HostRun {
   /** The names of pending results: this host's and, for a task that reads `hostvars`, those of all hosts. */
   #pendingResults(task: Task | DynamicInclude, scope: Variables): ReadonlySet<string> {
     if (!readsOthers(task, scope)) return this.#state.awaited;
-    return new Set([...this.context.knownStates().values()].flatMap(({ awaited }) => [...awaited]));
+    const { knownHosts, stateOf } = this.context;
+    return new Set([...knownHosts()].flatMap((host) => [...stateOf(host).awaited]));
   }
 
   async #meta(task: Task, scope: Variables, at: Position): Promise<void> {
@@ -413,6 +391,7 @@ export class HostRun {
         return this.context.sessionOf(this.host.name, task.become).disconnect();
       case 'clear_facts':
         this.#state.facts = {};
+        variablesChanged(this.context, this.host.name);
     }
   }
 }

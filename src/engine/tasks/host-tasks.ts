@@ -54,7 +54,7 @@ export class HostTasks {
   ) {
     const state = context.stateOf(host.name);
     this.report = new TaskReport(context, play, host.name, state);
-    this.registered = new Registered(context, state);
+    this.registered = new Registered(context, host.name);
     this.#conclusions = new Conclusions(context, play, host.name, this.report, this.registered, callbacks);
     this.#decider = new Decider(context, host);
     const applier = new Applier(context, host.name, this.#decider, this.report, forks);

@@ -1,14 +1,18 @@
 import { asData } from '../as-data.ts';
 import type { Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
-import type { HostState, RunContext, TaskResult } from '../run-context.ts';
+import { type HostState, type RunContext, type TaskResult, variablesChanged } from '../run-context.ts';
 
 /** Stores the registered results and facts of a host for its later tasks. */
 export class Registered {
+  private readonly state: HostState;
+
   constructor(
     private readonly context: RunContext,
-    private readonly state: HostState,
-  ) {}
+    private readonly host: string,
+  ) {
+    this.state = context.stateOf(host);
+  }
 
   /** Marks the result as pending until the change is made, which never happens in check mode. */
   expect({ register, step, args }: Task): void {
@@ -33,7 +37,9 @@ export class Registered {
   }
 
   set({ register }: Task, result: TaskResult): void {
-    if (register !== undefined) this.state.variables[register] = asData(result);
+    if (register === undefined) return;
+    this.state.variables[register] = asData(result);
+    variablesChanged(this.context, this.host);
   }
 
   /** @returns whether the result had facts */
@@ -43,10 +49,11 @@ export class Registered {
     scope: Variables,
   ): boolean {
     if (facts === null || typeof facts !== 'object') return false;
-    const state =
+    const host =
       task.delegateFacts === true && task.delegateTo !== undefined
-        ? this.context.stateOf(String(scope.template(task.delegateTo, task.where)))
-        : this.state;
+        ? String(scope.template(task.delegateTo, task.where))
+        : this.host;
+    const state = this.context.stateOf(host);
     // Only values from a variables file are templates. All others came from a host, or are already rendered.
     if (task.step.name === 'include_vars') Object.assign(state.included, facts);
     else if (task.step.name === 'set_fact') Object.assign(state.variables, asData(facts));
@@ -55,6 +62,7 @@ export class Registered {
       const known = state.facts.ansible_facts as object | undefined;
       state.facts = { ...state.facts, ...asData(facts), ansible_facts: { ...known, ...asData(facts) } };
     }
+    variablesChanged(this.context, host);
     return true;
   }
 }

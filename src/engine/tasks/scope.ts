@@ -1,7 +1,56 @@
 import { kept, oncePer } from '../../core/once-per.ts';
 import type { Fleet, Host, Variables } from '../fleet.ts';
-import type { Play, Task } from '../play.ts';
+import type { Play, RoleVariables, Task } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
+
+type Named = Readonly<Record<string, unknown>>;
+
+/** The variables that a task, or the blocks and roles around it, bring along. */
+type TaskVariables = Pick<Task, 'vars' | 'defaults' | 'params' | 'loopVars'>;
+
+export const nonePublished: RoleVariables = { vars: {}, defaults: {} };
+
+/**
+ * The variables that the tasks of a play see on one host. A scope remembers the values that it has rendered, and steps remember what
+ * they derive from it. So consecutive tasks share a scope, as long as nothing has changed that its values could depend on.
+ */
+export class TaskScopes {
+  #last: { readonly inputs: readonly unknown[]; readonly scope: Variables } | undefined;
+
+  constructor(
+    private readonly context: RunContext,
+    private readonly play: Play,
+    private readonly host: Host,
+  ) {}
+
+  /**
+   * @param variables from `playVariables`
+   * @param published by roles that were included with `public`
+   */
+  of(task: TaskVariables, variables: Named, published = nonePublished): Variables {
+    const { context, play, host } = this;
+    const inputs = [
+      variables,
+      published,
+      context.stateOf(host.name).revision,
+      context.hostvars.revision,
+      ...[task.vars, task.defaults, task.params, task.loopVars].map(unlessEmpty),
+    ];
+    const last = this.#last;
+    // A task may have changed the files of `vars_files`.
+    const isKept = last !== undefined && play.varsFiles === undefined && !last.scope.hasReadOutside?.();
+    if (isKept && last.inputs.every((one, index) => one === inputs[index])) return last.scope;
+    const base = playScope(context, play, host, variables).with(published.vars);
+    const scope = taskScope(context, base, { ...play.defaults, ...published.defaults }, host, task);
+    this.#last = { inputs, scope };
+    return scope;
+  }
+}
+
+function unlessEmpty(named: Named | undefined): Named | undefined {
+  for (const _name in named) return named;
+  return undefined;
+}
 
 /**
  * The variables that a task of a host sees, in Ansible's order: role defaults, inventory, facts, play, task, included
@@ -12,7 +61,7 @@ export function taskScope(
   base: Variables,
   defaults: Play['defaults'],
   host: Host,
-  task: Pick<Task, 'vars' | 'defaults' | 'params' | 'loopVars'>,
+  task: TaskVariables,
 ): Variables {
   const { included, variables } = context.stateOf(host.name);
   // The defaults of the task's role override those of other roles.
@@ -27,7 +76,8 @@ const hostvarsByFleet = oncePer((_context: RunContext) => new Map<Fleet, unknown
 function hostvarsOf(context: RunContext, fleet: Fleet): unknown {
   return kept(hostvarsByFleet(context), fleet, () =>
     fleet.hostvars((name) => {
-      const found = context.knownStates().get(name);
+      context.hostvars.read(name);
+      const found = context.knownStateOf(name);
       const vars = fleet.hosts.get(name)?.vars ?? (found === undefined ? undefined : fleet.vars);
       return vars && withFacts(vars, { ...found?.facts, ...found?.included, ...found?.variables });
     }),
@@ -35,31 +85,29 @@ function hostvarsOf(context: RunContext, fleet: Fleet): unknown {
 }
 
 /** As in Ansible, `ansible_facts` exists before facts were gathered. */
-function withFacts(vars: Variables, found: Readonly<Record<string, unknown>>): Variables {
+function withFacts(vars: Variables, found: Named): Variables {
   return vars.with(vars.has('ansible_facts') ? found : { ansible_facts: {}, ...found });
 }
 
 /** Adds variables with lower precedence. */
-function withDefaults(scope: Variables, defaults: Readonly<Record<string, unknown>>): Variables {
+function withDefaults(scope: Variables, defaults: Named): Variables {
   const missing = Object.entries(defaults).filter(([name]) => !scope.has(name));
   return missing.length === 0 ? scope : scope.with(Object.fromEntries(missing));
 }
 
+const namesOf = oncePer((hosts: readonly Host[]): readonly string[] => hosts.map(({ name }) => name));
+
 /** A play's variables, plus Ansible's magic variables about the play. */
-export function playVariables(
-  context: RunContext,
-  play: Play,
-  batch: readonly Host[],
-): Readonly<Record<string, unknown>> {
+export function playVariables(context: RunContext, play: Play, batch: readonly Host[]): Named {
   const [names, batchNames] = [play.hosts, batch].map((hosts) =>
-    hosts.map(({ name }) => name).filter((name) => context.stateOf(name).failed === undefined),
+    namesOf(hosts).filter((name) => context.stateOf(name).failed === undefined),
   );
   return {
     ...play.vars,
     hostvars: hostvarsOf(context, play.fleet ?? context.fleet),
     ansible_check_mode: context.checkMode,
     ansible_play_hosts: names,
-    ansible_play_hosts_all: play.hosts.map(({ name }) => name),
+    ansible_play_hosts_all: namesOf(play.hosts),
     ansible_play_batch: batchNames,
     ansible_play_name: play.name,
     // In Ansible this is the batch too, despite its name.
@@ -68,12 +116,7 @@ export function playVariables(
 }
 
 /** A play's variables on a host, with the facts of that host. */
-export function playScope(
-  context: RunContext,
-  play: Play,
-  host: Host,
-  variables: Readonly<Record<string, unknown>>,
-): Variables {
+function playScope(context: RunContext, play: Play, host: Host, variables: Named): Variables {
   const { facts } = context.stateOf(host.name);
   const scope = withFacts(host.vars, facts).with(variables);
   return play.varsFiles === undefined
