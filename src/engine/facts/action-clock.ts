@@ -14,6 +14,8 @@ export const controlNode = '';
  * its host, and all facts of other hosts that later tasks of that host read.
  */
 export class ActionClock {
+  /** Grows with each action, and whenever a fact is stored, forgotten or predicted. */
+  revision = 0;
   #now = 0;
   readonly #lastAction = new Map<string, number>();
   #lastBarrier = 0;
@@ -34,6 +36,7 @@ export class ActionClock {
    */
   acted(hosts: readonly string[], onlyFiles = false): void {
     this.#now += 1;
+    this.revision += 1;
     for (const host of hosts) this.#lastAction.set(host, this.#now);
     if (!onlyFiles) this.#lastBeyondFiles = this.#now;
   }
@@ -44,6 +47,11 @@ export class ActionClock {
    */
   barrier(): void {
     this.#lastBarrier = this.#now;
+  }
+
+  /** Whether no action has ended since the last barrier. Then the same facts are current for the tasks of all hosts. */
+  get isAtBarrier(): boolean {
+    return this.#lastBarrier === this.#now;
   }
 
   lastActionOn(host: string): number {

@@ -57,10 +57,12 @@ export class FactStore {
     known: Known,
     stamp: Stamp = this.clock.stamp(),
   ): void {
+    this.clock.revision += 1;
     this.#entries.set(key, { known, volatile, stamp, atMs: performance.now() });
   }
 
   forget(keys: readonly string[] | 'everything'): void {
+    this.clock.revision += 1;
     if (keys === 'everything') this.#entries.clear();
     else for (const key of keys) this.#entries.delete(key);
   }

@@ -11,6 +11,7 @@ import {
 import type { Known } from '../facts/fact-store.ts';
 import { type Guard, guardOf } from '../facts/guard.ts';
 import type { FactNames, PredictedFacts } from '../facts/predicted-facts.ts';
+import { sharedAnswer } from '../facts/shared-answers.ts';
 import type { Host } from '../fleet.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Task } from '../play.ts';
@@ -41,6 +42,12 @@ interface QueriedFact {
   readonly predictions: PredictedFacts | undefined;
 }
 
+/** The results of `sharedAnswer`, by the name of the query. */
+type SharedAnswers = ReadonlyMap<string, ReadonlyMap<string, unknown>>;
+
+const noneShared: SharedAnswers = new Map();
+const noFacts: ReadonlyMap<string, Known> = new Map();
+
 /** Plans the steps of one host: queries the facts that they need, on any host, and passes the results to `plan`. */
 export class Decider {
   readonly #queriedFacts = new WeakMap<ReadyTask, readonly QueriedFact[]>();
@@ -57,29 +64,54 @@ export class Decider {
     return this.context.sessionOf(host, task.become);
   }
 
-  #factsOf(ready: ReadyTask): readonly QueriedFact[] {
-    return kept(this.#queriedFacts, ready, () => {
-      const own = this.sessionFor(ready).host;
-      const isPlanned = isOnlyPlanned(this.context, ready.task);
-      return Object.entries(ready.stepQueries).flatMap(([queryName, asked]) => {
-        if (asked.of === 'control') return [];
-        return hostsAsked(asked, own).map((host) => ({
+  /** @param shared of these queries only the facts of the task's own host are listed */
+  #factsOf(ready: ReadyTask, shared = noneShared): readonly QueriedFact[] {
+    if (shared.size > 0) return this.#listFacts(ready, shared);
+    return kept(this.#queriedFacts, ready, () => this.#listFacts(ready, shared));
+  }
+
+  #listFacts(ready: ReadyTask, shared: SharedAnswers): readonly QueriedFact[] {
+    const { task, stepQueries } = ready;
+    const own = this.sessionFor(ready).host;
+    const isPlanned = isOnlyPlanned(this.context, task);
+    const facts: QueriedFact[] = [];
+    for (const [queryName, asked] of Object.entries(stepQueries)) {
+      if (asked.of === 'control') continue;
+      const values = shared.get(queryName);
+      const hosts = values === undefined ? hostsAsked(asked, own) : values.has(own) ? [own] : [];
+      for (const host of hosts)
+        facts.push({
           queryName,
           fact: factAsked(asked, host),
-          session: this.context.sessionOf(host, ready.task.become),
+          session: this.context.sessionOf(host, task.become),
           optional: asked.of === 'each',
-          isAlterable: !('isContext' in asked) && ready.task.step.alters?.includes(queryName) !== false,
+          isAlterable: !('isContext' in asked) && task.step.alters?.includes(queryName) !== false,
           isStable: 'isStable' in asked,
           predictions: isPlanned ? this.context.predictionsOf(host) : undefined,
-        }));
-      });
-    });
+        });
+    }
+    return facts;
+  }
+
+  #sharedAnswers({ task, stepQueries }: ReadyTask): SharedAnswers {
+    let shared: Map<string, ReadonlyMap<string, unknown>> | undefined;
+    for (const name in stepQueries) {
+      const asked = stepQueries[name];
+      const values = asked?.of === 'each' ? sharedAnswer(this.context, asked, task.become) : undefined;
+      if (values !== undefined) shared = (shared ?? new Map()).set(name, values);
+    }
+    return shared ?? noneShared;
+  }
+
+  /** Without the facts of other hosts that `sharedAnswer` has found to be current and not predicted. */
+  #unsharedFactsOf(ready: ReadyTask): readonly QueriedFact[] {
+    return this.#factsOf(ready, this.#sharedAnswers(ready));
   }
 
   /** The facts that a step queries on the host that it acts on. */
   ownFacts(ready: ReadyTask): readonly Fact<unknown>[] {
     const own = this.sessionFor(ready);
-    return this.#factsOf(ready).flatMap(({ session, fact }) => (session === own ? [fact] : []));
+    return this.#unsharedFactsOf(ready).flatMap(({ session, fact }) => (session === own ? [fact] : []));
   }
 
   /** The keys of the facts that a change declares as altered: those in `after` (without it, all of the step's facts), and in `touches`. */
@@ -92,7 +124,7 @@ export class Decider {
 
   /** Whether the step can decide without a round trip. */
   hasCurrentFacts(ready: ReadyTask): boolean {
-    return this.#factsOf(ready).every((asked) => this.#current(asked) !== undefined);
+    return this.#unsharedFactsOf(ready).every((asked) => this.#current(asked) !== undefined);
   }
 
   #current({ predictions, session, fact }: QueriedFact): Known | undefined {
@@ -115,20 +147,25 @@ export class Decider {
     const known = new Map<string, Map<string, Known>>();
     const knownOf = ({ host }: HostSession): Map<string, Known> => kept(known, host, () => new Map());
     const missing = new Map<HostSession, Fact<unknown>[]>(queries.length > 0 ? [[own, [...queries]]] : []);
-    for (const asked of this.#factsOf(ready)) {
+    const shared = observed === undefined ? this.#sharedAnswers(ready) : noneShared;
+    for (const asked of this.#factsOf(ready, shared)) {
       const { session, fact } = asked;
       const given = (session === own ? observed?.get(fact.key) : undefined) ?? this.#current(asked);
       if (given === undefined) kept(missing, session, () => []).push(fact);
       else knownOf(session).set(fact.key, given);
     }
+    const controlFacts = controlFactsOf(ready.stepQueries);
+    const decision = (control: ReadonlyMap<string, Known>): Decision =>
+      this.#decision(ready, control, (host, key) => known.get(host)?.get(key), shared);
+    if (missing.size === 0 && controlFacts.length === 0) return decision(noFacts);
     const [control] = await Promise.all([
-      this.context.control.ask(controlFactsOf(ready.stepQueries), this.host.name),
+      this.context.control.ask(controlFacts, this.host.name),
       ...[...missing].map(async ([session, facts]) => {
         for (const [key, answer] of await session.ask(facts, this.host.name))
           knownOf(session).set(key, answer);
       }),
     ]);
-    return this.#decision(ready, control, (host, key) => known.get(host)?.get(key));
+    return decision(control);
   }
 
   /** The step's decision on the last known facts; `undefined` if a fact was never queried, or if the step throws. */
@@ -152,10 +189,11 @@ export class Decider {
     ready: ReadyTask,
     control: ReadonlyMap<string, Known>,
     knownOf: (host: string, key: string) => Known | undefined,
+    shared = noneShared,
   ): Decision {
     const own = this.sessionFor(ready);
     const { stepQueries, task, args, view } = ready;
-    const answers = correctedAnswers(stepQueries, answersTo(stepQueries, control, own.host, knownOf));
+    const answers = correctedAnswers(stepQueries, answersTo(stepQueries, control, own.host, knownOf, shared));
     return {
       plan: task.step.plan(answers, args, view),
       guards: () => {
@@ -186,7 +224,7 @@ export class Decider {
 
   /** In check mode: whether one of the step's facts is only known once an earlier change has been made. */
   isUnpredictable(ready: ReadyTask): boolean {
-    return this.#factsOf(ready).some((asked) => this.#isUnpredictable(asked));
+    return this.#unsharedFactsOf(ready).some((asked) => this.#isUnpredictable(asked));
   }
 
   #isUnpredictable(asked: QueriedFact): boolean {
@@ -213,6 +251,7 @@ export class Decider {
   foresee(ready: ReadyTask, change: AnyChange | undefined): void {
     const own = this.sessionFor(ready);
     const after = change === undefined ? this.#outcomeOf(ready) : change.after;
+    this.context.clock.revision += 1;
     const all = this.#factsOf(ready).map((asked) => ({ ...asked, names: this.#namesOf(asked) }));
     const touches = change === undefined ? ready.task.step.mayTouch?.(ready.args) : change.touches;
     if (Array.isArray(touches))
@@ -274,6 +313,7 @@ function answersTo(
   control: ReadonlyMap<string, Known>,
   own: string,
   answerOf: (host: string, key: string) => Known | undefined,
+  shared = noneShared,
 ): Record<string, unknown> {
   const valueIn = (known: Known | undefined, key: string): unknown => {
     if (known === undefined)
@@ -289,6 +329,7 @@ function answersTo(
       const known = answerOf(own, key);
       return [name, known !== undefined && 'error' in known ? known.error : valueIn(known, key)];
     }
+    if (shared.has(name)) return [name, shared.get(name)];
     const byHost = asked.hosts.map((host): [string, unknown] => {
       const known = answerOf(host, factAsked(asked, host).key);
       return [host, known !== undefined && 'value' in known ? known.value : undefined];

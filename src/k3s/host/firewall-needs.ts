@@ -1,9 +1,10 @@
 import { isIP, isIPv6 } from 'node:net';
 import type { Content } from '../../ansible/facts/file.ts';
-import { oncePer } from '../../core/once-per.ts';
+import { kept, oncePer } from '../../core/once-per.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, viewOf } from '../../engine/step.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
+import type { Cluster } from '../inventory/cluster.ts';
 import { keptPort, listenPortOf, virtualAddresses } from '../node/api-address.ts';
 import { clusterCharts } from '../node/cluster-charts.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
@@ -33,6 +34,9 @@ export interface ResolvedOpening {
   readonly last: number;
 }
 
+/** By node; `undefined` for one that was not reached. */
+type ReportedAddresses = ReadonlyMap<string, readonly string[] | undefined>;
+
 /** The plan for one kind of firewall. */
 export type FirewallPart = Plan<never>;
 
@@ -44,7 +48,7 @@ export function firewallNeeds(
   node: K3sNodeView,
   host: HostView,
   apiClients: readonly string[] | undefined,
-  addresses: ReadonlyMap<string, readonly string[] | undefined>,
+  addresses: ReportedAddresses,
   ports: ReadonlyMap<string, Content | undefined> = new Map(),
 ): FirewallNeeds | { readonly because: string; readonly fix: string } {
   const clients = networksOf(apiClients ?? ['any']);
@@ -67,29 +71,16 @@ export function firewallNeeds(
         because: `${wrong} in cluster-cidr or service-cidr is not a valid CIDR`,
         fix: 'Write it like 10.42.0.0/16.',
       };
-  const unknown: string[] = [];
-  // Virtual IPs move between servers.
-  const virtual = new Set(virtualAddresses(node.cluster).map(normalAddresses));
-  const addressesOf = (hosts: readonly Host[]): readonly string[] =>
-    sorted(
-      hosts.flatMap((each) => {
-        const reported = addresses.get(each.name);
-        if (reported === undefined || reported.length === 0) unknown.push(each.name);
-        return [
-          ...(reported ?? []).filter((address) => !virtual.has(address)),
-          ...writtenAddresses(each, host.fleet),
-        ];
-      }),
-    );
+  const peers = kept(peersByCluster(addresses), node.cluster, () =>
+    peersOf(node.cluster, host.fleet, addresses),
+  );
   const bySource = {
     clients,
     // With externally managed servers, `api_endpoint` is the only other known address.
-    nodes: sorted([
-      ...addressesOf(node.cluster.nodes),
-      ...(first === undefined ? endpointAddress(node) : []),
-    ]),
-    servers: addressesOf(node.cluster.servers),
+    nodes: first === undefined ? sorted([...peers.nodes, ...endpointAddress(node)]) : peers.nodes,
+    servers: peers.servers,
   };
+  const hasVip = virtualAddresses(node.cluster).length > 0;
   const isOpenToAll = node.role === 'server' && clients.includes('any');
   const openings = openingsOf({
     role: node.role,
@@ -108,10 +99,33 @@ export function firewallNeeds(
       .map(({ from, ...opening }) => ({ ...opening, group: from, sources: bySource[from] }))
       // Nodes need no separate rule for a port that is open to all.
       .filter(({ what, group }) => !(isOpenToAll && what === 'API' && group === 'nodes')),
-    vrrp: node.role === 'server' && node.servers.length > 1 && virtual.size > 0 ? bySource.servers : [],
+    vrrp: node.role === 'server' && node.servers.length > 1 && hasVip ? bySource.servers : [],
     pods: pods as readonly string[],
     services: services as readonly string[],
-    unknown: [...new Set(unknown)].sort(),
+    unknown: peers.unknown,
+  };
+}
+
+/** The addresses of a cluster's nodes and servers, and the nodes that have reported none. */
+type Peers = Readonly<Record<'nodes' | 'servers' | 'unknown', readonly string[]>>;
+
+/** Calculated once, because every node has the same peers. */
+const peersByCluster = oncePer((_addresses: ReportedAddresses) => new WeakMap<Cluster, Peers>());
+
+function peersOf(cluster: Cluster, fleet: Fleet, addresses: ReportedAddresses): Peers {
+  // Virtual IPs move between servers.
+  const virtual = new Set(virtualAddresses(cluster).map(normalAddresses));
+  const addressesOf = (hosts: readonly Host[]): readonly string[] =>
+    sorted(
+      hosts.flatMap((each) => [
+        ...(addresses.get(each.name) ?? []).filter((address) => !virtual.has(address)),
+        ...writtenAddresses(each, fleet),
+      ]),
+    );
+  return {
+    nodes: addressesOf(cluster.nodes),
+    servers: addressesOf(cluster.servers),
+    unknown: sorted(cluster.nodes.map(({ name }) => name).filter((name) => !addresses.get(name)?.length)),
   };
 }
 

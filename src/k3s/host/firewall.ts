@@ -14,6 +14,7 @@ import {
 import { askKeptPorts, virtualAddresses } from '../node/api-address.ts';
 import { k3sNode } from '../node/node.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
+import { askNodes } from './companions.ts';
 import { type K3sNftables, k3sNftables } from './facts/nftables.ts';
 import { type FirewallPart, firewallNeeds } from './firewall-needs.ts';
 import { blockedByFirewalld, planFirewalld, planWithoutFirewalld } from './firewalld.ts';
@@ -52,12 +53,11 @@ export const k3sFirewallStep = defineStep<typeof args, Observed>({
     const noPeers = { addresses: askEach([], nodeAddresses), ports: askEach([], contentOf(fleetConfigPath)) };
     if (args.state === 'absent') return { ...firewalls, ...noPeers };
     if (settings.manageFirewall === false) return noPeers;
-    const nodes = cluster.nodes.map(({ name }) => name);
     return {
       ...firewalls,
       ufwIpv6: ask(ufwFiltersIpv6),
       ...(virtualAddresses(cluster).length === 0 ? {} : { ufwVrrp: ask(ufwSupportsVrrp) }),
-      addresses: askEach(nodes, nodeAddresses),
+      addresses: askNodes(cluster.nodes, nodeAddresses),
       ports: askKeptPorts(node),
     };
   },

@@ -8,7 +8,7 @@ import { ask, askEach, askStable, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { clockReading } from '../facts/clock-reading.ts';
 import { agreedTime, type ClockReading, clockError, differenceText } from '../rules/agreed-time.ts';
-import { companions } from './companions.ts';
+import { askNodes, companions } from './companions.ts';
 import { planRequiredPackages } from './required-packages.ts';
 
 const args = argumentsOf([], { wanted: flag('Whether the step does anything. Default true.') });
@@ -49,10 +49,7 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
     return {
       time: ask(timeService),
       packages: askStable(packages(names, undefined, false)),
-      clocks: askEach(
-        companions(host).map(({ name }) => name),
-        clockReading,
-      ),
+      clocks: askNodes(companions(host), clockReading),
     };
   },
   plan(observed, _args, host): Plan<Observed> {

@@ -82,8 +82,18 @@ export function clusterName(fleet: Fleet, cluster: Cluster): string {
 
 /** The cluster that contains this host. */
 export function clusterContaining(fleet: Fleet, host: string): Cluster | undefined {
-  return clustersOf(fleet).find((cluster) => cluster.nodes.some((node) => node.name === host));
+  return clustersByHost(fleet).get(host);
 }
+
+/** Reversed, so that the first cluster of a host counts. */
+const clustersByHost = oncePer(
+  (fleet: Fleet): ReadonlyMap<string, Cluster> =>
+    new Map(
+      clustersOf(fleet)
+        .toReversed()
+        .flatMap((cluster) => cluster.nodes.map(({ name }) => [name, cluster] as const)),
+    ),
+);
 
 /** The full cluster with its canonical name, if `--cluster` selected it by another group. */
 export function wholeCluster(fleet: Fleet, part: Cluster): Cluster {

@@ -33,8 +33,7 @@ export function k3sNode(host: HostView): K3sNodeView {
 const nodeOfVariables = oncePer((_vars: HostView['vars'], host: HostView): K3sNodeView => {
   const cluster = clusterContaining(host.fleet, host.name);
   const isServer = cluster?.servers.some(({ name }) => name === host.name) === true;
-  const isAgent = cluster?.agents.some(({ name }) => name === host.name) === true;
-  if (cluster === undefined || (!isServer && !isAgent)) {
+  if (cluster === undefined) {
     throw new FleetError({
       code: 'NOT_A_K3S_NODE',
       message: `${host.name} is in neither the server nor the agent group of a cluster`,

@@ -132,11 +132,11 @@ export interface PreflightHost {
   /** The results of the connectivity tests. */
   readonly reached: Reached | undefined;
   /** The targets in `reached`, by `tcp 10.0.0.1 6443` or `path 10.0.0.1`. */
-  readonly ways: ReadonlyMap<string, ProbeTarget>;
+  readonly ways: Pick<ReadonlyMap<string, ProbeTarget>, 'get'>;
   /** The names that k3s on this node must resolve. If missing, every tested name is required. */
   readonly names?: ReadonlyMap<string, NeededName>;
   /** The addresses of the nodes and the networks of pods and services, which must not go through a proxy. */
-  readonly unproxied: readonly string[];
+  readonly unproxied: readonly (string | readonly string[])[];
   /** The cluster networks. For a server, config.yaml on the host counts too. */
   readonly networks?: NetworkSettings;
   /** The node IPs, if the inventory sets them. */

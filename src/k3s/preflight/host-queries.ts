@@ -51,9 +51,10 @@ import {
   ipAddressesOf,
   neededNamesOf,
   needsOf,
-  ringTargetsOf,
+  ringOf,
   serverTargetsOf,
   targetsOf,
+  wayOf,
 } from './reach-targets.ts';
 import { nodeDirectories } from './rules/node-directories.ts';
 import { cgroupV1Argument } from './rules/release-needs.ts';
@@ -277,28 +278,26 @@ const inventoryPartOf = oncePer((host: Host, fleet: Fleet) => {
   const { settings, cluster, role } = node;
   const { openings, pods, services } = needsOf(host, fleet);
   const prefersBundled = k3sSetting(node, 'prefer-bundled-bin');
+  const toServers = new Map([
+    ...serverTargetsOf(node, fleet)
+      .filter(({ from }) => from === 'nodes' || role === 'server')
+      .map(wayOf),
+    ...cluster.servers.map((server): [string, ProbeTarget] => [
+      `path ${addressOf(server)}`,
+      { what: 'packets', host: server.name },
+    ]),
+  ]);
   return {
     host: host.name,
     role,
     openings,
-    ways: new Map([
-      ...[...serverTargetsOf(node, fleet), ...ringTargetsOf(node, fleet)]
-        .filter(({ from }) => from === 'nodes' || role === 'server')
-        .map(({ protocol, address, port, what, host: there }): [string, ProbeTarget] => [
-          `${protocol} ${address} ${port}`,
-          { what, host: there },
-        ]),
-      ...cluster.servers.map((server): [string, ProbeTarget] => [
-        `path ${addressOf(server)}`,
-        { what: 'packets', host: server.name },
-      ]),
-    ]),
+    ways: { get: (way: string) => ringOf(cluster, fleet).ways.get(way) ?? toServers.get(way) },
     names: new Map(
       neededNamesOf(node, fleet)
         .filter(({ from }) => from === 'nodes' || from === role)
         .map((one) => [one.name, one]),
     ),
-    unproxied: [...pods, ...services, ...ipAddressesOf(cluster.nodes)],
+    unproxied: [pods, services, ipAddressesOf(cluster.nodes)],
     environment: environmentOf(settings),
     serverCount: cluster.servers.length,
     endpoints: [

@@ -71,9 +71,11 @@ function proxyFindings(observed: PreflightHost): readonly Found[] {
       .filter((word) => word !== '') ??
     inherited?.spared ??
     [];
-  const missing = unproxied.filter(
-    (network) => !exempt.some((word) => word === '*' || word === network || containsNetwork(word, network)),
-  );
+  const missing = unproxied
+    .flat()
+    .filter(
+      (network) => !exempt.some((word) => word === '*' || word === network || containsNetwork(word, network)),
+    );
   if (missing.length === 0) return [];
   const desired = [...new Set([...exempt, '127.0.0.1', ...missing, '.svc', '.cluster.local'])].join(',');
   const from = isInInventory ? '' : ' that is set system-wide';

@@ -1,8 +1,8 @@
 import { scaled } from '../../core/timeout-factor.ts';
-import { askControl, askEach, type EachQuery, type Queries } from '../../engine/fact.ts';
+import { askControl, type EachQuery, type Queries } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
-import { companions } from '../host/companions.ts';
+import { askNodes, companions } from '../host/companions.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease } from '../node/queries.ts';
 import { type K3sVersion, parseVersion } from '../rules/version.ts';
@@ -34,14 +34,15 @@ export const k3sPreflightStep = nodeStep<Observed>({
   summary: '`fleet check` would find no error on the node. All nodes of the play are compared.',
   readsOnly: true,
   look(node, host): Queries<Observed> {
-    const names = companions(host).map(({ name }) => name);
+    const nodes = companions(host);
     const own = ownFacts(host.name, host.fleet);
     const queries = Object.fromEntries(
       Object.entries(preflightFacts(host)).map(([name, fact]) => [
         name,
-        askEach<unknown>(
-          names,
-          name in own ? (other) => ownFacts(other, host.fleet)[name as keyof OwnFacts] : fact,
+        askNodes<unknown>(
+          nodes,
+          fact,
+          name in own ? (other) => ownFacts(other, host.fleet)[name as keyof OwnFacts] : undefined,
         ),
       ]),
     ) as { readonly [Name in keyof Results]: EachQuery<ReadonlyMap<string, unknown>> };
@@ -84,14 +85,13 @@ function findingsOf({ sources, release: next, ...results }: Observed, host: Host
   const nodes = companions(host);
   const [first] = nodes;
   if (first === undefined) return [];
-  const inputs = [
-    sources,
-    release,
-    ...nodes.flatMap((node) => [node, ...Object.values(results).map((of) => of.get(node.name))]),
-  ];
+  const inputs = [sources, release, nodes, ...Object.values(results)];
   const last = findingsCache.get(first);
-  if (last?.inputs.length === inputs.length && last.inputs.every((one, index) => one === inputs[index]))
+  if (last?.inputs.every((one, index) => isSame(one, inputs[index]))) {
+    // The next node probably gets these very maps, which are compared at once.
+    findingsCache.set(first, { ...last, inputs });
     return last.findings;
+  }
   const hosts = nodes.flatMap((node) => {
     const own = Object.entries(results).map(([query, of]) => [query, of.get(node.name)]);
     return (
@@ -101,6 +101,13 @@ function findingsOf({ sources, release: next, ...results }: Observed, host: Host
   const findings = preflight(hosts, sources);
   findingsCache.set(first, { inputs, findings });
   return findings;
+}
+
+/** Maps with the same values are the same. */
+function isSame(one: unknown, other: unknown): boolean {
+  if (one === other) return true;
+  if (!(one instanceof Map && other instanceof Map) || one.size !== other.size) return false;
+  return [...one].every(([host, value]) => other.get(host) === value);
 }
 
 function evidenceOf(findings: readonly Finding[]): string {

@@ -3,6 +3,7 @@ import { oncePer } from '../../core/once-per.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { type FirewallNeeds, firewallNeeds, type ResolvedOpening } from '../host/firewall-needs.ts';
+import type { Cluster } from '../inventory/cluster.ts';
 import { balancedEndpoint, mayHaveKeptPort } from '../node/api-address.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import type { ReachTargets } from './facts/reach.ts';
@@ -10,9 +11,9 @@ import { hostAndPort } from './facts/sources.ts';
 import type { ProbeTarget } from './finding.ts';
 import { type NeededName, neededNames } from './needed-names.ts';
 
-export function ipAddressesOf(hosts: readonly Host[]): readonly string[] {
-  return hosts.map((host) => addressOf(host)).filter((address) => isIP(address) !== 0);
-}
+export const ipAddressesOf = oncePer((hosts: readonly Host[]): readonly string[] =>
+  hosts.map((host) => addressOf(host)).filter((address) => isIP(address) !== 0),
+);
 
 export function environmentOf(settings: K3sNodeView['settings']): readonly string[] {
   return [
@@ -47,22 +48,28 @@ export function targetsOf(node: K3sNodeView, fleet: Fleet): ReachTargets {
   const targets = serverTargetsOf(node, fleet);
   const servers = cluster.servers.map((server) => addressOf(server));
   const addresses = ipAddressesOf(cluster.nodes);
-  const ports = ringTargetsOf(node, fleet).map(({ protocol, port }) => `${protocol} ${port}`);
   const end = ({ address, port }: Target) => ({ address, port });
   // `hosts_entries` adds these before the host needs them.
-  const listed = new Set(
-    settings.hostsEntries ? cluster.nodes.flatMap((one) => [one.name, addressOf(one)]) : [],
-  );
+  const listed = settings.hostsEntries ? namesAndAddressesOf(cluster.nodes) : undefined;
   return {
     tcp: targets.filter(({ protocol }) => protocol === 'tcp').map(end),
     udp: targets.filter(({ protocol }) => protocol === 'udp').map(end),
     paths: cluster.nodes.length > 1 ? servers : [],
-    names: neededNamesOf(node, fleet).flatMap(({ name }) => (listed.has(name) ? [] : [name])),
+    names: neededNamesOf(node, fleet).flatMap(({ name }) => (listed?.has(name) ? [] : [name])),
     // With airgap_dir, fleet contacts nothing outside of the inventory.
     resolvConf: settings.airgapDir === undefined ? '/etc/resolv.conf' : '/dev/null',
-    circle: { addresses: addresses.length > 1 ? addresses : [], skip: servers, ports: [...new Set(ports)] },
+    circle: {
+      addresses: addresses.length > 1 ? addresses : [],
+      skip: servers,
+      ports: ringOf(cluster, fleet).ports,
+    },
   };
 }
+
+const namesAndAddressesOf = oncePer(
+  (hosts: readonly Host[]): ReadonlySet<string> =>
+    new Set(hosts.flatMap((one) => [one.name, addressOf(one)])),
+);
 
 export function neededNamesOf(node: K3sNodeView, fleet: Fleet): readonly NeededName[] {
   const [first] = node.cluster.servers;
@@ -83,18 +90,35 @@ export function serverTargetsOf(node: K3sNodeView, fleet: Fleet): readonly Targe
 }
 
 /** The ports that agents open for other nodes: the kubelet and the pod network. Each node tests the next one. */
-export function ringTargetsOf({ cluster: { agents } }: K3sNodeView, fleet: Fleet): readonly Target[] {
+export const ringOf = oncePer(({ agents }: Cluster, fleet: Fleet): Ring => {
   const [first] = agents;
-  if (first === undefined) return [];
-  const openings = needsOf(first, fleet).openings.filter(({ group }) => group === 'nodes');
-  return agents.flatMap((each) => openings.flatMap((opening) => portsOf(opening, each)));
+  const openings = first === undefined ? [] : needsOf(first, fleet).openings;
+  const opened = openings.filter(({ group }) => group === 'nodes');
+  const targets = agents.flatMap((each) => opened.flatMap((opening) => portsOf(opening, each)));
+  return {
+    ports: [...new Set(targets.map(({ protocol, port }) => `${protocol} ${port}`))],
+    ways: new Map(targets.map(wayOf)),
+  };
+});
+
+interface Ring {
+  /** `tcp 10250`, `udp 8472`. */
+  readonly ports: readonly string[];
+  readonly ways: ReadonlyMap<string, ProbeTarget>;
 }
+
+/** A target under the key that its result has in `Reached.ways`. */
+export function wayOf({ protocol, address, port, what, host }: Target): readonly [string, ProbeTarget] {
+  return [`${protocol} ${address} ${port}`, { what, host }];
+}
+
+const noneReported: ReadonlyMap<string, undefined> = new Map();
 
 /** Calculated once, because every node needs the ports of the first server and the first agent. */
 export const needsOf = oncePer(
   (host: Host, fleet: Fleet): Pick<FirewallNeeds, 'openings' | 'pods' | 'services'> => {
     const view = viewOf(host, fleet);
-    const needs = firewallNeeds(k3sNode(view), view, undefined, new Map());
+    const needs = firewallNeeds(k3sNode(view), view, undefined, noneReported);
     return 'because' in needs ? { openings: [], pods: [], services: [] } : needs;
   },
 );

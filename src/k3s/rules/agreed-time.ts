@@ -15,12 +15,16 @@ const toleranceS = 2;
  * @returns how far that time is ahead of the clock of the machine that runs fleet, in seconds
  */
 export function agreedTime(clocks: readonly ClockReading[]): number {
-  const local = { fromS: 0, toS: 0 };
-  const votes = (time: number): number =>
-    [local, ...clocks].filter((clock) => agreesWith(clock, time)).length;
-  return clocks
-    .flatMap(({ fromS, toS }) => [fromS, toS])
-    .reduce((best, time) => (votes(time) > votes(best) ? time : best), 0);
+  const voters = [{ fromS: 0, toS: 0 }, ...clocks];
+  const votesFor = (time: number): number =>
+    voters.reduce((sum, clock) => sum + (agreesWith(clock, time) ? 1 : 0), 0);
+  let best = { time: 0, votes: votesFor(0) };
+  for (const time of clocks.flatMap(({ fromS, toS }) => [fromS, toS])) {
+    if (best.votes === voters.length) break;
+    const votes = votesFor(time);
+    if (votes > best.votes) best = { time, votes };
+  }
+  return best.time;
 }
 
 /** How far a clock is off; `undefined` if it is within the tolerance. */

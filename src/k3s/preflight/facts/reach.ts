@@ -1,4 +1,5 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
+import { kept, oncePer } from '../../../core/once-per.ts';
 import { sh } from '../../../core/shell.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
@@ -80,6 +81,14 @@ const rootQuery = 'fl\\001\\000\\000\\001\\000\\000\\000\\000\\000\\000\\000\\00
  * Source: bash's /dev/tcp and /dev/udp, or else nc and nslookup; getent; ping, or else datagrams; `ip route get`; resolv.conf.
  */
 export function reachOf(targets: ReachTargets): Fact<Reached> {
+  const { addresses, ...circle } = targets.circle;
+  return kept(factsByRing(addresses), JSON.stringify({ ...targets, circle }), () => reachFact(targets));
+}
+
+/** The script lists all nodes, and most of them have the same. */
+const factsByRing = oncePer((_addresses: readonly string[]) => new Map<string, Fact<Reached>>());
+
+function reachFact(targets: ReachTargets): Fact<Reached> {
   const ways = [
     ...targets.tcp.map(({ address, port }) => `tcp ${address} ${port}`),
     ...targets.udp.map(({ address, port }) => `udp ${address} ${port}`),
@@ -90,7 +99,7 @@ export function reachOf(targets: ReachTargets): Fact<Reached> {
     volatile: true,
     sh: sh`LC_ALL=C; export LC_ALL
 # musl has no modules for names, and its getent no option for them.
-if getent -s files passwd root >/dev/null 2>&1; then own='-s hosts:files\\ dns'; else own=; fi
+if [ ${targets.names.length} -gt 0 ] && getent -s files passwd root >/dev/null 2>&1; then own='-s hosts:files\\ dns'; else own=; fi
 # /etc/hosts alone comes first: getent asks DNS for IPv6 before it looks there for IPv4, and a name server may be silent.
 for name in ${targets.names}; do
   ( if ! command -v getent >/dev/null 2>&1; then echo "name $name unknown"
