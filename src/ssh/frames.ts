@@ -130,6 +130,20 @@ export function batchScript(nonce: string, items: readonly BatchItem[], gathered
   return parts.join('\n');
 }
 
+/** In bytes. For a shorter script, starting `head` costs more than it saves. */
+const LONG_SCRIPT = 8192;
+
+/**
+ * The bytes to send for a script. bash reads a pipe with one system call per byte, so it has `head` read a long script. Other shells
+ * skip that line, and read on in blocks.
+ */
+export function forStdin(script: Buffer): Buffer {
+  // bash marks quoting with these two bytes, and old versions lose them in a command substitution.
+  if (script.length < LONG_SCRIPT || script.includes(0x01) || script.includes(0x7f)) return script;
+  const reading = `[ -z "\${BASH_VERSINFO-}" ] || eval "$(head -c ${script.length} 2>/dev/null)"\n`;
+  return Buffer.concat([Buffer.from(reading), script]);
+}
+
 /**
  * Copies its input in blocks of a megabyte. The second form is POSIX, for a dd that rejects the first. It cannot be the only one: with it
  * the dd of uutils corrupts what it reads from a pipe. @see https://github.com/uutils/coreutils/issues/13458

@@ -5,10 +5,10 @@ import { BatchReader } from './batch-reader.ts';
 import type { ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Answer, BatchOptions, Become, Item, Shell } from './connection.ts';
 import { commandAborted, connectionLost, OUTPUT_LIMIT_BYTES, outputTooLarge } from './errors.ts';
-import { batchScript, newNonce } from './frames.ts';
+import { batchScript, forStdin, newNonce } from './frames.ts';
 import { type Program, startProgram } from './program.ts';
 import { killThrough } from './run-script.ts';
-import { closeOnceOpen, ifSettled, supervise } from './supervise.ts';
+import { closeOnceOpen, type Finish, ifSettled, supervise } from './supervise.ts';
 
 /**
  * Opens a shell over any transport. Returns at once, while the channel still opens; if that fails, the first batch rejects.
@@ -21,6 +21,8 @@ export function openShell(opener: ChannelOpener, become: Become | undefined): Sh
 class FramedShell implements Shell {
   #program: Promise<Program> | undefined;
   #reader: BatchReader | undefined;
+  /** Ends the running batch. */
+  #finish: Finish | undefined;
   #turn: Promise<unknown> = Promise.resolve();
   #closed = false;
 
@@ -34,7 +36,7 @@ class FramedShell implements Shell {
   batch(items: readonly Item[], options: BatchOptions): Promise<readonly (Answer | undefined)[]> {
     // One at a time: otherwise a batch would also wait for the one before it, and its deadline would be too short.
     const run = this.#turn.then(() => this.#runBatch(items, options));
-    this.#turn = run.catch(() => {});
+    this.#turn = run.then(ignore, ignore);
     return run;
   }
 
@@ -96,11 +98,9 @@ class FramedShell implements Shell {
             },
             onOverflow: () => finish(outputTooLarge(host)),
           });
-          program.ended.then((end) => {
-            if (this.#program === starting) this.#program = undefined;
-            finish(end.lost === undefined ? this.#shellEnded(end) : connectionLost(host, end.lost));
-          });
-          program.stdin.write(bytesOf(script));
+          this.#finish = finish;
+          this.#watch(starting, program);
+          program.stdin.write(forStdin(bytesOf(script)));
         },
       );
     } catch (error) {
@@ -108,9 +108,20 @@ class FramedShell implements Shell {
       throw error;
     } finally {
       this.#reader = undefined;
+      this.#finish = undefined;
     }
     if (callbackErrors.length > 0) throw callbackErrors[0];
     return answers;
+  }
+
+  /** A separate method, so that the listener does not keep the scripts of a batch in memory until the shell ends. */
+  #watch(starting: Promise<Program>, program: Program): void {
+    program.ended.then((end) => {
+      if (this.#program !== starting && !this.#closed) return;
+      this.#program = undefined;
+      const { host } = this.opener;
+      this.#finish?.(end.lost === undefined ? this.#shellEnded(end) : connectionLost(host, end.lost));
+    });
   }
 
   #shellEnded({ signal, code }: ChannelEnd): FleetError {
@@ -124,6 +135,8 @@ class FramedShell implements Shell {
     });
   }
 }
+
+function ignore(): void {}
 
 function composeBatch(host: string, nonce: string, items: readonly Item[], gathered?: true): string {
   try {

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { type AskedOfMany, raw } from '../../src/core/shell.ts';
 import { BatchReader } from '../../src/ssh/batch-reader.ts';
 import type { Answer } from '../../src/ssh/connection.ts';
-import { batchScript, FrameSplitter, newNonce } from '../../src/ssh/frames.ts';
+import { batchScript, FrameSplitter, forStdin, newNonce } from '../../src/ssh/frames.ts';
 import { oneLine } from '../../src/ssh/run-script.ts';
 import { fc } from '../core/fast-check.ts';
 
@@ -303,4 +303,26 @@ describe.each(
 
 test('a script with a NUL byte is refused, not truncated', () => {
   expect(() => batchScript(NONCE, [{ script: raw('a\0b') }])).toThrow(RangeError);
+});
+
+describe.each(['dash', 'bash --posix', 'busybox sh'])('a long script on the stdin of %s', (shell) => {
+  const [program = '', ...options] = shell.split(' ');
+  const printing = (bytes: Buffer) =>
+    Buffer.concat([Buffer.from(`# ${'x'.repeat(10_000)}\nprintf %s '`), bytes, Buffer.from("'\n")]);
+  const output = (script: Buffer) =>
+    execFileSync(program, options, { input: Buffer.concat([forStdin(script), Buffer.from('echo next\n')]) });
+
+  test.each([
+    ['text of several bytes per character', Buffer.from('größer € $(id) \\n\n\n')],
+    ['bytes that are not UTF-8', Buffer.from([0xe9, 0xff, 0x20])],
+    ['the control bytes of bash', Buffer.from([0x01, 0x7f, 0x01])],
+  ])('runs once and keeps %s, and the next script follows', (_what, bytes) => {
+    expect(output(printing(bytes))).toEqual(Buffer.concat([bytes, Buffer.from('next\n')]));
+  });
+
+  test('runs without head', () => {
+    const found = execFileSync('sh', ['-c', `command -v ${program}`], { encoding: 'utf8' }).trim();
+    const input = forStdin(printing(Buffer.from('ran')));
+    expect(String(execFileSync(found, options, { input, env: { PATH: '/nowhere' } }))).toBe('ran');
+  });
 });
