@@ -2,7 +2,7 @@ import type { ServerHostKeyAlgorithm } from 'ssh2';
 import { FleetError } from '../core/errors.ts';
 import { hostKeyError } from './connect-errors.ts';
 import type { Notice } from './connection.ts';
-import { hostKeyAlgorithms, type KnownHosts, verifyHostKey } from './known-hosts.ts';
+import { hostKeyAlgorithms, type KnownHost, type KnownHosts, verifyHostKey } from './known-hosts.ts';
 import { knownAs, type Target } from './target.ts';
 
 export interface HostKeyContext {
@@ -78,9 +78,7 @@ export function hostKeyRefusal(
   return undefined;
 }
 
-function knownEntries(
-  { userKnownHostsFiles, globalKnownHostsFiles }: Target,
-  { knownHosts }: HostKeyContext,
-) {
-  return knownHosts.entries([...userKnownHostsFiles, ...globalKnownHostsFiles]);
+function knownEntries(target: Target, { knownHosts }: HostKeyContext): readonly KnownHost[] {
+  const files = [...target.userKnownHostsFiles, ...target.globalKnownHostsFiles];
+  return knownHosts.candidates(files, ...knownAs(target));
 }

@@ -3,6 +3,7 @@ import { appendFileSync, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { FleetError } from '../core/errors.ts';
 import { makeFolder } from '../core/make-folder.ts';
+import { kept, oncePer } from '../core/once-per.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { matchesGlob } from './ssh-config-scan.ts';
 
@@ -148,13 +149,40 @@ export function knownHostLine(host: string, port: number, key: string, hashed: b
   return `${hashed ? hashedName(name, randomBytes(20)) : name} ${keyTypeOf(key)} ${key}\n`;
 }
 
+interface ReadFile {
+  readonly stamp: string;
+  readonly entries: readonly KnownHost[];
+}
+
+/** In `positionsByName`, stands for the patterns that must be tried on every host. */
+const anyName = '*';
+
+const positionsByName = oncePer((entries: readonly KnownHost[]): ReadonlyMap<string, readonly number[]> => {
+  const positions = new Map<string, number[]>();
+  entries.forEach(({ patterns }, position) => {
+    for (const pattern of patterns)
+      kept(positions, /[*?!|]/.test(pattern) ? anyName : pattern.toLowerCase(), () => []).push(position);
+  });
+  return positions;
+});
+
 /** The known_hosts files of a run. A file is read again only if another process has changed it. */
 export class KnownHosts {
-  readonly #files = new Map<string, { stamp: string; readonly entries: KnownHost[] }>();
+  readonly #files = new Map<string, ReadFile>();
 
   /** The entries of all these files; a missing file has none. */
   entries(files: readonly string[]): readonly KnownHost[] {
     return files.flatMap((file) => this.#file(file).entries);
+  }
+
+  /** Those entries that may apply to a host, in their order: all with its name, a wildcard or a hash. */
+  candidates(files: readonly string[], host: string, port: number): readonly KnownHost[] {
+    const names = new Set([knownName(host, port), knownName(host, 22), anyName]);
+    return files.flatMap((file) => {
+      const { entries } = this.#file(file);
+      const positions = [...names].flatMap((name) => positionsByName(entries).get(name) ?? []);
+      return [...new Set(positions)].sort((a, b) => a - b).flatMap((position) => entries[position] ?? []);
+    });
   }
 
   /**
@@ -170,15 +198,17 @@ export class KnownHosts {
       const start = /[^\n]$/.test(readIfThere(file)) ? '\n' : '';
       appendFileSync(file, start + line, { mode: 0o600 });
     }
-    known.entries.push(...parseKnownHosts(line, file));
-    known.stamp = stampOf(file);
+    this.#files.set(file, {
+      stamp: stampOf(file),
+      entries: [...known.entries, ...parseKnownHosts(line, file)],
+    });
   }
 
-  #file(file: string): { stamp: string; readonly entries: KnownHost[] } {
+  #file(file: string): ReadFile {
     const stamp = stampOf(file);
     const before = this.#files.get(file);
     if (before?.stamp === stamp) return before;
-    const entries = file === 'none' ? [] : [...parseKnownHosts(readIfThere(file), file)];
+    const entries = file === 'none' ? [] : parseKnownHosts(readIfThere(file), file);
     const now = { stamp, entries };
     this.#files.set(file, now);
     return now;

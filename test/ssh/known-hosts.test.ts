@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import {
+  hashedName,
   hostKeyAlgorithms,
   KnownHosts,
   knownHostLine,
@@ -110,6 +111,30 @@ describe('KnownHosts', () => {
     known.accept(file, 'a', 22, ED, false);
     writeFileSync(file, `b ssh-ed25519 ${ED2}\n`, { flag: 'a' });
     expect(known.entries([file]).map(({ patterns }) => patterns)).toEqual([['a'], ['b']]);
+  });
+
+  test('the candidates for a host give the verdict of all entries', () => {
+    const file = join(dir, 'mixed');
+    const patterns = [
+      'a',
+      'B,c',
+      '[a]:2222',
+      'web*,!web2',
+      '!d,d',
+      'w?b2',
+      hashedName('e', Buffer.alloc(20)),
+    ];
+    const lines = patterns.map((hosts, index) => `${hosts} ssh-ed25519 ${index % 2 === 0 ? ED : ED2}\n`);
+    writeFileSync(file, `${lines.join('')}@revoked c ssh-ed25519 ${ED2}\n`);
+    const known = new KnownHosts();
+    known.accept(file, 'f', 22, ED, false);
+    for (const host of ['a', 'A', 'b', 'c', 'd', 'e', 'f', 'g', 'web1', 'web2'])
+      for (const port of [22, 2222])
+        for (const key of [ED, ED2])
+          expect(verifyHostKey(known.candidates([file], host, port), host, port, key), host).toEqual(
+            verifyHostKey(known.entries([file]), host, port, key),
+          );
+    expect(known.candidates([file], 'g', 22)).toHaveLength(4);
   });
 
   test('a file that cannot be read is named', () => {
