@@ -6,7 +6,7 @@ import pLimit from 'p-limit';
 import SSHConfig from 'ssh-config';
 import { usageError } from '../core/errors.ts';
 import { homeFolder, passwdHome } from '../core/local-system.ts';
-import { kept } from '../core/once-per.ts';
+import { cacheByString, kept } from '../core/once-per.ts';
 import { quote } from '../core/shell.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import {
@@ -38,6 +38,12 @@ export interface SshConfigOptions {
 /** Settings that override the ssh config, and so are known before it is read. */
 export type ConfigOverrides = Pick<SshSettings, 'hostName' | 'hostKeyAlias' | 'user' | 'port' | 'tag'>;
 
+/** Results by host group, with the host that `ssh -G` was run for. */
+type Results = Map<string, { readonly queriedHost: string; readonly settings: Promise<SshSettings> }>;
+
+/** Each run reads the config again. As long as it is the same, the runs of many clusters share the results. */
+const resultsByConfig = cacheByString((): Results => new Map());
+
 /**
  * The settings of hosts in ~/.ssh/config, read by `ssh -G` (which knows Include and Match) or, if no ssh is installed, by the
  * ssh-config package. Starts no ssh if no config has a relevant setting, and only one for all hosts that get the same settings.
@@ -47,11 +53,7 @@ export class SshConfigFile {
   readonly #explicit: boolean;
   readonly #scan: ConfigScan;
   readonly #machine: ControlNode;
-  /** Cached results by host group, with the host that `ssh -G` was run for. */
-  readonly #results = new Map<
-    string,
-    { readonly queriedHost: string; readonly settings: Promise<SshSettings> }
-  >();
+  readonly #results: Results;
 
   constructor(options: SshConfigOptions = {}) {
     this.#explicit = options.file !== undefined && options.file !== 'none';
@@ -67,6 +69,11 @@ export class SshConfigFile {
     this.#file =
       options.file === 'none' ? undefined : (options.file ?? (existsSync(user) ? user : undefined));
     this.#scan = new ConfigScan(sources, this.#machine);
+    const identity = options.machine === undefined ? this.#scan.identity : undefined;
+    this.#results =
+      identity === undefined
+        ? new Map()
+        : resultsByConfig([this.#explicit, process.env.PATH, identity].join('\0'));
   }
 
   /** @throws FleetError `SSH_CONFIG_INVALID` with ssh's error message. */
@@ -95,7 +102,10 @@ export class SshConfigFile {
   }
 
   #resolve(host: string, login: readonly string[]): Promise<SshSettings> {
-    return resolving(() => this.#run(host, login));
+    const settings = resolving(() => this.#run(host, login));
+    // A later run may succeed.
+    settings.catch(() => this.#results.clear());
+    return settings;
   }
 
   async #run(host: string, login: readonly string[]): Promise<SshSettings> {

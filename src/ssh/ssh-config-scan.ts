@@ -41,6 +41,8 @@ export class ConfigScan {
   dependsOnLogin = false;
   /** The values of HostName, with their tokens. */
   readonly hostNames = new Set<string>();
+  /** The paths and texts of the files. */
+  readonly #sources: string[] = [];
   #dependsOnName = false;
   #hasMatch = false;
   /** The numbers of the lines that name a host, by its name. */
@@ -53,6 +55,12 @@ export class ConfigScan {
     private readonly machine: ControlNode,
   ) {
     for (const file of files) this.#scan(file, 0);
+  }
+
+  /** Equal for configs that give the same settings. `undefined` if they may depend on more than the files: a command, DNS, a variable. */
+  get identity(): string | undefined {
+    const all = this.#sources.join('\0');
+    return this.#hasMatch || this.#dependsOnName || all.includes('${') ? undefined : all;
   }
 
   /** A key that is the same for all hosts of a group. */
@@ -74,6 +82,7 @@ export class ConfigScan {
     } catch {
       return;
     }
+    this.#sources.push(file, text);
     for (const line of text.split('\n')) {
       const match = /^\s*([A-Za-z0-9]+)(?:\s*=\s*|\s+)(.*?)\s*$/.exec(line);
       if (match === null) continue;

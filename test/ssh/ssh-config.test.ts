@@ -201,3 +201,21 @@ describe('tokens', () => {
     expect(target.jumps[0]?.userKnownHostsFiles).toEqual(['/k/gate']);
   });
 });
+
+describe('runs that share the results of ssh -G', () => {
+  const portOf = async (file: string) => (await new SshConfigFile({ file }).settingsOf('web1')).port;
+
+  test('see a change of an included file', async () => {
+    const file = write('sharing', `Include ${write('sharing-part', 'Port 5\n')}\n`);
+    expect(await portOf(file)).toBe(5);
+    write('sharing-part', 'Port 6\n');
+    expect(await portOf(file)).toBe(6);
+  });
+
+  test('run the command of a Match again', async () => {
+    const file = write('sharing-match', `Match exec "test -e ${dir}/at-home"\n Port 5\nMatch all\n Port 6\n`);
+    expect(await portOf(file)).toBe(6);
+    write('at-home', '');
+    expect(await portOf(file)).toBe(5);
+  });
+});

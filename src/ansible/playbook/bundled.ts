@@ -3,9 +3,12 @@ import { FleetError } from '../../core/errors.ts';
 import { packageRoot } from '../../core/package-root.ts';
 import { isFile } from '../inventory/control-machine.ts';
 
+let bundledFolder: string | undefined;
+
 /** Whether a directory holds this package's playbooks. The user's variables are elsewhere. */
 export function isBundledFolder(folder: string): boolean {
-  return resolve(folder) === dirname(bundledPlaybook('site'));
+  bundledFolder ??= dirname(bundledPlaybook('site'));
+  return resolve(folder) === bundledFolder;
 }
 
 /**

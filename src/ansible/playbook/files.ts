@@ -12,6 +12,7 @@ import { entriesOf, isFile } from '../inventory/control-machine.ts';
 import { placesOf } from '../inventory/search-path.ts';
 import { isVaultText } from '../inventory/vault.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
+import { isBundledFolder } from './bundled.ts';
 import { entryOf, type Located, type ReadYamlOptions, readYaml } from './located.ts';
 
 /** Large enough for variable files. A wrong path, such as one of an image, must not fill the memory. */
@@ -27,6 +28,9 @@ interface Read {
   /** Changes with the file; `undefined` if that is not certain. */
   readonly version: string | undefined;
 }
+
+/** fleet's own playbooks are compiled for every cluster, and parsed once. */
+const bundledFiles = new Map<string, Read>();
 
 /** The files that a playbook names. A file is parsed again only if a task has changed it. */
 export class PlaybookFiles {
@@ -45,7 +49,9 @@ export class PlaybookFiles {
     const version = versionOf(path);
     if (read?.version === undefined || read.version !== version) {
       const text = readText(path, namedAt);
-      read = { ...(text === read?.text ? read : this.#parse(text, path)), text, version };
+      const known = read ?? bundledFiles.get(path);
+      read = { ...(text === known?.text ? known : this.#parse(text, path)), text, version };
+      if (isBundledFolder(dirname(path)) && !text.includes('$ANSIBLE_VAULT')) bundledFiles.set(path, read);
       this.#read.set(path, read);
     }
     const [duplicate] = read.duplicateKeys;
