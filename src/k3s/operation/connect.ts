@@ -34,7 +34,7 @@ export async function connectionsTo(
     ansible_connection: connection.type,
     ...passwords,
   };
-  return accessTo(fleet, {
+  const access = accessTo(fleet, {
     hostKeyMode: connection.hostKeyChecking && hostKeyModes[connection.hostKeyChecking],
     defaults: (host) => ({ ...defaults, ansible_user: remoteUsers?.get(host) ?? defaults.ansible_user }),
     become: { user: becomeUser, method: becomeMethod },
@@ -44,4 +44,5 @@ export async function connectionsTo(
     askSecret: connection.promptPassphrase,
     signal,
   });
+  return connection.logins?.through(access) ?? access;
 }

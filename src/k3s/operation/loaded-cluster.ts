@@ -13,6 +13,7 @@ import type { AskSecret } from '../../ssh/private-keys.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import type { OperationContext } from './context.ts';
+import type { SharedLogins } from './shared-logins.ts';
 
 /** Which inventory is loaded, and how its hosts are reached. */
 export interface InventoryOptions {
@@ -69,6 +70,7 @@ export interface ConnectionOptions {
   >;
   /** For the passphrase of a private key. */
   readonly promptPassphrase?: AskSecret;
+  readonly logins?: SharedLogins;
 }
 
 /** The options of the planner. */

@@ -8,6 +8,7 @@ import { type LoadedCluster, withConnection } from '../operation/loaded-cluster.
 import { withHostQueries } from '../operation/query-hosts.ts';
 import { maskProblem } from '../operation/quoted-secrets.ts';
 import { planRun } from '../operation/run.ts';
+import { SharedLogins } from '../operation/shared-logins.ts';
 import type { ApiAddress } from './api-address.ts';
 import type { NotRunning } from './facts/pods.ts';
 import type { NodeStatus } from './node-status.ts';
@@ -69,8 +70,10 @@ export async function clusterStatus(
 ): Promise<ClusterStatus> {
   const { connection = {}, redactor } = given.options;
   const dialTimeoutMs = connection.dialTimeoutMs ?? connection.timeoutMs ?? statusDialTimeoutMs;
-  const loaded = { ...given, options: withConnection(given.options, { dialTimeoutMs }) };
   const { waitMs } = options;
+  // A wait ends the logins that are still pending, so the plan after it has its own.
+  const logins = waitMs === undefined ? new SharedLogins() : undefined;
+  const loaded = { ...given, options: withConnection(given.options, { dialTimeoutMs, logins }) };
   const observing = withHostQueries(loaded, context, { asRoot: true }, (queries) => {
     const observer = new ClusterObserver(loaded, queries);
     if (waitMs === undefined) return observer.observe();
@@ -84,8 +87,9 @@ export async function clusterStatus(
   });
   if (waitMs !== undefined) await observing;
   const planning = driftOf(loaded, options, context);
-  // Both must have closed their connections before either error is thrown.
+  // All connections must be closed before either error is thrown.
   await Promise.allSettled([observing, planning]);
+  await logins?.close();
   const [observed, drift] = [await observing, await planning];
   const report = redactor.maskDeep(reportOf(loaded, observed, drift), () => 'own');
   const { missing, errors, nodes, apiAnswers } = report;
