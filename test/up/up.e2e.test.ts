@@ -122,6 +122,28 @@ describe('one server and two agents', () => {
     });
   });
 
+  test('the Nodes are read without kubectl and are current; kubectl reads them without curl, and many of them', async () => {
+    const read = async (before = '') => {
+      const stdout = await on(lab, 'server-1', `${before}${k3sNodes.sh.text}`);
+      const listed = k3sNodes.parse({ stdout, stderr: '', code: 0 });
+      // Heartbeats change the other fields.
+      const nodes = 'nodes' in listed ? listed.nodes.map(({ object, reported, ...node }) => node) : [];
+      return { by: stdout.startsWith('{') ? 'curl' : 'kubectl', nodes };
+    };
+    const there = (line: string) => on(lab, 'server-1', `HOME=/run/k3s/test ${binaryPath} kubectl ${line}`);
+    await there('label node agent-1 seen=yes');
+    const direct = await read();
+    expect(direct).toMatchObject({ by: 'curl', nodes: [{ marks: { labels: { seen: 'yes' } } }, {}, {}] });
+    expect(await read('curl() { return 127; }\n')).toEqual({ ...direct, by: 'kubectl' });
+    await there('label node agent-1 seen-');
+    const names = Array.from({ length: 8 }, (_, index) => `more-${index}`);
+    const items = names.map((name) => ({ apiVersion: 'v1', kind: 'Node', metadata: { name } }));
+    await there(`create -f - << 'END'\n${JSON.stringify({ apiVersion: 'v1', kind: 'List', items })}\nEND`);
+    const many = await read();
+    await there(`delete node ${names.join(' ')}`);
+    expect([many.by, many.nodes.length]).toEqual(['kubectl', 11]);
+  });
+
   test.skipIf(realReleases())(
     'the stand-in answers what fleet asks most exactly as kubectl does',
     async () => {

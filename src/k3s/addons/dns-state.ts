@@ -1,6 +1,6 @@
 import { sh } from '../../core/shell.ts';
-import { scaled } from '../../core/timeout-factor.ts';
 import type { Fact } from '../../engine/fact.ts';
+import { apiGet } from '../facts/api-get.ts';
 import { lastError } from '../facts/last-error.ts';
 import { kubeconfigPath } from '../rules/paths.ts';
 import { addonProblems } from './addon-health.ts';
@@ -12,18 +12,14 @@ export type DnsState =
   | { readonly kind: 'off'; readonly because: string }
   | { readonly kind: 'pending'; readonly because: string; readonly pod?: AddonPod };
 
-/**
- * Every `up` queries this, so curl is tried first: it needs a tenth of the time of kubectl.
- * @param folder `server` in the k3s data directory
- */
+/** @param folder `server` in the k3s data directory */
 export function dnsState(folder: string): Fact<DnsState> {
   return {
     key: `k3s:dns:${folder}`,
-    sh: sh`folder=${folder}; api=
+    sh: sh`folder=${folder}
 [ -e ${kubeconfigPath} ] || { echo 'k3s has not started yet' >&2; exit 1; }
-while read -r key value; do [ "$key" != server: ] || api=$value; done < ${kubeconfigPath}
-case $(curl -q -sf --noproxy '*' -m ${scaled(5)} --cacert "$folder/tls/server-ca.crt" --cert "$folder/tls/client-admin.crt" --key "$folder/tls/client-admin.key" "$api/apis/apps/v1/namespaces/kube-system/deployments/coredns" 2> /dev/null) in
-  *'"availableReplicas":'[1-9]* | *'"availableReplicas": '[1-9]*) echo running; exit 0 ;;
+case $(${apiGet(folder, '/apis/apps/v1/namespaces/kube-system/deployments/coredns')}) in
+  *'"availableReplicas":'[1-9]*) echo running; exit 0 ;;
 esac
 [ -e "$folder/manifests/coredns.yaml" ] && [ ! -e "$folder/manifests/coredns.yaml.skip" ] || { echo off; exit 0; }
 ${listWorkloads}`,

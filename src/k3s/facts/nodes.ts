@@ -2,8 +2,9 @@ import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { NodeMarks, Taint } from '../rules/node-marks.ts';
-import { binaryPath, kubeconfigPath } from '../rules/paths.ts';
+import { binaryPath, defaultDataFolder, kubeconfigPath } from '../rules/paths.ts';
 import { isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
+import { apiGet } from './api-get.ts';
 import {
   identity,
   jsonAt,
@@ -150,10 +151,16 @@ function nodesIn(answer: Answer): K3sNodes {
  */
 const requireStarted = sh`[ -e ${kubeconfigPath} ] || [ -n "\${KUBECONFIG-}" ] || { echo 'k3s has not started yet' >&2; exit 1; }`;
 
+/** Whole Nodes have up to 50 kB. With more of them it pays to start kubectl, which prints only the fields in use. */
+const mostWholeNodes = 10;
+
 /** Queries the API of a server. */
 export const k3sNodes: Fact<K3sNodes> = {
   key: 'k3s:nodes',
   sh: sh`${requireStarted}
+if [ -z "\${KUBECONFIG-}" ] && list=$(${apiGet(`${defaultDataFolder}/server`, `/api/v1/nodes?limit=${mostWholeNodes}`)}); then
+  case $list in *'"continue":"'*) ;; '{'*'"NodeList"'*) printf '%s\\n' "$list"; exit 0 ;; esac
+fi
 ${nodesScript(raw(''))}`,
   parse: nodesIn,
   volatile: 'cluster',

@@ -191,7 +191,16 @@ func (a *api) handleGet(w http.ResponseWriter, r *http.Request, q *request) {
 		delete(o, "kind") // lists carry the kind once
 		delete(o, "apiVersion")
 	}
-	writeJSON(w, 200, obj{"kind": q.res.kind + "List", "apiVersion": q.res.apiVersion(), "metadata": obj{"resourceVersion": revText}, "items": items})
+	metadata := obj{"resourceVersion": revText}
+	from, _ := strconv.Atoi(q.query.Get("continue"))
+	if from > 0 && from <= len(items) {
+		items = items[from:]
+	}
+	if limit, _ := strconv.Atoi(q.query.Get("limit")); limit > 0 && limit < len(items) {
+		metadata["continue"], metadata["remainingItemCount"] = strconv.Itoa(from+limit), len(items)-limit
+		items = items[:limit]
+	}
+	writeJSON(w, 200, obj{"kind": q.res.kind + "List", "apiVersion": q.res.apiVersion(), "metadata": metadata, "items": items})
 }
 
 // podLog has something only for the pods in which Helm runs.

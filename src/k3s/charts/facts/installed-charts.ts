@@ -1,6 +1,7 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
-import { sh } from '../../../core/shell.ts';
+import { type ShellScript, sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
+import { apiGet } from '../../facts/api-get.ts';
 import {
   annotation,
   identity,
@@ -63,7 +64,7 @@ export function installedCharts(
 ): Fact<InstalledCharts> {
   return {
     key: `kubernetes:installed-charts:${usesSecrets}:${needsSecurityLevels}:${desired.join(':')}`,
-    sh: sh`${desired.length > 0 ? sh`` : sh`[ -e ${chartsWrittenMarker} ] || ! ${isNewCluster(folder)} || exit 0\n${guard}`}
+    sh: sh`${desired.length > 0 ? sh`` : sh`[ -e ${chartsWrittenMarker} ] || ! ${isNewCluster(folder)} || exit 0\n${guard(folder)}`}
 ${listChartsScript}
 ${usesSecrets ? schema : sh``}
 ${needsSecurityLevels ? securityLevels : sh``}
@@ -85,7 +86,11 @@ done; true`,
   };
 }
 
-const guard = sh`all=$(${kubectlGet(['--raw', '/apis/helm.cattle.io/v1/namespaces/kube-system/helmcharts'])} 2>&1) || {
+const chartsPath = '/apis/helm.cattle.io/v1/namespaces/kube-system/helmcharts';
+
+const guard = (
+  folder: string,
+): ShellScript => sh`all=$(${apiGet(folder, chartsPath)}) || all=$(${kubectlGet(['--raw', chartsPath])} 2>&1) || {
   case $all in *"could not find the requested resource"*) exit 0 ;; esac
   printf '%s\\n' "$all" >&2; exit 1
 }
