@@ -8,7 +8,14 @@ export type FileDigests = ReadonlyMap<string, string>;
 export function fileDigests(folder: string): Fact<FileDigests> {
   return {
     key: `folder:${folder}`,
-    sh: sh`cd ${folder} 2> /dev/null && for file in *; do if [ -f "$file" ]; then sha256sum -- "$file"; fi; done; true`,
+    sh: sh`cd ${folder} 2> /dev/null || exit 0
+set --
+for file in *; do
+  # The file - would stand for stdin.
+  case $file in -) [ ! -f ./- ] || sha256sum < ./- ;; *) [ ! -f "$file" ] || set -- "$@" "$file" ;; esac
+  if [ $# = 100 ]; then sha256sum -- "$@"; set --; fi
+done
+[ $# = 0 ] || sha256sum -- "$@"; true`,
     parse: ({ stdout }) => parseSums(stdout),
   };
 }

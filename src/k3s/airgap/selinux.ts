@@ -9,12 +9,11 @@ import type { Action, Reboot } from '../../engine/action.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type AirgapFile, baseName, selinuxFilesIn } from '../facts/airgap-folder.ts';
-import { type K3sTraces, k3sTraces } from '../facts/traces.ts';
+import { hasBinary } from '../facts/traces.ts';
 import { nextBootMark, type SelinuxPolicy, selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { hasPolicyPackage, readOnlyNotice, withoutPolicy } from '../host/selinux-obstacles.ts';
 import { k3sNode } from '../node/node.ts';
 import { askAirgapFolder } from '../node/queries.ts';
-import { binaryPath } from '../rules/paths.ts';
 import { type SystemNames, selinuxTarget } from '../rules/selinux-source.ts';
 
 const args = argumentsOf([], {
@@ -26,7 +25,7 @@ const args = argumentsOf([], {
 
 interface Observed {
   readonly policy: SelinuxPolicy;
-  readonly traces: Pick<K3sTraces, 'paths'>;
+  readonly runsK3s: boolean;
   readonly facts: HostFacts;
   readonly folder: readonly AirgapFile[];
 }
@@ -54,16 +53,15 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
   examples: ['- k3s_airgap_selinux:\n', '- k3s_airgap_selinux: allow_reboot=true\n'],
   look(_args, host) {
     const node = k3sNode(host);
-    const { k3sServerLocation, systemdDir } = node.settings;
     return {
       policy: ask(selinuxPolicy),
-      traces: ask(k3sTraces({ dataFolder: k3sServerLocation, systemdFolder: systemdDir })),
+      runsK3s: ask(hasBinary),
       facts: askStable(hostFacts),
       folder: askAirgapFolder(node),
     };
   },
   plan(observed, args, host): Plan<Observed> {
-    const { policy, traces, facts, folder } = observed;
+    const { policy, runsK3s, facts, folder } = observed;
     if (k3sNode(host).settings.airgapDir === undefined) return unchanged('airgap_dir is not set');
     if (policy.mode === 'disabled') return unchanged('SELinux is off');
     if (policy.installed.includes('k3s-selinux')) return unchanged("k3s' policy is installed");
@@ -89,7 +87,6 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
         },
       );
     }
-    const runsK3s = traces.paths.includes(binaryPath);
     if (policy.isInNextBoot === true && runsK3s)
       return unchanged("k3s' policy is installed for the next boot; the host reboots when it is its turn");
     if (args.allow_reboot !== true) {

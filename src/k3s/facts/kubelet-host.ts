@@ -19,8 +19,10 @@ export interface DifferingParameter {
 export const differingKernelParameters: Fact<readonly DifferingParameter[]> = {
   key: 'sysctl:kubelet',
   sh: sh`set -- ${kubeletKernelParameters.flatMap(({ name, value }) => [name, sysctlPath(name), value])}
+# Some shells read a byte at a time, which the kernel does not allow here.
+values=" $(grep -sH '' ${kubeletKernelParameters.map(({ name }) => sysctlPath(name))}) "
 while [ $# -gt 0 ]; do
-  # Some shells read a byte at a time, which the kernel does not allow here.
+  case $values in *[[:space:]]"$2:$3"[[:space:]]*) shift 3; continue ;; esac
   if value=$(cat "$2" 2> /dev/null) && [ "$value" != "$3" ]; then
     if [ -w "$2" ]; then access=rw; else access=ro; fi
     echo "differs $1 $3 $access $(stat -f -c %T "$2") $value"

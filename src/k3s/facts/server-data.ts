@@ -58,7 +58,7 @@ elif [ -e "$data/tls/server-ca.crt" ] && { [ -e "$data/token" ] || [ -e "$data/n
 else echo none; fi
 if [ -d /run/systemd/units ] && [ ! -L /run/systemd/units/invocation:k3s.service ]; then echo stopped
 elif systemctl is-active --quiet k3s 2> /dev/null || rc-service k3s status > /dev/null 2>&1; then echo running; else echo stopped; fi
-cat "$data/token" 2> /dev/null || cat "$data/node-token" 2> /dev/null || echo
+{ [ -d "$data" ] && { cat "$data/token" || cat "$data/node-token"; }; } 2> /dev/null || echo
 if [ -f "$data/agent-token" ] && [ ! -L "$data/agent-token" ]; then cat "$data/agent-token"; fi
 true`,
     parse: ({ stdout }) => {

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
+import { cacheByString } from '../../core/once-per.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { FileKind } from '../rules/file-layout.ts';
@@ -67,6 +68,13 @@ export const noTraces: K3sTraces = {
   volumes: [],
   kept: [],
   hasOtherKubelet: false,
+};
+
+/** Whether `K3sTraces.paths` would have the binary. It needs no walk through the files of k3s. */
+export const hasBinary: Fact<boolean> = {
+  key: 'k3s:traces:binary',
+  sh: sh`if [ -e ${binaryPath} ] || [ -L ${binaryPath} ]; then echo yes; fi`,
+  parse: ({ stdout }) => stdout === 'yes\n',
 };
 
 /** Limits the report, because a mounted disk can hold any number of files. */
@@ -141,6 +149,13 @@ walk_all`;
 
 /** Lists the paths that removing k3s deletes and preserves. */
 export function k3sTraces(places: K3sPlaces): Fact<K3sTraces> {
+  return tracesByPlaces(JSON.stringify(places));
+}
+
+/** The script has 15 kB, and most hosts have the same. */
+const tracesByPlaces = cacheByString((json) => tracesFact(JSON.parse(json) as K3sPlaces));
+
+function tracesFact(places: K3sPlaces): Fact<K3sTraces> {
   const { systemdFolder, formerRole, named = [] } = places;
   const former = formerRole && unitName(formerRole);
   return {

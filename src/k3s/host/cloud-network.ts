@@ -33,7 +33,7 @@ const cloudNetwork: Fact<CloudNetwork> = {
   [ -e "/usr/lib/systemd/system/$u" ] || [ -e "/lib/systemd/system/$u" ] || [ -e "/etc/systemd/system/$u" ] || continue
   if [ "$(systemctl is-enabled "$u" 2>/dev/null)" = enabled ] || systemctl is-active -q "$u"; then echo "busy $u"; fi
 done; fi
-sed 's/^/disabled /' ${recordPath} 2>/dev/null; true`,
+[ ! -e ${recordPath} ] || sed 's/^/disabled /' ${recordPath} 2>/dev/null; true`,
   parse: ({ stdout }) => ({
     busy: [...stdout.matchAll(/^busy (\S+)$/gm)].map(([, unit = '']) => unit),
     disabled: [...stdout.matchAll(/^disabled (\S+)$/gm)].map(([, unit = '']) => unit),

@@ -14,9 +14,7 @@ import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
-import { type K3sTraces, k3sTraces } from '../facts/traces.ts';
-import { k3sNode } from '../node/node.ts';
-import { binaryPath } from '../rules/paths.ts';
+import { hasBinary } from '../facts/traces.ts';
 
 const args = argumentsOf([], {
   wanted: flag('Whether the step does anything. Default true.'),
@@ -31,7 +29,7 @@ const args = argumentsOf([], {
 
 interface Observed {
   readonly upgrades?: SystemUpgrades;
-  readonly traces?: Pick<K3sTraces, 'paths'>;
+  readonly runsK3s?: boolean;
   readonly reboot?: RebootReasons;
 }
 
@@ -42,25 +40,24 @@ export const systemUpgradeStep = defineStep<typeof args, Observed>({
   args,
   examples: ['- system_upgrade:\n', '- system_upgrade:\n    nodes: true\n'],
   alters: ['upgrades', 'reboot'],
-  look(args, host): Queries<Observed> {
+  look(args): Queries<Observed> {
     if (args.wanted === false) return {};
-    const { k3sServerLocation, systemdDir } = k3sNode(host).settings;
     return {
       upgrades: ask(systemUpgrades),
-      traces: ask(k3sTraces({ dataFolder: k3sServerLocation, systemdFolder: systemdDir })),
+      runsK3s: ask(hasBinary),
       reboot: ask(rebootReasons),
     };
   },
   plan(observed, args): Plan<Observed> {
-    const { upgrades, traces, reboot: reasons = [] } = observed;
-    if (upgrades === undefined || traces === undefined) return unchanged('system_upgrade is false');
+    const { upgrades, runsK3s, reboot: reasons = [] } = observed;
+    if (upgrades === undefined || runsK3s === undefined) return unchanged('system_upgrade is false');
     const { manager, packages, skipped } = upgrades;
     if (manager === undefined)
       return refuse(
         'the host has no supported package manager',
         'Upgrade it by hand, and remove system_upgrade.',
       );
-    const isHeldBack = args.nodes !== true && traces.paths.includes(binaryPath);
+    const isHeldBack = args.nodes !== true && runsK3s;
     const reboots = args.reboot !== false;
     // An earlier run ended between the upgrade and the reboot.
     const isUnfinished = reboots && !isHeldBack && reasons.includes(packagesUpgraded);

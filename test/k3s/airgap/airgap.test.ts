@@ -525,7 +525,7 @@ describe('the packages of k3s’ SELinux policy in a folder', () => {
       k3sAirgapSelinuxStep,
       {
         policy: { mode, installed, ...more.policy },
-        traces: { paths: more.paths ?? [] },
+        runsK3s: more.paths?.includes('/usr/local/bin/k3s') === true,
         facts: { os },
         folder: files.map((name) => file(name)),
       },

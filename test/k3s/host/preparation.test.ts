@@ -302,42 +302,36 @@ describe('pods that swap', () => {
 });
 
 describe('newest packages', () => {
-  const traces = (paths: string[]) => ({
-    serverUninstaller: false,
-    agentUninstaller: false,
-    paths,
-    folders: [],
-  });
   const upgrades = systemUpgrades.parse(said('dnf\nupgrade kernel 5.14.0-1\nupgrade openssl 1:3.2-1\n'));
   test('with a reboot, before k3s is installed', async () => {
-    expect(actionsIn(await decide('system_upgrade', { upgrades, traces: traces([]) }))).toEqual([
+    expect(actionsIn(await decide('system_upgrade', { upgrades, runsK3s: false }))).toEqual([
       'upgrade 2 packages',
       'reboot',
     ]);
-    const newest = { upgrades: systemUpgrades.parse(said('dnf\n')), traces: traces([]) };
+    const newest = { upgrades: systemUpgrades.parse(said('dnf\n')), runsK3s: false };
     expect((await decide('system_upgrade', newest)).verdict).toBe('unchanged');
   });
   test('the reboot follows in the next run if one ended in between', async () => {
     const observed = {
       upgrades: systemUpgrades.parse(said('dnf\n')),
-      traces: traces([]),
+      runsK3s: false,
       reboot: [packagesUpgraded],
     };
     expect(actionsIn(await decide('system_upgrade', observed))).toEqual(['reboot']);
     expect((await decide('system_upgrade', observed, { reboot: false })).verdict).toBe('unchanged');
-    const node = { ...observed, traces: traces(['/usr/local/bin/k3s']) };
+    const node = { ...observed, runsK3s: true };
     expect((await decide('system_upgrade', node)).verdict).toBe('unchanged');
     expect(await decide('reboot_needed', { reasons: [packagesUpgraded] })).toMatchObject({
       result: { needed: true, because: packagesUpgraded },
     });
   });
   test('without a reboot, the plan foresees that one is needed', async () => {
-    const plan = await decide('system_upgrade', { upgrades, traces: traces([]) }, { reboot: false });
+    const plan = await decide('system_upgrade', { upgrades, runsK3s: false }, { reboot: false });
     expect(actionsIn(plan)).toEqual(['upgrade 2 packages']);
     expect(plan).toMatchObject({ after: { reboot: [packagesUpgraded] } });
   });
   test('nodes are upgraded one after the other', async () => {
-    const observed = { upgrades, traces: traces(['/usr/local/bin/k3s']) };
+    const observed = { upgrades, runsK3s: true };
     expect(await decide('system_upgrade', observed)).toMatchObject({
       verdict: 'unchanged',
       warning: { message: '2 packages could be upgraded (kernel, openssl)' },

@@ -49,7 +49,7 @@ async function plans(host: MovedRoot, vars: Vars): Promise<readonly AnyPlan[]> {
   const state = host.ask(packages(['policycoreutils'], undefined, false));
   return [
     decided(k3sSelinuxStep, { ...both, packages: state }, view),
-    decided(k3sAirgapSelinuxStep, { ...both, traces: { paths: [] }, folder: [] }, view),
+    decided(k3sAirgapSelinuxStep, { ...both, runsK3s: false, folder: [] }, view),
   ];
 }
 

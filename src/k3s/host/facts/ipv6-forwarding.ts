@@ -27,8 +27,8 @@ export const ipv6Forwarding: Fact<Ipv6Forwarding> = {
 for name in *; do
   # dash reads byte by byte, and after the first one these files have ended.
   accepts= forwards=; read -r accepts < "$name/accept_ra"; read -r forwards < "$name/forwarding"
-  [ -z "$accepts" ] || [ -z "$forwards" ] || echo "$name $accepts $forwards"
-done 2> /dev/null | grep -Ev ${`^(default |${innerInterfaces.join('|')})`} | sed 's/^/interface /'
+  [ -z "$accepts" ] || [ -z "$forwards" ] || echo "interface $name $accepts $forwards"
+done 2> /dev/null | grep -Ev ${`^interface (default |${innerInterfaces.join('|')})`}
 grep -Eq '^[^[:space:]]+[[:space:]]+00000000' /proc/net/route || ! grep -E '^0{32} 00 ' /proc/net/ipv6_route | grep -qv ' lo$' || echo only
 true`,
   parse: ({ stdout }) => {

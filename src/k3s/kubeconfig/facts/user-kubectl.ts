@@ -18,7 +18,7 @@ export function userKubectl(name: string): Fact<UserKubectl | undefined> {
   return {
     key: `user-kubectl:${name}`,
     sh: sh`name=${name}; entry=$(getent passwd "$name" 2> /dev/null || grep "^$name:" /etc/passwd) || exit 0
-home=$(echo "$entry" | cut -d: -f6); id -gn "$name"; echo "$home"
+home=\${entry#*:*:*:*:*:}; home=\${home%%:*}; id -gn "$name"; echo "$home"
 if [ -e "$home/.kube/config" ]; then
   sum=$(sha256sum < "$home/.kube/config"); others=
   if grep -E '^[ -]*server:' "$home/.kube/config" | grep -Eqv '//(127\\.0\\.0\\.1|\\[::1\\]):'; then others=others; fi

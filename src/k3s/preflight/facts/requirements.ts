@@ -47,12 +47,15 @@ export function unmetRequirements(
     sh: sh`${probes}
 search=${`${runtimeDirectories}:${path}`}
 set -- ${probed.flatMap(({ kind, name }) => [kind, name])}
-index=0
+index=0 mounts=
 while [ $# -gt 0 ]; do
   found=; "probe_$1" "$2"
   [ -z "$found" ] || printf '%s %s\\n' "$index" "$found"
   index=$((index + 1)); shift 2
-done`,
+done
+# 36 35 98:0 /mnt1 /mnt2 rw,noexec shared:1 - ext4 /dev/sda1 rw
+[ -z "$mounts" ] || awk -v mounts="$mounts" 'BEGIN { words = split(mounts, word, " ") }
+{ for (i = 1; i < words; i += 3) if ($1 == word[i + 1] && index("," $6 "," $NF ",", "," word[i + 2] ",")) print word[i], $5 }' /proc/self/mountinfo`,
     parse: ({ stdout }) =>
       new Map(
         [...stdout.matchAll(/^(\d+) (.+)$/gm)].map(([, index, found = '']) => [
@@ -64,7 +67,7 @@ done`,
   };
 }
 
-/** Each function sets `found` if its requirement is not met. */
+/** Each function sets `found` if its requirement is not met. Options of mounts are only noted, and then looked up together. */
 const probes: ShellScript = sh`describe() {
   if [ -d "$1" ]; then found='a directory'; elif [ -e "$1" ]; then found='a file'
   elif [ -L "$1" ]; then found='a broken symlink'; else found=missing; fi
@@ -85,8 +88,7 @@ probe_module() { [ -d "/sys/module/$1" ] || modprobe -n -q "$1" 2> /dev/null || 
 mount_with() {
   p=$2; while [ ! -d "$p" ]; do p=\${p%/*}; [ -n "$p" ] || p=/; done
   id=; { while read -r key value; do [ "$key" != mnt_id: ] || id=$value; done < /proc/self/fdinfo/3; } 2> /dev/null 3< "$p"
-  # 36 35 98:0 /mnt1 /mnt2 rw,noexec shared:1 - ext4 /dev/sda1 rw
-  found=$(awk -v id="$id" -v option=",$1," '$1 == id && index("," $6 "," $NF ",", option) { print $5 }' /proc/self/mountinfo)
+  [ -z "$id" ] || mounts="$mounts $index $id $1"
 }
 probe_executable() { mount_with noexec "$1"; }
 probe_writable() { mount_with ro "$1"; }`;
