@@ -4,6 +4,7 @@ import { copyFileSync, createReadStream, mkdirSync, mkdtempSync, rmSync, writeFi
 import { createRequire } from 'node:module';
 import { basename, join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { brotliCompressSync, constants } from 'node:zlib';
 import { build } from 'esbuild';
 import { bytesAsset, type Program, programAsset } from '../../src/cli/single-file/program.ts';
 import { type FleetPlatform, fleetFileName, localFleetPlatform } from '../../src/core/fleet-file.ts';
@@ -49,7 +50,7 @@ export async function buildFile(platform: FleetPlatform, npmPackage: string, out
     }
     const { program, bytes } = programOf(withDocuments(files, documents));
     writeFileSync(inFolder(programAsset), JSON.stringify(program));
-    writeFileSync(inFolder(bytesAsset), bytes);
+    writeFileSync(inFolder(bytesAsset), compressed(bytes));
     const config = {
       main: inFolder('start.cjs'),
       output: inFolder('fleet.blob'),
@@ -128,6 +129,15 @@ function withDocuments(files: readonly PackageFile[], { text, sbom }: Documents)
     [`dist/${licenseFiles.sbom}`, Buffer.from(sbom)],
   ]);
   return files.map((file) => ({ ...file, content: replaced.get(file.path) ?? file.content }));
+}
+
+/** The package has most code twice, as the command and as the library, and only the largest window sees both. */
+function compressed(bytes: Buffer): Buffer {
+  const params = {
+    [constants.BROTLI_PARAM_QUALITY]: 6,
+    [constants.BROTLI_PARAM_LGWIN]: constants.BROTLI_MAX_WINDOW_BITS,
+  };
+  return brotliCompressSync(bytes, { params });
 }
 
 /** The files in the form in which they are unpacked at the first start. */

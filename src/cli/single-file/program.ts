@@ -12,6 +12,6 @@ export interface ProgramFile {
   readonly mode: number;
 }
 
-/** Asset names in the binary: the `Program` as JSON, and the file contents. */
+/** Asset names in the binary: the `Program` as JSON, and the file contents, compressed with Brotli. */
 export const programAsset = 'program.json';
 export const bytesAsset = 'program.bytes';

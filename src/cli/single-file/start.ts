@@ -2,6 +2,7 @@ import * as nodeModule from 'node:module';
 import { join } from 'node:path';
 import { getAsset, getRawAsset } from 'node:sea';
 import { pathToFileURL } from 'node:url';
+import { brotliDecompressSync } from 'node:zlib';
 import { FleetError } from '../../core/errors.ts';
 import { createPalette, wantsColor } from '../../ui/color.ts';
 import { problemView } from '../../ui/problem-view.ts';
@@ -21,7 +22,7 @@ const { createRequire, enableCompileCache, registerHooks } = nodeModule as typeo
 
 function start(): void {
   const program = JSON.parse(getAsset(programAsset, 'utf8')) as Program;
-  const folder = unpackedProgram(program, () => new Uint8Array(getRawAsset(bytesAsset) as ArrayBuffer));
+  const folder = unpackedProgram(program, () => brotliDecompressSync(getRawAsset(bytesAsset) as ArrayBuffer));
   enableCompileCache(join(folder, 'compiled'));
   const about = join(folder, 'package.json');
   resolveOwnName(pathToFileURL(about).href);
