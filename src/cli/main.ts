@@ -1,8 +1,4 @@
 #!/usr/bin/env node
-import * as nodeModule from 'node:module';
-
-/** Exists from Node 22.1 on, and the types are those of Node 20. */
-const { enableCompileCache } = nodeModule as { enableCompileCache?: () => unknown };
 const argv = process.argv.slice(2);
 
 async function start(): Promise<void> {
@@ -11,7 +7,6 @@ async function start(): Promise<void> {
     process.stdout.write(`${version}\n`);
     return;
   }
-  enableCompileCache?.();
   const { runCli } = await import('./run-cli.ts');
   await runCli(argv);
 }

@@ -1,4 +1,3 @@
-import { setFlagsFromString } from 'node:v8';
 import { commitOf } from '../queue/commit.ts';
 import { withWorkers } from '../queue/hand-out.ts';
 import { type AllClusters, loadAll } from './all-clusters.ts';
@@ -15,8 +14,6 @@ export async function withQueuedClusters(
   use: (all: AllClusters) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   const options = handOutOptions(invocation);
-  // V8 otherwise lets the heap grow to four times its live data, which is 60 MB for 10,000 clusters.
-  setFlagsFromString('--heap-growing-percent=100');
   const all = await loadAll(invocation, leftToWorkers);
   return withWorkers(all.set, { ...options, commit: await commitOf(all.set) }, all.context, (workers) => {
     all.context = { ...all.context, workers };

@@ -15,7 +15,6 @@ import path from 'node:path';
 import { build as esbuild } from 'esbuild';
 import type { TestProject } from 'vitest/node';
 import { bundle } from '../../scripts/bundle.ts';
-import { writeCommandScript } from '../fleet/command-script.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {
@@ -35,17 +34,11 @@ export async function setup(project: TestProject): Promise<() => void> {
   const folder = path.join(builds, String(process.pid));
   const dist = path.join(folder, 'dist');
   const command = path.join(dist, 'guarded-fleet.js');
-  const scripts = path.join(folder, 'script');
   const dialLog = path.join(folder, 'dialed.log');
   const build = async (): Promise<void> => {
     try {
       await bundle(dist);
-      // With the code caches of the previous build.
-      rmSync(scripts, { recursive: true, force: true });
-      mkdirSync(scripts);
-      const script = path.join(scripts, 'fleet.js');
-      await writeCommandScript(path.join(dist, 'fleet.js'), script);
-      await buildGuard(command, script, dialLog);
+      await buildGuard(command, path.join(folder, 'compiled'), dialLog);
     } catch (error) {
       // Tests that do not start the command can run while the sources do not compile; the others see this error.
       mkdirSync(dist, { recursive: true });
@@ -65,7 +58,7 @@ export async function setup(project: TestProject): Promise<() => void> {
   };
 }
 
-async function buildGuard(outfile: string, script: string, dialLog: string): Promise<void> {
+async function buildGuard(outfile: string, codeCache: string, dialLog: string): Promise<void> {
   const networkNamespace = process.platform === 'linux' ? readlinkSync('/proc/self/ns/net') : undefined;
   await esbuild({
     entryPoints: [path.join(import.meta.dirname, 'guarded-command.ts')],
@@ -73,7 +66,7 @@ async function buildGuard(outfile: string, script: string, dialLog: string): Pro
     bundle: true,
     format: 'esm',
     platform: 'node',
-    define: { TESTS: JSON.stringify({ script, dialLog, networkNamespace }) },
+    define: { TESTS: JSON.stringify({ codeCache, dialLog, networkNamespace }) },
   });
 }
 

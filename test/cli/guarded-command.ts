@@ -1,11 +1,10 @@
 /** What tests start in place of `fleet.js`: the same command, which ends if it dials an address that no test made. */
 import { appendFileSync, readlinkSync, writeSync } from 'node:fs';
-import { runWithCodeCache } from '../fleet/code-cache.ts';
 import { guardDials } from '../fleet/dial-guard.ts';
 
 /** Set by build-command.ts. */
 declare const TESTS: {
-  readonly script: string;
+  readonly codeCache: string;
   readonly dialLog: string;
   readonly networkNamespace: string | undefined;
 };
@@ -20,6 +19,6 @@ if (TESTS.networkNamespace === undefined || readlinkSync('/proc/self/ns/net') ==
   });
 }
 
-// A report on coverage is to name the modules that users have.
-if (process.env.NODE_V8_COVERAGE === undefined) runWithCodeCache(TESTS.script);
-else await import(new URL('fleet.js', import.meta.url).href);
+// Tests have their own temporary directories, but share the compiled code.
+process.env.NODE_COMPILE_CACHE ??= TESTS.codeCache;
+await import(new URL('fleet.js', import.meta.url).href);

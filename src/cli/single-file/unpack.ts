@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { cacheFolder } from '../../core/cache-folder.ts';
 import { FleetError } from '../../core/errors.ts';
+import { refuseForeignDirectory } from '../../core/foreign-directory.ts';
 import { makeFolder } from '../../core/make-folder.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { Program, ProgramFile } from './program.ts';
@@ -59,14 +60,6 @@ function unpackInto(place: string, { name, files }: Program, bytes: () => Uint8A
   }
   markUsed(folder);
   return folder;
-}
-
-/** @throws Error if another user could have put a program there. On Windows, temporary directories are per user. */
-function refuseForeignDirectory(folder: string): void {
-  const { uid, mode } = lstatSync(folder);
-  if (process.getuid === undefined) return;
-  if (uid !== process.getuid() || (mode & 0o022) !== 0)
-    throw new Error(`${folder} belongs to another user, or others may write to it`);
 }
 
 function isIntact(path: string, { bytes }: ProgramFile): boolean {
