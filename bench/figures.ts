@@ -15,6 +15,11 @@ export function seconds(milliseconds: readonly number[]): string {
   return `${text} s (${digits(Math.min(...milliseconds) / 1000)}–${digits(Math.max(...milliseconds) / 1000)})`;
 }
 
+/** `61.0 (58.2–70.1)`: the median, with the smallest and the largest value. */
+export function spread(values: readonly number[]): string {
+  return `${digits(median(values))} (${digits(Math.min(...values))}–${digits(Math.max(...values))})`;
+}
+
 /** Three significant digits. */
 export function digits(value: number): string {
   if (!Number.isFinite(value)) return '–';

@@ -1,6 +1,6 @@
 /**
  * `npm run bench`: fleet beside Ansible and mitogen, on the same nodes. With names of parts, only these run: `npm run bench -- startup steps
- * up no-op first-server connect facts push` (`no-op` is `up` without its first runs), and `--nodes 5,20`, `--rounds 5`, `--quick`. Results are
+ * up no-op plan-cost hosts push` (`no-op` is `up` without its first runs), and `--nodes 5,20`, `--rounds 5`, `--quick`. Results are
  * printed as Markdown.
  */
 
@@ -8,19 +8,22 @@ import { availableParallelism, cpus, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
 import { repositoryRoot, runCommand } from '../test/fleet/docker.ts';
 import { againstCommit } from './against-commit.ts';
+import { clusterSize } from './cluster-size.ts';
 import { clusterUp } from './cluster-up.ts';
 import { clustersInWaves } from './clusters-in-waves.ts';
 import { statusOfClusters } from './clusters-status.ts';
 import { clustersViews } from './clusters-views.ts';
 import { connecting } from './connect.ts';
 import { gatheringFacts } from './facts.ts';
-import { firstServer } from './first-server.ts';
+import { firstInstallation } from './first-installation.ts';
 import { inventories } from './inventories.ts';
-import { k3sAnsible } from './k3s-ansible.ts';
+import { checkoutOf, k3sAnsible } from './k3s-ansible.ts';
 import { neverWait } from './measure.ts';
+import { planCost } from './plan-cost.ts';
 import { pushing } from './push.ts';
 import { queueOverhead } from './queue-overhead.ts';
 import { queueScale } from './queue-scale.ts';
+import { rerun } from './rerun.ts';
 import { startup } from './startup.ts';
 import { stepsOnOneHost } from './steps-on-one-host.ts';
 import { type Workbench, withWorkbench } from './workbench.ts';
@@ -28,13 +31,15 @@ import { type Workbench, withWorkbench } from './workbench.ts';
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    /** For `up`, `no-op`, `status-all`, `queue` and `push`, which otherwise use their own numbers. */
+    /** For the parts that compare several numbers of nodes, and otherwise use their own. */
     nodes: { type: 'string' },
     /** For `against`. */
     commit: { type: 'string', default: 'HEAD' },
-    /** For `k3s-ansible`. */
+    /** For `k3s-ansible` and `rerun`. */
     checkout: { type: 'string' },
     servers: { type: 'string', default: '1' },
+    /** For `steps`: only the first playbook, without added latency. */
+    short: { type: 'boolean', default: false },
     rounds: { type: 'string', default: '5' },
     /** One round, also on a busy machine, to test the benchmarks themselves. */
     quick: { type: 'boolean', default: false },
@@ -49,7 +54,7 @@ const say = (text: string): boolean => process.stdout.write(text);
 
 if (values.quick) neverWait();
 await withWorkbench(async (workbench) => {
-  say(await machine());
+  say(await machine(workbench));
   for (const part of parts) await measured(part, workbench);
 });
 
@@ -59,7 +64,13 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       say(await startup(workbench, { rounds: values.quick ? 5 : 31 }));
       return;
     case 'steps':
-      say(await stepsOnOneHost(workbench, { rounds, distances: [0, 20] }));
+      say(
+        await stepsOnOneHost(workbench, {
+          rounds,
+          distances: values.short ? [0] : [0, 20],
+          playbookCount: values.short ? 1 : undefined,
+        }),
+      );
       return;
     case 'up':
     case 'no-op':
@@ -73,15 +84,29 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
         );
       }
       return;
+    case 'plan-cost':
+      for (const count of counts([1, 16])) say(await planCost(workbench, { count, rounds }));
+      return;
+    case 'hosts':
+      say(await clusterSize(workbench, { counts: counts([10, 100, 1000]), rounds }));
+      return;
+    case 'rerun':
+      for (const count of counts([3, 20]))
+        say(await rerun(workbench, { checkout: checkoutOf(values.checkout), count, rounds }));
+      return;
     case 'against':
       say(await againstCommit(workbench, { commit: values.commit, rounds, distances: [0, 20] }));
       return;
     case 'first-server':
-      say(await firstServer(workbench, { rounds }));
+      for (const count of counts([1, 3])) say(await firstInstallation(workbench, { count, rounds }));
       return;
     case 'k3s-ansible':
       say(
-        await k3sAnsible(workbench, { checkout: values.checkout, servers: Number(values.servers), rounds }),
+        await k3sAnsible(workbench, {
+          checkout: checkoutOf(values.checkout),
+          servers: Number(values.servers),
+          rounds,
+        }),
       );
       return;
     case 'connect':
@@ -131,7 +156,7 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       return;
     default:
       throw new Error(
-        `unknown part ${part}; the parts are startup, steps, up, no-op, first-server, against, k3s-ansible, connect, facts, inventories, clusters, status-all, queue, workers, push`,
+        `unknown part ${part}; the parts are startup, steps, up, no-op, plan-cost, hosts, rerun, first-server, against, k3s-ansible, connect, facts, inventories, clusters, status-all, queue, workers, push`,
       );
   }
 }
@@ -141,17 +166,15 @@ function counts(usual: readonly number[]): readonly number[] {
   return values.nodes === undefined ? usual : values.nodes.split(',').map(Number);
 }
 
-async function machine(): Promise<string> {
+async function machine({ tools }: Workbench): Promise<string> {
   const says = async (command: string, ...args: string[]): Promise<string> =>
     (await runCommand(command, args, { cwd: repositoryRoot })).stdout.trim();
   const versions = await Promise.all([
     says('git', 'describe', '--always', '--dirty'),
-    says('sh', '-c', "ansible --version | sed -n '1s/.*core //;1s/]//p'"),
-    says('dpkg-query', '-W', '-f', '$' + '{Version}', 'ansible-mitogen'),
     says('ssh', '-V').then(async (text) => text || (await runCommand('ssh', ['-V'])).stderr.trim()),
   ]);
   return [
     `${new Date().toISOString().slice(0, 10)}: ${availableParallelism()} cores (${cpus()[0]?.model}), ${Math.round(totalmem() / 1e9)} GB, `,
-    `Node ${process.version}, fleet ${versions[0]}, Ansible ${versions[1]}, mitogen ${versions[2]}, ${versions[3]}.\n`,
+    `Node ${process.version}, fleet ${versions[0]}, ${tools.peers.versions}, ${versions[1]}.\n`,
   ].join('');
 }

@@ -17,9 +17,20 @@ const interfaces = ['all', 'default', 'lo', 'eth0'];
 
 const hundred = Array.from({ length: 100 }, (_, index) => index);
 
-/** The playbooks: the same file for all three tools. */
-const playbooks: Readonly<Record<string, { readonly title: string; readonly tasks: readonly Task[] }>> = {
+interface Playbook {
+  readonly title: string;
+  /** The same for fleet, Ansible and mitogen. */
+  readonly tasks: readonly Task[];
+  /** The same work as operations of pyinfra. */
+  readonly pyinfra?: string;
+}
+
+const playbooks: Readonly<Record<string, Playbook>> = {
   commands: {
+    pyinfra: `from pyinfra.operations import server
+for index in range(100):
+    server.shell(name=f"Command {index}", commands=["/bin/true"])
+`,
     title: '100 × `command: /bin/true`',
     tasks: hundred.map((index) => ({ name: `Command ${index}`, command: '/bin/true' })),
   },
@@ -80,13 +91,20 @@ export function mixedTask(index: number): Task {
 /** Compares all playbooks, near and at a distance; returns Markdown. */
 export async function stepsOnOneHost(
   workbench: Workbench,
-  options: { readonly rounds: number; readonly distances: readonly number[] },
+  options: {
+    readonly rounds: number;
+    readonly distances: readonly number[];
+    readonly playbookCount?: number | undefined;
+  },
 ): Promise<string> {
   const nodes = await startNodesWithPython(1);
   try {
     const cpu = await cpuOfNodes(nodes);
     let text = '';
-    for (const [name, { title, tasks }] of Object.entries(playbooks)) {
+    for (const [name, { title, tasks, pyinfra }] of Object.entries(playbooks).slice(
+      0,
+      options.playbookCount,
+    )) {
       const playbook = path.join(workbench.folder, `${name}.yml`);
       const play = { name: title, hosts: 'server', become: true, gather_facts: false, tasks };
       await writeFile(playbook, stringify([play]));
@@ -94,6 +112,7 @@ export async function stepsOnOneHost(
         text += await compare(workbench, nodes, cpu, {
           title: `${title}, ${distance === 0 ? 'no distance' : `round trip ${distance} ms`}`,
           playbook,
+          pyinfra: distance === 0 ? pyinfra : undefined,
           distance,
           rounds: distance === 0 ? options.rounds : Math.min(options.rounds, 3),
           mustBeUnchanged: name !== 'commands',
@@ -113,6 +132,7 @@ async function compare(
   what: {
     readonly title: string;
     readonly playbook: string;
+    readonly pyinfra: string | undefined;
     readonly distance: number;
     readonly rounds: number;
     readonly mustBeUnchanged: boolean;
@@ -126,7 +146,9 @@ async function compare(
       await workbench.tools.playbook(tool, { inventory, playbook: what.playbook, forks: 1, countsTrips });
     // A first run makes the changes and fills each tool's caches.
     for (const tool of tools) outcomeOf(tool, await measure(await command(tool)));
-    const readings = new Map<Tool, Reading[]>(tools.map((tool) => [tool, []]));
+    const pyinfra =
+      what.pyinfra === undefined ? undefined : await workbench.tools.pyinfra(nodes, what.pyinfra);
+    const readings = new Map<string, Reading[]>(tools.map((tool) => [tool, []]));
     for (let round = 0; round < what.rounds; round += 1) {
       for (const tool of turned(tools, round)) {
         const reading = await measureQuietly(await command(tool), { nodes: cpu });
@@ -134,6 +156,10 @@ async function compare(
         if (what.mustBeUnchanged && changed > 0) throw new Error(`${tool} changed ${changed} things`);
         readings.get(tool)?.push(reading);
       }
+      if (pyinfra === undefined) continue;
+      const reading = await measureQuietly(pyinfra, { nodes: cpu });
+      if (reading.code !== 0) throw new Error(`pyinfra failed:\n${reading.stderr.slice(-4000)}`);
+      readings.set('pyinfra', [...(readings.get('pyinfra') ?? []), reading]);
     }
     const memory = new Map<Tool, Reading>();
     for (const tool of tools)
@@ -152,12 +178,12 @@ export function turned<Item>(items: readonly Item[], round: number): readonly It
 
 /** The table that all comparisons of playbooks share. Memory and fleet's round trips come from a separate run. */
 export function comparison(
-  readings: ReadonlyMap<Tool, readonly Reading[]>,
-  memory: ReadonlyMap<Tool, Reading>,
+  readings: ReadonlyMap<string, readonly Reading[]>,
+  memory: ReadonlyMap<string, Reading>,
 ): string {
-  const walls = (tool: Tool): number[] => (readings.get(tool) ?? []).map(({ wallMs }) => wallMs);
+  const walls = (tool: string): number[] => (readings.get(tool) ?? []).map(({ wallMs }) => wallMs);
   const ours = median(walls('fleet'));
-  const rows = tools.map((tool) => {
+  const rows = [...readings.keys()].map((tool) => {
     const all = readings.get(tool) ?? [];
     const sampled = memory.get(tool);
     return [

@@ -1,38 +1,23 @@
-/** The command lines of the three compared tools, for the same inventory. */
-import { existsSync } from 'node:fs';
+/** The command lines of the compared tools, for the same inventory. */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { fleetTestDirectory, runCommand } from '../test/fleet/docker.ts';
+import type { FakeFleet } from '../test/fleet/nodes.ts';
 import { median } from './figures.ts';
 import type { Command, Reading } from './measure.ts';
+import type { Peers } from './peers.ts';
 
 export const tools = ['fleet', 'mitogen', 'ansible'] as const;
 export type Tool = (typeof tools)[number];
-
-const mitogenPlugins = '/usr/lib/python3/dist-packages/ansible_mitogen/plugins/strategy';
-
-/** Installs Ansible with its collections, mitogen and rsync from Debian if they are missing. */
-export async function provideAnsible(): Promise<void> {
-  const desired = [
-    ...['/usr/bin/ansible-playbook', '/usr/bin/ansible-community', '/usr/bin/ssh', '/usr/bin/rsync'],
-    mitogenPlugins,
-  ];
-  if (desired.every((file) => existsSync(file))) return;
-  const script = path.join(fleetTestDirectory, 'install-packages.sh');
-  const packages = ['ansible', 'ansible-mitogen', 'openssh-client', 'rsync'];
-  const { code } = await runCommand('sh', [script, 'fleet is compared with Ansible', ...packages], {
-    show: true,
-  });
-  if (code !== 0) throw new Error('Ansible, mitogen and rsync could not be installed');
-}
 
 /** Starts the tools with their settings. */
 export class Toolbox {
   readonly #fleet: string;
   readonly #folder: string;
+  readonly peers: Peers;
 
-  constructor(options: { readonly fleetEntry: string; readonly folder: string }) {
+  constructor(options: { readonly fleetEntry: string; readonly folder: string; readonly peers: Peers }) {
+    this.peers = options.peers;
     this.#fleet = options.fleetEntry;
     this.#folder = options.folder;
   }
@@ -99,6 +84,21 @@ export class Toolbox {
     ]);
   }
 
+  /** A run of pyinfra's operations, as root, without the pass that only predicts changes. */
+  async pyinfra(nodes: FakeFleet, operations: string): Promise<Command> {
+    const hosts = nodes.nodes.map(({ address }) => address);
+    const data = { ssh_user: 'debian', ssh_key: nodes.key, ssh_known_hosts_file: nodes.knownHostsFile };
+    await writeFile(
+      path.join(this.#folder, 'hosts.py'),
+      `nodes = (${JSON.stringify(hosts)}, ${JSON.stringify(data)})\n`,
+    );
+    await writeFile(path.join(this.#folder, 'deploy.py'), operations);
+    return {
+      argv: [path.join(this.peers.bin, 'pyinfra'), '--yes', '--sudo', 'hosts.py', 'deploy.py'],
+      cwd: this.#folder,
+    };
+  }
+
   /** Prints all facts about hosts. */
   async facts(
     tool: Tool,
@@ -130,8 +130,12 @@ export class Toolbox {
         'host_key_checking = true',
         'interpreter_python = /usr/bin/python3',
         'retry_files_enabled = false',
+        `collections_path = ${this.peers.collections}`,
+        'deprecation_warnings = false',
         `local_tmp = ${folder}/tmp`,
-        ...(tool === 'mitogen' ? [`strategy_plugins = ${mitogenPlugins}`, 'strategy = mitogen_linear'] : []),
+        ...(tool === 'mitogen'
+          ? [`strategy_plugins = ${this.peers.mitogenPlugins}`, 'strategy = mitogen_linear']
+          : []),
         '[ssh_connection]',
         'pipelining = true',
         'ssh_args = -o ControlMaster=auto -o ControlPersist=60s -o PreferredAuthentications=publickey',
@@ -140,7 +144,12 @@ export class Toolbox {
         '',
       ].join('\n'),
     );
-    return { argv, cwd: folder, env: { ANSIBLE_CONFIG: configuration, ANSIBLE_NOCOLOR: '1' } };
+    const [program, ...args] = argv;
+    return {
+      argv: [path.join(this.peers.bin, program), ...args],
+      cwd: folder,
+      env: { ANSIBLE_CONFIG: configuration, ANSIBLE_NOCOLOR: '1', LC_ALL: 'C.UTF-8' },
+    };
   }
 }
 

@@ -6,7 +6,8 @@ import { exclusively } from '../test/fleet/machine.ts';
 import type { FakeFleet } from '../test/fleet/nodes.ts';
 import { type CpuOf, groupCpuMs, groupOf, removeLeftGroups } from './measure.ts';
 import { type PackedFleet, packFleet } from './packed-fleet.ts';
-import { provideAnsible, Toolbox } from './tools.ts';
+import { providePeers } from './peers.ts';
+import { Toolbox } from './tools.ts';
 
 export interface Workbench {
   /** For inventories, playbooks and journals of this run; deleted at its end. */
@@ -17,7 +18,7 @@ export interface Workbench {
 
 /** Only one run at a time, because two would disturb each other. First removes what a killed run has left. */
 export async function withWorkbench(work: (workbench: Workbench) => Promise<void>): Promise<void> {
-  await provideAnsible();
+  const peers = await providePeers(process.env.FLEET_BENCH_PYTHON ?? 'python3');
   const folder = path.join(repositoryRoot, '.cache', 'bench');
   await exclusively(`${folder}.lock`, async () => {
     removeLeftGroups();
@@ -25,7 +26,7 @@ export async function withWorkbench(work: (workbench: Workbench) => Promise<void
     await mkdir(folder, { recursive: true });
     try {
       const packed = await packFleet(folder);
-      await work({ folder, packed, tools: new Toolbox({ fleetEntry: packed.entry, folder }) });
+      await work({ folder, packed, tools: new Toolbox({ fleetEntry: packed.entry, folder, peers }) });
     } finally {
       await rm(folder, { recursive: true, force: true });
     }
@@ -33,7 +34,7 @@ export async function withWorkbench(work: (workbench: Workbench) => Promise<void
 }
 
 /** CPU time of all nodes together. */
-export async function cpuOfNodes(nodes: FakeFleet): Promise<CpuOf> {
+export async function cpuOfNodes(nodes: Pick<FakeFleet, 'nodes'>): Promise<CpuOf> {
   const docker = (await dockerClient()).container.dockerode;
   const groups = await Promise.all(
     nodes.nodes.map(async ({ containerId }) => {

@@ -2,10 +2,22 @@
  * Runs harden.yml with Ansible and fleet on two equal containers, and compares times and end states. Also runs language/site.yml,
  * whose assertions must be true in both tools. Start it by hand: npx tsx test/ansible/compat/against-ansible.ts
  */
+import { existsSync } from 'node:fs';
+import path from 'node:path';
 import { startNodesWithPython } from '../../../bench/nodes-with-python.ts';
-import { provideAnsible } from '../../../bench/tools.ts';
+import { fleetTestDirectory, runCommand } from '../../fleet/docker.ts';
 import { endState, endStateDifferences } from './end-state.ts';
 import { fetchPackages, type PlayOutcome, playWithAnsible, playWithFleet } from './harden.ts';
+
+/** Installs Ansible with its collections from Debian if it is missing. */
+async function provideAnsible(): Promise<void> {
+  if (existsSync('/usr/bin/ansible-community')) return;
+  const script = path.join(fleetTestDirectory, 'install-packages.sh');
+  const { code } = await runCommand('sh', [script, 'fleet is compared with Ansible', 'ansible'], {
+    show: true,
+  });
+  if (code !== 0) throw new Error('Ansible could not be installed');
+}
 
 async function main(): Promise<number> {
   await provideAnsible();

@@ -15,6 +15,10 @@ const collections = ['ansible/posix', 'ansible/utils', 'community/general', 'kub
 /** Installs a version of ansible-core with pip, for the Python of the nodes, and the collections, unless they are installed. */
 export async function installAnsible(version: AnsibleVersion): Promise<void> {
   await installPythonPackage(version, `ansible-core==${ansibleVersions[version]}`);
+  await installCollections();
+}
+
+export async function installCollections(): Promise<void> {
   await installOnce('collections', `${communityPackage} ${collections.join(' ')}`, unpackCollections);
 }
 

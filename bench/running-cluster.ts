@@ -1,0 +1,42 @@
+/** A cluster of one server and its agents in which fleet finds nothing to change. */
+import path from 'node:path';
+import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../test/fleet/k3s-artifacts.ts';
+import { type FakeFleet, type NodesWanted, startNodes } from '../test/fleet/nodes.ts';
+import { type Command, measure } from './measure.ts';
+import { outcomeOf } from './tools.ts';
+import type { Workbench } from './workbench.ts';
+
+/** The nodes reach no registry, so these would never start. */
+export const withoutAddons = 'disable: [traefik, servicelb, metrics-server, local-storage]\n';
+
+/** Nodes with an inventory, but without k3s. */
+export async function nodesForCluster(
+  { folder }: Workbench,
+  count: number,
+  more: Pick<NodesWanted, 'ansible'> = {},
+): Promise<FakeFleet> {
+  const vars = {
+    airgap_dir: await airgapFolder(await k3sArtifacts(), defaultK3sVersion),
+    server_config_yaml: withoutAddons,
+    kubeconfig: path.join(folder, `kubeconfig-${Date.now()}`),
+    cluster_context: 'bench',
+  };
+  return startNodes({ servers: 1, agents: count - 1, vars, ...more });
+}
+
+export function fleetUp({ packed }: Workbench, { inventoryPath, directory }: FakeFleet): Command {
+  return { argv: ['node', packed.entry, 'up', '--yes', '-i', inventoryPath], cwd: directory };
+}
+
+export async function runningCluster(workbench: Workbench, count: number): Promise<FakeFleet> {
+  process.stderr.write(`bench: a cluster of ${count} nodes\n`);
+  const nodes = await nodesForCluster(workbench, count);
+  try {
+    // The second run records that the add-ons have started. Until then each plan looks at their pods.
+    for (let run = 0; run < 2; run += 1) outcomeOf('fleet', await measure(fleetUp(workbench, nodes)));
+    return nodes;
+  } catch (error) {
+    await nodes.stop();
+    throw error;
+  }
+}
