@@ -1,5 +1,5 @@
 import { isDict } from '../../core/dict.ts';
-import { kept, oncePer } from '../../core/once-per.ts';
+import { cacheByString, oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
 import { Secret, secretsIn } from '../../core/secret.ts';
 import { holdsFloats, withFloats } from '../../core/whole-float.ts';
@@ -89,13 +89,10 @@ interface CheckedArguments {
   readonly secrets: readonly Secret[];
 }
 
-/** By run and step. */
+/** By run, step and JSON of the arguments. */
 const checkedByText = oncePer((_checkArgs: RunContext['checkArgs']) =>
-  oncePer((_step: AnyStep) => new Map<string, CheckedArguments>()),
+  oncePer((_step: AnyStep) => cacheByString((): { checked?: CheckedArguments } => ({}))),
 );
-
-/** The number of different arguments of a step that are remembered. */
-const maxRemembered = 200;
 
 /** Checks arguments. Most hosts have the same few plain values, which are checked once. A custom step might modify them. */
 function checked(
@@ -105,12 +102,12 @@ function checked(
 ): CheckedArguments {
   const check = (): CheckedArguments => ({ args: checkArgs(step, given, where), secrets: secretsIn(given) });
   if (step.takesWritten || !isPlain(given)) return check();
-  const known = checkedByText(checkArgs)(step);
-  if (known.size >= maxRemembered) known.clear();
-  return kept(known, JSON.stringify(given ?? null), check);
+  const known = checkedByText(checkArgs)(step)(JSON.stringify(given ?? null));
+  known.checked ??= check();
+  return known.checked;
 }
 
-/** Whether JSON tells these arguments from all others, and is short. */
+/** Whether the JSON of these arguments is short and identifies them. */
 function isPlain(given: unknown): boolean {
   if (given === undefined || given === null) return true;
   const isScalar = (value: unknown): boolean =>
