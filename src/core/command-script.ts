@@ -39,7 +39,7 @@ const flags: readonly (readonly [name: string, value: number, usual: number])[] 
   ...(process.versions.node.startsWith('20.') ? [['interrupt-budget', 1_000_000, 67_584] as const] : []),
 ];
 
-/** After a change of its flags V8 rejects every code cache, also that of Node's own modules. So these are loaded before. */
+/** After a change of its flags V8 rejects every code cache, including that of Node's modules, so these are loaded first. */
 const commonModules = ['child_process', 'crypto', 'dns', 'https', 'stream/promises', 'zlib'];
 
 /** @param use see `CodeCache` */

@@ -154,7 +154,7 @@ interface ReadFile {
   readonly entries: readonly KnownHost[];
 }
 
-/** In `positionsByName`, stands for the patterns that must be tried on every host. */
+/** The key in `positionsByName` of the patterns that must be tried on every host. */
 const anyName = '*';
 
 const positionsByName = oncePer((entries: readonly KnownHost[]): ReadonlyMap<string, readonly number[]> => {

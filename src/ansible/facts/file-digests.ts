@@ -11,7 +11,7 @@ export function fileDigests(folder: string): Fact<FileDigests> {
     sh: sh`cd ${folder} 2> /dev/null || exit 0
 set --
 for file in *; do
-  # The file - would stand for stdin.
+  # As an argument, - means stdin.
   case $file in -) [ ! -f ./- ] || sha256sum < ./- ;; *) [ ! -f "$file" ] || set -- "$@" "$file" ;; esac
   if [ $# = 100 ]; then sha256sum -- "$@"; set --; fi
 done
