@@ -410,7 +410,7 @@ func (k *kubelet) labels() obj {
 }
 
 func (k *kubelet) annotations() obj {
-	args, _ := json.Marshal(maskArgs(os.Args[1:]))
+	args, _ := json.Marshal(maskArgs(k.opt.nodeArgs))
 	return obj{"k3s.io/hostname": k.node, "k3s.io/internal-ip": k.ip, "k3s.io/node-args": string(args), "k3s.io/node-env": "{}",
 		"k3s.io/node-config-hash":            strings.ToUpper(caHash([]byte(fmt.Sprint(k.opt.values)))[:52]) + "====",
 		"flannel.alpha.coreos.com/public-ip": k.ip}

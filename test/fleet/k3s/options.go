@@ -16,6 +16,9 @@ type options struct {
 	command string
 	specs   map[string]flagSpec
 	values  map[string][]string
+	// nodeArgs is the annotation k3s.io/node-args: the config files, then the
+	// flags, with names and values as separate words (pkg/nodeconfig).
+	nodeArgs []string
 }
 
 func (o *options) str(name string) string {
@@ -74,8 +77,19 @@ func loadOptions(command string, args []string) (*options, error) {
 			o.values[spec.name] = []string{v}
 		}
 	}
+	o.nodeArgs = []string{command}
 	for name, v := range fromConfig {
 		o.values[name] = v
+		for _, value := range v {
+			o.nodeArgs = append(o.nodeArgs, "--"+name, value)
+		}
+	}
+	for _, arg := range args {
+		if strings.HasPrefix(arg, "-") {
+			o.nodeArgs = append(o.nodeArgs, strings.SplitN(arg, "=", 2)...)
+		} else {
+			o.nodeArgs = append(o.nodeArgs, arg)
+		}
 	}
 	for name, v := range fromFlags {
 		if o.specs[name].kind == 'l' {
