@@ -6,7 +6,7 @@ import { type Change, change, type Plan, type Unchanged, unchanged } from '../..
 import { withNewer } from '../facts/in-use.ts';
 import { configPartsFolder } from '../facts/kept.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
-import { withoutSecrets } from '../rules/config-text.ts';
+import { meansTheSame, withoutSecrets } from '../rules/config-text.ts';
 import { type ConfigFileObserved, landConfigFile } from './config-file.ts';
 import type { K3sNodeView } from './node.ts';
 import { askService } from './queries.ts';
@@ -39,7 +39,12 @@ export function planManagedFile<Observed extends OwnedFileObserved>(
 ): Plan<Observed> {
   if (text === undefined || text.trim() === '') return withoutText(observed, path, variable);
   const content = text.endsWith('\n') ? text : `${text}\n`;
-  const landed = landConfigFile<Observed>(observed, { path, content });
+  const landed = withoutNeedlessRestart(
+    landConfigFile<Observed>(observed, { path, content }),
+    observed,
+    path,
+    content,
+  );
   if (landed.verdict === 'refuse') return landed;
   const sha256 = sha256Of(content);
   if (isWritten(observed.written, path, sha256)) return landed;
@@ -55,6 +60,33 @@ export function planManagedFile<Observed extends OwnedFileObserved>(
     ...landed,
     actions: [...recordWritten(written), ...landed.actions],
     after: { ...landed.after, written } as Partial<Observed>,
+  };
+}
+
+/** A file that only changes in comments or formatting is dated before the start of k3s, because a newer one causes a restart. */
+function withoutNeedlessRestart<Observed extends OwnedFileObserved>(
+  plan: Plan<Observed>,
+  { inUse, content: { text: before } }: Observed,
+  path: string,
+  after: string,
+): Plan<Observed> {
+  if (plan.verdict !== 'change' || before === undefined || before === after) return plan;
+  if (inUse.started === undefined || inUse.newerThanStart.includes(path) || !meansTheSame(before, after))
+    return plan;
+  const minuteBefore = new Date((inUse.started.at - 60) * 1000).toISOString().replace(/\D/g, '').slice(0, 12);
+  return {
+    ...plan,
+    because: `${path} differs only in comments or formatting`,
+    actions: [
+      ...plan.actions,
+      {
+        kind: 'run',
+        what: `mark ${path} as read by k3s`,
+        danger: 'none',
+        script: sh`TZ=UTC0 touch -t ${minuteBefore} ${path}`,
+      },
+    ],
+    after: { ...plan.after, inUse } as Partial<Observed>,
   };
 }
 

@@ -1,5 +1,6 @@
-import { isAlias, isMap, parseDocument } from 'yaml';
-import { readConfig } from './config-yaml.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { type Document, isAlias, isMap, parseDocument, visit } from 'yaml';
+import { readConfig, readGoYaml } from './config-yaml.ts';
 
 /** Settings with secret values, in config.yaml and as flags. @see https://docs.k3s.io/cli/server */
 export const secretKeys: ReadonlySet<string> = new Set([
@@ -52,4 +53,29 @@ export function configOf(text: string | undefined): Readonly<Record<string, unkn
   const { entries, findings } = readConfig(text);
   if (entries === undefined || findings.length > 0) return {};
   return Object.fromEntries(entries.map(({ key, isAdded, value }) => [`${key}${isAdded ? '+' : ''}`, value]));
+}
+
+/** Whether two YAML files of k3s differ only in comments, quoting, layout or the order of keys. */
+export function meansTheSame(one: string, other: string): boolean {
+  const [first, second] = [one, other].map((text) => {
+    // A string field of registries.yaml gets a scalar as it is written: 010 is not 8.
+    const written = parseDocument(text, { schema: 'failsafe' });
+    const { value, findings } = readGoYaml(text);
+    if (written.errors.length > 0 || findings.length > 0 || hasAlias(written)) return undefined;
+    const keys = Object.keys(value ?? {});
+    // The order of `key` and `key+` matters.
+    return { value, written: written.toJS(), order: keys.some((key) => keys.includes(`${key}+`)) && keys };
+  });
+  return first !== undefined && isDeepStrictEqual(first, second);
+}
+
+/** `toJS` throws for an alias without an anchor. */
+function hasAlias(document: Document): boolean {
+  let found = false;
+  visit(document, {
+    Alias: () => {
+      found = true;
+    },
+  });
+  return found;
 }
