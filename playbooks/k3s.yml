@@ -3,6 +3,8 @@
 
 - name: Remove k3s of the previous role
   k3s_other_role:
+- name: Keep the node name
+  k3s_host_name:
 - name: Clean up after a failed first start
   k3s_empty_etcd:
 - name: Find out whether a deleted Node took the etcd member with it

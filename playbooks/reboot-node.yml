@@ -7,6 +7,9 @@
 - name: Reboot safely
   when: pending_reboot.needed or not reboot_if_needed | default(false) | bool
   block:
+    - name: Keep the node name
+      k3s_host_name:
+        before: reboot
     - name: Drain the node
       k3s_drain:
         reboot: true

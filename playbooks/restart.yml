@@ -9,6 +9,9 @@
   vars:
     rollout_in_place: restart k3s
   steps:
+    - name: Keep the node name
+      k3s_host_name:
+        before: restart
     - name: Restart k3s
       k3s_running:
         state: restarted

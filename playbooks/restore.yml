@@ -68,6 +68,9 @@
   become: true
   any_errors_fatal: true
   steps:
+    - name: Keep the node name
+      k3s_host_name:
+        before: restart
     - name: Stop k3s
       k3s_restore_stopped:
         target: "{{ restore_target }}"
@@ -162,6 +165,9 @@
     # An unreachable agent must not keep the others from the restored cluster.
     rollout_tolerates_down: true
   steps:
+    - name: Keep the node name
+      k3s_host_name:
+        before: restart
     - name: Find the new server
       when: restore_lost | default(false)
       block:

@@ -9,6 +9,9 @@
   become: true
   max_fail_percentage: 0
   steps:
+    - name: Keep the node name
+      k3s_host_name:
+        before: restart
     - name: Check that every node can get a new token
       k3s_token_movable:
         from: "{{ rotate_on }}"

@@ -9,6 +9,9 @@
   vars:
     rollout_in_place: restart k3s with new certificates
   steps:
+    - name: Keep the node name
+      k3s_host_name:
+        before: restart
     - name: New certificates
       k3s_certificates:
     - name: kubectl for the login user

@@ -11,6 +11,16 @@
     - name: Check that there can be a new key
       k3s_encryption_rotatable:
 
+- name: Node names
+  hosts: "{{ server_group | default('server') }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  steps:
+    - name: Keep the node name
+      k3s_host_name:
+        before: restart
+
 - name: Snapshot
   hosts: "{{ rotate_on }}"
   gather_facts: false
@@ -36,6 +46,8 @@
     - name: Load the configuration for encryption
       when: rotate_begins
       block:
+        - name: Keep the node name
+          k3s_host_name:
         - name: Own configuration
           k3s_config:
         - name: Unit, environment and scripts

@@ -5,6 +5,9 @@
   gather_facts: false
   become: true
   steps:
+    - name: Keep the node name
+      k3s_host_name:
+        before: restart
     - name: Start k3s
       k3s_running:
         state: started
@@ -22,6 +25,9 @@
   gather_facts: false
   become: true
   steps:
+    - name: Keep the node name
+      k3s_host_name:
+        before: restart
     - name: Start k3s
       k3s_running:
         state: started

@@ -429,6 +429,7 @@ const batches: readonly (readonly [
           put: 'systemd-run -q -u k3s sleep infinity',
           takeAway: 'systemctl stop k3s',
           finds: [
+            ['error server-2 override', 'sleep instead of /usr/local/bin/k3s', 'fleet does not edit'],
             [
               'error agent-3 api-endpoint',
               `it cannot reach https://${addressOf('server-2')}:6443, though a server runs`,
@@ -559,9 +560,10 @@ test('they are of every kind that containers can have', () => {
   // have moved. IPv6 matters only to clusters with IPv6 networks: ipv6.e2e.test.ts has one.
   const ofKernel = ['cgroup-v1', 'cgroups', 'fapolicyd', 'kernel', 'selinux'];
   const others = [...ofKernel, 'init', 'ipv6', 'moved-server', 'product-uuid'];
-  // These are in host-requirements.e2e.test.ts.
+  // These are in host-requirements.e2e.test.ts and takes-effect.e2e.test.ts.
   const ofSettings = [
     'address',
+    'binary-path',
     'file',
     'interface',
     'kernel-parameters',

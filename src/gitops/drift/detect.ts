@@ -7,6 +7,7 @@ import { type Decision, decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import { problemIn, type ShownProblem } from '../../engine/event-error.ts';
 import { wholeCluster } from '../../k3s/inventory/cluster.ts';
+import { hostDriftCodes } from '../../k3s/node/overrides.ts';
 import { type ClusterRun, prepareClusterRun } from '../../k3s/operation/cluster-run.ts';
 import { Interrupted, type OperationContext } from '../../k3s/operation/context.ts';
 import type { LoadedCluster } from '../../k3s/operation/loaded-cluster.ts';
@@ -41,7 +42,7 @@ export async function prepareDrift(
 ): Promise<DriftTarget> {
   const run = await prepareClusterRun(
     loaded,
-    { command: 'drift', playbook: 'site' },
+    { command: 'drift', playbook: 'site', vars: { reports_drift: true } },
     { forks, tolerateDown: true },
     context,
   );
@@ -142,6 +143,11 @@ function foundIn(events: readonly StampedEvent[]): readonly FoundItem[] {
     ...events.flatMap((event) =>
       event.kind === 'warning' && unmanagedCodes.has(event.code)
         ? { host: '', play: '', task: event.message }
+        : [],
+    ),
+    ...events.flatMap((event) =>
+      event.kind === 'warning' && hostDriftCodes.has(event.code)
+        ? { host: event.host ?? '', play: '', task: event.message }
         : [],
     ),
   ];

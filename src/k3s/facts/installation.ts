@@ -2,9 +2,11 @@ import { Secret } from '../../core/secret.ts';
 import { raw, sh } from '../../core/shell.ts';
 import { splitWords } from '../../core/words.ts';
 import type { Fact } from '../../engine/fact.ts';
-import { execStartArgs } from '../rules/command-line.ts';
+import { execStartCommand } from '../rules/command-line.ts';
 import { parseEnvFile } from '../rules/env-file.ts';
-import { formerAgentUnit, type Role, uninstallPath, unitName } from '../rules/paths.ts';
+import type { UnitFile } from '../rules/merged-unit.ts';
+import { binaryPath, formerAgentUnit, type Role, uninstallPath, unitName } from '../rules/paths.ts';
+import { printUnitFiles, unitFilesIn } from './unit-files.ts';
 
 /** The files that the install script writes on a node, in their current state. */
 export interface Installation {
@@ -13,6 +15,11 @@ export interface Installation {
   readonly envPath: string;
   /** The arguments of k3s in the unit or init script; `undefined` if there is no such file. */
   readonly args: readonly string[] | undefined;
+  /** The path of that file, and the program that it starts. */
+  readonly unitPath?: string;
+  readonly program?: string | undefined;
+  /** The other files from which systemd merges the service. */
+  readonly unitFiles?: readonly UnitFile[];
   /** The variables in the environment file. Without a file, the proxy settings that the install script would write into it. */
   readonly env: ReadonlyMap<string, Secret>;
   /** Four octal digits; `undefined` if there is no environment file. */
@@ -40,26 +47,33 @@ echo "$manager"; echo "$env"
 if [ -e ${uninstallPath(role)} ]; then echo yes; else echo no; fi
 if [ -e "$other" ]; then echo yes; else echo no; fi
 if [ -e "$env" ]; then stat -L -c %a "$env"; else echo none; fi
-echo "$former"
+echo "$former"; echo "$unit"
 echo ${raw(`'${mark}'`)}
 if [ ${role} = agent ] && [ "$former" = yes ] && [ ! -e "$unit" ]; then unit=${formerAgentUnit}; fi
-[ ! -e "$unit" ] || { echo present; cat "$unit"; }
+text=; [ ! -e "$unit" ] || { echo present; text=$(cat "$unit"); printf '%s\\n\\n' "$text"; }
 echo; echo ${raw(`'${mark}'`)}
-if [ -e "$env" ]; then cat "$env"; else sh -c export | grep -Ei '^export (no|http|https)_proxy='; true; fi`,
+if [ -e "$env" ]; then cat "$env"; else sh -c export | grep -Ei '^export (no|http|https)_proxy='; true; fi
+echo; echo ${mark}
+[ "$manager" = systemd ] || exit 0
+${printUnitFiles(unit)}`,
     parse: ({ stdout }) => {
-      const [head = '', unitText = '', envText = ''] = stdout.split(`${mark}\n`);
-      const [manager, envPath = '', uninstaller, otherRole, envMode, former] = head.split('\n');
+      const [head = '', unitText = '', envText = '', others = ''] = stdout.split(`${mark}\n`);
+      const [manager, envPath = '', uninstaller, otherRole, envMode, former, unitPath] = head.split('\n');
       if (manager !== 'systemd' && manager !== 'openrc' && manager !== 'none') {
         throw new Error(`unknown init system ${JSON.stringify(manager)}`);
       }
       const text = unitText.startsWith('present\n') ? unitText.slice('present\n'.length) : undefined;
+      const command =
+        text === undefined
+          ? undefined
+          : ((manager === 'openrc' ? openRcCommand(text) : execStartCommand(text)) ?? []);
       return {
         manager,
         envPath,
-        args:
-          text === undefined
-            ? undefined
-            : ((manager === 'openrc' ? openRcArgs(text) : execStartArgs(text)) ?? []),
+        args: command?.slice(1),
+        unitPath,
+        program: command?.[0],
+        unitFiles: unitFilesIn(others),
         env: new Map([...parseEnvFile(envText)].map(([name, value]) => [name, new Secret(value)])),
         envMode: envMode === 'none' ? undefined : envMode?.padStart(4, '0'),
         uninstaller: uninstaller === 'yes',
@@ -70,10 +84,11 @@ if [ -e "$env" ]; then cat "$env"; else sh -c export | grep -Ei '^export (no|htt
   };
 }
 
-/** `command_args="server \n '--flannel-backend' … >>/var/log/k3s.log 2>&1"` in the init script. */
-function openRcArgs(script: string): string[] | undefined {
+/** `command` and `command_args="server \n '--flannel-backend' … >>/var/log/k3s.log 2>&1"` in the init script. */
+function openRcCommand(script: string): string[] | undefined {
   const match = /^command_args="((?:[^"\\]|\\[\s\S])*)"/m.exec(script);
   const words = match?.[1] === undefined ? undefined : splitWords(match[1].replaceAll('\\"', '"'), 'sh');
   const redirect = words?.findIndex((word) => word.startsWith('>>')) ?? -1;
-  return redirect < 0 ? words : words?.slice(0, redirect);
+  const program = /^command="?([^"\n]+)/m.exec(script)?.[1] ?? binaryPath;
+  return words && [program, ...(redirect < 0 ? words : words.slice(0, redirect))];
 }

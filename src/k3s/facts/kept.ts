@@ -7,6 +7,7 @@ import {
   configPath,
   formerAgentUnit,
   keptFolder,
+  nodeNamePath,
   type Role,
   registriesPath,
   unitName,
@@ -52,7 +53,7 @@ first_line "$from/invocation"; printf 'Invocation=%s\\n' "$line"
 binary=${binaryPath}
 if [ ! "$binary" -ef "$from/k3s" ] && [ "$(stat -L -c '%s %Y' "$binary" 2> /dev/null)" != "$(stat -c '%s %Y' "$from/k3s" 2> /dev/null)" ]; then echo "Differs=$binary"; fi
 set -- ${keptPaths(role, systemdFolder)}
-is_read() { case $1 in *.[yY][aA][mM][lL]|*.[yY][mM][lL]) [ -f "$1" ] ;; *) false ;; esac; }
+is_read() { case $1 in *${nodeNamePath}) false ;; *.[yY][aA][mM][lL]|*.[yY][mM][lL]) [ -f "$1" ] ;; *) false ;; esac; }
 for path in ${configPartsFolder}/*; do ! is_read "$path" || set -- "$@" "$path"; done
 for path in "$from/files"${configPartsFolder}/*; do
   ! is_read "$path" || [ -e "\${path#"$from/files"}" ] || set -- "$@" "\${path#"$from/files"}"

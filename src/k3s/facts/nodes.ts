@@ -16,6 +16,7 @@ import {
   stringAt,
 } from './kubectl-get.ts';
 import { lastError } from './last-error.ts';
+import { certifiedNodeName } from './node-identity.ts';
 import type { ProcessStart } from './process-start.ts';
 
 /** The fields of a Node object that fleet uses. */
@@ -45,6 +46,8 @@ export interface K3sNode {
   readonly memberUnreported?: true;
   /** The running version, `v1.33.4+k3s1`. */
   readonly version: string;
+  /** The arguments of the running k3s, including those from config files. k3s masks the secrets that it knows. */
+  readonly args?: readonly string[];
   readonly unschedulable: boolean;
   /** Whether this run or an interrupted one has cordoned it, so that fleet must uncordon it. */
   readonly cordonedByFleet: boolean;
@@ -170,23 +173,16 @@ ${nodesScript(raw(''))}`,
  * Queries an agent's Node from the agent itself, with the kubelet's credentials, so that no particular server is needed.
  * @param dataFolder of k3s
  */
-export function agentNode(dataFolder: string, name: string): Fact<K3sNodes> {
-  const [before = '', ...parts] = name.split(hostNamePlaceholder);
-  const selector = parts.reduce(
-    (text, part) => sh`${text}"$(uname -n | tr A-Z a-z)"${part}`,
-    sh`${`metadata.name=${before}`}`,
-  );
+export function agentNode(dataFolder: string): Fact<K3sNodes> {
+  const selector = sh`"metadata.name=$(${certifiedNodeName(dataFolder)})"`;
   return {
-    key: `k3s:node:${name}`,
+    key: `k3s:node:${dataFolder}`,
     sh: sh`${requireJoined(dataFolder)}
 ${nodesScript(sh`--kubeconfig ${kubeletKubeconfig(dataFolder)} --field-selector ${selector}`)}`,
     parse: nodesIn,
     volatile: 'cluster',
   };
 }
-
-/** Placeholder in the `name` of `agentNode`, which the host replaces with its host name. */
-export const hostNamePlaceholder = '<host name>';
 
 function kubeletKubeconfig(dataFolder: string): string {
   return `${dataFolder}/agent/kubelet.kubeconfig`;
@@ -214,6 +210,7 @@ function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
   const ready = condition('Ready');
   const isReady = ready?.status === 'True';
   const controlPlane = labels['node-role.kubernetes.io/control-plane'] === 'true';
+  const args = parseJson<unknown>(annotations['k3s.io/node-args'], undefined);
   const omitsVoters = voter === undefined && cannotReportVoters(version, labels);
   // A server without a local API server proxies requests to the others, so its response proves nothing about its etcd
   // member.
@@ -230,6 +227,7 @@ function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
     },
     etcdVoter: omitsVoters ? isReady : isUnreported ? false : voter && voter.status === 'True',
     version,
+    ...(Array.isArray(args) ? { args: args.map(String) } : {}),
     unschedulable: row.unschedulable,
     cordonedByFleet: Boolean(annotations[cordonAnnotation]),
     drainedFor: annotations[drainAnnotation] || undefined,

@@ -1,6 +1,7 @@
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
 import type { InUse } from '../facts/in-use.ts';
+import type { NodeIdentity } from '../facts/node-identity.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { whyNotRename } from './host-name.ts';
 
@@ -28,11 +29,13 @@ export function preparationOf(host: Pick<Host, 'name' | 'vars'>): Preparation {
 export function preparedHostName(
   host: Pick<Host, 'name' | 'vars'>,
   node: K3sNodeView,
-  nameNow: string,
+  identity: NodeIdentity,
   service: Pick<InUse, 'state'> | undefined,
 ): string {
   const { hostname } = preparationOf(host);
-  if (hostname === undefined) return nameNow;
+  if (hostname === undefined) return identity.inUse;
   const isNode = service !== undefined && service.state !== 'absent';
-  return isNode && whyNotRename(node, nameNow, hostname) !== undefined ? nameNow : hostname;
+  return isNode && whyNotRename(node, identity.inUse, hostname, identity) !== undefined
+    ? identity.inUse
+    : hostname;
 }

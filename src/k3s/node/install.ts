@@ -4,8 +4,10 @@ import { touchesOfUnit } from '../../ansible/facts/service.ts';
 import { Secret } from '../../core/secret.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { askStable } from '../../engine/fact.ts';
+import { type Change, change, type Plan, refuse, type Unchanged, unchanged } from '../../engine/step.ts';
 import { type AirgapFile, installScriptIn } from '../facts/airgap-folder.ts';
+import { type ConfigPart, configParts } from '../facts/config-parts.ts';
 import { type InUse, withNewer } from '../facts/in-use.ts';
 import { installScript } from '../facts/install-script.ts';
 import type { Installation } from '../facts/installation.ts';
@@ -13,11 +15,12 @@ import type { ServerData } from '../facts/server-data.ts';
 import { officialInstallUrl } from '../inventory/download-variables.ts';
 import { argsWithoutSecrets, escapedForUnit } from '../rules/command-line.ts';
 import { renderEnvFile } from '../rules/env-file.ts';
-import { configPath, formerAgentUnit, unitName } from '../rules/paths.ts';
+import { binaryPath, configPath, formerAgentUnit, unitName } from '../rules/paths.ts';
 import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
 import { completeEnv, desiredEnv, differingVariables, joinedBy } from './install-environment.ts';
 import type { K3sNodeView } from './node.ts';
 import { nodeStep } from './node-step.ts';
+import { overrideNotice, overridesOf } from './overrides.ts';
 import { askAirgapFolder, askInstallation, askServersData, askService } from './queries.ts';
 import { rootFile } from './root-files.ts';
 
@@ -26,6 +29,7 @@ interface Observed {
   readonly inUse: InUse;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
   readonly airgap: readonly AirgapFile[];
+  readonly parts: readonly ConfigPart[];
 }
 
 /** On a tmpfs, in the directory created for the run's lock. */
@@ -47,6 +51,7 @@ export const k3sInstallStep = nodeStep<Observed>({
     inUse: askService(node),
     servers: askServersData(node),
     airgap: askAirgapFolder(node),
+    parts: askStable(configParts),
   }),
   plan(observed, node, host): Plan<Observed> {
     const { there } = observed;
@@ -82,7 +87,9 @@ export const k3sInstallStep = nodeStep<Observed>({
         `Move its settings to ${node.role}_config_yaml, and remove the variable from ${there.envPath}.`,
       );
     }
-    return planInstallation(node, { ...observed, hasData }, env.variables, complete, script);
+    const plan = planInstallation(node, { ...observed, hasData }, env.variables, complete, script);
+    const overrides = overridesOf(node, there, observed.parts);
+    return overrides.length === 0 ? plan : { ...plan, warning: overrideNotice(overrides) };
   },
 });
 
@@ -132,7 +139,7 @@ function planInstallation(
   env: ReadonlyMap<string, string>,
   complete: ReadonlyMap<string, string>,
   script: string,
-): Plan<Observed> {
+): Change<Observed> | Unchanged {
   const { there } = observed;
   // The install script joins consecutive blanks into one.
   const args = [node.role, ...node.extraArgs.map((arg) => arg.replace(/\s+/g, ' '))];
@@ -140,6 +147,7 @@ function planInstallation(
   const isSame = hasArguments(there, args, node, observed.hasData, joins);
   const reasons = [
     ...(there.args === undefined ? [`${unitName(node.role)} is not installed`] : []),
+    ...((there.program ?? binaryPath) === binaryPath ? [] : [`it starts ${there.program}`]),
     ...(there.hasFormerUnit === true ? [`its unit is ${formerAgentUnit}`] : []),
     ...(there.args !== undefined && !isSame ? ['its arguments differ'] : []),
     ...(there.args !== undefined && !there.uninstaller ? ['the uninstall script is missing'] : []),
@@ -195,6 +203,7 @@ function planInstallation(
         there: {
           ...there,
           args,
+          program: binaryPath,
           env: new Map([...complete].map(([name, value]) => [name, new Secret(value)])),
           envMode: '0600',
           uninstaller: true,

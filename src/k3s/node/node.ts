@@ -4,11 +4,12 @@ import { splitWords } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
+import type { NodeIdentity } from '../facts/node-identity.ts';
 import { clusterContaining } from '../inventory/cluster.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
 import { unescapedFromUnit, withHostName } from '../rules/command-line.ts';
 import { configOf } from '../rules/config-text.ts';
-import { effectiveSetting, isSet } from '../rules/effective-setting.ts';
+import { effectiveSetting, isSet, type SettingSources } from '../rules/effective-setting.ts';
 import { defaultDataFolder, type Role } from '../rules/paths.ts';
 import { listenPortFrom } from './api-address.ts';
 import type { K3sNodeView } from './node-view.ts';
@@ -96,11 +97,23 @@ function wordsOf(args: string, host: string): readonly string[] {
   });
 }
 
-/** The name of the node in Kubernetes: `node-name` if it is set, else the host name. */
+/** The Node name that the inventory gives a host with this name. For a host that may have joined, see `observedNodeName`. */
 export function nodeNameOf(node: K3sNodeView, hostName: string): string {
-  const written = writtenSettings(node);
-  const args = written.args.map((arg) => withHostName(arg, hostName));
-  return (effectiveSetting('node-name', { ...written, args }) ?? hostName).toLowerCase();
+  return nodeNameFrom(writtenSettings(node), hostName);
+}
+
+/** The name under which k3s registers: `node-name` if it is set, else the host name. */
+export function nodeNameFrom(sources: SettingSources, hostName: string): string {
+  const args = sources.args.map((arg) => withHostName(arg, hostName));
+  return (effectiveSetting('node-name', { ...sources, args }) ?? hostName).toLowerCase();
+}
+
+/**
+ * The name under which a host is registered, or will be.
+ * @param identity `undefined` for an unreachable host: its inventory name is taken for its host name
+ */
+export function observedNodeName(node: K3sNodeView, identity: NodeIdentity | undefined): string {
+  return identity?.registered ?? nodeNameOf(node, identity?.inUse ?? node.host);
 }
 
 /** `--data-dir` for k3s commands; empty for the default directory. */

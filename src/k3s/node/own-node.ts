@@ -1,13 +1,13 @@
-import type { HostName } from '../../ansible/facts/host-name.ts';
 import type { HostView } from '../../engine/step.ts';
+import type { NodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, type K3sNodes, nodeNamed } from '../facts/nodes.ts';
 import type { NodesByServer } from './cluster-nodes.ts';
-import { type K3sNodeView, nodeNameOf } from './node.ts';
+import { type K3sNodeView, observedNodeName } from './node.ts';
 import { serverToAsk } from './readiness.ts';
 
 /** The results of `askNodes`. */
 export interface ObservedNodes {
-  readonly hostName: HostName;
+  readonly hostName: NodeIdentity;
   readonly nodes: NodesByServer;
 }
 
@@ -23,7 +23,7 @@ interface OwnNode {
 }
 
 export function ownNode(node: K3sNodeView, host: HostView, { hostName, nodes }: ObservedNodes): OwnNode {
-  const name = nodeNameOf(node, hostName.inUse);
+  const name = observedNodeName(node, hostName);
   const server = serverToAsk(node, host.name, nodes);
   const answer = nodes.get(server);
   return { name, server, answer, own: nodeNamed(answer, name) };

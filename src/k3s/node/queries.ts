@@ -1,4 +1,3 @@
-import { hostName } from '../../ansible/facts/host-name.ts';
 import { kept } from '../../core/once-per.ts';
 import {
   ask,
@@ -8,17 +7,19 @@ import {
   type ControlFact,
   type ControlQuery,
   type Fact,
+  type HostQuery,
 } from '../../engine/fact.ts';
 import { airgapFolder, noAirgapFolder } from '../facts/airgap-folder.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
-import { agentNode, hostNamePlaceholder, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
+import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
+import { agentNode, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
 import { desiredRelease } from '../facts/release.ts';
 import { serverData } from '../facts/server-data.ts';
 import { notOlder } from '../rules/channels.ts';
 import { isChannel, type K3sVersion } from '../rules/version.ts';
-import { type K3sNodeView, nodeNameOf } from './node.ts';
+import type { K3sNodeView } from './node.ts';
 
 /** Queries that several steps share, about a node, its servers and its version. */
 
@@ -28,6 +29,10 @@ export function askService({ role, settings }: K3sNodeView) {
 
 export function askInstallation({ role, settings }: K3sNodeView) {
   return ask(installation(role, settings.systemdDir));
+}
+
+export function askIdentity({ settings }: K3sNodeView): HostQuery<NodeIdentity> {
+  return ask(nodeIdentity(settings.k3sServerLocation));
 }
 
 export function askServerData({ settings }: K3sNodeView) {
@@ -79,12 +84,12 @@ export function askAirgapFolder({ settings: { airgapDir } }: K3sNodeView) {
 
 /** The Node of an agent, as its kubelet may read it. */
 export function ownNodeOf(node: K3sNodeView): Fact<K3sNodes> {
-  return agentNode(node.settings.k3sServerLocation, nodeNameOf(node, hostNamePlaceholder));
+  return agentNode(node.settings.k3sServerLocation);
 }
 
 /** Queries the host name and each server's node list. Without servers, the agent reads only its own Node. */
 export function askNodes(node: K3sNodeView) {
   const { servers, host } = node;
   const nodes = servers.length === 0 ? askEach([host], ownNodeOf(node)) : askEach(servers, k3sNodes);
-  return { hostName: ask(hostName), nodes };
+  return { hostName: askIdentity(node), nodes };
 }

@@ -1,7 +1,7 @@
-import { type HostName, hostName as hostNameOf } from '../../ansible/facts/host-name.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import { askEach, type Queries } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
+import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import {
   agentNode,
   type K3sNode,
@@ -21,7 +21,8 @@ import {
 import { type K3sProcess, whyNotReady } from './facts/ready.ts';
 import { mayBeReady } from './facts/start-probes.ts';
 import { withProcess } from './facts/with-process.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
+import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
+import { inDataFolder } from './queries.ts';
 import { brief, startFailureReason, startProgress } from './start-failure.ts';
 import { startFault } from './start-fault.ts';
 import { k3sSetting } from './written-settings.ts';
@@ -29,14 +30,15 @@ import { k3sSetting } from './written-settings.ts';
 /** The nodes as each server reports them, and the state of k3s on the servers. */
 export interface ObservedServers {
   readonly nodes: NodesByServer;
-  readonly names: ReadonlyMap<string, HostName | undefined>;
+  readonly names: ReadonlyMap<string, NodeIdentity | undefined>;
   readonly services: ReadonlyMap<string, StartState | undefined>;
 }
 
-export function askServers({ servers }: K3sNodeView): Queries<ObservedServers> {
+export function askServers(node: K3sNodeView): Queries<ObservedServers> {
+  const { servers } = node;
   return {
     nodes: askEach(servers, k3sNodes),
-    names: askEach(servers, hostNameOf),
+    names: askEach(servers, inDataFolder(node, nodeIdentity)),
     services: askEach(servers, startState('server')),
   };
 }
@@ -55,7 +57,7 @@ export function currentNodes(observed: ObservedServers, host: HostView): readonl
 
 /** The Kubernetes name of another server. */
 export function nodeNameOn({ names }: ObservedServers, host: HostView, server: string): string {
-  return nodeNameOf(k3sNode(host).peer(server), names.get(server)?.inUse ?? server);
+  return observedNodeName(k3sNode(host).peer(server), names.get(server));
 }
 
 /**
@@ -111,7 +113,7 @@ export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wai
   const { role, settings } = node;
   return waitUntil({
     what: `${name} to be Ready${role === 'server' ? ' and, with etcd, a voter' : ''}`,
-    fact: withProcess(role, role === 'server' ? k3sNodes : agentNode(settings.k3sServerLocation, name)),
+    fact: withProcess(role, role === 'server' ? k3sNodes : agentNode(settings.k3sServerLocation)),
     holds: ({ value, process }) =>
       process.ending === undefined
         ? nodeIsReady(node, name, value, mustVote, process)

@@ -1,6 +1,6 @@
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
-import { k3sNode, nodeNameOf } from './node.ts';
+import { k3sNode, observedNodeName } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { type ObservedNodes, ownNode } from './own-node.ts';
 import { askNodes, askService } from './queries.ts';
@@ -19,7 +19,7 @@ export const k3sReadyStep = nodeStep<Observed>({
   outcome: ({ nodes, hostName }, _args, host) => {
     if (nodes === undefined || hostName === undefined) return {};
     const node = k3sNode(host);
-    return { nodes: withReadyNode(node, nodeNameOf(node, hostName.inUse), nodes) };
+    return { nodes: withReadyNode(node, observedNodeName(node, hostName), nodes) };
   },
   look: (node) => ({ service: askService(node), ...askNodes(node) }),
   plan(observed, node, host): Plan<Observed> {

@@ -6,7 +6,7 @@ import { lastLogLines, type StartState } from '../facts/start.ts';
 import { unitName } from '../rules/paths.ts';
 import { answeringServer } from './cluster-nodes.ts';
 import { withProcess } from './facts/with-process.ts';
-import { nodeNameOf } from './node.ts';
+import { observedNodeName } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import type { ObservedNodes } from './own-node.ts';
 import { askNodes, askServerData, askService } from './queries.ts';
@@ -30,7 +30,7 @@ export const k3sRemovedMemberStep = nodeStep<Observed>({
   look: (node) => ({ service: askService(node), data: askServerData(node), ...askNodes(node) }),
   plan(observed, node, host): Plan<Observed> {
     const { service, data } = observed;
-    const name = nodeNameOf(node, observed.hostName.inUse);
+    const name = observedNodeName(node, observed.hostName);
     const starts = isStopped(service);
     const restarts = service.state === 'active' && answeringServer(observed.nodes, [host.name]) === undefined;
     const mayBeRemoved = starts || restarts || service.state === 'activating';

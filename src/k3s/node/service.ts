@@ -2,25 +2,42 @@ import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { change, type HostView, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { askStable } from '../../engine/fact.ts';
+import {
+  change,
+  type HostView,
+  type Plan,
+  type Refuse,
+  refuse,
+  unchanged,
+  unchangedBut,
+} from '../../engine/step.ts';
+import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { etcdUse } from '../facts/etcd-history.ts';
 import type { InUse } from '../facts/in-use.ts';
+import type { Installation } from '../facts/installation.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { lastLogLines, type StartState, startState } from '../facts/start.ts';
 import { membersAmong, whyNotRestart } from '../planner/may-server-stop.ts';
-import { kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
+import { binaryPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
 import { nodeListWithVotes } from './cluster-nodes.ts';
+import { installedUnit } from './effective-unit.ts';
+import { whyNotReady } from './facts/ready.ts';
 import { hasFinishedStarting } from './facts/start-probes.ts';
-import { addressOf, type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
+import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
+import { addressOf, type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { nodeStep } from './node-step.ts';
-import type { ObservedNodes } from './own-node.ts';
-import { askNodes, askServerData, askService } from './queries.ts';
+import { type ObservedNodes, ownNode } from './own-node.ts';
+import { askInstallation, askNodes, askServerData, askService } from './queries.ts';
 import { holdsEtcd, nodeWait, serverToAsk, withReadyNode } from './readiness.ts';
+import { runsOtherVersion, staleFlagsNotice } from './running-process.ts';
 import { startFailureReason, startProgress } from './start-failure.ts';
 import { startFault } from './start-fault.ts';
 
-interface Observed extends ObservedNodes {
+interface Observed extends ObservedNodes, ConfigFiles {
+  readonly there: Installation;
+  readonly binary: InstalledBinary;
   readonly service: InUse;
   readonly data: ServerData;
 }
@@ -37,25 +54,39 @@ export const k3sServiceStep = nodeStep<Observed>({
   outcome: ({ nodes, hostName: called }, _args, host) => {
     if (nodes === undefined || called === undefined) return {};
     const node = k3sNode(host);
-    return { nodes: withReadyNode(node, nodeNameOf(node, called.inUse), nodes) };
+    return { nodes: withReadyNode(node, observedNodeName(node, called), nodes) };
   },
   look: (node) => ({
     service: askService(node),
     data: askServerData(node),
     ...askNodes(node),
+    there: askStable(askInstallation(node).fact),
+    binary: askStable(installedBinary),
+    ...askConfigFiles(askStable),
   }),
   plan(observed, node, host): Plan<Observed> {
     const { service } = observed;
     const unit = unitName(node.role);
-    const name = nodeNameOf(node, observed.hostName.inUse);
+    const { name, own } = ownNode(node, host, observed);
     if (service.state === 'absent') {
       return refuse(`the unit ${unit} is not installed`, 'Put the step k3s_install before this one.');
     }
-    const stale = service.newerThanStart;
+    // An earlier report describes an earlier process.
+    const reported =
+      own?.reported !== undefined && whyNotReady(own, service, true) === undefined ? own : undefined;
+    const isReplaced = reported !== undefined && runsOtherVersion(reported, observed.binary, observed.there);
+    const stale = service.newerThanStart.length === 0 && isReplaced ? [binaryPath] : service.newerThanStart;
     const runs = service.state === 'active';
     const nodeDeleted = runs && (observed.data.left === true || isNodeDeleted(node, host, name, observed));
-    if (runs && stale.length === 0 && service.enabled && !nodeDeleted)
-      return unchanged(`${unit} runs with the files on disk`);
+    if (runs && stale.length === 0 && service.enabled && !nodeDeleted) {
+      // A wrapper script may add flags.
+      const isComparable = reported !== undefined && installedUnit(observed.there).program === binaryPath;
+      const warning =
+        isComparable && staleFlagsNotice(host.name, reported, installedSettings(observed.there, observed));
+      return warning
+        ? unchangedBut(`${unit} runs`, warning)
+        : unchanged(`${unit} runs with the files on disk`);
+    }
     const actions: Action[] = service.enabled ? [] : [enableAction(unit)];
     const starts = !runs || stale.length > 0 || nodeDeleted;
     if (runs && starts) {
@@ -73,7 +104,7 @@ export const k3sServiceStep = nodeStep<Observed>({
       );
     const [first, ...rest] = actions;
     if (first === undefined) return unchanged(`${unit} runs`);
-    return change(becauseOf(observed.service, unit, nodeDeleted), [first, ...rest], {
+    return change(becauseOf({ ...service, newerThanStart: stale }, unit, nodeDeleted), [first, ...rest], {
       ...(node.role === 'server' ? { touches: alteredByServer(node, observed.data) } : {}),
       after: {
         service: {

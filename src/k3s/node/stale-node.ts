@@ -3,7 +3,7 @@ import { change, refuse, unchanged } from '../../engine/step.ts';
 import { etcdUse } from '../facts/etcd-history.ts';
 import { hasNodePassword, notJoinedYet } from '../facts/node-password.ts';
 import { answeringServer, withoutNode } from './cluster-nodes.ts';
-import { addressOf, nodeNameOf } from './node.ts';
+import { addressOf, observedNodeName } from './node.ts';
 import { deleteNode } from './node-removal.ts';
 import { nodeStep } from './node-step.ts';
 import { askNodes, askServerData } from './queries.ts';
@@ -26,7 +26,7 @@ export const k3sStaleNodeStep = nodeStep({
     hasPassword: ask(hasNodePassword),
   }),
   plan(observed, node, host) {
-    const name = nodeNameOf(node, observed.hostName.inUse);
+    const name = observedNodeName(node, observed.hostName);
     // A start that was refused leaves a password, and a name for the etcd member that could not join.
     const hasNoData =
       observed.data.datastore === 'none' || (observed.data.datastore === 'etcd' && observed.etcd === 'none');

@@ -1,12 +1,11 @@
 import type { Static } from '@sinclair/typebox';
 import { touchesOfPath } from '../../ansible/facts/file.ts';
-import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
 import { argumentsOf, choice, flag } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
+import type { NodeIdentity } from '../facts/node-identity.ts';
 import { startState } from '../facts/start.ts';
 import {
   apiInterrupted,
@@ -16,8 +15,8 @@ import {
 } from '../planner/may-server-stop.ts';
 import { killallPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
 import { placesOf, uninstallExclusionsOf } from './k3s-places.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
-import { askService } from './queries.ts';
+import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
+import { askIdentity, askService } from './queries.ts';
 import {
   askServers,
   currentNodes,
@@ -40,7 +39,7 @@ const args = argumentsOf(['state'], {
 });
 
 interface Observed extends ObservedServers {
-  readonly hostName: HostName;
+  readonly hostName: NodeIdentity;
   readonly service: InUse;
 }
 
@@ -55,7 +54,7 @@ export const k3sRunningStep = defineStep<typeof args, Observed>({
   look(_args, host) {
     const node = k3sNode(host);
     return {
-      hostName: ask(hostName),
+      hostName: askIdentity(node),
       service: askService(node),
       ...askServers(node),
     };
@@ -150,7 +149,7 @@ function restarted(observed: Observed, host: HostView, unit: string): Plan<Obser
   const node = k3sNode(host);
   const { service } = observed;
   const runs = !isStopped(service);
-  const name = nodeNameOf(node, observed.hostName.inUse);
+  const name = observedNodeName(node, observed.hostName);
   const refused = runs ? restartRefusal(node, name, currentNodes(observed, host)) : undefined;
   if (refused !== undefined) return refused;
   return change(

@@ -1,9 +1,11 @@
 import { Secret } from '../../core/secret.ts';
+import type { Installation } from '../facts/installation.ts';
 import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { splitAssignment } from '../rules/env-file.ts';
 import { configPath } from '../rules/paths.ts';
 import { readFlags } from '../rules/read-flags.ts';
+import { desiredUnit } from './effective-unit.ts';
 import type { K3sNodeView } from './node.ts';
 
 /** A token that the user set outside the variable `token`. fleet does not change it. */
@@ -35,5 +37,19 @@ export function writtenTokens(node: K3sNodeView, configOnDisk: string | undefine
   ];
   return places.flatMap(([where, token]) =>
     typeof token === 'string' && token !== '' ? [{ where, token: new Secret(token) }] : [],
+  );
+}
+
+/** The tokens in systemd drop-ins and their environment files that k3s would use instead of one that fleet writes. */
+export function overridingTokens(node: K3sNodeView, there: Installation): readonly WrittenToken[] {
+  const { commandPath, args, env } = desiredUnit(node, {
+    ...there,
+    env: new Map([['K3S_TOKEN', new Secret('')]]),
+  });
+  const flag = readFlags(args.slice(1)).flags.findLast(({ name }) => name === 'token');
+  return [{ path: commandPath, value: flag?.value }, env.get('K3S_TOKEN')].flatMap((one) =>
+    one?.value && there.unitFiles?.some(({ path }) => path === one.path)
+      ? [{ where: one.path, token: new Secret(one.value) }]
+      : [],
   );
 }

@@ -23,7 +23,7 @@ import {
   runs,
   warning,
 } from './finding.ts';
-import { identityFindings, invalidNodeName } from './identity-findings.ts';
+import { identityFindings, invalidNodeName, renamedNode } from './identity-findings.ts';
 import { ipv6Findings } from './ipv6-findings.ts';
 import { kubeletFindings } from './kubelet-findings.ts';
 import { movedFindings } from './moved-findings.ts';
@@ -32,6 +32,7 @@ import { portFindings } from './port-findings.ts';
 import { releaseFindings } from './release-findings.ts';
 import { requirementFindings } from './requirement-findings.ts';
 import { selinuxFindings } from './selinux-findings.ts';
+import { serviceFindings } from './service-findings.ts';
 
 const GIB = 1024 * 1024;
 
@@ -75,6 +76,8 @@ export function preflight(
     }),
     ...hosts.flatMap((host) => [
       ...invalidNodeName(host),
+      ...renamedNode(host, hosts),
+      ...serviceFindings(host),
       ...requirementFindings(host),
       ...kubeletFindings(host),
     ]),

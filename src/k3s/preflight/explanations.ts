@@ -34,9 +34,19 @@ export const explanations = {
     fix: 'Install the package with `transactional-update pkg install` or `rpm-ostree install`, and reboot. On SUSE you can instead put k3s-selinux into `airgap_dir` and set `allow_reboot: true`: then fleet installs it and reboots.',
   },
   'node-name': {
-    seen: 'Two hosts would have the same node name: from their host names, from `hostname` in the inventory, or from `node-name` in their k3s configuration. Or Kubernetes does not accept a name: it allows only letters, digits, `-` and `.`.',
-    why: 'k3s refuses the second one ("Node password rejected, duplicate hostname"), or it replaces the first one. A node with an invalid name never registers.',
-    fix: 'Set `hostname: "{{ inventory_hostname }}"`, and `fleet up` renames hosts that have not joined yet. Or use `hostnamectl set-hostname`, or set `node-name`.',
+    seen: 'Two hosts would have the same node name: from their host names, from `hostname` in the inventory, or from `node-name` in their k3s configuration. Or Kubernetes does not accept a name: it allows only letters, digits, `-` and `.`. Or a host that has joined would register under another name.',
+    why: 'k3s refuses the second one ("Node password rejected, duplicate hostname"), or it replaces the first one. A node with an invalid name never registers. A second Node leaves pods and local volumes on the first.',
+    fix: 'Set `hostname: "{{ inventory_hostname }}"`, and `fleet up` renames hosts that have not joined yet. Or use `hostnamectl set-hostname`, or set `node-name`. fleet keeps the Node name of a renamed host, unless `node-name` has another one.',
+  },
+  override: {
+    seen: 'A systemd drop-in, another unit, an environment file or a file in config.yaml.d overrides the inventory. An error if it would undo a change of flags, variables or version, or if it is a drop-in beside the unit that k3s has not started with yet. Files in config.yaml.d are always a warning.',
+    why: 'k3s runs with the settings of that file, whatever fleet writes.',
+    fix: 'Move the settings that you need to the inventory, and remove them from the file. fleet does not edit it.',
+  },
+  'binary-path': {
+    seen: 'The service starts k3s from another directory, and /usr/local/bin/k3s is missing.',
+    why: 'fleet uses /usr/local/bin/k3s to query the API, to save snapshots and to roll back.',
+    fix: 'Copy the binary to /usr/local/bin/k3s with `cp -p`, and run `fleet up`. The old binary and its scripts can be deleted afterwards.',
   },
   'machine-id': {
     seen: 'Two hosts have the same /etc/machine-id.',

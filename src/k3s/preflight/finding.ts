@@ -3,6 +3,7 @@ import type { Iptables } from '../../ansible/facts/iptables.ts';
 import type { KernelModuleState } from '../../ansible/facts/kernel-module.ts';
 import type { PortState } from '../../ansible/facts/port.ts';
 import type { TimeService } from '../../ansible/facts/time-service.ts';
+import type { Refuse } from '../../engine/step.ts';
 import type { VipNetwork } from '../api-vip/facts/vip-network.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { VipService } from '../facts/keepalived.ts';
@@ -14,7 +15,9 @@ import type { SelinuxPolicy } from '../host/facts/selinux-policy.ts';
 import type { ResolvedOpening } from '../host/firewall-needs.ts';
 import type { Preparation } from '../host/preparation.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
+import type { Override } from '../node/overrides.ts';
 import type { ClockReading } from '../rules/agreed-time.ts';
+import type { MergedUnit } from '../rules/merged-unit.ts';
 import type { NetworkSettings } from '../rules/network-settings.ts';
 import type { Taint } from '../rules/node-marks.ts';
 import type { Role } from '../rules/paths.ts';
@@ -88,6 +91,13 @@ export interface PreflightHost {
   readonly preparedName?: string | undefined;
   /** The source of `preparedName`: the host itself, `hostname` in the inventory, or `node-name` for k3s. */
   readonly nameFrom?: 'host' | 'hostname' | 'node-name';
+  /** Set if the host is registered under a name that neither its host name nor the inventory gives it. */
+  readonly newNodeAdvice?: string;
+  /** See `nameToPin`. */
+  readonly pin?: string | Refuse | undefined;
+  /** The program that the installed service starts. */
+  readonly command?: Pick<MergedUnit, 'program' | 'commandPath'> | undefined;
+  readonly overrides?: readonly Override[] | undefined;
   /** The host preparation that the inventory allows before k3s is installed. */
   readonly preparation?: Preparation;
   /** Missing cgroup controllers, and how they can be enabled. */

@@ -1,9 +1,9 @@
-import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
 import { ask } from '../../engine/fact.ts';
 import { type HostView, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { Installation } from '../facts/installation.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
+import type { NodeIdentity } from '../facts/node-identity.ts';
 import { hasNodePassword } from '../facts/node-password.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { whyNotRename } from '../host/host-name.ts';
@@ -16,7 +16,7 @@ import {
 } from '../node/host-settings.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askInstallation, askServersData } from '../node/queries.ts';
+import { askIdentity, askInstallation, askServersData } from '../node/queries.ts';
 import { writtenTokens } from '../node/written-token.ts';
 import { normalCidrs } from '../rules/cidr.ts';
 import { clusterDnsOf, serviceNetwork } from '../rules/cluster-dns.ts';
@@ -27,7 +27,7 @@ import { configFolder, defaultDataFolder } from '../rules/paths.ts';
 import { datastoreEndpoint } from './rules/datastore-endpoint.ts';
 
 interface Observed extends ConfigFiles {
-  readonly name: HostName;
+  readonly name: NodeIdentity;
   readonly there: Installation;
   readonly installed: InstalledBinary;
   readonly hasPassword: boolean;
@@ -45,7 +45,7 @@ export const k3sFixedSettingsStep = nodeStep<Observed>({
     'The settings that a cluster cannot change match the inventory: its token, the names of its nodes, the networks of its pods and services, its domain, and its data directory. Changes nothing.',
   readsOnly: true,
   look: (node) => ({
-    name: ask(hostName),
+    name: askIdentity(node),
     there: askInstallation(node),
     installed: ask(installedBinary),
     hasPassword: ask(hasNodePassword),
@@ -100,7 +100,7 @@ function whyNotName(node: K3sNodeView, host: HostView, { name, there }: Observed
   const { hostname } = preparationOf(host);
   return hostname === undefined || there.args === undefined
     ? undefined
-    : whyNotRename(node, name.inUse, hostname);
+    : whyNotRename(node, name.inUse, hostname, name);
 }
 
 /** A setting that cannot change, with the default of k3s. */
@@ -137,7 +137,7 @@ const fixed: readonly FixedSetting[] = [
 ];
 
 function whyNotSettings(node: K3sNodeView, host: HostView, observed: Observed): Refuse | undefined {
-  const after = desiredSettings(node, observed);
+  const after = desiredSettings(node, observed, observed.there);
   if (observed.there.args === undefined) return whyNotHostDataDir(node, after);
   const before = installedSettings(observed.there, observed);
   // A server that has never become a node, for example on a noexec mount, has no cluster to lose.

@@ -18,6 +18,7 @@ import { type InUse, inUse } from '../facts/in-use.ts';
 import { type Installation, installation } from '../facts/installation.ts';
 import { vipService, vipUnneeded } from '../facts/keepalived.ts';
 import { differingKernelParameters, kubeletInContainer } from '../facts/kubelet-host.ts';
+import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { freeSpace, hostProxy, listeners, otherKubernetes, readOnlySystem } from '../facts/preflight.ts';
 import { type WrittenFiles, writtenFiles } from '../facts/written-files.ts';
 import { cgroupBoot } from '../host/facts/cgroup-boot.ts';
@@ -29,7 +30,17 @@ import { writtenNode } from '../inventory/written-node.ts';
 import { endpointPort, virtualAddresses } from '../node/api-address.ts';
 import { clusterCharts, iscsiFor } from '../node/cluster-charts.ts';
 import { clusterCidrStrings, clusterNetworks, needsIpv6 } from '../node/cluster-networks.ts';
-import { addressOf, endpointUrl, type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
+import { installedUnit } from '../node/effective-unit.ts';
+import {
+  addressOf,
+  endpointUrl,
+  type K3sNodeView,
+  k3sNode,
+  nodeNameOf,
+  observedNodeName,
+} from '../node/node.ts';
+import { overridesOf } from '../node/overrides.ts';
+import { nameToPin, newNodeAdvice } from '../node/registered-name.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import { componentFlags } from '../rules/component-settings.ts';
@@ -94,6 +105,7 @@ export type PreflightResults = { readonly [Name in QueriedField]: PreflightHost[
   readonly parts: readonly ConfigPart[] | undefined;
   readonly written: WrittenFiles | undefined;
   readonly installation: Installation | undefined;
+  readonly identity: NodeIdentity | undefined;
   readonly binary: InstalledBinary | undefined;
   readonly vipService: VipFacts['service'] | undefined;
   readonly vipNetwork: VipFacts['network'] | undefined;
@@ -108,7 +120,7 @@ export type PreflightFacts = {
 /** The queries that depend on the settings of the queried node. */
 export type OwnFacts = Pick<
   PreflightFacts,
-  'installation' | 'unmet' | 'inContainer' | 'caChecksum' | 'security'
+  'installation' | 'identity' | 'unmet' | 'inContainer' | 'caChecksum' | 'security'
 >;
 
 /** Calculated once, because every node needs the queries of all nodes. */
@@ -125,6 +137,7 @@ const ownFactsOf = oncePer((host: Host, fleet: Fleet): OwnFacts => {
   const kubelet = componentFlags('kubelet-arg', desired);
   return {
     installation: installation(role, settings.systemdDir),
+    identity: nodeIdentity(settings.k3sServerLocation),
     unmet: unmetRequirements(requirements, desired.env.get('PATH')),
     inContainer: kubeletInContainer(role, [
       `${settings.k3sServerLocation}/agent/etc/kubelet.conf.d`,
@@ -204,6 +217,7 @@ export function preflightHost(
     parts,
     written,
     installation: installed,
+    identity,
     binary,
     listeners = [],
     ...results
@@ -214,15 +228,28 @@ export function preflightHost(
   if (facts === undefined) return undefined;
   const node = k3sNode(viewOf(host, fleet));
   const service = serviceOf(node, server, agent);
+  const files = config && parts && written && { config, parts, written };
+  const name: NodeIdentity = identity ?? { inUse: facts.hostname, onDisk: '', hasHostnamectl: false };
+  const pin =
+    files &&
+    installed &&
+    nameToPin(
+      node,
+      { ...files, name: { ...name, inUse: preparedHostName(host, node, name, service) }, there: installed },
+      'up',
+    );
   return {
     ...results,
     ...inventoryPartOf(host, fleet),
     vip: vipOf(results),
-    ...namesOf(host, node, facts.hostname, service),
+    ...namesOf(host, node, name, service),
+    pin,
+    command: installed && installedUnit(installed),
+    overrides: installed && overridesOf(node, installed, parts ?? []),
     networks: clusterNetworks(node, fleet, config?.text, facts),
     charts: clusterCharts(node),
     taints: labelsAndTaints(writtenNode(host, node.role)).taints,
-    setup: hostSetup(node, config && parts && written && { config, parts, written }, installed),
+    setup: hostSetup(node, files, installed),
     release: desired,
     installed: binary?.version,
     allowsCgroupV1:
@@ -250,13 +277,16 @@ function vipOf({
 function namesOf(
   host: Host,
   node: K3sNodeView,
-  nameNow: string,
+  identity: NodeIdentity,
   service: InUse | undefined,
-): Pick<PreflightHost, 'nodeName' | 'preparedName' | 'nameFrom'> {
-  const later = preparedHostName(host, node, nameNow, service);
+): Pick<PreflightHost, 'nodeName' | 'preparedName' | 'nameFrom' | 'newNodeAdvice'> {
+  const later = preparedHostName(host, node, identity, service);
+  const { registered } = identity;
+  if (registered !== undefined && registered !== nodeNameOf(node, later))
+    return { nodeName: registered, newNodeAdvice: newNodeAdvice(node, identity) };
   const isConfigured = nodeNameOf(node, 'one') === nodeNameOf(node, 'other');
   return {
-    nodeName: nodeNameOf(node, nameNow),
+    nodeName: observedNodeName(node, identity),
     preparedName: nodeNameOf(node, later),
     nameFrom: isConfigured ? 'node-name' : later === preparationOf(host).hostname ? 'hostname' : 'host',
   };

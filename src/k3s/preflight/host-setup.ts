@@ -27,7 +27,7 @@ export interface HostSetup {
 /** @param files the config files on the host; without them, only the inventory counts */
 export function hostSetup(node: K3sNodeView, files?: ConfigFiles, installation?: Installation): HostSetup {
   const { role, settings, servers } = node;
-  const desired = files === undefined ? writtenSettings(node) : desiredSettings(node, files);
+  const desired = files === undefined ? writtenSettings(node) : desiredSettings(node, files, installation);
   const installed = files && installation?.args && installedSettings(installation, files);
   const first = servers[0] === undefined ? undefined : node.peer(servers[0]);
   const ofServer = role === 'server' ? desired : first && writtenSettings(first);

@@ -57,6 +57,24 @@ export function invalidNodeName({
   ];
 }
 
+/** Reports a host that would register as a second Node, and a renamed clone, which must not keep the name of its original. */
+export function renamedNode(observed: PreflightHost, hosts: readonly PreflightHost[]): readonly Found[] {
+  const { host, nodeName, pin, newNodeAdvice } = observed;
+  if (typeof pin === 'object') return [error('node-name', host, pin.because, pin.fix)];
+  if (newNodeAdvice !== undefined && hosts.some((other) => other !== observed && other.nodeName === nodeName))
+    return [
+      error(
+        'node-name',
+        host,
+        `it is registered as ${nodeName}, the node name of another host`,
+        newNodeAdvice,
+      ),
+    ];
+  if (pin === undefined) return [];
+  const evidence = `it is the node ${pin}, and k3s could register a second node at its next start`;
+  return [autoFixed('node-name', host, evidence, `it sets node-name: ${pin}`)];
+}
+
 /** Duplicate names after host preparation are errors. Duplicates that preparation removes are warnings. */
 function nodeNames(hosts: readonly PreflightHost[]): readonly Found[] {
   const laterName = ({ nodeName, preparedName = nodeName }: PreflightHost): string => preparedName;

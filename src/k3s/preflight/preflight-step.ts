@@ -49,7 +49,12 @@ export const k3sPreflightStep = nodeStep<Observed>({
     return { ...queries, sources: askControl(downloadSources(host)), release: askRelease(node) };
   },
   plan(observed, _node, host): Plan<Observed> {
-    const all = findingsOf(observed, host).filter((finding) => finding.host === host.name);
+    // `k3s_install` warns about overrides. They do not stop a plan that is only made to report drift.
+    const isReportedLater = ({ check, severity }: Finding): boolean =>
+      check === 'override' && (severity === 'warning' || host.vars.get('reports_drift') === true);
+    const all = findingsOf(observed, host).filter(
+      (finding) => finding.host === host.name && !isReportedLater(finding),
+    );
     const own = all.filter(({ isMended }) => isMended !== true);
     const errors = own.filter(({ severity }) => severity === 'error');
     if (errors.length > 0) return refuse(evidenceOf(errors), fixesOf(errors));

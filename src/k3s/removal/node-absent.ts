@@ -1,8 +1,7 @@
-import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
 import { argumentsOf, list, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask, askEach } from '../../engine/fact.ts';
+import { askEach } from '../../engine/fact.ts';
 import {
   change,
   defineStep,
@@ -15,11 +14,12 @@ import {
 } from '../../engine/step.ts';
 import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
+import type { NodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { isNodeOf, type NodesByServer, nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
-import { k3sNode, nodeNameOf } from '../node/node.ts';
+import { k3sNode, observedNodeName } from '../node/node.ts';
 import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
-import { askService } from '../node/queries.ts';
+import { askIdentity, askService } from '../node/queries.ts';
 import { stopAction } from '../node/start-stop-restart.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { leavingDropIn, unitName } from '../rules/paths.ts';
@@ -34,7 +34,7 @@ const args = argumentsOf([], {
 });
 
 interface Observed {
-  readonly hostName: HostName;
+  readonly hostName: NodeIdentity;
   readonly service: InUse;
   readonly nodes: NodesByServer;
   readonly barePods: ReadonlyMap<string, readonly BarePod[] | undefined>;
@@ -53,7 +53,7 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
   look(args, host) {
     const node = k3sNode(host);
     return {
-      hostName: ask(hostName),
+      hostName: askIdentity(node),
       service: askService(node),
       nodes: askEach(args.through ?? node.servers, k3sNodes),
       barePods: askEach(args.through ?? node.servers, barePods),
@@ -61,7 +61,7 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
   },
   plan(observed, args, host): Plan<Observed> {
     const node = k3sNode(host);
-    const own = nodeNameOf(node, observed.hostName.inUse);
+    const own = observedNodeName(node, observed.hostName);
     const name = args.node ?? own;
     const isOwn = name === own;
     const staying = node.servers.filter((server) => !(isOwn && server === host.name));

@@ -1,4 +1,3 @@
-import { hostName } from '../../ansible/facts/host-name.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askEach } from '../../engine/fact.ts';
@@ -12,11 +11,11 @@ import { type K3sPlaces, type K3sTraces, k3sTraces, noTraces } from '../facts/tr
 import { nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
 import { placesOf, uninstallExclusionsOf } from '../node/k3s-places.ts';
 import { kubeletSwapFile } from '../node/kubelet-swap.ts';
-import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
+import { type K3sNodeView, observedNodeName } from '../node/node.ts';
 import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
 import type { ObservedNodes } from '../node/own-node.ts';
-import { askInstallation, askServerData } from '../node/queries.ts';
+import { askIdentity, askInstallation, askServerData } from '../node/queries.ts';
 import { stopAction } from '../node/start-stop-restart.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { configPath, unitName } from '../rules/paths.ts';
@@ -41,7 +40,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     service: ask(inUse(node.role === 'server' ? 'agent' : 'server', node.settings.systemdDir)),
     data: askServerData(node),
     traces: ask(k3sTraces(formerPlaces(node))),
-    hostName: ask(hostName),
+    hostName: askIdentity(node),
     nodes: askEach(
       node.servers.filter((server) => server !== host.name),
       k3sNodes,
@@ -52,7 +51,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
       return unchanged(`it is not a k3s ${node.role === 'server' ? 'agent' : 'server'}`);
     const becomes = node.role === 'server' ? 'a server' : 'an agent';
     const was = node.role === 'server' ? 'agent' : 'server';
-    const name = nodeNameOf(node, observed.hostName.inUse);
+    const name = observedNodeName(node, observed.hostName);
     const answering = nodeListWithVotes(
       host,
       observed.nodes,

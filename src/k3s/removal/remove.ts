@@ -1,4 +1,3 @@
-import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { count, nameList, oneLine } from '../../core/wording.ts';
 import type { Host } from '../../engine/fleet.ts';
@@ -6,7 +5,9 @@ import { viewOf } from '../../engine/step.ts';
 import { type K3sNode, k3sNodes } from '../../k3s/facts/nodes.ts';
 import { type Cluster, clusterName, requireServer } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
-import { addressOf, k3sNode, nodeNameOf } from '../../k3s/node/node.ts';
+import { addressOf, k3sNode } from '../../k3s/node/node.ts';
+import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
+import { observedNodeName } from '../node/node.ts';
 import { confirmPlaybook } from '../operation/cluster-run.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
 import { type LoadedCluster, refuseLimit } from '../operation/loaded-cluster.ts';
@@ -107,7 +108,7 @@ async function observe(
 ): Promise<Observed> {
   const { servers } = loaded.cluster();
   const hosts = await queryHosts(loaded, context, [...new Set([...servers, ...leaving])], (host) => ({
-    hostName,
+    hostName: nodeIdentity(k3sNode(viewOf(host, loaded.fleet)).settings.k3sServerLocation),
     api: servers.includes(host) ? k3sNodes : undefined,
   }));
   const staying = hosts.flatMap(({ host, facts: { api } }) =>
@@ -130,10 +131,10 @@ function nodeOf(
   host: Host,
   loaded: LoadedCluster,
   nodes: readonly K3sNode[],
-  reported: HostName | undefined,
+  reported: NodeIdentity | undefined,
 ): string | undefined {
   const view = viewOf(host, loaded.fleet);
-  const name = nodeNameOf(k3sNode(view), reported?.inUse ?? host.name);
+  const name = observedNodeName(k3sNode(view), reported);
   const known = nodes.find((node) => node.name === name);
   if (known !== undefined || reported !== undefined) return known?.name;
   return nodes.find((node) => node.addresses.includes(addressOf(view)))?.name;

@@ -1,4 +1,3 @@
-import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
 import { askEach } from '../../engine/fact.ts';
@@ -11,6 +10,7 @@ import {
   unchanged,
   unchangedBut,
 } from '../../engine/step.ts';
+import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { companions } from '../host/companions.ts';
 import {
@@ -19,8 +19,9 @@ import {
   type ServerAnswer,
   withoutNode,
 } from '../node/cluster-nodes.ts';
-import { k3sNode, nodeNameOf } from '../node/node.ts';
+import { k3sNode, observedNodeName } from '../node/node.ts';
 import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
+import { inDataFolder } from '../node/queries.ts';
 import { whyNotRemoveNode } from '../planner/may-server-stop.ts';
 
 const args = argumentsOf([], {
@@ -31,7 +32,7 @@ const args = argumentsOf([], {
 
 interface Observed {
   readonly nodes: NodesByServer;
-  readonly hostNames: ReadonlyMap<string, HostName | undefined>;
+  readonly hostNames: ReadonlyMap<string, NodeIdentity | undefined>;
 }
 
 /** Runs on one server of the cluster: `run_once`. */
@@ -48,7 +49,10 @@ export const k3sUnmanagedNodesStep = defineStep<typeof args, Observed>({
     return {
       nodes: askEach(servers, k3sNodes),
       // With --limit, fleet connects to no other hosts.
-      hostNames: askEach(isWhole ? cluster.nodes.map(({ name }) => name) : [], hostName),
+      hostNames: askEach(
+        isWhole ? cluster.nodes.map(({ name }) => name) : [],
+        inDataFolder(k3sNode(host), nodeIdentity),
+      ),
     };
   },
   plan(observed, args, host): Plan<Observed> {
@@ -73,7 +77,7 @@ export const k3sUnmanagedNodesStep = defineStep<typeof args, Observed>({
     }
     const known = new Set(
       view.cluster.nodes.map((one) =>
-        nodeNameOf(view.peer(one.name), observed.hostNames.get(one.name)?.inUse ?? one.name),
+        observedNodeName(view.peer(one.name), observed.hostNames.get(one.name)),
       ),
     );
     const unmanaged = answering.nodes.map(({ name }) => name).filter((name) => !known.has(name));

@@ -58,7 +58,7 @@ export function clusterWaves(fleet: Fleet, cluster: Cluster, request: ClusterReq
 }
 
 class ClusterWaveSource implements WaveSource {
-  #hostNames: ReadonlyMap<string, string> = new Map();
+  #nodeNames: ReadonlyMap<string, string> = new Map();
   /** The last observed state of each host. */
   readonly #lastSeen = new Map<string, ObservedHost>();
 
@@ -75,7 +75,7 @@ class ClusterWaveSource implements WaveSource {
 
   async next(outlook: RolloutInput): Promise<Rollout | Stop> {
     const observed = await observe(this.cluster, this.fleet, outlook);
-    this.#hostNames = new Map([...this.#hostNames, ...observed.hostNames]);
+    this.#nodeNames = new Map([...this.#nodeNames, ...observed.nodeNames]);
     const work = inPlaceWork(outlook.play);
     const out = outlook.previews
       .filter((one) => this.#isFinal(one, observed, work !== undefined))
@@ -137,7 +137,7 @@ class ClusterWaveSource implements WaveSource {
   async #desired(outlook: RolloutInput, { hosts, nodes }: Observation): Promise<DesiredCluster> {
     const datastores = new Set([...hosts.values()].map(({ data }) => data));
     const desired = desiredCluster(this.cluster, this.fleet, {
-      hostNames: this.#hostNames,
+      nodeNames: this.#nodeNames,
       versions: await this.#versions(outlook, hosts),
       hasEtcd: datastores.has('etcd'),
     });
@@ -266,7 +266,7 @@ class ClusterWaveSource implements WaveSource {
     const host = this.cluster.nodes.find((node) => node.name === name);
     if (host === undefined) return [];
     const node = k3sNode(viewOf(host, this.fleet));
-    const nodeName = nodeNameOf(node, this.#hostNames.get(name) ?? name);
+    const nodeName = this.#nodeNames.get(name) ?? nodeNameOf(node, name);
     return [{ host: name, askedOn: name, wait: wait(node, nodeName) }];
   }
 

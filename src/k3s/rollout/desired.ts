@@ -8,8 +8,8 @@ import type { Datastore, DesiredCluster, DesiredNode } from '../planner/cluster-
 
 /** Values resolved at run time, by inventory name. */
 export interface Resolved {
-  /** From `uname -n`. An unreachable host is missing, and its inventory name is used. */
-  readonly hostNames: ReadonlyMap<string, string>;
+  /** An unreachable host is missing, and its inventory name is used. */
+  readonly nodeNames: ReadonlyMap<string, string>;
   /** The resolved `k3s_version`; missing if the play installs none. */
   readonly versions: ReadonlyMap<string, string>;
   readonly hasEtcd: boolean;
@@ -20,7 +20,7 @@ export function desiredCluster(cluster: Cluster, fleet: Fleet, resolved: Resolve
     const node = k3sNode(viewOf(host, fleet));
     return {
       host: host.name,
-      nodeName: nodeNameOf(node, resolved.hostNames.get(host.name) ?? host.name),
+      nodeName: resolved.nodeNames.get(host.name) ?? nodeNameOf(node, host.name),
       role: node.role,
       version: resolved.versions.get(host.name),
       holdsEtcd: holdsEtcd(node),

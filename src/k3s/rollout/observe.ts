@@ -1,4 +1,3 @@
-import { hostName } from '../../ansible/facts/host-name.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
@@ -9,21 +8,22 @@ import { installedBinary } from '../facts/binary.ts';
 import { etcdUse, etcdVoters } from '../facts/etcd-history.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
+import { nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, type K3sNodes, k3sNodes, unreportedNode } from '../facts/nodes.ts';
 import { serverData } from '../facts/server-data.ts';
 import { preparedHostName } from '../host/preparation.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName } from '../node/node.ts';
 import { ownNodeOf } from '../node/queries.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import type { ObservedCluster, ObservedHost, ObservedNode, PendingWork } from '../planner/cluster-plan.ts';
 import { caHashOf } from '../rules/membership.ts';
 import { binaryPath, type Role } from '../rules/paths.ts';
 
-/** The observed cluster, with the host names from `uname -n`. */
+/** The observed cluster, with the Node name of each reachable host. */
 export interface Observation extends ObservedCluster {
-  readonly hostNames: ReadonlyMap<string, string>;
+  readonly nodeNames: ReadonlyMap<string, string>;
   /** Servers whose API answers, and whose etcd member the leader has not reported yet. */
   readonly unreported: readonly string[];
 }
@@ -38,7 +38,11 @@ export function observedHosts({ nodes, servers }: Cluster, play: Play): readonly
 export function queriesFor(host: Host, fleet: Fleet): readonly Fact<unknown>[] {
   const node = k3sNode(viewOf(host, fleet));
   const { role, settings } = node;
-  const ofBoth = [hostName, inUse(role, settings.systemdDir), installation(role, settings.systemdDir)];
+  const ofBoth = [
+    nodeIdentity(settings.k3sServerLocation),
+    inUse(role, settings.systemdDir),
+    installation(role, settings.systemdDir),
+  ];
   if (node.servers.length === 0) return [...ofBoth, ownNodeOf(node)];
   return role === 'agent' ? ofBoth : [...ofBoth, serverData(settings.k3sServerLocation), k3sNodes];
 }
@@ -65,17 +69,12 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: RolloutIn
   const reachable = results.flatMap(({ host, result }) =>
     result === undefined ? [] : [{ host, ...result }],
   );
-  const hostNames = new Map(reachable.map(({ host, called }) => [host.name, called]));
+  const nodeNames = new Map(reachable.map(({ host, nodeName }) => [host.name, nodeName]));
   // Servers with a working API, by Node name.
-  const serverByNodeName = new Map(
-    responding.map(({ name }) => {
-      const host = cluster.servers.find((server) => server.name === name);
-      return [host && nodeNameOf(viewOfNode(host, fleet).node, hostNames.get(name) ?? name), name];
-    }),
-  );
+  const serverByNodeName = new Map(responding.map(({ name }) => [nodeNames.get(name), name]));
   const hosts = new Map(reachable.map(({ host, observed }) => [host.name, observed]));
   const hasData = cluster.servers.length === 0 || [...hosts.values()].some(({ data }) => data !== 'none');
-  const withoutNetwork = networkless(cluster, fleet, hostNames);
+  const withoutNetwork = networkless(cluster, fleet, nodeNames);
   return {
     hosts,
     nodes: nodes?.map((node) =>
@@ -84,7 +83,7 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: RolloutIn
     // Only a ready server can list the nodes, because that needs etcd's quorum. After a wave /readyz itself is polled.
     readyApis: responding.map(({ name }) => name),
     joinedAgents: hasData ? [] : await joinedAgents(cluster, fleet, outlook, hosts),
-    hostNames,
+    nodeNames,
     unreported: (nodes ?? []).flatMap(
       (node) => (node.memberUnreported && serverByNodeName.get(node.name)) ?? [],
     ),
@@ -101,11 +100,11 @@ async function nodesOfAgents(
     const { node } = viewOfNode(host, fleet);
     const [own, name, service] = await Promise.all([
       outlook.ask(host.name, ownNodeOf(node)),
-      outlook.ask(host.name, hostName),
+      outlook.ask(host.name, nodeIdentity(node.settings.k3sServerLocation)),
       outlook.ask(host.name, inUse('agent', node.settings.systemdDir)),
     ]);
     if (hasNodes(own)) return own.nodes.map((one) => ({ ...one, cordonedByFleet: false }));
-    return service?.state === 'absent' ? [] : [unreportedNode(nodeNameOf(node, name?.inUse ?? host.name))];
+    return service?.state === 'absent' ? [] : [unreportedNode(observedNodeName(node, name))];
   });
   return (await Promise.all(nodes)).flat();
 }
@@ -140,15 +139,15 @@ async function observeHost(
   outlook: RolloutInput,
   preview: PreviewedHost | undefined,
   nodes: readonly K3sNode[] | undefined,
-): Promise<{ readonly observed: ObservedHost; readonly called: string } | undefined> {
+): Promise<{ readonly observed: ObservedHost; readonly nodeName: string } | undefined> {
   const { role, settings } = node;
   const [name, there, own] = await Promise.all([
-    outlook.ask(host.name, hostName),
+    outlook.ask(host.name, nodeIdentity(node.settings.k3sServerLocation)),
     outlook.ask(host.name, installation(role, settings.systemdDir)),
     outlook.ask(host.name, inUse(role, settings.systemdDir)),
   ]);
   if (name === undefined || there === undefined || own === undefined) return undefined;
-  const nodeName = nodeNameOf(node, name.inUse);
+  const nodeName = observedNodeName(node, name);
   const other: Role = role === 'server' ? 'agent' : 'server';
   // A host that is an agent in the inventory may still be a server with the cluster's data.
   const data =
@@ -164,7 +163,7 @@ async function observeHost(
     : own;
   const installedRole = there.otherRole ? other : own.state === 'absent' ? undefined : role;
   return {
-    called: preparedHostName(host, node, name.inUse, service),
+    nodeName: name.registered ?? nodeNameOf(node, preparedHostName(host, node, name, service)),
     observed: {
       installedRole,
       service: service.state,
@@ -225,13 +224,13 @@ function pendingOf(preview: PreviewedHost | undefined, service: InUse): PendingW
 function networkless(
   cluster: Cluster,
   fleet: Fleet,
-  hostNames: ReadonlyMap<string, string>,
+  nodeNames: ReadonlyMap<string, string>,
 ): ReadonlySet<string> {
   return new Set(
     cluster.nodes
       .map((host) => viewOfNode(host, fleet))
       .filter(({ node }) => usesCustomCni(node))
-      .map(({ host, node }) => nodeNameOf(node, hostNames.get(host.name) ?? host.name)),
+      .map(({ host, node }) => nodeNames.get(host.name) ?? nodeNameOf(node, host.name)),
   );
 }
 

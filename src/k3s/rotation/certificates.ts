@@ -1,10 +1,8 @@
-import { hostName } from '../../ansible/facts/host-name.ts';
 import { sh } from '../../core/shell.ts';
-import { ask } from '../../engine/fact.ts';
 import { change, refuse } from '../../engine/step.ts';
-import { dataFolderOption, nodeNameOf } from '../node/node.ts';
+import { dataFolderOption, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askService } from '../node/queries.ts';
+import { askIdentity, askService } from '../node/queries.ts';
 import { askServers, currentNodes, nodeWait, withReadyNode } from '../node/readiness.ts';
 import { restartRefusal, startWait } from '../node/service.ts';
 import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
@@ -19,13 +17,13 @@ export const k3sCertificatesStep = nodeStep({
   summary:
     'k3s runs with new certificates and keys, and keeps the old ones in server/tls-TIME. The step waits until the node is Ready and, on a server with etcd, until its member votes.',
   look: (node) => ({
-    hostName: ask(hostName),
+    hostName: askIdentity(node),
     service: askService(node),
     ...askServers(node),
   }),
   plan(observed, node, host) {
     const unit = unitName(node.role);
-    const name = nodeNameOf(node, observed.hostName.inUse);
+    const name = observedNodeName(node, observed.hostName);
     const there = runningUnit(unit);
     if (observed.service.state !== 'active') {
       return refuse(`${unit} is ${observed.service.state}`, 'Start the cluster first: fleet start.');

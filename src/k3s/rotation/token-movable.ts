@@ -5,8 +5,8 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { serverData } from '../facts/server-data.ts';
 import { tokenRotation } from '../facts/token-rotation.ts';
 import { k3sNode } from '../node/node.ts';
-import { inDataFolder } from '../node/queries.ts';
-import { writtenTokens } from '../node/written-token.ts';
+import { askInstallation, inDataFolder } from '../node/queries.ts';
+import { overridingTokens, writtenTokens } from '../node/written-token.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configPath } from '../rules/paths.ts';
 
@@ -28,6 +28,7 @@ export const k3sTokenMovableStep = defineStep({
   look({ from }, host) {
     const node = k3sNode(host);
     return {
+      there: askInstallation(node),
       config: ask(contentOf(configPath)),
       source: askOn(from, inDataFolder(node, serverData)(from)),
       rotation: askOn(from, inDataFolder(node, tokenRotation)(from)),
@@ -36,7 +37,11 @@ export const k3sTokenMovableStep = defineStep({
   plan(observed, { full }, host) {
     const { token } = observed.source;
     const isMade = observed.rotation === 'rotated' && token !== undefined;
-    const held = writtenTokens(k3sNode(host), observed.config.text).filter(
+    const node = k3sNode(host);
+    const held = [
+      ...writtenTokens(node, observed.config.text),
+      ...overridingTokens(node, observed.there),
+    ].filter(
       (one) =>
         (!isMade || passwordOf(one.token) !== passwordOf(token)) &&
         (full !== true || caHashOf(one.token) !== undefined),

@@ -21,13 +21,13 @@ export function withHostName(arg: string, hostName: string): string {
 }
 
 /**
- * The arguments in a unit's `ExecStart=`, without the binary: `['server', '--flannel-backend', 'none']`. The install script
+ * The words of a unit's `ExecStart=`: `['/usr/local/bin/k3s', 'server', '--debug']`. The install script
  * writes each on its own line in single quotes, with a backslash at the end.
  */
-export function execStartArgs(unit: string): string[] | undefined {
+export function execStartCommand(unit: string): string[] | undefined {
   const match = /^ExecStart=((?:[^\n]*\\\n)*[^\n]*)/m.exec(unit);
   if (match?.[1] === undefined) return undefined;
-  return splitWords(match[1], 'sh')?.slice(1).map(unescapedFromUnit);
+  return splitWords(match[1], 'sh')?.map(unescapedFromUnit);
 }
 
 /** The last value of a flag, from `--name value` or `--name=value`. */

@@ -121,7 +121,7 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
   ],
   drop_ins: [
     // The second one is on the machines of `fleet try`.
-    ['90-fleet.yaml 00-container.yaml', 'file'],
+    ['90-fleet.yaml 91-fleet-node-name.yaml 00-container.yaml', 'file'],
     ['*.yaml *.yml', 'config'],
   ],
   node: [

@@ -6,6 +6,8 @@ export const configFolder = '/etc/rancher/k3s';
 export const configPath = `${configFolder}/config.yaml`;
 /** k3s reads config.yaml.d after config.yaml, in alphabetical order. A `+` after a key adds to a list instead of replacing it. */
 export const fleetConfigPath = `${configFolder}/config.yaml.d/90-fleet.yaml`;
+/** Keeps the Node name of a renamed host. Separate from `fleetConfigPath`, because a rollback must not remove it. */
+export const nodeNamePath = `${configFolder}/config.yaml.d/91-fleet-node-name.yaml`;
 export const kubeletFolder = '/var/lib/kubelet';
 export const registriesPath = `${configFolder}/registries.yaml`;
 export const kubeconfigPath = `${configFolder}/k3s.yaml`;

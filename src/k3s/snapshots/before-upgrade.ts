@@ -1,12 +1,12 @@
-import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
-import { ask, askEach } from '../../engine/fact.ts';
+import { askEach } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import type { NodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes, nodeNamed } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import type { NodesByServer } from '../node/cluster-nodes.ts';
-import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
+import { type K3sNodeView, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askRelease } from '../node/queries.ts';
+import { askIdentity, askRelease } from '../node/queries.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
@@ -14,7 +14,7 @@ import { saveAction } from './snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
 interface Observed {
-  readonly hostName: HostName;
+  readonly hostName: NodeIdentity;
   readonly wanted: K3sVersion;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
   readonly nodes: NodesByServer;
@@ -36,7 +36,7 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
     const isServer = role === 'server';
     const own = isServer ? [host.name] : [];
     return {
-      hostName: ask(hostName),
+      hostName: askIdentity(node),
       wanted: askRelease(node),
       servers: askEach(own, serverData(settings.k3sServerLocation)),
       nodes: askEach(own, k3sNodes),
@@ -48,7 +48,7 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
     if (node.role !== 'server' || own === undefined || own.datastore === 'none')
       return unchanged('the host has no cluster data');
     if (!own.running) return unchanged('k3s does not run, so its files do not change');
-    const name = nodeNameOf(node, observed.hostName.inUse);
+    const name = observedNodeName(node, observed.hostName);
     const running = parseVersion(nodeNamed(observed.nodes.get(host.name), name)?.version ?? '');
     const upgrades = running !== undefined && compareVersions(running, observed.wanted) !== 0;
     const label = `fleet-before-${observed.wanted.text.replace('+', '-')}`;

@@ -1,19 +1,18 @@
-import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { ask } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
+import type { NodeIdentity } from '../facts/node-identity.ts';
 import { lastLogLines, startState } from '../facts/start.ts';
-import { nodeNameOf } from '../node/node.ts';
+import { observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askService } from '../node/queries.ts';
+import { askIdentity, askService } from '../node/queries.ts';
 import { startAction } from '../node/service.ts';
 import { kubectl, unitName } from '../rules/paths.ts';
 
 interface Observed {
-  readonly hostName: HostName;
+  readonly hostName: NodeIdentity;
   readonly service: InUse;
 }
 
@@ -28,13 +27,13 @@ export const k3sRestoreStartedStep = nodeStep<Observed>({
   name: 'k3s_restore_started',
   summary:
     'k3s starts with the restored database. The restored node passwords are deleted, because machines that were replaced since the snapshot have new passwords.',
-  look: (node) => ({ hostName: ask(hostName), service: askService(node) }),
+  look: (node) => ({ hostName: askIdentity(node), service: askService(node) }),
   plan(observed, node): Plan<Observed> {
     const { role, settings } = node;
     const unit = unitName(role);
     const { state } = observed.service;
     if (state === 'active') return unchanged(`${unit} is active`);
-    const secret = `${nodeNameOf(node, observed.hostName.inUse)}.node-password.k3s`;
+    const secret = `${observedNodeName(node, observed.hostName)}.node-password.k3s`;
     const wait = waitUntil({
       what: `${unit} to start, or to report why its node is refused`,
       fact: startState(role),

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type HostName, hostName } from '../../ansible/facts/host-name.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { withJob } from '../../ansible/steps/cron.ts';
 import { lines, raw, sh } from '../../core/shell.ts';
@@ -14,9 +13,11 @@ import {
   unchanged,
   unchangedBut,
 } from '../../engine/step.ts';
+import type { NodeIdentity } from '../facts/node-identity.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { serverData } from '../facts/server-data.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
+import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
+import { askIdentity } from '../node/queries.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type CronSchedule, cronSchedule } from '../rules/cron-schedule.ts';
@@ -36,7 +37,7 @@ const args = argumentsOf([], {
 });
 
 interface Observed {
-  readonly hostName: HostName;
+  readonly hostName: NodeIdentity;
   readonly data?: ServerData;
   readonly schedule: SnapshotSchedule;
 }
@@ -73,7 +74,7 @@ export const k3sSnapshotScheduleStep = defineStep<typeof args, Observed>({
   look(_args, host) {
     const node = k3sNode(host);
     return {
-      hostName: ask(hostName),
+      hostName: askIdentity(node),
       // Several servers never share SQLite. Before the first start, `startsOnSqlite` gives the datastore.
       ...(node.servers.length === 1 ? { data: askStable(serverData(node.settings.k3sServerLocation)) } : {}),
       schedule: ask(snapshotSchedule(node.settings.systemdDir)),
@@ -92,7 +93,7 @@ export const k3sSnapshotScheduleStep = defineStep<typeof args, Observed>({
         'Write five fields, `0 */12 * * *`, or a name such as `@daily`.',
       );
     }
-    const name = `${prefix}-${nodeNameOf(node, observed.hostName.inUse)}`;
+    const name = `${prefix}-${observedNodeName(node, observed.hostName)}`;
     const desired = desiredSchedule(observed.schedule, scriptFor(node, name, keep), when);
     if ('because' in desired) {
       return unchangedBut('no snapshots are scheduled', {

@@ -1,11 +1,11 @@
-import { hostName } from '../../ansible/facts/host-name.ts';
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
+import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
+import { askIdentity } from '../node/queries.ts';
 import { saveEtcd } from './save-etcd.ts';
 import { saveSqlite } from './save-sqlite.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
@@ -42,7 +42,7 @@ export const k3sSnapshotStep = defineStep({
   args,
   examples: ['- k3s_snapshot: {name: before-migration}\n'],
   look: (_args, host) => ({
-    hostName: ask(hostName),
+    hostName: askIdentity(k3sNode(host)),
     data: ask(serverData(k3sNode(host).settings.k3sServerLocation)),
     api: ask(apiReady),
   }),
@@ -62,7 +62,7 @@ export const k3sSnapshotStep = defineStep({
     const place = `to ${snapshotFolderOf(node)}${args.name === undefined ? '' : ` as ${args.name}-…`}`;
     return change(
       'a snapshot was requested',
-      [saveAction(node, isSqlite, nodeNameOf(node, observed.hostName.inUse), args.name, place)],
+      [saveAction(node, isSqlite, observedNodeName(node, observed.hostName), args.name, place)],
       { imperative: true, touches: ['k3s:snapshots:*'] },
     );
   },

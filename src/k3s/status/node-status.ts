@@ -1,13 +1,13 @@
-import { hostFacts } from '../../ansible/facts/host.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
+import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
 import { whyNotReady } from '../node/facts/ready.ts';
-import { type K3sNodeView, nodeNameOf } from '../node/node.ts';
+import { type K3sNodeView, observedNodeName } from '../node/node.ts';
 import { ownNodeOf } from '../node/queries.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
@@ -36,7 +36,7 @@ export interface NodeStatus {
   readonly voter: boolean | undefined;
   readonly cordoned: boolean;
   readonly certificateDays: number | undefined;
-  /** How many steps `fleet up` would change; `undefined` if no plan could be made. */
+  /** How many steps `fleet up` would change or finds overridden; `undefined` if no plan could be made. */
   readonly drift: number | undefined;
   /** Why the host is unreachable. */
   readonly error?: string;
@@ -49,7 +49,7 @@ export interface StatusFacts {
   readonly binary: Fact<InstalledBinary>;
   readonly service: Fact<InUse>;
   readonly certificates: ReturnType<typeof certificateExpiry>;
-  readonly identity: typeof hostFacts;
+  readonly identity: Fact<NodeIdentity>;
   /** For a server, and for an agent whose server is managed elsewhere. */
   readonly nodes: Fact<K3sNodes> | undefined;
   readonly snapshotFailure: Fact<FailedSnapshot | undefined> | undefined;
@@ -63,7 +63,7 @@ export function statusFacts(loaded: LoadedCluster, host: Host, role: Role): Stat
     binary: installedBinary,
     service: inUse(role, node.settings.systemdDir),
     certificates: certificateExpiry(node.settings.k3sServerLocation),
-    identity: hostFacts,
+    identity: nodeIdentity(node.settings.k3sServerLocation),
     nodes: role === 'server' ? k3sNodes : node.servers.length === 0 ? ownNodeOf(node) : undefined,
     snapshotFailure: scheduleFailureOf(node),
     moved: role === 'server' ? movedMember(node.settings.k3sServerLocation) : undefined,
@@ -83,7 +83,7 @@ export function nodeStatus(input: {
 }): NodeStatus {
   const { result, facts, host, role, nodes, loaded } = input;
   const view = nodeViewOf(loaded, host);
-  const name = nodeNameOf(view, result.of(hostFacts)?.hostname ?? host.name);
+  const name = observedNodeName(view, result.of(facts.identity));
   const expiry = result.of(facts.certificates);
   const own = result.of(facts.nodes);
   const found = input.isElsewhere ? undefined : nodes?.find((one) => one.name === name);

@@ -2,6 +2,7 @@ import { formatDeadline } from '../../core/duration-text.ts';
 import { FleetError, type Problem, usageError } from '../../core/errors.ts';
 import { oneLine } from '../../core/wording.ts';
 import { changesByHost } from '../../engine/plan-counts.ts';
+import { hostDriftCodes } from '../node/overrides.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
 import { Interrupted, note, type OperationContext, withNoticesOnly } from '../operation/context.ts';
 import { type LoadedCluster, withConnection } from '../operation/loaded-cluster.ts';
@@ -19,13 +20,14 @@ import { isHopeless, untilHealthy } from './wait.ts';
 /** Long enough for one lost packet, which TCP retransmits after a second. */
 export const statusDialTimeoutMs = 2_000;
 
-/** Warnings of a plan about objects in the cluster that differ from the inventory and that `fleet up` leaves alone. */
+/** Warnings of a plan about objects and files that differ from the inventory and that `fleet up` leaves alone. */
 const driftWarnings: ReadonlySet<string> = new Set([
   'CHART_KEPT',
   'MANIFEST_DATA_KEPT',
   'MANIFEST_LEFT',
   'MANIFEST_NAME',
   'ADDON_NOT_RUNNING',
+  ...hostDriftCodes,
 ]);
 
 export interface StatusOptions {
@@ -145,7 +147,7 @@ function stillUnhealthy(problems: readonly string[], waitMs: number): FleetError
 }
 
 interface Drift {
-  /** How many steps would change, by host. */
+  /** How many steps would change or are overridden, by host. */
   readonly changes: ReadonlyMap<string, number>;
   readonly warnings: readonly Problem[];
 }
@@ -158,7 +160,7 @@ async function driftOf(
 ): Promise<Drift | undefined> {
   const run = await prepareClusterRun(
     loaded,
-    { command: 'status', playbook: 'site' },
+    { command: 'status', playbook: 'site', vars: { reports_drift: true } },
     { forks, skipTags, tolerateDown: true },
     context,
   );
@@ -170,5 +172,8 @@ async function driftOf(
       ? [{ code: event.code, host: event.host, message: event.message, fix: event.fix }]
       : [],
   );
-  return { changes: changesByHost(plan), warnings };
+  const changes = new Map(changesByHost(plan));
+  for (const { code, host } of warnings)
+    if (host !== undefined && hostDriftCodes.has(code)) changes.set(host, (changes.get(host) ?? 0) + 1);
+  return { changes, warnings };
 }

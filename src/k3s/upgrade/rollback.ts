@@ -8,7 +8,7 @@ import { restoreImages } from '../facts/images.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { configPartsFolder, type Kept, kept } from '../facts/kept.ts';
 import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
-import { k3sNode, nodeNameOf } from '../node/node.ts';
+import { k3sNode, observedNodeName } from '../node/node.ts';
 import type { ObservedNodes } from '../node/own-node.ts';
 import { askNodes, askService } from '../node/queries.ts';
 import { nodeIsReady, nodeWait, serverToAsk, withReadyNode } from '../node/readiness.ts';
@@ -48,7 +48,7 @@ export const k3sRollbackStep = defineStep<typeof args, Observed>({
   plan(observed, { failure }, host): Plan<Observed> {
     const node = k3sNode(host);
     const { service } = observed;
-    const name = nodeNameOf(node, observed.hostName.inUse);
+    const name = observedNodeName(node, observed.hostName);
     if (observed.kept === undefined) return unchanged('nothing is saved, because k3s was never healthy here');
     const { differs, version, invocation } = observed.kept;
     if (differs.length === 0) return unchanged('the files on disk are the saved ones');

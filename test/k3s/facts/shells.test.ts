@@ -104,7 +104,7 @@ const facts: readonly Fact<unknown>[] = [
   serverData(at('missing')),
   startState('server'),
   startState('agent'),
-  agentNode(at('missing'), 'a1'),
+  agentNode(at('missing')),
   withProcess('server', k3sNodes),
   lastLogLines('server'),
   lastLogLines('agent'),
@@ -117,7 +117,7 @@ const facts: readonly Fact<unknown>[] = [
   userKubectl("no-such-'user"),
 ];
 /** They say by their exit status and stderr that the API does not answer. */
-const mayFail = new Set(['k3s:nodes', 'k3s:readyz', 'k3s:node:a1', 'k3s:process+k3s:nodes']);
+const mayFail = new Set(['k3s:nodes', 'k3s:readyz', agentNode(at('missing')).key, 'k3s:process+k3s:nodes']);
 
 const available = Object.entries(shells).filter(
   ([, [program = '', ...options]]) => spawnSync(program, [...options, '-c', 'true']).status === 0,

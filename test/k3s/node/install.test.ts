@@ -59,7 +59,7 @@ interface Case {
 
 async function planned({ host = 's1', nodes = {}, ...observed }: Case) {
   const view = (await nodesOf(nodes))(host);
-  const all = { inUse: running, servers: servers(empty), airgap: [], ...observed };
+  const all = { inUse: running, servers: servers(empty), airgap: [], parts: [], ...observed };
   return { plan: decided(k3sInstallStep, all, view), all, view };
 }
 

@@ -14,7 +14,15 @@ import {
   scriptsIn,
   settled,
 } from '../rules/inventory-of.ts';
-import { noData as empty, member, serverNode as node, running, stopped } from '../rules/seen-of.ts';
+import {
+  noData as empty,
+  member,
+  noConfigFiles,
+  serverNode as node,
+  plainInstallation,
+  running,
+  stopped,
+} from '../rules/seen-of.ts';
 
 const api = (...nodes: readonly K3sNode[]): K3sNodes => ({ nodes });
 const down: K3sNodes = { unavailable: 'connection refused' };
@@ -37,7 +45,15 @@ async function planned({
 }: Case) {
   const view = (await nodesOf(nodes))(on);
   const hostName = { ...host.hostName, inUse: on };
-  const all = { service, data, hostName, nodes: seen };
+  const all = {
+    service,
+    data,
+    hostName,
+    nodes: seen,
+    there: plainInstallation,
+    binary: {},
+    ...noConfigFiles,
+  };
   return { plan: decided(k3sServiceStep, all, view), all, view };
 }
 

@@ -7,7 +7,7 @@ import type { DifferingParameter } from '../../../src/k3s/facts/kubelet-host.ts'
 import { parseReached } from '../../../src/k3s/preflight/facts/reach.ts';
 import { unmetRequirements } from '../../../src/k3s/preflight/facts/requirements.ts';
 import { runIn, shells } from '../../ansible/steps/here.ts';
-import { running, stopped } from '../rules/seen-of.ts';
+import { plainInstallation, running, stopped } from '../rules/seen-of.ts';
 import { type CheckedHost, factsOf, findingsFor, summaryFor } from './checked-host.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'requirements-'));
@@ -185,6 +185,7 @@ it.each<CheckedHost>([
 
 describe('a node that has k3s', () => {
   const installation = {
+    ...plainInstallation,
     args: ['server', '--node-ip', '203.0.113.9'],
     env: new Map(),
   } as unknown as Installation;

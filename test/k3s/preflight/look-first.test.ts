@@ -11,6 +11,7 @@ import { k3sTokenMovableStep } from '../../../src/k3s/rotation/token-movable.ts'
 import { configPath } from '../../../src/k3s/rules/paths.ts';
 import { mustParseVersion, parseVersion } from '../../../src/k3s/rules/version.ts';
 import { type AnyPlan, decided, nodesOf, shownOf } from '../rules/inventory-of.ts';
+import { plainInstallation } from '../rules/seen-of.ts';
 
 /** Refusals before anything is changed on any host. */
 
@@ -340,7 +341,12 @@ describe('a token before its rotation', () => {
   const planned = async (vars: Readonly<Record<string, unknown>>, rotation: string, config?: object) => {
     const view = (await nodesOf({ servers: ['s1', 's2'], vars }))('s2');
     return k3sTokenMovableStep.plan(
-      { config: text(config), source: { ...member, token: live('fresh') }, rotation } as never,
+      {
+        there: plainInstallation,
+        config: text(config),
+        source: { ...member, token: live('fresh') },
+        rotation,
+      } as never,
       { from: 's1' },
       view,
     ) as AnyPlan;

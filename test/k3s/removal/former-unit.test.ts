@@ -32,7 +32,7 @@ const there: Installation = {
 it('an agent with the former unit gets the usual one, which replaces it last', async () => {
   const vars = { apiserver_endpoint: '10.0.0.222', k3s_token: password };
   const view = (await nodesOf({ servers: ['s1'], agents: ['a1'], vars }))('a1');
-  const all = { there, inUse: running, servers: new Map([['s1', member]]), airgap: [] };
+  const all = { there, inUse: running, servers: new Map([['s1', member]]), airgap: [], parts: [] };
   const plan = decided(k3sInstallStep, all, view);
   expect(plan).toMatchObject({ because: expect.stringContaining(formerAgentUnit) });
   const env = parseEnvFile(writtenBy(plan, there.envPath).text);

@@ -86,7 +86,8 @@ function answerOf(
     newerThanStart: newer,
   });
   const [, question = ''] = key.split('k3s:');
-  if (key === 'host:name') return { inUse: name.toUpperCase(), onDisk: name, hasHostnamectl: true };
+  if (question.startsWith('identity'))
+    return { inUse: name.toUpperCase(), onDisk: name, hasHostnamectl: true };
   if (question.startsWith('in-use'))
     return inUse(question.endsWith(role) ? state : (host.otherState ?? 'absent'));
   if (question.startsWith('installation')) return { otherRole: host.otherRole ?? false };

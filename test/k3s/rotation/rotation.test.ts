@@ -29,6 +29,7 @@ import {
   shownOf,
   writtenBy,
 } from '../rules/inventory-of.ts';
+import { plainInstallation } from '../rules/seen-of.ts';
 
 const env = '/etc/systemd/system/k3s.service.env';
 const running: InUse = {
@@ -206,6 +207,7 @@ describe('new authorities', () => {
       const view = (await nodesOf({ vars: { server_config_yaml: `token: ${written}\n` } }))('s1');
       const observed = {
         config: { text: undefined, sha256: undefined },
+        there: plainInstallation,
         source: source(old),
         rotation: 'none',
       };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   argsWithoutSecrets,
-  execStartArgs,
+  execStartCommand,
   flagValue,
   withHostName,
 } from '../../../src/k3s/rules/command-line.ts';
@@ -55,14 +55,14 @@ describe('the arguments in a unit', () => {
       ['server'],
     ],
   ])('%s', (_name, unit, args) => {
-    expect(execStartArgs(unit)).toEqual(args);
+    expect(execStartCommand(unit)?.slice(1)).toEqual(args);
   });
 
   it('are those that the install script was given', () => {
     const arg = fc.string({ unit: 'grapheme' }).map((text) => text.replaceAll(/[\0\n\r]/g, ''));
     fc.assert(
       fc.property(fc.array(arg), (args) => {
-        expect(execStartArgs(unitWith('server', args))).toEqual(['server', ...args]);
+        expect(execStartCommand(unitWith('server', args))?.slice(1)).toEqual(['server', ...args]);
       }),
     );
   });

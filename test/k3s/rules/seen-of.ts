@@ -1,7 +1,11 @@
+import { noContent } from '../../../src/ansible/facts/file.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
+import type { Installation } from '../../../src/k3s/facts/installation.ts';
 import type { K3sNode } from '../../../src/k3s/facts/nodes.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
+import { writtenFiles } from '../../../src/k3s/facts/written-files.ts';
+import type { ConfigFiles } from '../../../src/k3s/node/host-settings.ts';
 import { clusterToken } from './inventory-of.ts';
 
 /** What facts say of hosts that are as they should be, for tests of steps to vary. */
@@ -47,3 +51,21 @@ export function serverNode(name: string, more: Partial<K3sNode> = {}): K3sNode {
 export function agentNode(name: string, more: Partial<K3sNode> = {}): K3sNode {
   return serverNode(name, { etcdVoter: undefined, controlPlane: false, ...more });
 }
+
+/** A server as the install script leaves it, without flags or variables. */
+export const plainInstallation: Installation = {
+  manager: 'systemd',
+  unitPath: '/etc/systemd/system/k3s.service',
+  envPath: '/etc/systemd/system/k3s.service.env',
+  args: ['server'],
+  env: new Map(),
+  envMode: '0600',
+  uninstaller: true,
+  otherRole: false,
+};
+
+export const noConfigFiles: ConfigFiles = {
+  config: noContent,
+  parts: [],
+  written: writtenFiles.parse({ code: 0, stdout: '', stderr: '' }),
+};

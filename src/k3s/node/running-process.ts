@@ -1,0 +1,58 @@
+import { quote } from '../../core/shell.ts';
+import { listed } from '../../core/words.ts';
+import type { Notice } from '../../engine/step.ts';
+import type { InstalledBinary } from '../facts/binary.ts';
+import type { Installation } from '../facts/installation.ts';
+import type { K3sNode } from '../facts/nodes.ts';
+import { effectiveSetting, isSet, type SettingSources } from '../rules/effective-setting.ts';
+import { binaryPath } from '../rules/paths.ts';
+import { readFlags, switches } from '../rules/read-flags.ts';
+import { compareVersions, parseVersion } from '../rules/version.ts';
+import { installedUnit } from './effective-unit.ts';
+import { readsOtherConfig } from './host-settings.ts';
+
+/**
+ * Compares the running k3s with its files where timestamps show nothing: after a file was deleted, or replaced with an older one.
+ * The Node is the source, because k3s executes an unpacked program and erases its arguments in /proc.
+ */
+
+/** Whether a restart would change the version. */
+export function runsOtherVersion(own: K3sNode, { version }: InstalledBinary, there: Installation): boolean {
+  const running = parseVersion(own.version);
+  if (running === undefined || version === undefined) return false;
+  return compareVersions(running, version) !== 0 && installedUnit(there).program === binaryPath;
+}
+
+/** Only a warning, because k3s updates the annotation some time after a start: a restart could not be verified by it. */
+export function staleFlagsNotice(
+  host: string,
+  { args }: K3sNode,
+  onDisk: SettingSources,
+): Notice | undefined {
+  if (args === undefined || readsOtherConfig(onDisk)) return undefined;
+  const running: SettingSources = { args: withJoinedSwitches(args.slice(1)), env: new Map(), configs: [] };
+  const read = readFlags(running.args);
+  if (read.ignored.length > 0) return undefined;
+  const names = new Set([...read.flags, ...readFlags(onDisk.args).flags].map(({ name }) => name));
+  const stale = [...names].filter((name) => {
+    if (isSet(name, running) !== isSet(name, onDisk)) return true;
+    // k3s converts values of config files and masks secrets, and systemd substitutes specifiers and escapes.
+    if (isSet(name, { args: [], configs: onDisk.configs })) return false;
+    const [before = '', now = ''] = [running, onDisk].map((sources) => effectiveSetting(name, sources));
+    return before !== now && before !== '********' && !/[%$\\]/.test(now);
+  });
+  if (stale.length === 0) return undefined;
+  const flags = listed(stale.map((name) => `--${name}`));
+  return {
+    code: 'RESTART_PENDING',
+    message: `the running k3s differs from its unit and config files in ${flags}`,
+    fix: `A file was removed or replaced after k3s started. Restart k3s: fleet restart --limit ${quote(host)}.`,
+  };
+}
+
+/** The annotation has `--debug=true` as two words. */
+function withJoinedSwitches(args: readonly string[]): readonly string[] {
+  const hasValue = (at: number): boolean =>
+    switches.has(/^--?(.*)/.exec(args[at] ?? '')?.[1] ?? '') && /^\w/.test(args[at + 1] ?? '');
+  return args.flatMap((arg, at) => (hasValue(at - 1) ? [] : hasValue(at) ? `${arg}=${args[at + 1]}` : arg));
+}
