@@ -6,6 +6,9 @@ import type { Action } from './action.ts';
 import type { Danger } from './approval/danger.ts';
 import type { Queries } from './fact.ts';
 import type { Fleet, Host, Variables } from './fleet.ts';
+import type { ImpactCheck, Notice } from './impact.ts';
+
+export type { Notice };
 
 /** The inventory data of a host that a step can read without a query. */
 export interface HostView {
@@ -43,13 +46,8 @@ export interface Unchanged {
   /** Fields of the registered result besides `changed: false`. */
   readonly result?: Readonly<Record<string, unknown>>;
   readonly warning?: Notice;
-}
-
-export interface Notice {
-  /** For programs: `NODE_UNKNOWN`. */
-  readonly code: string;
-  readonly message: string;
-  readonly fix?: string;
+  /** For built-in steps: checks that can add warnings. */
+  readonly impact?: readonly ImpactCheck[];
 }
 
 export interface Change<Observed> {
@@ -74,6 +72,8 @@ export interface Change<Observed> {
   readonly warning?: Notice;
   /** Dangers to show before approval, besides those detected in the actions. */
   readonly dangers?: readonly Danger[];
+  /** For built-in steps: checks that can add dangers and warnings. */
+  readonly impact?: readonly ImpactCheck[];
   /** True if the actions only read or wait (`uri`, `pause`): they do not count as a change. */
   readonly changesNothing?: true;
   /** True for a step that acts whenever it runs (`command`, `reboot`). Its facts are not queried again to check the result. */
@@ -133,6 +133,8 @@ export interface Step<Args extends TSchema, Observed> {
   moreHostPaths?(args: Static<Args>): readonly string[];
   /** If check mode cannot decide the step yet: the `touches` of any change that it may make. */
   mayTouch?(args: Static<Args>): readonly string[];
+  /** If check mode cannot decide the step yet: the `impact` of any change that it may make. */
+  mayImpact?(args: Static<Args>, host: HostView): readonly ImpactCheck[];
   /**
    * If check mode cannot decide the step yet: the query results that are guaranteed after it.
    * @param known the results that are known already

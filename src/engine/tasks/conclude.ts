@@ -13,7 +13,7 @@ import type { AnyChange, Notice } from '../step.ts';
 import { TaskFailed } from './failed-task.ts';
 import type { NamedTask, ReadyTask } from './prepare.ts';
 import type { Registered } from './register.ts';
-import { type Ending, hiddenText, type TaskReport } from './report.ts';
+import { type Ending, hiddenText, type Presumption, type TaskReport } from './report.ts';
 import { withShownDiff } from './result-diff.ts';
 import { firstUnmet } from './task-keywords.ts';
 
@@ -46,7 +46,7 @@ export class Conclusions {
   ) {}
 
   /** In check mode: the task cannot be predicted yet. It counts as a change, unless its step never makes one. */
-  inDoubt(named: NamedTask, scope: Variables, because: string, presumed?: AnyChange): void {
+  inDoubt(named: NamedTask, scope: Variables, because: string, presumed?: Presumption): void {
     const changes = named.task.step.readsOnly !== true;
     this.#reportPredicted(named, scope, changes, because, { knownAfterApply: true, presumed });
   }

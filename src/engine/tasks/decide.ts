@@ -7,6 +7,7 @@ import {
   factAsked,
   hostsAsked,
   type Queries,
+  withCorrections,
 } from '../fact.ts';
 import type { Known } from '../facts/fact-store.ts';
 import { type Guard, guardOf } from '../facts/guard.ts';
@@ -44,6 +45,19 @@ interface QueriedFact {
 
 /** The results of `sharedAnswer`, by the name of the query. */
 type SharedAnswers = ReadonlyMap<string, ReadonlyMap<string, unknown>>;
+
+interface QueryOptions {
+  /** Facts that were queried right after the step's change, which later changes may have outdated. */
+  readonly observed?: ReadonlyMap<string, Known>;
+  /** Facts of later tasks, to query in the same round trip. */
+  readonly queries?: readonly Fact<unknown>[];
+}
+
+interface TaskFacts {
+  readonly control: ReadonlyMap<string, Known>;
+  readonly knownOf: (host: string, key: string) => Known | undefined;
+  readonly shared?: SharedAnswers;
+}
 
 const noneShared: SharedAnswers = new Map();
 const noFacts: ReadonlyMap<string, Known> = new Map();
@@ -131,18 +145,23 @@ export class Decider {
     return predictions?.get(fact.key) ?? session.facts.get(fact.key, this.host.name);
   }
 
-  /**
-   * Queries the facts that are not current, in one round trip per host, and lets the step decide.
-   * @param observed facts that were queried right after the step's change, which later changes may have outdated
-   * @param queries facts of later tasks, to query in the same round trip
-   */
-  async decide(
+  /** Lets the step decide on current facts. */
+  decide(ready: ReadyTask, options: QueryOptions = {}): Promise<Decision> {
+    return this.#withFacts(ready, options, (facts) => this.#decision(ready, facts));
+  }
+
+  /** The current results of further queries of a task. */
+  observe(ready: ReadyTask, queries: Queries<Record<string, unknown>>): Promise<Record<string, unknown>> {
+    const asking = { ...ready, stepQueries: withCorrections(queries) };
+    return this.#withFacts(asking, {}, (facts) => this.#answers(asking, facts));
+  }
+
+  /** Queries the facts that are not current, in one round trip per host. */
+  async #withFacts<Result>(
     ready: ReadyTask,
-    {
-      observed,
-      queries = [],
-    }: { observed?: ReadonlyMap<string, Known>; queries?: readonly Fact<unknown>[] } = {},
-  ): Promise<Decision> {
+    { observed, queries = [] }: QueryOptions,
+    use: (facts: TaskFacts) => Result,
+  ): Promise<Result> {
     const own = this.sessionFor(ready);
     const known = new Map<string, Map<string, Known>>();
     const knownOf = ({ host }: HostSession): Map<string, Known> => kept(known, host, () => new Map());
@@ -155,9 +174,9 @@ export class Decider {
       else knownOf(session).set(fact.key, given);
     }
     const controlFacts = controlFactsOf(ready.stepQueries);
-    const decision = (control: ReadonlyMap<string, Known>): Decision =>
-      this.#decision(ready, control, (host, key) => known.get(host)?.get(key), shared);
-    if (missing.size === 0 && controlFacts.length === 0) return decision(noFacts);
+    const result = (control: ReadonlyMap<string, Known>): Result =>
+      use({ control, knownOf: (host, key) => known.get(host)?.get(key), shared });
+    if (missing.size === 0 && controlFacts.length === 0) return result(noFacts);
     const [control] = await Promise.all([
       this.context.control.ask(controlFacts, this.host.name),
       ...[...missing].map(async ([session, facts]) => {
@@ -165,7 +184,7 @@ export class Decider {
           knownOf(session).set(key, answer);
       }),
     ]);
-    return decision(control);
+    return result(control);
   }
 
   /** The step's decision on the last known facts; `undefined` if a fact was never queried, or if the step throws. */
@@ -178,28 +197,28 @@ export class Decider {
       kept(last, session.host, () => new Map()).set(fact.key, known);
     }
     try {
-      return this.#decision(ready, control, (host, key) => last.get(host)?.get(key));
+      return this.#decision(ready, { control, knownOf: (host, key) => last.get(host)?.get(key) });
     } catch {
       // An error counts only when the task's turn has come, on current facts.
       return undefined;
     }
   }
 
-  #decision(
-    ready: ReadyTask,
-    control: ReadonlyMap<string, Known>,
-    knownOf: (host: string, key: string) => Known | undefined,
-    shared = noneShared,
-  ): Decision {
+  #answers(ready: ReadyTask, { control, knownOf, shared }: TaskFacts): Record<string, unknown> {
+    const { stepQueries } = ready;
+    const { host } = this.sessionFor(ready);
+    return correctedAnswers(stepQueries, answersTo(stepQueries, control, host, knownOf, shared));
+  }
+
+  #decision(ready: ReadyTask, facts: TaskFacts): Decision {
     const own = this.sessionFor(ready);
-    const { stepQueries, task, args, view } = ready;
-    const answers = correctedAnswers(stepQueries, answersTo(stepQueries, control, own.host, knownOf, shared));
+    const { task, args, view } = ready;
     return {
-      plan: task.step.plan(answers, args, view),
+      plan: task.step.plan(this.#answers(ready, facts), args, view),
       guards: () => {
         const asked = this.#factsOf(ready);
         const guards = asked.flatMap(({ session, fact }) =>
-          session === own ? (guardOf(fact, knownOf(own.host, fact.key)) ?? []) : [],
+          session === own ? (guardOf(fact, facts.knownOf(own.host, fact.key)) ?? []) : [],
         );
         // A custom step may decide on parts of a fact that its guard does not compare, such as the time of a directory.
         return { guards, isWhole: guards.length === asked.length && task.step.takesWritten !== true };

@@ -7,7 +7,7 @@ import type { Host, Variables } from '../fleet.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { Loop, Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
-import type { AnyChange } from '../step.ts';
+import { ImpactAssessor } from './assess-impact.ts';
 import { again, Conclusions, type PlayCallbacks, withWarning } from './conclude.ts';
 import { Decider, isOnlyPlanned } from './decide.ts';
 import { TaskFailed } from './failed-task.ts';
@@ -25,7 +25,7 @@ import {
 } from './loop.ts';
 import { type NamedTask, prepare, type ReadyTask, templatedName, withArguments } from './prepare.ts';
 import { Registered } from './register.ts';
-import { TaskReport } from './report.ts';
+import { type Presumption, TaskReport } from './report.ts';
 import { firstUnmet, renderedTask } from './task-keywords.ts';
 import { isDeferrable, type TaskEnd, TaskQueue } from './task-queue.ts';
 import { readsOutside } from './task-reads.ts';
@@ -41,6 +41,7 @@ export class HostTasks {
   readonly registered: Registered;
   readonly #conclusions: Conclusions;
   readonly #decider: Decider;
+  readonly #assessor: ImpactAssessor;
   readonly #queue: TaskQueue;
   /** Counts the tasks that ran: one task may run several times. */
   #number = 0;
@@ -57,8 +58,9 @@ export class HostTasks {
     this.registered = new Registered(context, host.name);
     this.#conclusions = new Conclusions(context, play, host.name, this.report, this.registered, callbacks);
     this.#decider = new Decider(context, host);
+    this.#assessor = new ImpactAssessor(this.#decider, this.report);
     const applier = new Applier(context, host.name, this.#decider, this.report, forks);
-    this.#queue = new TaskQueue(host.name, this.#decider, applier, context.signal);
+    this.#queue = new TaskQueue(host.name, this.#decider, this.#assessor, applier, context.signal);
   }
 
   /** Runs the queued tasks. @throws TaskFailed if one of them fails */
@@ -220,11 +222,14 @@ export class HostTasks {
   async #planned(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
     const { task, scope } = ready;
     if (this.#decider.isUnpredictable(ready)) {
-      this.#conclusions.inDoubt(ready, scope, unpredictable, await this.#presumedChange(ready));
+      this.#conclusions.inDoubt(ready, scope, unpredictable, await this.#presumption(ready));
       if (task.step.readsOnly !== true) this.#decider.foresee(ready, undefined);
       return pending;
     }
-    const { plan } = await this.#decider.decide(ready);
+    const { plan: decided } = await this.#decider.decide(ready);
+    // The preview of a rollout shows neither dangers nor warnings.
+    const plan =
+      this.context.onIntent === undefined ? await this.#assessor.assessed(ready, decided) : decided;
     if (plan.verdict !== 'change') return this.#concluded(ready, plan);
     if (plan.warning !== undefined) this.report.warning(ready, plan.warning);
     if (this.context.mode === 'apply') return this.#conclusions.onlyShown(ready, plan);
@@ -234,11 +239,14 @@ export class HostTasks {
   }
 
   /** For a task that check mode cannot decide yet: its change on the current facts. Only the dangers of this change are shown. */
-  async #presumedChange(ready: ReadyTask): Promise<AnyChange | undefined> {
-    if (ready.task.step.readsOnly === true || this.context.onIntent !== undefined) return undefined;
+  async #presumption(ready: ReadyTask): Promise<Presumption | undefined> {
+    const { task, args, view } = ready;
+    if (task.step.readsOnly === true || this.context.onIntent !== undefined) return undefined;
     // The task may still succeed on the facts after the earlier changes.
     const decision = await this.#decider.decide(ready).catch(() => undefined);
-    return decision?.plan.verdict === 'change' ? decision.plan : undefined;
+    const change = decision?.plan.verdict === 'change' ? decision.plan : undefined;
+    const checks = task.step.mayImpact?.(args, view) ?? change?.impact ?? [];
+    return { change, impact: await this.#assessor.assess(ready, checks) };
   }
 
   /** Queues a task. If the next one may depend on its result, the queue is run at once. */

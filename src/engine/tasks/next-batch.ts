@@ -62,7 +62,8 @@ export async function nextBatch(
     const { plan } = decision;
     if (plan.verdict === 'refuse' || (plan.verdict === 'unchanged' && plan.result?.failed === true)) break;
     const checks = decision.guards();
-    if (!checks.isWhole && !isDecided) isOpen = false;
+    // Impact checks run only when their task's turn has come.
+    if ((!checks.isWhole || plan.impact !== undefined) && !isDecided) isOpen = false;
     for (const guard of checks.guards) {
       // Another host may have queried the fact between two predictions. One guard cannot check both values.
       if (kept(guards, guard.fact.key, () => guard).known !== guard.known) isOpen = false;

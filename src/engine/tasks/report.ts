@@ -13,13 +13,21 @@ import type { HostState, RunContext } from '../run-context.ts';
 import type { AnyChange, Diff, Notice } from '../step.ts';
 import type { NamedTask } from './prepare.ts';
 
+/** The best guess for a task that check mode cannot decide yet. */
+export interface Presumption {
+  /** The change that the task would make on the current facts. */
+  readonly change: AnyChange | undefined;
+  /** The dangers that its impact checks have found. */
+  readonly impact: readonly Danger[];
+}
+
 /** The fields of a `task-finished` event besides its status. */
 export interface Ending {
   readonly change?: AnyChange;
   readonly error?: FleetError;
   readonly knownAfterApply?: true;
-  /** With `knownAfterApply`: the change that the task would make on the current facts. */
-  readonly presumed?: AnyChange | undefined;
+  /** Only with `knownAfterApply`. */
+  readonly presumed?: Presumption | undefined;
   readonly output?: string;
   readonly rescued?: true;
 }
@@ -139,7 +147,9 @@ export class TaskReport {
       ...this.#names(named),
       ...shown,
       summary:
-        change || knownAfterApply || error ? this.#summary(named, change ?? ending.presumed) : undefined,
+        change || knownAfterApply || error
+          ? this.#summary(named, change ?? ending.presumed?.change)
+          : undefined,
       status,
       durationMs: startedAt === undefined ? 0 : Date.now() - startedAt,
       knownAfterApply,
@@ -160,7 +170,7 @@ function shownDangers(
     change !== undefined
       ? dangersOf(change)
       : inDoubt
-        ? possibleDangers(name, args ?? task.args, presumed)
+        ? [...(presumed?.impact ?? []), ...possibleDangers(name, args ?? task.args, presumed?.change)]
         : [];
   return dangers.length === 0
     ? undefined

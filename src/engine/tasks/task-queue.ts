@@ -6,6 +6,7 @@ import type { Fact } from '../fact.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { Task } from '../play.ts';
 import type { AnyChange, Refuse, Unchanged } from '../step.ts';
+import type { ImpactAssessor } from './assess-impact.ts';
 import type { Decider, Decision } from './decide.ts';
 import { type NextBatch, nextBatch } from './next-batch.ts';
 import type { ReadyTask } from './prepare.ts';
@@ -47,6 +48,7 @@ export class TaskQueue {
   constructor(
     private readonly host: string,
     private readonly decider: Decider,
+    private readonly assessor: ImpactAssessor,
     private readonly applier: Applier,
     private readonly signal: AbortSignal,
   ) {}
@@ -92,19 +94,21 @@ export class TaskQueue {
       if (batch.changes.length > 0) return this.#apply(tasks, batch);
       queries = batch.queries;
     }
-    const decided = await this.#decide(ready, queries);
+    const decided = await this.#decide(ready, { queries, isSent: true });
     if (!('plan' in decided)) return this.#end(decided);
     const tasks = this.#sendable();
     return this.#apply(tasks, await nextBatch(readyOf(tasks), this.decider, this.#maxChanges, decided));
   }
 
+  /** @param isSent whether a change is sent as decided here. Otherwise it is decided again, and assessed then. */
   async #decide(
     ready: ReadyTask,
-    queries: readonly Fact<unknown>[] = [],
+    { queries = [], isSent = false }: { queries?: readonly Fact<unknown>[]; isSent?: boolean } = {},
   ): Promise<Decision<AnyChange> | TaskEnd> {
     try {
       const { plan, guards } = await this.decider.decide(ready, { queries });
-      return plan.verdict === 'change' ? { plan, guards } : plan;
+      if (plan.verdict !== 'change') return await this.assessor.assessed(ready, plan);
+      return { plan: isSent ? await this.assessor.assessed(ready, plan) : plan, guards };
     } catch (thrown) {
       return { verdict: 'error', error: asHostError(thrown, this.host) };
     }

@@ -1,0 +1,39 @@
+import type { Danger } from '../approval/danger.ts';
+import type { Impact, ImpactCheck } from '../impact.ts';
+import type { AnyPlan } from '../step.ts';
+import type { Decider } from './decide.ts';
+import type { ReadyTask } from './prepare.ts';
+import type { TaskReport } from './report.ts';
+
+/** Runs the impact checks of one host's tasks. */
+export class ImpactAssessor {
+  constructor(
+    private readonly decider: Decider,
+    private readonly report: TaskReport,
+  ) {}
+
+  /** Reports the warnings of a plan's checks, and adds their dangers to the plan. */
+  async assessed<Verdict extends AnyPlan>(ready: ReadyTask, plan: Verdict): Promise<Verdict> {
+    if (plan.verdict === 'refuse' || plan.impact === undefined) return plan;
+    const dangers = await this.assess(ready, plan.impact);
+    return plan.verdict === 'change' ? { ...plan, dangers: [...(plan.dangers ?? []), ...dangers] } : plan;
+  }
+
+  /** Reports the warnings of the checks, and returns their dangers. */
+  async assess(ready: ReadyTask, checks: readonly ImpactCheck[]): Promise<readonly Danger[]> {
+    const impacts = await this.#run(ready, checks);
+    for (const warning of impacts.flatMap(({ warnings = [] }) => warnings))
+      this.report.warning(ready, warning);
+    return impacts.flatMap(({ dangers = [] }) => dangers);
+  }
+
+  /** The checks of one list share a round trip. */
+  async #run(ready: ReadyTask, checks: readonly ImpactCheck[]): Promise<readonly Impact[]> {
+    if (checks.length === 0) return [];
+    const impacts = await Promise.all(
+      checks.map(async ({ queries, assess }) => assess(await this.decider.observe(ready, queries))),
+    );
+    const later = impacts.flatMap(({ next = [] }) => next);
+    return [...impacts, ...(await this.#run(ready, later))];
+  }
+}
