@@ -1,5 +1,6 @@
+import { basename } from 'node:path/posix';
 import { commaParts } from '../../core/words.ts';
-import { effectiveSetting } from './effective-setting.ts';
+import { effectiveSetting, type SettingSources } from './effective-setting.ts';
 
 /**
  * The packaged add-ons of k3s, each with its component name for `disable`.
@@ -51,13 +52,27 @@ export function disabledComponents(
   config: Readonly<Record<string, unknown>>,
   args: readonly string[],
 ): ReadonlySet<string> {
-  const sources = { args, env: new Map(), configs: [config] };
+  return disabledIn({ args, env: new Map(), configs: [config] });
+}
+
+/** The same from all places where k3s reads settings. */
+export function disabledIn(sources: SettingSources): ReadonlySet<string> {
   const setting = effectiveSetting('disable', sources) ?? '';
   const disabled = new Set(commaParts(setting));
   const hasNoCloudController = effectiveSetting('disable-cloud-controller', sources) === 'true';
   // The controller also serves servicelb, so only without both does k3s delete a manifest called ccm.
   if (hasNoCloudController && disabled.has('servicelb')) disabled.add('ccm');
   return disabled;
+}
+
+/** Whether a name in `disable` matches a manifest, by its file name or by a directory below `server/manifests`. */
+export function disablesFile(name: string, path: string): boolean {
+  return path.startsWith(`${name}/`) || stemOf(basename(path)) === name;
+}
+
+/** Whether k3s ignores a manifest because of a `.skip` file, which can be in any directory. */
+export function isSkipped(path: string, files: readonly string[]): boolean {
+  return files.some((file) => basename(file) === `${basename(path)}.skip`);
 }
 
 /** The manifests that k3s itself writes, below `server/manifests`. */

@@ -2,6 +2,9 @@ import { exampleMinor, exampleVersion } from '../../k3s/rules/example-version.ts
 
 /** The meaning and the fix of codes whose texts are built at run time, or say too little without their values. */
 export const writtenTexts: Readonly<Record<string, { readonly message?: string; readonly fix?: string }>> = {
+  ADDON_EDIT_REVERTED: {
+    fix: 'Move changes of CoreDNS to the ConfigMap coredns-custom. For other add-ons, create a .skip file beside the manifest.',
+  },
   ADDON_NOT_RUNNING: {
     message: 'k3s add-ons cannot run, or no node can run CoreDNS.',
     fix: 'Inspect the pods that the warning names: kubectl describe pods -n kube-system POD.',

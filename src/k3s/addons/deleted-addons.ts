@@ -1,0 +1,64 @@
+import { basename } from 'node:path/posix';
+import type { Danger } from '../../engine/approval/danger.ts';
+import type { Notice } from '../../engine/step.ts';
+import { addonOf, disablesFile, isManifest, isSkipped } from '../rules/addons.ts';
+import type { ServerAddons } from './facts/server-addons.ts';
+
+/** The add-ons in the API. A field is `undefined` if no API answers: then the server's disk decides. */
+export interface RunningAddons {
+  readonly addons: readonly string[] | undefined;
+  readonly isServiceLbUsed: boolean | undefined;
+}
+
+/** Part of the dangers' texts: rewording one makes saved plans stale. */
+const consequences: ReadonlyMap<string, string> = new Map([
+  ['coredns', 'pods lose its DNS service'],
+  ['local-storage', 'the StorageClass local-path provisions no more volumes'],
+  ['metrics-server', 'kubectl top and autoscalers lose its metrics'],
+  ['runtimes', 'pods with its RuntimeClasses can no longer be created'],
+  ['servicelb', 'it no longer serves Services of type LoadBalancer'],
+  ['traefik', 'it no longer serves Ingresses and IngressRoutes'],
+]);
+
+/**
+ * The running add-ons that a server deletes when it starts with these components disabled. Switches such as `disable-helm-controller`
+ * only stop a controller, and delete nothing.
+ * Sources: pkg/deploy/controller.go and `Initialize` in pkg/cloudprovider of k3s.
+ * @param hasCloudController without it, nothing deletes the DaemonSets of ServiceLB
+ */
+export function deletedAddons(
+  {
+    disabled,
+    hasCloudController,
+  }: { readonly disabled: ReadonlySet<string>; readonly hasCloudController: boolean },
+  { files, hasServiceLb }: ServerAddons,
+  { addons, isServiceLbUsed }: RunningAddons,
+): readonly string[] {
+  const applied = files.filter(
+    (path) =>
+      isManifest(basename(path)) && (addons?.includes(addonOf(basename(path))) ?? !isSkipped(path, files)),
+  );
+  const deletesServiceLb = hasServiceLb && hasCloudController && isServiceLbUsed !== false;
+  return [...disabled]
+    .filter(
+      (name) =>
+        (name === 'servicelb' && deletesServiceLb) || applied.some((path) => disablesFile(name, path)),
+    )
+    .sort();
+}
+
+export function addonDeletion(name: string): Danger {
+  return {
+    kind: 'removes',
+    what: `delete the disabled add-on ${name}: ${consequences.get(name) ?? 'k3s deletes all its objects'}`,
+    cluster: true,
+  };
+}
+
+export function deletedByJoin(name: string): Notice {
+  return {
+    code: 'ADDON_DISABLED_PARTLY',
+    message: `this server disables the add-on ${name}, which another server deploys: k3s may delete it when this server joins`,
+    fix: 'Give all servers the same list in disable.',
+  };
+}
