@@ -21,6 +21,7 @@ import { k3sNode, observedNodeName } from '../node/node.ts';
 import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { askIdentity, askService } from '../node/queries.ts';
 import { stopAction } from '../node/start-stop-restart.ts';
+import { strandedVolumes } from '../node/stranded-volumes.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { leavingDropIn, unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
@@ -104,6 +105,7 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
     const [first = deletion, ...others] = [...draining, ...stopping, deletion];
     return change(removalReason(name, answering.nodes), [first, ...others, ...rest], {
       ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
+      impact: [strandedVolumes([name], answering)],
       after: {
         service:
           mayStop && stopping.length > 0 ? { ...observed.service, state: 'inactive' } : observed.service,

@@ -22,6 +22,7 @@ import {
 import { k3sNode, observedNodeName } from '../node/node.ts';
 import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { inDataFolder } from '../node/queries.ts';
+import { strandedVolumes } from '../node/stranded-volumes.ts';
 import { whyNotRemoveNode } from '../planner/may-server-stop.ts';
 
 const args = argumentsOf([], {
@@ -121,6 +122,7 @@ function removed(
   const [first, ...rest] = actions;
   if (first === undefined) return unchanged('all nodes are in the inventory');
   return change(`missing from the inventory: ${unmanaged.join(', ')}`, [first, ...rest], {
+    impact: [strandedVolumes(unmanaged, answering)],
     after: { nodes: remaining },
   });
 }

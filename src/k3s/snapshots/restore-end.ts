@@ -10,6 +10,7 @@ import { k3sNode } from '../node/node.ts';
 import { deleteNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { inDataFolder } from '../node/queries.ts';
+import { strandedVolumes } from '../node/stranded-volumes.ts';
 
 const args = argumentsOf([], {
   gone: list(
@@ -50,8 +51,15 @@ export const k3sRestoreEndStep = defineStep({
       stale.length === 0
         ? 'the restore is finished'
         : `machines that no longer exist: ${stale.map(({ name }) => name).join(', ')}`;
+    const volumes = strandedVolumes(
+      stale.map(({ name }) => name),
+      { server: host.name, ...observed.nodes },
+      'warnings',
+    );
     return change(because, [first, ...rest], {
-      ...(deletions.length === 0 ? { changesNothing: true } : { dangers: goneNodesDeleted(args.gone) }),
+      ...(deletions.length === 0
+        ? { changesNothing: true }
+        : { dangers: goneNodesDeleted(args.gone), impact: [volumes] }),
       after: {
         state: { ...observed.state, pending: undefined },
         nodes: { nodes: observed.nodes.nodes.filter((node) => !stale.includes(node)) },
