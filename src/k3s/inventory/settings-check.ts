@@ -37,9 +37,10 @@ export function checkK3sSettings(host: Host, role: Role, findings: SharedFinding
     },
     release.version,
   );
-  for (const { setting, because, fix, isFatal, at, isName } of problems) {
+  for (const { setting, because, fix, isFatal, at, isName, dependsOnMinor } of problems) {
     // A channel is resolved only during a run, where the step `k3s_release` checks the setting.
     if (isName === true && !release.isExact && !isInvalidInAllVersions(fix, because)) continue;
+    if (dependsOnMinor === true && !release.hasMinor) continue;
     const { name, text, offsetOf } = places[at.in];
     const problem = {
       code: 'K3S_SETTING',
@@ -47,7 +48,7 @@ export function checkK3sSettings(host: Host, role: Role, findings: SharedFinding
       fix,
       where: positionInValue(host, name, text, offsetOf(at.index)),
     };
-    findings.report(isFatal ? 'error' : 'warning', variableProblem(host, name, problem), setting);
+    findings.report(isFatal ? 'error' : 'warning', variableProblem(host, name, problem), `${setting} ${fix}`);
   }
 }
 
@@ -65,9 +66,15 @@ function releaseOf(text: string): {
   readonly version: K3sVersion;
   readonly name: string;
   readonly isExact: boolean;
+  readonly hasMinor: boolean;
 } {
   const version = parseVersion(text);
-  if (version !== undefined) return { version, name: version.text, isExact: true };
+  if (version !== undefined) return { version, name: version.text, isExact: true, hasMinor: true };
   const name = (isChannel(text) ? /^v\d+\.\d+/.exec(text)?.[0] : undefined) ?? supportedReleases.newest;
-  return { version: mustParseVersion(`${name}.99+k3s1`), name, isExact: false };
+  return {
+    version: mustParseVersion(`${name}.99+k3s1`),
+    name,
+    isExact: false,
+    hasMinor: text.startsWith(name),
+  };
 }

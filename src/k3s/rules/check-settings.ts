@@ -1,4 +1,5 @@
 import { argumentProblems } from './argument-problems.ts';
+import { removedArguments } from './component-removals.ts';
 import { configProblems } from './config-problems.ts';
 import { configOf, secretKeys } from './config-text.ts';
 import { readConfig, textOf } from './config-yaml.ts';
@@ -20,7 +21,7 @@ export interface WrittenForK3s {
   readonly registries: string | undefined;
 }
 
-/** Everything that is wrong with the settings of a node for a release, at most one problem for each setting. */
+/** Everything that is wrong with the settings of a node for a release. A malformed setting has only one problem. */
 export function settingProblems(written: WrittenForK3s, version: K3sVersion): readonly SettingProblem[] {
   const { role, args, config, registries } = written;
   const isKnown = (name: string): boolean => isKnownSetting(role, version, name);
@@ -64,10 +65,17 @@ function invalidValues(written: WrittenForK3s, version: K3sVersion): readonly Se
       at: { in: 'config', index: at } as const,
     })),
   );
-  return [...entries, ...flags].flatMap(({ name, value, setting, at }): SettingProblem[] => {
+  const all = [...entries, ...flags];
+  const removed = all.some(({ name }) => name.endsWith('-arg'))
+    ? removedArguments(role, { args, env: new Map(), configs: [configOf(config)] }, version)
+    : [];
+  return all.flatMap(({ name, value, setting, at }): SettingProblem[] => {
     if (!isKnownSetting(role, version, name)) return [];
     const invalid = invalidValue(name, value, version);
-    if (invalid === undefined) return [];
+    if (invalid === undefined)
+      return removed
+        .filter((argument) => argument.setting === name && argument.value === value)
+        .map(({ because, fix, isFatal }) => ({ setting, because, fix, isFatal, at, dependsOnMinor: true }));
     const shown =
       value === '' || secretKeys.has(name) ? setting : `${setting}${at.in === 'args' ? '=' : ': '}${value}`;
     return [{ ...invalid, setting: shown, at }];

@@ -70,7 +70,8 @@ const forms: Readonly<
   gates: {
     what: 'a list of Name=true or Name=false',
     example: 'SomeFeature=true',
-    fits: (value) => each(value, /^\s*\w+\s*=(.*)$/, (word) => /^(?:[01tf]|true|false)$/i.test(word)),
+    fits: (value) =>
+      each(value, /^\s*(?:kube:)?\w+\s*=(.*)$/, (word) => /^(?:[01tf]|true|false)$/i.test(word)),
   },
 };
 

@@ -19,4 +19,6 @@ export interface SettingProblem {
   readonly at: { readonly in: 'args' | 'config' | 'registries'; readonly index: number };
   /** The setting's name is unknown, so it may be valid in a version newer than fleet knows. */
   readonly isName?: true;
+  /** Earlier minor versions accept the setting. */
+  readonly dependsOnMinor?: true;
 }

@@ -1,0 +1,148 @@
+import { commaParts } from '../../core/words.ts';
+import { disabledIn } from './addons.ts';
+import {
+  type Component,
+  lockedGates,
+  removedAdmissionPlugins,
+  removedFlags,
+  removedGates,
+  removedLogFlags,
+} from './component-history.ts';
+import { type ComponentArgument, componentArguments } from './component-settings.ts';
+import { effectiveSetting, type SettingSources, switchValue } from './effective-setting.ts';
+import type { Role } from './paths.ts';
+import type { InvalidValue } from './setting-problem.ts';
+import { newerVersionWarning } from './supported-releases.ts';
+import type { K3sVersion } from './version.ts';
+
+/** An argument on which a Kubernetes component exits, and k3s with it. */
+export interface RemovedArgument extends InvalidValue {
+  /** `kubelet-arg` */
+  readonly setting: string;
+  /** As it is written. It may contain a secret, unlike `because`. */
+  readonly value: string;
+}
+
+/** The switches of a server that keep a component from starting. */
+const disabledBy: Readonly<Record<Component, readonly string[]>> = {
+  'kube-apiserver': ['disable-apiserver'],
+  'kube-controller-manager': ['disable-controller-manager'],
+  'kube-scheduler': ['disable-scheduler'],
+  'kube-cloud-controller-manager': [],
+  kubelet: ['disable-agent'],
+  'kube-proxy': ['disable-agent', 'disable-kube-proxy'],
+};
+
+/** The flags, feature gates and admission plugins in a node's settings that its Kubernetes version has removed or locked. */
+export function removedArguments(
+  role: Role,
+  sources: SettingSources,
+  version: K3sVersion,
+): readonly RemovedArgument[] {
+  const components =
+    role === 'server' ? (Object.keys(disabledBy) as Component[]) : (['kubelet', 'kube-proxy'] as const);
+  return components.flatMap((component) => {
+    const args = componentArguments(`${component}-arg`, sources);
+    if (args.length === 0 || !isStarted(component, sources)) return [];
+    // The servers decide whether an agent runs kube-proxy.
+    const isFatal =
+      newerVersionWarning(version) === undefined && !(role === 'agent' && component === 'kube-proxy');
+    // An emulated version has the locks of that version, in all components of the process.
+    const isEmulated = componentArguments('kube-apiserver-arg', sources).some(
+      ({ flag }) => flag === 'emulated-version',
+    );
+    const gates = new Map(isEmulated ? [] : args.flatMap(gatesOf));
+    return args.flatMap((argument) =>
+      problemsOf(component, argument, gates)
+        .filter(({ since }) => since <= version.minor)
+        .filter(({ name }, index, all) => all.findIndex((other) => other.name === name) === index)
+        .map(({ name, because }) => ({
+          setting: argument.setting,
+          value: argument.text,
+          because: `${because}: ${component} would not start`,
+          fix: `Remove ${name} from ${argument.setting}.`,
+          isFatal,
+        })),
+    );
+  });
+}
+
+function isStarted(component: Component, sources: SettingSources): boolean {
+  if (component === 'kube-cloud-controller-manager') return !disabledIn(sources).has('ccm');
+  return disabledBy[component].every((name) => effectiveSetting(name, sources) !== 'true');
+}
+
+interface Problem {
+  readonly name: string;
+  /** The first minor version of Kubernetes 1 with this problem. */
+  readonly since: number;
+  readonly because: string;
+}
+
+/**
+ * The problems of an argument in any version. The removal of a gate comes before its lock.
+ * @param gates the last value of each gate that can be locked
+ */
+function problemsOf(
+  component: Component,
+  argument: ComponentArgument,
+  gates: ReadonlyMap<string, string | undefined>,
+): readonly Problem[] {
+  const flag = flagOf(argument);
+  if (component === 'kube-apiserver' && /^(?:(?:en|dis)able-admission-plugins|admission-control)$/.test(flag))
+    return commaParts(argument.value).flatMap((name) =>
+      removal('admission plugin', name, removedAdmissionPlugins),
+    );
+  return [
+    ...removal('flag', flag, removedLogFlags),
+    ...removal('flag', flag, removedFlags[component]),
+    ...gatesOf(argument).flatMap(([name, value]) => [
+      ...removal('feature gate', name, removedGates),
+      ...(gates.get(name) === value ? lock(name, value) : []),
+    ]),
+  ];
+}
+
+function removal(
+  kind: string,
+  name: string,
+  removed: ReadonlyMap<string, number> | undefined,
+): readonly Problem[] {
+  const since = removed?.get(name);
+  if (since === undefined) return [];
+  return [
+    {
+      name,
+      since,
+      because: `has the ${kind} ${name}, which is removed from Kubernetes v1.${since} and later`,
+    },
+  ];
+}
+
+function lock(name: string, value: string | undefined): readonly Problem[] {
+  const other = value === 'true' ? 'false' : 'true';
+  const since = lockedGates[other].get(name);
+  if (since === undefined) return [];
+  return [
+    {
+      name,
+      since,
+      because: `sets the feature gate ${name} to ${value}, which is locked to ${other} in Kubernetes v1.${since} and later`,
+    },
+  ];
+}
+
+/** k3s takes a final `+` or `-` to mean append or prepend, and Kubernetes reads `_` as `-`. */
+function flagOf({ flag }: ComponentArgument): string {
+  return flag.replace(/[-+]+$/, '').replaceAll('_', '-');
+}
+
+function gatesOf(
+  argument: ComponentArgument,
+): readonly (readonly [name: string, value: string | undefined])[] {
+  if (flagOf(argument) !== 'feature-gates') return [];
+  return commaParts(argument.value).map((pair) => {
+    const [name = '', value] = pair.split('=').map((part) => part.trim());
+    return [name.replace(/^kube:/, ''), switchValue(value)];
+  });
+}
