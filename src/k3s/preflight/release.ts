@@ -21,6 +21,9 @@ import { settingProblems } from '../rules/check-settings.ts';
 import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
 import { newerVersionWarning } from '../rules/supported-releases.ts';
 import { compareVersions, isChannel, type K3sVersion } from '../rules/version.ts';
+import { containerdTemplateChecks } from './containerd-template.ts';
+import { finalRelease } from './final-release.ts';
+import { unmanagedArgumentsCheck } from './unmanaged-arguments.ts';
 
 interface Observed extends ObservedBinary {
   /** The version that `k3s_version` resolves to, regardless of the installed versions. */
@@ -35,7 +38,7 @@ interface Observed extends ObservedBinary {
 export const k3sReleaseStep = nodeStep<Observed>({
   name: 'k3s_release',
   summary:
-    'The version in k3s_version is a valid upgrade from the installed one (servers can neither skip a minor version nor go back to one) and supports the settings of the inventory. Warns if a channel resolves to a version that is newer than fleet knows, or older than the installed one. Changes nothing.',
+    'The version in k3s_version is a valid upgrade from the installed one (servers can neither skip a minor version nor go back to one) and supports the settings of the inventory. Warns if a channel resolves to a version that is newer than fleet knows, or older than the installed one, and of a containerd template or config file on the host that may not work with a new version. Changes nothing.',
   readsOnly: true,
   look(node, host): Queries<Observed> {
     const { servers, settings, peer } = node;
@@ -56,14 +59,20 @@ export const k3sReleaseStep = nodeStep<Observed>({
       : undefined;
     if (registryProblem !== undefined)
       return refuse(`embedded_registry ${registryProblem.because}`, registryProblem.fix);
-    const problem = settingProblems(writtenForK3s(node), wanted).find(({ isFatal }) => isFatal);
+    const final = finalRelease(host, wanted);
+    const problem = [...new Set([wanted, final])]
+      .flatMap((version) => settingProblems(writtenForK3s(node), version))
+      .find(({ isFatal }) => isFatal);
     if (problem !== undefined)
       return refuse(`${problem.setting} ${problem.because}`, problem.fix, 'K3S_SETTING');
     if (isRelease(installed, wanted)) return allowed(`${wanted.text} is installed`, host, observed);
+    const impact = [
+      unmanagedArgumentsCheck(node, final),
+      ...(installed.version === undefined ? [] : containerdTemplateChecks(node, installed.version, final)),
+    ];
     return (
       whyNotRelease(host, observed) ??
-      newerThanServer(observed) ??
-      allowed(`${wanted.text} can be installed`, host, observed)
+      newerThanServer(observed) ?? { ...allowed(`${wanted.text} can be installed`, host, observed), impact }
     );
   },
 });

@@ -1,14 +1,22 @@
 import { sh } from '../../core/shell.ts';
 import { askEach, type Fact } from '../../engine/fact.ts';
-import { refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
+import { type HostView, refuse, unchanged } from '../../engine/step.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { kubectlGet, onlyField, stringAt } from '../facts/kubectl-get.ts';
+import { k3sNodes } from '../facts/nodes.ts';
+import { askNodes, companions } from '../host/companions.ts';
+import { answeringServer } from '../node/cluster-nodes.ts';
+import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease, askServersData } from '../node/queries.ts';
 import { lastReadyRelease, needsReadyEtcd } from '../rules/etcd-path.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { compareVersions, isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
+import { finalRelease } from './final-release.ts';
+import { traefikRoutesCheck } from './traefik-routes.ts';
+import { upgradeControllerCheck } from './upgrade-controller.ts';
 
 /** A version of the Traefik chart of k3s that does not accept all values of the one before it. */
 interface TraefikChart {
@@ -19,11 +27,13 @@ interface TraefikChart {
   readonly change: string;
 }
 
+const traefik3Since = ['v1.32.2+k3s1'];
+
 /** @see https://github.com/traefik/traefik-helm-chart/releases */
 const charts: readonly TraefikChart[] = [
   {
     version: 34,
-    since: ['v1.32.2+k3s1'],
+    since: traefik3Since,
     change: 'it has Traefik 3 instead of 2, and certResolvers is called certificatesResolvers',
   },
   {
@@ -46,7 +56,7 @@ export function newTraefikCharts(from: K3sVersion, to: K3sVersion): readonly Tra
 export const k3sUpgradePathStep = nodeStep({
   name: 'k3s_upgrade_path',
   summary:
-    'The embedded etcd of the servers can be upgraded directly to k3s_version. Warns if that version has a Traefik chart that may not accept the values of the cluster. Changes nothing.',
+    'The embedded etcd of the servers can be upgraded directly to k3s_version. Warns if the Traefik of that version may not accept the values or routes of the cluster, and if system-upgrade-controller installs another version. Changes nothing.',
   readsOnly: true,
   examples: ['- k3s_upgrade_path:\n  run_once: true\n'],
   look: (node) => ({
@@ -55,7 +65,7 @@ export const k3sUpgradePathStep = nodeStep({
     data: askServersData(node),
     hasTraefikValues: askEach(node.servers, hasTraefikValues(parseVersion(node.settings.k3sVersion)?.text)),
   }),
-  plan({ wanted, installed, data, hasTraefikValues }) {
+  plan({ wanted, installed, data, hasTraefikValues }, _node, host) {
     const members = [...data].flatMap(([name, one]) =>
       one === undefined || one.datastore === 'none' ? [] : [{ name, datastore: one.datastore }],
     );
@@ -69,16 +79,48 @@ export const k3sUpgradePathStep = nodeStep({
         'ETCD_PATH',
       );
     }
-    const charts = newTraefikCharts(oldest, wanted);
-    if (charts.length === 0 || ![...hasTraefikValues.values()].includes(true))
-      return unchanged(`the servers can go from ${oldest.text} to ${wanted.text}`);
-    return unchangedBut(`the servers can go from ${oldest.text} to ${wanted.text}`, {
+    const final = finalRelease(host, wanted);
+    const allowed = {
+      ...unchanged(`the servers can go from ${oldest.text} to ${wanted.text}`),
+      impact: [versionChangeCheck(host, oldest, wanted)],
+    };
+    const charts = newTraefikCharts(oldest, final);
+    if (charts.length === 0 || ![...hasTraefikValues.values()].includes(true)) return allowed;
+    const warning = {
       code: 'TRAEFIK_VALUES',
-      message: `${wanted.text} has a new major version of the Traefik chart, which may not accept the values in the HelmChartConfig traefik: ${charts.map(({ version, change }) => `since version ${version} ${change}`).join('; ')}`,
+      message: `${final.text} has a new major version of the Traefik chart, which may not accept the values in the HelmChartConfig traefik: ${charts.map(({ version, change }) => `since version ${version} ${change}`).join('; ')}`,
       fix: 'Compare the values before the upgrade: kubectl get helmchartconfig traefik -n kube-system -o yaml. See docs/upgrades.md#traefik.',
-    });
+    };
+    return { ...allowed, warning };
   },
 });
+
+/** Lists objects only if a node gets another version. Other steps query the same facts, so finding that out takes no round trip. */
+function versionChangeCheck(host: HostView, oldest: K3sVersion, desired: K3sVersion): ImpactCheck {
+  const { servers, peer } = k3sNode(host);
+  const queries = {
+    binaries: askNodes(companions(host), installedBinary),
+    nodes: askEach(servers, k3sNodes),
+  };
+  return impactCheck(queries, ({ binaries, nodes }) => {
+    const server = answeringServer(nodes)?.server ?? servers[0];
+    const hasChange = [...binaries].some(([name, binary]) => {
+      const installed = binary?.version?.text;
+      return (
+        installed !== undefined && installed !== desired.text && installed !== peer(name).settings.k3sVersion
+      );
+    });
+    if (server === undefined || !hasChange) return {};
+    const final = finalRelease(host, desired);
+    const getsTraefik3 = isSince(final, traefik3Since) && !isSince(oldest, traefik3Since);
+    return {
+      next: [
+        upgradeControllerCheck(server, final),
+        ...(getsTraefik3 ? [traefikRoutesCheck(host, server, final)] : []),
+      ],
+    };
+  });
+}
 
 /**
  * Whether the cluster has a HelmChartConfig with values for Traefik. False on a server that already has the desired version: the query is

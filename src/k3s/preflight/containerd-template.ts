@@ -1,0 +1,50 @@
+import { ask } from '../../engine/fact.ts';
+import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { k3sSetting } from '../node/written-settings.ts';
+import { isSince, type K3sVersion } from '../rules/version.ts';
+import { containerdTemplate } from './facts/containerd-template.ts';
+
+/** These releases also prefer config-v3.toml.tmpl. Source: go.mod and pkg/agent/containerd/config.go of k3s. */
+const containerd2Since = ['v1.31.6+k3s1', 'v1.32.2+k3s1'];
+
+/**
+ * Warns of a template that keeps containerd on the configuration of an earlier release.
+ * @see https://docs.k3s.io/advanced#configuring-containerd
+ */
+export function containerdTemplateChecks(
+  node: K3sNodeView,
+  from: K3sVersion,
+  to: K3sVersion,
+): readonly ImpactCheck[] {
+  if (!runsContainerd(node)) return [];
+  const hasContainerd2 = isSince(to, containerd2Since);
+  const paths = [...(hasContainerd2 ? ['config-v3.toml.tmpl'] : []), 'config.toml.tmpl'].map(
+    (name) => `${node.settings.k3sServerLocation}/agent/etc/containerd/${name}`,
+  );
+  const release =
+    hasContainerd2 && !isSince(from, containerd2Since) ? `${to.text}, which brings containerd 2` : to.text;
+  return [
+    impactCheck({ template: ask(containerdTemplate(paths)) }, ({ template }) => {
+      if (template === undefined) return {};
+      const problems = [
+        ...(template.hasBase ? [] : ['does not build on the base template of k3s']),
+        ...(template.hasReleasePath ? ['has a path into the data/HASH directory of one release'] : []),
+      ];
+      if (problems.length === 0) return {};
+      const warning = {
+        code: 'CONTAINERD_TEMPLATE',
+        message: `the containerd template ${template.path} ${problems.join(', and ')}: pods may not start with ${release}`,
+        fix: 'Begin the file with `{{ template "base" . }}`, keep only your additions, and write data/current for data/HASH. Or delete the file.',
+      };
+      return { warnings: [warning] };
+    }),
+  ];
+}
+
+function runsContainerd(node: K3sNodeView): boolean {
+  return (
+    k3sSetting(node, 'container-runtime-endpoint') === undefined &&
+    ['docker', 'disable-agent'].every((name) => k3sSetting(node, name) !== 'true')
+  );
+}

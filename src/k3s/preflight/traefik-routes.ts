@@ -1,0 +1,67 @@
+import { asDict } from '../../core/dict.ts';
+import { nameList } from '../../core/wording.ts';
+import { askControl, askEach } from '../../engine/fact.ts';
+import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
+import type { HostView } from '../../engine/step.ts';
+import { serverAddons } from '../addons/facts/server-addons.ts';
+import { localManifests } from '../manifests/facts/local-manifests.ts';
+import { parseManifest } from '../manifests/rules/manifest-objects.ts';
+import { clusterCharts } from '../node/cluster-charts.ts';
+import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { disabledComponents, isSkipped } from '../rules/addons.ts';
+import type { K3sVersion } from '../rules/version.ts';
+import { traefikObjects, traefikValues } from './facts/traefik-objects.ts';
+import { keyOf, type TraefikObject, unservedObjects } from './rules/traefik-3.ts';
+
+const maxListedObjects = 30;
+
+/** Warns of the objects in the cluster and in `extra_manifests` that the packaged Traefik no longer serves as version 3. */
+export function traefikRoutesCheck(host: HostView, server: string, desired: K3sVersion): ImpactCheck {
+  const node = k3sNode(host).peer(server);
+  const { settings, config, extraArgs } = node;
+  const queries = {
+    addons: askEach([server], serverAddons(settings.k3sServerLocation)),
+    live: askEach([server], traefikObjects),
+    values: askEach([server], traefikValues),
+    local: askControl(localManifests(settings.extraManifests, host)),
+  };
+  return impactCheck(queries, ({ addons, live, values, local }) => {
+    const files = addons.get(server)?.files ?? [];
+    const isPackaged = files.includes('traefik.yaml') && !isSkipped('traefik.yaml', files);
+    if (!isPackaged || disabledComponents(config, extraArgs).has('traefik')) return {};
+    const written = local.flatMap(({ content }) => objectsIn(content));
+    // The manifests replace their objects in the same run.
+    const objects = new Map(
+      [...(live.get(server) ?? []), ...written].map((object) => [keyOf(object), object]),
+    );
+    const hasOldSyntax = /^[^#\n]*defaultRuleSyntax["']?\s*[:=]\s*["']?v2/im.test(
+      String(desiredValues(node, written) ?? values.get(server)),
+    );
+    const unserved = unservedObjects([...objects.values()], hasOldSyntax ? 'v2' : 'v3');
+    if (unserved.length === 0) return {};
+    const warning = {
+      code: 'TRAEFIK_ROUTES',
+      message: `${desired.text} replaces Traefik 2 with Traefik 3, which does not serve these objects as they are: ${nameList(unserved, maxListedObjects)}`,
+      fix: 'Before the upgrade, move the objects to traefik.io/v1alpha1, and rewrite their rules or set core.defaultRuleSyntax: v2 in the values of Traefik. See docs/upgrades.md#traefik.',
+    };
+    return { warnings: [warning] };
+  });
+}
+
+/** The values of Traefik in `charts` or in a manifest. */
+function desiredValues(node: K3sNodeView, written: readonly TraefikObject[]): unknown {
+  const ofCharts = clusterCharts(node)
+    .flatMap(({ source }) => (source.from === 'objects' ? source.objects : []))
+    .map(({ kind, metadata, spec }) => ({ kind, name: asDict(metadata).name, spec: asDict(spec) }));
+  const config = [...ofCharts, ...written].find(
+    ({ kind, name }) => kind === 'HelmChartConfig' && name === 'traefik',
+  );
+  return config?.spec.valuesContent;
+}
+
+function objectsIn(manifest: string): readonly TraefikObject[] {
+  return parseManifest(manifest, (document) => /traefik|Ingress/.test(document)).objects.map((object) => ({
+    ...object,
+    annotations: asDict(asDict(object.fields.metadata).annotations),
+  }));
+}

@@ -1,0 +1,135 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { containerdTemplateChecks } from '../../../src/k3s/preflight/containerd-template.ts';
+import { type TraefikObject, unservedObjects } from '../../../src/k3s/preflight/rules/traefik-3.ts';
+import { traefikRoutesCheck } from '../../../src/k3s/preflight/traefik-routes.ts';
+import { upgradeControllerCheck } from '../../../src/k3s/preflight/upgrade-controller.ts';
+import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
+import { assessed } from '../../engine/assessed.ts';
+import { nodesOf } from '../rules/inventory-of.ts';
+
+const [from, to] = [mustParseVersion('v1.31.5+k3s1'), mustParseVersion('v1.32.5+k3s1')];
+
+describe('Traefik 3', () => {
+  const object = (spec: TraefikObject['spec'], more: Partial<TraefikObject> = {}): TraefikObject => ({
+    apiVersion: 'traefik.io/v1alpha1',
+    kind: 'IngressRoute',
+    namespace: 'default',
+    name: 'web',
+    annotations: {},
+    spec,
+    ...more,
+  });
+  const twoHosts = 'Host(`a.t`,`b.t`)';
+
+  // Traefik 2.11.2 serves each of these rules, and 3.6.12 answers 404.
+  test.each([
+    twoHosts,
+    'HostHeader(`a.t`)',
+    'Headers(`X`,`y`)',
+    'HeadersRegexp(`X`,`y`)',
+    'HostRegexp(`{s:[a-z]+}.t`)',
+    'HostRegexp(`{s}.t`)',
+    'PathPrefix(`/a`,`/b`)',
+    'Path(`/{id:[0-9]+}`)',
+    'Method(`GET`,`PUT`)',
+    'Query(`a=b`)',
+    'ClientIP(`127.0.0.1`,`::1`)',
+  ])('serves %s only with the syntax v2', (match) => {
+    expect(unservedObjects([object({ routes: [{ match }] })], 'v3')).toHaveLength(1);
+    expect(unservedObjects([object({ routes: [{ match, syntax: 'v2' }] })], 'v3')).toEqual([]);
+  });
+
+  test.each([
+    'Host("a.t") && Path(`/a,b`)',
+    '(Host(`a`) || Host(`b`))',
+    'Header(`X`, `y`)',
+    'Query(`a`, `b=`)',
+    'HostRegexp(`^\\p{L}{2,3}$`)',
+  ])('serves %s', (match) => {
+    expect(unservedObjects([object({ routes: [{ match }] })], 'v3')).toEqual([]);
+  });
+
+  test('counts the default syntax that `charts` sets in the same run', async () => {
+    const charts = [{ name: 'traefik', values: { core: { defaultRuleSyntax: 'v2' } } }];
+    const check = traefikRoutesCheck((await nodesOf({ vars: { charts } }))('s1'), 's1', to);
+    const live = [object({ routes: [{ match: twoHosts }] })];
+    expect(assessed([check], { addons: { files: ['traefik.yaml'] }, live, local: [] })).toEqual([]);
+  });
+
+  const old = object({}, { apiVersion: 'traefik.containo.us/v1alpha1' });
+  const ingress = (ingressClassName: string): TraefikObject =>
+    object(
+      { ingressClassName, rules: [{ http: { paths: [{ path: '/{id:.*}' }] } }] },
+      { apiVersion: 'networking.k8s.io/v1', kind: 'Ingress' },
+    );
+  const corrected = 'apiVersion: traefik.io/v1alpha1\nkind: IngressRoute\nmetadata: {name: web}\n';
+
+  test.each<[string, Record<string, unknown>, number]>([
+    ['the old API group, whatever the syntax', { live: [old], values: 'core: {defaultRuleSyntax: v2}' }, 1],
+    ['an old object that has a new twin', { live: [old, object({})] }, 0],
+    ['a removed option', { live: [object({ headers: { sslRedirect: true } }, { kind: 'Middleware' })] }, 1],
+    ['an Ingress with a placeholder', { live: [ingress('')] }, 1],
+    ['an Ingress of another controller', { live: [ingress('nginx')] }, 0],
+    ['the default syntax v2', { values: 'core:\n  defaultRuleSyntax: v2' }, 0],
+    ['that setting in a comment', { values: '# defaultRuleSyntax: v2' }, 1],
+    ['a route that a manifest corrects', { local: [{ content: corrected }] }, 0],
+    ['a Traefik that is not the packaged one', { addons: { files: [] } }, 0],
+  ])('warnings for %s', async (_case, results, count) => {
+    const usual = {
+      addons: { files: ['traefik.yaml'] },
+      live: [object({ routes: [{ match: twoHosts }] })],
+      local: [],
+    };
+    expect(
+      assessed([traefikRoutesCheck((await nodesOf())('s1'), 's1', to)], { ...usual, ...results }),
+    ).toHaveLength(count);
+  });
+});
+
+test.each([
+  [{ version: 'v1.32.6+k3s1' }, /up\/k3s asks for v1\.32\.6/],
+  [{ channel: 'https://example.org/stable' }, /follows a channel/],
+  [{ version: 'v1.32.5-k3s1', channel: 'https://example.org/stable' }, /^$/],
+  [{ version: 'noble', image: 'ubuntu' }, /^$/],
+])('a Plan of system-upgrade-controller with %j', (spec, expected) => {
+  const plan = {
+    namespace: 'up',
+    name: 'k3s',
+    image: 'rancher/k3s-upgrade',
+    version: '',
+    channel: '',
+    ...spec,
+  };
+  expect(assessed([upgradeControllerCheck('s1', to)], { plans: [plan] }).join()).toMatch(expected);
+});
+
+const base = '{{- template "base" . }}\n';
+const binDir = `bin_dir = "/var/lib/rancher/k3s/data/${'a1'.repeat(32)}/bin"\n`;
+
+test.each([
+  [{}, /^$/],
+  [{ 'config.toml.tmpl': `${base}# ${binDir}` }, /^$/],
+  [{ 'config.toml.tmpl': binDir }, /does not build on.*data\/HASH.*containerd 2/],
+  [{ 'config.toml.tmpl': base + binDir }, /tmpl has a path/],
+  [{ 'config-v3.toml.tmpl': 'version = 3' }, /v3\.toml\.tmpl does not build on/],
+  [{ 'config.toml.tmpl': binDir, 'config-v3.toml.tmpl': base }, /^$/],
+])('containerd templates, case %#', async (files, expected) => {
+  const data = mkdtempSync(join(tmpdir(), 'fleet-containerd-'));
+  onTestFinished(() => rmSync(data, { recursive: true }));
+  const directory = join(data, 'agent/etc/containerd');
+  mkdirSync(directory, { recursive: true });
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+  const node = k3sNode((await nodesOf({ vars: { k3s_server_location: data } }))('s1'));
+  const checks = containerdTemplateChecks(node, from, to);
+  const query = checks[0]?.queries.template;
+  if (query?.of !== 'host') throw new Error('the host is not queried');
+  const { stdout, stderr } = spawnSync('sh', ['-c', query.fact.sh.text], { encoding: 'utf8' });
+  expect(assessed(checks, { template: query.fact.parse({ stdout, stderr, code: 0 }) }).join()).toMatch(
+    expected,
+  );
+});
