@@ -57,7 +57,7 @@ function startImpact(host: HostView, settingsFrom: 'inventory' | 'disk'): readon
       const settings =
         settingsFrom === 'disk'
           ? installedSettings(there, files)
-          : withReplaced(node, desiredSettings(node, files));
+          : withReplaced(node, desiredSettings(node, files, there));
       if (effectiveSetting('disable-apiserver', settings) === 'true') return {};
       return { next: [addonsCheck(node, settings, answeringServer(nodes)?.server)] };
     }),

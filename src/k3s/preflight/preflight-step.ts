@@ -5,9 +5,10 @@ import { type HostView, type Plan, refuse, unchanged, unchangedBut } from '../..
 import { askNodes, companions } from '../host/companions.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease } from '../node/queries.ts';
-import { type K3sVersion, parseVersion } from '../rules/version.ts';
+import type { K3sVersion } from '../rules/version.ts';
 import { preflight } from './all-findings.ts';
 import type { SourceReached } from './facts/sources.ts';
+import { finalRelease } from './final-release.ts';
 import type { Finding } from './finding.ts';
 import {
   downloadSources,
@@ -84,9 +85,7 @@ const findingsCache = new WeakMap<Host, CachedFindings>();
 
 /** The findings for the whole cluster. They are calculated once for all nodes, as long as the query results are the same. */
 function findingsOf({ sources, release: next, ...results }: Observed, host: HostView): readonly Finding[] {
-  // `fleet upgrade` may go through other versions first.
-  const target = parseVersion(String(host.vars.get('upgrade_target') ?? ''));
-  const release = target ?? next;
+  const release = finalRelease(host, next);
   const nodes = companions(host);
   const [first] = nodes;
   if (first === undefined) return [];

@@ -4,6 +4,7 @@ import type { AddonObjects } from '../../../src/k3s/addons/facts/addon-objects.t
 import { k3sServiceStep } from '../../../src/k3s/addons/start-impact.ts';
 import { assessed } from '../../engine/assessed.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
+import { plainInstallation } from '../rules/seen-of.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -24,7 +25,14 @@ const objects: AddonObjects = {
 
 async function impactOf(vars: Values, results: Values): Promise<readonly string[]> {
   const host = (await nodesOf({ vars }))('s1');
-  const disk = { config: noContent, parts: [], written: new Map(), own, peers: own };
+  const disk = {
+    config: noContent,
+    parts: [],
+    written: new Map(),
+    there: plainInstallation,
+    own,
+    peers: own,
+  };
   return assessed(k3sServiceStep.mayImpact?.({}, host), {
     ...disk,
     nodes: { nodes: [] },
