@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -577,6 +578,8 @@ func (c *controllers) pods() {
 			c.api.delete(r, nsOf(p), nameOf(p), deleteOptions{})
 		case strAt(p, "metadata", "labels", chartLabel) != "":
 			c.helmPod(p, n)
+		case !podReady(p) && crashesOn(p, n):
+			c.crashPod(p)
 		case !podReady(p) && (strAt(p, "status", "phase") == "Pending" || strAt(p, "status", "phase") == "Running"):
 			c.pending = true
 			if strAt(p, "metadata", "labels", "k8s-app") == "kube-dns" {
@@ -633,6 +636,22 @@ func (c *controllers) schedule(p obj, nodes []obj, load map[string]int) {
 	}
 	load[best]++
 	c.api.modify(builtin("pods"), nsOf(p), nameOf(p), false, func(o obj) bool { put(o, best, "spec", "nodeName"); return true })
+}
+
+// crashesOn tells whether a pod's annotation keeps it from starting on the k3s version of a node.
+func crashesOn(p, node obj) bool {
+	version := strAt(p, "metadata", "annotations", "stand-in/crashes-on")
+	return version != "" && strings.HasPrefix(strAt(node, "status", "nodeInfo", "kubeletVersion"), version)
+}
+
+func (c *controllers) crashPod(p obj) {
+	c.api.modify(builtin("pods"), nsOf(p), nameOf(p), true, func(o obj) bool {
+		put(o, "Running", "status", "phase")
+		put(o, []any{obj{"name": "main", "ready": false, "restartCount": 1.0, "state": obj{"waiting": obj{"reason": "CrashLoopBackOff"}},
+			"lastState": obj{"terminated": obj{"exitCode": 1.0, "reason": "Error"}}}}, "status", "containerStatuses")
+		setCondition(o, "PodScheduled", "True", "", "")
+		return setCondition(o, "Ready", "False", "ContainersNotReady", "")
+	})
 }
 
 func (c *controllers) startPod(p, node obj) {

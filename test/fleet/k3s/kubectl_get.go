@@ -56,7 +56,7 @@ func parseGet(args []string) (c getCall, ok bool) {
 	words := []string{}
 	var output, namespace, fields, labels string
 	allNamespaces := false
-	values := map[string]*string{"--raw": &c.raw, "--kubeconfig": &c.kubeconfig, "--field-selector": &fields, "-l": &labels, "-n": &namespace, "-o": &output, "--request-timeout": new(string)}
+	values := map[string]*string{"--raw": &c.raw, "--kubeconfig": &c.kubeconfig, "--field-selector": &fields, "-l": &labels, "-n": &namespace, "-o": &output, "--request-timeout": new(string), "--chunk-size": new(string)}
 	for i := 0; i < len(args); i++ {
 		if args[i] == "-A" {
 			allNamespaces = true
