@@ -118,7 +118,7 @@ export interface UploadPace {
   readonly bytesPerSecond?: number;
 }
 
-type WaitProblem = Pick<Problem, 'code' | 'message' | 'fix'>;
+type WaitProblem = Pick<Problem, 'code' | 'message' | 'fix' | 'host'>;
 
 /** Polls a fact until a condition is met. */
 export interface Wait {
@@ -148,6 +148,14 @@ export interface Wait {
    * that does not meet the condition.
    */
   readonly retry?: (value: unknown) => ShellScript | undefined;
+  /** For a wait in stages: the deadline starts again whenever this number grows. */
+  readonly progress?: () => number;
+  /** Takes back what `retry` has done. It runs if the wait fails or is interrupted. */
+  readonly undo?: ShellScript | undefined;
+  /** At the deadline the work continues instead of failing. */
+  readonly isOptional?: boolean | undefined;
+  /** It only paces what the next action does anyway, so plans that differ in it are equal. */
+  readonly isPreparation?: true;
   /** The error when the wait fails, instead of the default one. The evidence follows the reason, on lines of its own. */
   readonly fault?: (reason: string, standard: WaitProblem) => WaitProblem;
 }

@@ -109,6 +109,12 @@ export const eventSchemas = [
             }),
           ),
           dangers,
+          parts: Type.Optional(
+            Type.Array(names, {
+              description:
+                'In a plan: the waves into which a run would split this one, so that every workload keeps a ready pod. It depends on where pods run now.',
+            }),
+          ),
         }),
         {
           description:
@@ -121,6 +127,11 @@ export const eventSchemas = [
       strangers: Type.Array(Type.String(), {
         description: 'Nodes of the cluster that are not in the inventory. They are not touched.',
       }),
+      interrupted: Type.Optional(
+        Type.Array(Type.Object({ workload: Type.String(), because: Type.String() }), {
+          description: 'Workloads that have no ready pod for a while, in whatever order the hosts change.',
+        }),
+      ),
     },
   ),
   event('wave-started', 'The next hosts of a play with `strategy: rolling` begin.', {
@@ -134,7 +145,7 @@ export const eventSchemas = [
   }),
   event('wave-waiting', 'A condition for the next wave is not met yet.', {
     play: Type.String(),
-    number: Type.Integer({ minimum: 1, description: 'Number of the previous wave.' }),
+    number: Type.Integer({ minimum: 1, description: 'Number of the previous wave; 1 before the first.' }),
     host: Type.String({ description: 'The host that the condition is about.' }),
     what: Type.String({ description: 'The awaited condition.' }),
     reason: Type.String({ description: 'Why the condition is not met yet.' }),

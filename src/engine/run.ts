@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { asFleetErrors, usageError } from '../core/errors.ts';
-import { kept } from '../core/once-per.ts';
+import { kept, oncePer } from '../core/once-per.ts';
 import { secretsIn } from '../core/secret.ts';
 import type { Approval } from './approval/approval.ts';
 import { type EmitEvent, type Event, originOf, type StampedEvent } from './event.ts';
@@ -10,6 +10,7 @@ import { ControlFacts } from './hosts/control-facts.ts';
 import { Locks } from './hosts/lock.ts';
 import { Sessions } from './hosts/sessions.ts';
 import type { Play } from './play.ts';
+import { BetweenWaves } from './rolling/between-waves.ts';
 import { type EarlyPreviews, Rolling } from './rolling/rolling.ts';
 import { type HostState, newHostState, type RunContext } from './run-context.ts';
 import { newRunId } from './run-id.ts';
@@ -22,6 +23,12 @@ import { HostvarsWatch } from './tasks/hostvars-watch.ts';
 
 /** Hosts worked on at the same time unless `--forks` says otherwise. ssh/ has a separate limit on connections. */
 const defaultForks = 100;
+
+/** A rolling play whose remaining waves follow a later play. */
+interface Postponed {
+  readonly after: Play;
+  readonly resume: () => Promise<boolean>;
+}
 
 /** Prepares a run. Nothing is connected to before `plan` or `apply`. */
 export function openRun(options: RunOptions): Run {
@@ -40,6 +47,10 @@ export class Run {
   readonly #running = new Set<string>();
   /** Previews of later rolling plays, with their clock tick: any action on any host invalidates them. */
   readonly #earlyPreviews = new Map<Play, { readonly previews: EarlyPreviews; readonly tick: number }>();
+  readonly #warned = new Set<string>();
+  readonly #betweenWaves = oncePer(
+    (context: RunContext) => new BetweenWaves(context, this.options.plays, this.#warned),
+  );
 
   constructor(private readonly options: RunOptions) {
     this.id = newRunId(options.cluster);
@@ -87,11 +98,14 @@ export class Run {
     });
     try {
       await this.#initialFacts.take(context);
-      await this.#plays(context);
+      await this.#playsToTheEnd(context);
     } catch (thrown) {
       const [error] = asFleetErrors(thrown);
-      this.#emit({ kind: 'run-failed', error: error.toFault() });
-      states.set('', { ...newHostState(), failed: error });
+      // Ctrl-C between waves is no failure.
+      if (error.code !== 'INTERRUPTED' || !context.signal.aborted) {
+        this.#emit({ kind: 'run-failed', error: error.toFault() });
+        states.set('', { ...newHostState(), failed: error });
+      }
     } finally {
       if (mode === 'plan') this.#sessions.clearPredictions();
       else await this.#locks.release();
@@ -111,22 +125,41 @@ export class Run {
     return result;
   }
 
-  /** Before the first play that may change anything, checks whether the planner would refuse a later rolling play. */
-  async #plays(context: RunContext): Promise<void> {
+  async #playsToTheEnd(context: RunContext): Promise<void> {
+    let isComplete = false;
+    try {
+      isComplete = await this.#plays(context);
+    } finally {
+      const hasFailed = (host: string): boolean =>
+        context.stateOf(host).failed !== undefined && !this.#initialFacts.isLeftOut(host);
+      if (context.mode === 'apply' && !context.signal.aborted && ![...context.knownHosts()].some(hasFailed))
+        await this.options.waves?.finish?.(this.#betweenWaves(context), isComplete);
+    }
+  }
+
+  /**
+   * Before the first play that may change anything, checks whether the planner would refuse a later rolling play.
+   * @returns whether all plays have run
+   */
+  async #plays(context: RunContext): Promise<boolean> {
     const { plays } = this.options;
+    const postponed: Postponed[] = [];
     let isAsked = context.mode === 'plan';
     for (const [index, play] of plays.entries()) {
       if (!isAsked && play.strategy !== 'rolling' && mayChange(play)) {
         isAsked = true;
         for (const later of plays.slice(index + 1)) {
-          if (this.#haveAllFailed(context, later)) return;
+          if (this.#haveAllFailed(context, later)) return false;
           if (later.strategy !== 'rolling' || later.hosts.length === 0 || context.signal.aborted) continue;
           const tick = context.clock.now;
           this.#earlyPreviews.set(later, { previews: await this.#rolling(context, later).foresee(), tick });
         }
       }
-      if (!(await this.#play(context, play))) return;
+      if (!(await this.#play(context, play, postponed))) return false;
+      for (const { resume } of postponed.filter(({ after }) => after === play))
+        if (!(await resume())) return false;
     }
+    return true;
   }
 
   /** Whether all hosts of a rolling play have failed and reported why. The planner would only repeat that reason. */
@@ -143,7 +176,16 @@ export class Run {
     const { askedAt } = this.#initialFacts;
     const foreseen = this.#earlyPreviews.get(play);
     const previews = foreseen?.tick === context.clock.now ? foreseen.previews : undefined;
-    return new Rolling(context, play, source, this.#sessions, this.#forks, askedAt, previews);
+    return new Rolling(
+      context,
+      play,
+      source,
+      this.#betweenWaves(context),
+      this.#sessions,
+      this.#forks,
+      askedAt,
+      previews,
+    );
   }
 
   get #forks(): number {
@@ -202,8 +244,12 @@ export class Run {
     };
   }
 
-  /** @returns whether the run continues after this play */
-  async #play(context: RunContext, play: Play): Promise<boolean> {
+  /**
+   * @param postponed receives the play if its remaining waves must follow a later play
+   * @param begun the rolling play that is resumed
+   * @returns whether the run continues after this play
+   */
+  async #play(context: RunContext, play: Play, postponed: Postponed[], begun?: Rolling): Promise<boolean> {
     const alive = play.hosts.filter((host) => context.stateOf(host.name).failed === undefined);
     if (play.hosts.length === 0) return true;
     // Without an event: a play that never started must not look like one with nothing to change.
@@ -216,7 +262,14 @@ export class Run {
     });
     if (alive.length < play.hosts.length && play.anyErrorsFatal) return false;
     if (this.#haveAllFailed(context, play)) return false;
-    if (play.strategy === 'rolling') return this.#rolling(context, play).run();
+    if (play.strategy === 'rolling') {
+      const rolling = begun ?? this.#rolling(context, play);
+      const result = await rolling.run();
+      if (typeof result === 'boolean') return result;
+      postponed.push({ after: result, resume: () => this.#play(context, play, postponed, rolling) });
+      return true;
+    }
+    if (context.mode === 'apply') await this.options.waves?.beforePlay?.(play, this.#betweenWaves(context));
     const batches = batchesOf(alive, play.serial);
     for (const [index, batch] of batches.entries()) {
       if (context.signal.aborted) return false;

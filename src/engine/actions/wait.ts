@@ -27,8 +27,25 @@ export async function waitUntilHolds(
   signal: AbortSignal,
   onReason: (reason: string) => void,
 ): Promise<Known | undefined> {
+  try {
+    return await pollUntilHolds(wait, session, signal, onReason);
+  } catch (error) {
+    // The wait's own error is the more useful one.
+    if (wait.undo !== undefined)
+      await session.batch([{ script: wait.undo }], { deadlineMs: retryDeadlineMs }).catch(() => {});
+    throw error;
+  }
+}
+
+async function pollUntilHolds(
+  wait: Wait,
+  session: HostSession,
+  signal: AbortSignal,
+  onReason: (reason: string) => void,
+): Promise<Known | undefined> {
   const startedAt = Date.now();
-  const deadline = startedAt + scaled(wait.deadlineMs);
+  let deadline = startedAt + scaled(wait.deadlineMs);
+  let progress = 0;
   let lastReason: string | undefined;
   let first: { readonly value: unknown } | undefined;
   let reachedAt = startedAt;
@@ -54,6 +71,9 @@ export async function waitUntilHolds(
       hopeless = wait.hopeless?.(known.value, first.value);
     }
     if (hopeless !== undefined) throw await giveUp(wait, session, 'WAIT_HOPELESS', hopeless);
+    const reached = wait.progress?.() ?? 0;
+    if (reached > progress) [progress, deadline] = [reached, Date.now() + scaled(wait.deadlineMs)];
+    if (Date.now() >= deadline && wait.isOptional === true) return known;
     if (Date.now() >= deadline) throw await giveUp(wait, session, 'WAIT_TIMED_OUT', verdict);
     if (verdict !== lastReason) onReason(verdict);
     lastReason = verdict;
@@ -146,7 +166,7 @@ async function giveUp(wait: Wait, session: HostSession, code: string, reason: st
   const standard = code === 'WAIT_HOPELESS' ? hopeless : timedOut;
   const problem = wait.fault?.(`${reason}${evidence}`, standard) ?? standard;
   const fix = code === 'WAIT_TIMED_OUT' ? `${problem.fix ?? ''} ${slowHostAdvice}`.trim() : problem.fix;
-  return new FleetError({ ...problem, fix, host: session.host });
+  return new FleetError({ host: session.host, ...problem, fix });
 }
 
 async function evidenceOf(wait: Wait, session: HostSession): Promise<string> {

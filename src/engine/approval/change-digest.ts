@@ -16,7 +16,11 @@ export function changeDigest(
   { task, secrets = [] }: NamedTask,
   { actions, diff = [], replaces }: AnyChange,
 ): string | undefined {
-  const onHost = actions.filter(({ kind }) => kind !== 'save' && kind !== 'collect');
+  const onHost = actions.filter((action) =>
+    action.kind === 'wait'
+      ? action.isPreparation !== true
+      : action.kind !== 'save' && action.kind !== 'collect',
+  );
   if (onHost.length === 0) return undefined;
   const contents = onHost.flatMap((action) => (action.kind === 'write' ? [action.content] : []));
   const text = JSON.stringify([

@@ -9,6 +9,11 @@ export type Known = ({ readonly value: unknown } | { readonly error: FleetError 
   readonly answer?: Answer | undefined;
 };
 
+/** `undefined` for a fact that could not be read. */
+export function valueIn<Value>(known: Known | undefined): Value | undefined {
+  return known !== undefined && 'value' in known ? (known.value as Value) : undefined;
+}
+
 interface Entry {
   readonly known: Known;
   readonly volatile: Fact<unknown>['volatile'];

@@ -1,6 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import { notPlanned } from '../approval/approval.ts';
-import type { Known } from '../facts/fact-store.ts';
+import { valueIn } from '../facts/fact-store.ts';
 import { lookAhead, type QueryGroup } from '../facts/look-ahead.ts';
 import type { Host } from '../fleet.ts';
 import { isUnreachable } from '../hosts/host-error.ts';
@@ -8,7 +8,8 @@ import type { Sessions } from '../hosts/sessions.ts';
 import type { Play } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
 import { runBatch } from '../tasks/batch-run.ts';
-import { afterWave, asRoot } from './after-wave.ts';
+import { afterWave } from './after-wave.ts';
+import { asRoot, type BetweenWaves } from './between-waves.ts';
 import { type Preview, preview, replay } from './preview.ts';
 import type { Rollout, RolloutInput, RolloutWave, WaveSource } from './waves.ts';
 
@@ -35,11 +36,13 @@ export class Rolling {
   #number = 0;
   /** Waves in a row without anything to do. */
   #idle = 0;
+  #wasPostponed = false;
 
   constructor(
     private readonly context: RunContext,
     private readonly play: Play,
     private readonly source: WaveSource,
+    private readonly between: BetweenWaves,
     private readonly sessions: Sessions,
     private readonly forks: number,
     /** When the facts were last gathered, in ms since the epoch. */
@@ -71,14 +74,17 @@ export class Rolling {
     );
   }
 
-  /** @returns whether the run continues after this play. @throws FleetError why the rollout is refused or ends */
-  async run(): Promise<boolean> {
+  /**
+   * @returns whether the run continues after this play; or a later play, after which this must be called again
+   * @throws FleetError why the rollout is refused or ends
+   */
+  async run(): Promise<boolean | Play> {
     for (;;) {
       if (this.context.signal.aborted) return false;
       await this.#refreshFacts();
       const previews = await this.#previews();
       if (this.context.signal.aborted) return false;
-      const decided = await this.source.next(this.#outlook(previews));
+      const decided = await this.source.next(this.#outlook(previews), this.between);
       for (const name of decided.failed) this.#end(previews, name);
       if (decided.verdict === 'stop') {
         if (decided.error !== undefined) throw decided.error;
@@ -89,7 +95,17 @@ export class Rolling {
       if (this.context.mode === 'plan') return this.#plan(decided, previews);
       const [wave] = decided.waves;
       if (wave === undefined) return this.#finishRemaining(previews);
+      const { blocked } = decided;
+      if (blocked?.after !== undefined && !this.#wasPostponed) {
+        this.#wasPostponed = true;
+        return blocked.after;
+      }
       if (wave.held !== undefined) throw wave.held;
+      if (blocked !== undefined) {
+        await blocked.wait();
+        this.context.clock.acted(wave.hosts);
+        continue;
+      }
       const unapproved = this.context.unapproved?.(wave.dangers ?? []) ?? [];
       if (unapproved.length > 0) throw notPlanned(unapproved);
       if (!(await this.#wave(wave, decided.waves.length))) return false;
@@ -177,7 +193,7 @@ export class Rolling {
   }
 
   /** Reports the waves to come: once, and again if they change. */
-  #announce({ waves, leftOut, strangers }: Rollout): void {
+  #announce({ waves, leftOut, strangers, interrupted = [], blocked }: Rollout): void {
     const hosts = waves.map((wave) => [wave.kind, wave.hosts]);
     if (JSON.stringify(hosts) !== this.#announced && waves.length > 0) {
       this.context.emit({
@@ -194,12 +210,14 @@ export class Rolling {
           role: more.role,
           interrupts: more.interrupts,
           dangers: more.dangers && [...more.dangers],
+          parts: more.parts?.[1] && more.parts.map((part) => [...part]),
         })),
         leftOut: leftOut.map(({ host, because }) => ({ host, because })),
         strangers: [...strangers],
+        interrupted: interrupted.length === 0 ? undefined : [...interrupted],
       });
     }
-    this.#announced = JSON.stringify(hosts.slice(1));
+    this.#announced = JSON.stringify(blocked === undefined ? hosts.slice(1) : hosts);
   }
 
   /** In check mode: all waves in order, each on the predicted facts after the earlier ones. */
@@ -215,6 +233,8 @@ export class Rolling {
     const hosts = this.#takeHosts(wave);
     this.#number += 1;
     const number = this.#number;
+    this.between.wave = { play: play.name, number };
+    await wave.begin?.();
     context.emit({
       kind: 'wave-started',
       play: play.name,
@@ -226,7 +246,7 @@ export class Rolling {
       of: number + left - 1,
     });
     if (!(await this.#runHosts(hosts)) || context.signal.aborted) return false;
-    await afterWave(context, wave, { play: play.name, number });
+    await afterWave(context, wave, this.between);
     return true;
   }
 
@@ -266,8 +286,4 @@ export class Rolling {
     for (const one of left) if (!waiting.includes(one)) replay(this.context, one);
     return waiting.length === 0 || this.#runHosts(waiting.map(({ host }) => host));
   }
-}
-
-function valueIn<Value>(known: Known | undefined): Value | undefined {
-  return known !== undefined && 'value' in known ? (known.value as Value) : undefined;
 }

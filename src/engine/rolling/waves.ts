@@ -1,9 +1,10 @@
 import type { FleetError } from '../../core/errors.ts';
-import type { Wait } from '../action.ts';
+import type { Remove, Run, Wait, Write } from '../action.ts';
 import type { Danger } from '../approval/danger.ts';
 import type { ControlFact, Fact } from '../fact.ts';
 import type { Host } from '../fleet.ts';
 import type { Play } from '../play.ts';
+import type { Notice } from '../step.ts';
 
 /** The data that a play with `strategy: rolling` and the source of its waves (the planner) exchange. */
 
@@ -13,6 +14,8 @@ export interface Intent {
   readonly step: string;
   /** False for one that only waits or reads. */
   readonly changes: boolean;
+  /** Whether it acts depends on the result of an earlier change. */
+  readonly isUndecided?: true | undefined;
 }
 
 /** What a host's tasks would do if they ran now, as far as that can be predicted. */
@@ -53,6 +56,12 @@ export interface RolloutWave extends Wave, WaveSummary {
   /** The conditions for the next wave, as shown in a plan. */
   readonly awaits: readonly string[];
   readonly gates: () => readonly WaveGate[];
+  /** Runs before its first task. */
+  readonly begin?: () => Promise<void>;
+  /** Runs after its gates and before its pause, unless one of its hosts has failed. An error ends the run. */
+  readonly settle?: () => Promise<void>;
+  /** In a plan: the waves into which a run would split it now. */
+  readonly parts?: readonly (readonly string[])[];
   /** A pause after the wave. */
   readonly pause?: WavePause;
   /** Why the wave must not start now: the run ends before it. */
@@ -88,6 +97,20 @@ export interface Rollout {
   readonly strangers: readonly string[];
   /** Hosts that have failed because their preview did. */
   readonly failed: readonly string[];
+  readonly interrupted?: readonly Interruption[] | undefined;
+  /** Set if the first wave may not begin yet. The source is asked again after the wait. */
+  readonly blocked?: {
+    /** An error ends the run. */
+    readonly wait: () => Promise<void>;
+    /** A later play that may remove the cause: the plays up to it run first. */
+    readonly after?: Play | undefined;
+  };
+}
+
+/** A workload that is unavailable for a while, in whatever order the hosts change. */
+export interface Interruption {
+  readonly workload: string;
+  readonly because: string;
 }
 
 /** Nothing more may be done to any host. */
@@ -112,11 +135,38 @@ export interface RolloutInput {
   control<Value>(fact: ControlFact<Value>): Promise<Value | undefined>;
 }
 
+/** One plan or apply, as far as a `WaveSource` may use it. */
+export interface RolloutRun {
+  readonly isPlan: boolean;
+  readonly plays: readonly Play[];
+  failureOf(host: string): FleetError | undefined;
+  /** Once for each key. @param key default: the code */
+  warn(notice: Notice, key?: string): void;
+  /** Like `ask` of `RolloutInput`, without predictions. */
+  ask<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
+  /** The same, ignoring the cache. */
+  askAgain<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
+  /** Locks a host, and acts on it as root. @returns the first failure, also that of the lock */
+  perform(host: string, actions: readonly (Run | Write | Remove)[]): Promise<FleetError | undefined>;
+  /** @throws FleetError why the gate has not opened */
+  wait(gate: WaveGate): Promise<void>;
+}
+
 /** Decides which hosts are next in a play with `strategy: rolling`, from the state of all of them. */
 export interface WaveSource {
   /** The facts that `next` will need, by host, so that they are queried in the same round trip as all others. */
   look(play: Play): ReadonlyMap<string, readonly Fact<unknown>[]>;
-  next(outlook: RolloutInput): Promise<Rollout | Stop>;
+  /** @param run absent while the engine only looks for a refusal, before the play's turn */
+  next(outlook: RolloutInput, run?: RolloutRun): Promise<Rollout | Stop>;
+  /** Called before each play that is not rolling. Not in a plan. */
+  beforePlay?(play: Play, run: RolloutRun): Promise<void>;
+  /**
+   * Called at the end of an apply in which no host has failed. An error fails the run.
+   * @param isComplete false if the run has stopped before its last play
+   */
+  finish?(run: RolloutRun, isComplete: boolean): Promise<void>;
+  /** Whether a plan has found work for `finish`, so that an apply is needed even if no task changes anything. */
+  readonly needsFinish?: boolean;
   /** Whether the run continues if all hosts of this play failed before it. Default: it ends before its first change. */
   continuesWithout?(play: Play): boolean;
 }

@@ -66,7 +66,7 @@ export class Conclusions {
     because: string,
     ending: Ending,
   ): void {
-    this.context.onIntent?.({ step: named.task.step.name, changes });
+    this.context.onIntent?.({ step: named.task.step.name, changes, isUndecided: ending.knownAfterApply });
     this.#finished(named, scope, changes ? 'would-change' : 'unchanged', because, ending);
   }
 

@@ -22,6 +22,10 @@ export function someEntry(entries: readonly Entry[], is: (entry: Exclude<Entry, 
   return allEntries(entries).some(is);
 }
 
+export function hasStep({ tasks }: Play, name: string): boolean {
+  return someEntry(tasks, (entry) => entry.kind === 'task' && entry.step.name === name);
+}
+
 /** Whether a play may change a host. The tasks of an include are not known yet, so it counts as a change. */
 export function mayChange({ tasks, handlers }: Play): boolean {
   return someEntry([...tasks, ...handlers], (entry) =>

@@ -4,6 +4,7 @@ import { raw } from '../../../src/core/shell.ts';
 import { waitUntil } from '../../../src/engine/action.ts';
 import { storeWaitResult, waitUntilHolds } from '../../../src/engine/actions/wait.ts';
 import { afterWave } from '../../../src/engine/rolling/after-wave.ts';
+import { BetweenWaves } from '../../../src/engine/rolling/between-waves.ts';
 import type { RolloutWave } from '../../../src/engine/rolling/waves.ts';
 import type { RunContext } from '../../../src/engine/run-context.ts';
 import { answering, fact } from '../answering-host.ts';
@@ -31,6 +32,22 @@ describe('a wait', () => {
     const host = answering({ state: ['off', 'off', 'starting', 'ready'] });
     expect(await waited(host)).toEqual(['off', 'starting']);
     expect(host.asked).toHaveLength(4);
+  });
+
+  it('starts its deadline again with each stage, and passes at the deadline only if it is optional', async () => {
+    vi.useFakeTimers({ toFake: ['Date'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const slow = (more: object) => {
+      const holds = (now: string) => {
+        vi.setSystemTime(Date.now() + 40_000);
+        return isReady.holds(now);
+      };
+      return waited(answering({ state: ['one', 'two', 'three', 'ready'] }), { holds, ...more });
+    };
+    let stage = 0;
+    expect(await slow({ progress: () => ++stage })).toEqual(['one', 'two', 'three']);
+    await expect(slow({ progress: () => 1 })).rejects.toMatchObject({ code: 'WAIT_TIMED_OUT' });
+    expect(await slow({ isOptional: true })).toEqual(['one']);
   });
 
   it('spares a costly question until a cheap one says that the condition may hold', async () => {
@@ -138,7 +155,11 @@ describe('a gate after a wave', () => {
       signal: new AbortController().signal,
       emit: () => {},
     };
-    await afterWave(context as unknown as RunContext, wave as RolloutWave, { play: 'p', number: 1 });
+    await afterWave(
+      context as unknown as RunContext,
+      wave as RolloutWave,
+      new BetweenWaves(context as unknown as RunContext, [], new Set()),
+    );
   };
 
   it('asks nothing if the answer is known, and nothing was done on any host since', async () => {

@@ -1,0 +1,94 @@
+import type { FleetError } from '../../core/errors.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import type { Remove, Run, Write } from '../action.ts';
+import { scriptOf } from '../actions/action-script.ts';
+import { commandFailed } from '../actions/action-text.ts';
+import { storeWaitResult, waitUntilHolds } from '../actions/wait.ts';
+import type { Fact } from '../fact.ts';
+import { valueIn } from '../facts/fact-store.ts';
+import { asHostError, isUnreachable } from '../hosts/host-error.ts';
+import type { Play } from '../play.ts';
+import type { RunContext } from '../run-context.ts';
+import type { Notice } from '../step.ts';
+import type { RolloutRun, WaveGate } from './waves.ts';
+
+/** The queries of a rollout run as root. */
+export const asRoot = { enabled: true } as const;
+
+const actionDeadlineMs = 60_000;
+
+/** The hosts of one plan or apply, for work between waves that belongs to no task. */
+export class BetweenWaves implements RolloutRun {
+  /** The latest wave, as events describe it. */
+  wave: { readonly play: string; readonly number: number };
+
+  /** @param warned shared by a plan and its apply */
+  constructor(
+    private readonly context: RunContext,
+    readonly plays: readonly Play[],
+    private readonly warned: Set<string>,
+  ) {
+    const play = plays.find(({ strategy }) => strategy === 'rolling') ?? plays[0];
+    this.wave = { play: play?.name ?? '', number: 1 };
+  }
+
+  get isPlan(): boolean {
+    return this.context.mode === 'plan';
+  }
+
+  failureOf(host: string): FleetError | undefined {
+    return this.context.knownStateOf(host)?.failed;
+  }
+
+  warn(notice: Notice, key: string = notice.code): void {
+    if (!this.warned.has(key)) this.context.emit({ kind: 'warning', ...notice });
+    this.warned.add(key);
+  }
+
+  async ask<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined> {
+    if (this.#whyUnreachable(host) !== undefined) return undefined;
+    return valueIn((await this.context.sessionOf(host, asRoot).ask([fact])).get(fact.key));
+  }
+
+  askAgain<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined> {
+    this.context.sessionOf(host, asRoot).facts.forget([fact.key]);
+    return this.ask(host, fact);
+  }
+
+  async perform(host: string, actions: readonly (Run | Write | Remove)[]): Promise<FleetError | undefined> {
+    const unreachable = this.#whyUnreachable(host);
+    if (unreachable !== undefined) return unreachable;
+    const session = this.context.sessionOf(host, asRoot);
+    try {
+      await this.context.beforeChange(session);
+      if (actions.length === 0) return undefined;
+      const items = actions.map((action) => ({ script: scriptOf(action, {}, '') }));
+      const answers = await session.batch(items, { deadlineMs: actionDeadlineMs * actions.length });
+      return actions.flatMap((action, index) => {
+        const answer = answers[index];
+        return answer === undefined || answer.code === 0 ? [] : commandFailed(action, answer);
+      })[0];
+    } catch (thrown) {
+      return asHostError(thrown, host);
+    } finally {
+      this.context.clock.acted([host]);
+    }
+  }
+
+  async wait({ host, wait, askedOn }: WaveGate, onClosed?: () => void): Promise<void> {
+    const { what } = wait;
+    const deadlineMs = scaled(wait.deadlineMs);
+    const session = this.context.sessionOf(askedOn, asRoot);
+    const opened = await waitUntilHolds(wait, session, this.context.signal, (reason) => {
+      onClosed?.();
+      this.context.emit({ kind: 'wave-waiting', ...this.wave, host, what, reason, deadlineMs });
+    });
+    storeWaitResult(wait, opened, session);
+  }
+
+  /** A host that could not be reached is not tried a second time. */
+  #whyUnreachable(host: string): FleetError | undefined {
+    const failure = this.failureOf(host);
+    return failure !== undefined && isUnreachable(failure, host) ? failure : undefined;
+  }
+}
