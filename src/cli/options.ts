@@ -70,6 +70,7 @@ export function runOptions({ settings, flags }: Invocation): UpOptions {
     tolerateDown: flags.has('tolerateDown'),
     forceBootstrap: flags.has('forceBootstrap'),
     now: flags.has('now'),
+    acceptUnavailable: flags.has('acceptUnavailable'),
     prune: flags.has('prune'),
     allowRemovedApis: flags.has('allowRemovedApis'),
   };

@@ -21,7 +21,15 @@ import { settingsFrom } from './settings.ts';
 const shared = ['limit', 'cluster', 'playbookDir', 'all', 'waves', 'tags', 'skipTags'];
 /** Saved only to be repeated in fixes: the plan already lists the selected clusters. */
 const selectionFlags = ['since'];
-const planFlags = ['startAt', 'tolerateDown', 'forceBootstrap', 'now', 'allowRemovedApis', 'prune'];
+const planFlags = [
+  'startAt',
+  'tolerateDown',
+  'forceBootstrap',
+  'now',
+  'allowRemovedApis',
+  'acceptUnavailable',
+  'prune',
+];
 
 /** Flags that may be overridden: for a checkout that has moved, or to apply a plan outside the maintenance window. */
 const overridable = ['playbookDir', 'now'];

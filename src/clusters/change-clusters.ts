@@ -26,6 +26,9 @@ import { type MemberOperation, runOnMember } from './run-on-member.ts';
 /** The longest time that a timer can wait. */
 const LONGEST_WAIT_MS = 2 ** 31 - 1;
 
+/** Warnings of a cluster that has work left although no task would change it. */
+const openRollout: readonly string[] = ['ROLLOUT_HELD', 'LOSS_ACCEPTED'];
+
 export interface ChangeOptions {
   /** The clusters that earlier runs have completed. Absent for operations that interrupt nothing, which need no approval either. */
   readonly record?: DoneRecord;
@@ -168,7 +171,9 @@ async function confirmPlans(
     onPlan: ({ name }, plan) => {
       approvals.set(name, new Approval(plan));
       const { toChange, undecided } = countPlan(plan);
-      hasChanges ||= toChange + undecided > 0;
+      hasChanges ||=
+        toChange + undecided > 0 ||
+        plan.some((event) => event.kind === 'warning' && openRollout.includes(event.code));
     },
   });
   if (!hasChanges) return overallStatus(results) === 'failed' ? 'failed' : 'unchanged';

@@ -71,6 +71,8 @@ export interface PlanOptions extends OperationOptions {
   readonly now?: boolean;
   /** Continue although manifests use APIs that the k3s version does not serve. */
   readonly allowRemovedApis?: boolean;
+  /** Continue without the workloads that an earlier run has left unavailable. */
+  readonly acceptUnavailable?: boolean;
 }
 
 export interface ApplyOptions extends PlanOptions {
@@ -78,7 +80,10 @@ export interface ApplyOptions extends PlanOptions {
 }
 
 export interface UpgradeOptions
-  extends Pick<ApplyOptions, 'emit' | 'signal' | 'confirm' | 'now' | 'allowRemovedApis'> {
+  extends Pick<
+    ApplyOptions,
+    'emit' | 'signal' | 'confirm' | 'now' | 'allowRemovedApis' | 'acceptUnavailable'
+  > {
   /** A version or channel. Default: `k3s_version`. */
   readonly to?: string;
   /** Required to cross several minor versions: the intermediate versions, or `auto` for the newest of each minor. */

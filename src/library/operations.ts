@@ -85,6 +85,7 @@ const planTypes: OptionTypes<PlanOptions> = {
   prune: 'a boolean',
   now: 'a boolean',
   allowRemovedApis: 'a boolean',
+  acceptUnavailable: 'a boolean',
 };
 
 const resetTypes: OptionTypes<ResetOptions> = { confirm: ['a function'], clusterName: ['a string'] };
@@ -138,6 +139,7 @@ export function upgrade(cluster: Cluster, options: UpgradeOptions): Promise<Resu
     upgradePath: '"auto" or a list of strings',
     now: 'a boolean',
     allowRemovedApis: 'a boolean',
+    acceptUnavailable: 'a boolean',
   };
   return operate('upgrade', cluster, options, types, async (loaded, context) =>
     resultOf(await upgradeCluster(loaded, options, context)),

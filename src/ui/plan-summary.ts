@@ -78,6 +78,7 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
       .sort((a, b) => a.at - b.at)
       .map(({ text, more }) => ({ text, more })),
     remarks: [
+      ...rollouts.flatMap(interruptionLines),
       ...(unmentioned.length === 0
         ? []
         : [`Decided only after these changes: ${undecidedText(unmentioned)}.`]),
@@ -91,6 +92,12 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
     warnings: events.filter((event) => event.kind === 'warning'),
     counts: countPlan(events),
   };
+}
+
+function interruptionLines({ interrupted = [] }: Waves): readonly string[] {
+  return groupBy(interrupted, ({ because }) => because).map((same) =>
+    oneLine(`Interrupted, because ${same[0].because}: ${same.map(({ workload }) => workload).join(', ')}.`),
+  );
 }
 
 /** Whether the dangers of a task cover all its actions. */
@@ -158,9 +165,10 @@ function rolloutLines({ play, waves }: Waves): readonly PlanLine[] {
 function wavesInWords(waves: readonly [PlannedWave, ...PlannedWave[]]): string {
   const hosts = waves.flatMap((wave) => wave.hosts);
   const named = hostsInWords(hosts, waves[0].role);
-  const size = Math.max(...waves.map((wave) => wave.hosts.length));
+  const batches = waves.flatMap((wave) => wave.parts ?? [wave.hosts]);
+  const size = Math.max(...batches.map((batch) => batch.length));
   if (hosts.length === 1) return named;
-  if (waves.length === 1) return `${named} at the same time`;
+  if (batches.length === 1) return `${named} at the same time`;
   return `${named}, ${size === 1 ? 'one' : size} at a time`;
 }
 

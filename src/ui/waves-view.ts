@@ -18,11 +18,16 @@ export function wavesView(event: StampedEventOf<'waves-planned'>, palette: Palet
     ]),
     palette,
   );
-  const waves = event.waves.map(({ because, awaits, disruption }, index) =>
+  const waves = event.waves.map(({ because, awaits, disruption, parts }, index) =>
     [
       heads[index],
       `    ${oneLine(because)}`,
       ...(isNoDisruption(disruption) ? [] : [`    notice: ${oneLine(disruption)}`]),
+      ...(parts === undefined
+        ? []
+        : [
+            `    split to keep a ready pod of each workload: ${parts.map((part) => nameList(part.map(oneLine))).join('; then ')}`,
+          ]),
       ...(awaits.length === 0 ? [] : [dim(`    then waits for: ${awaits.map(oneLine).join('; ')}`)]),
     ].join('\n'),
   );

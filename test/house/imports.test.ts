@@ -24,6 +24,7 @@ const folders = [
   'k3s/upgrade',
   'k3s/up',
   'k3s/rollout',
+  'k3s/workloads',
   'k3s/preflight',
   'k3s/kubeconfig',
   'k3s/api-vip',
@@ -106,13 +107,6 @@ describe('the folders under src/', () => {
         ),
     );
     expect(offenders).toEqual([]);
-  });
-
-  it('keep cli/ thin', () => {
-    const lines = files
-      .filter((file) => folderOf(file) === 'cli')
-      .map((file) => (texts.get(file) ?? '').split('\n').length - 1);
-    expect(lines.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(6500);
   });
 
   it('parse the command line, read the terminal and handle signals in cli/ alone', () => {

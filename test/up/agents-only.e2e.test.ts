@@ -77,6 +77,7 @@ test('an upgrade goes one agent at a time, and says that it cannot drain', async
     ['agent-1'],
     ['agent-2'],
   ]);
+  expect(ofKind(upgraded.events, 'warning').map(({ code }) => code)).toContain('WORKLOADS_UNCHECKED');
   expect(warnings(upgraded).map(({ message }) => message.split(',')[0])).toEqual([
     'fleet cannot drain agent-1',
     'fleet cannot drain agent-2',

@@ -278,10 +278,10 @@ spec:
     const { stdout } = await kubectl(lab.cli, 'get', 'configmaps', '-o', 'name');
     expect(stdout.split('\n').filter((line) => line.includes('/written-')).length).toBe(writer.written);
     const changed = endedAs(upgraded.events, 'changed');
-    // One snapshot for each cluster and release. The rolled-back upgrade left another one, for the other release.
+    // One snapshot for each release, however many servers. That of the rolled-back upgrade is not used again.
     const saved = changed.filter((line) => line.endsWith(': Save a snapshot before an upgrade'));
-    expect(saved.length).toBe(1);
-    const [saver = ''] = saved[0]?.split(': ') ?? [];
+    expect(saved.length).toBe(2);
+    const [saver = ''] = saved[1]?.split(': ') ?? [];
     const snapshots = await on(lab, saver, 'ls /var/lib/rancher/k3s/server/db/snapshots');
     expect(snapshots).toContain(`fleet-before-${third.replace('+', '-')}-`);
     await write({ k3s_version: third });

@@ -2,6 +2,7 @@ import { exampleVersion } from '../../k3s/rules/example-version.ts';
 import type { CatalogueEntry } from '../command.ts';
 import { diffFlag, type Flag } from '../flags.ts';
 import {
+  acceptUnavailable,
   changeClusterGroups,
   changeGroups,
   pattern,
@@ -74,6 +75,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       now,
       prune,
       allowRemovedApis,
+      acceptUnavailable,
       forceBootstrap,
       commentLabel,
       ...startAt,
@@ -97,7 +99,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       { name: '[plan]', description: 'A plan file from `fleet plan --out FILE`.', completes: 'file' },
     ],
     groups: [...waveGroups, 'queue'],
-    flags: [tolerateDown, now, prune, allowRemovedApis, forceBootstrap, ...startAt],
+    flags: [tolerateDown, now, prune, allowRemovedApis, acceptUnavailable, forceBootstrap, ...startAt],
     usual: ['inventory', 'yes', 'limit', 'diff', 'extra-vars', 'ask-become-pass', 'all', 'verbose'],
     examples: [
       ['Show the plan for ./inventory.yml, ask, and apply it', 'fleet up'],
@@ -136,6 +138,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       },
       now,
       allowRemovedApis,
+      acceptUnavailable,
     ],
     usual: ['to', 'inventory', 'upgrade-path', 'check', 'yes', 'all'],
     examples: [
@@ -284,6 +287,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
         description: 'Run notified handlers on a host even if a task fails there.',
       },
       now,
+      acceptUnavailable,
       syntaxCheck,
     ],
     usual: ['inventory', 'limit', 'check', 'diff', 'extra-vars', 'tags', 'become'],

@@ -1,5 +1,6 @@
 import type { CatalogueEntry } from '../command.ts';
 import {
+  acceptUnavailable,
   changeClusterGroups,
   changeGroups,
   confirm,
@@ -76,6 +77,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
     details:
       'Each server restarts after the previous one is ready and an etcd voting member again; then the agents restart in batches of `agent_batch`.',
     groups: waveGroups,
+    flags: [acceptUnavailable],
     usual: ['inventory', 'limit', 'yes'],
     examples: [
       ['Restart k3s on every node', 'fleet restart'],
@@ -109,6 +111,7 @@ export const operationCommands: readonly CatalogueEntry[] = [
           'Reboot only nodes that need it: for a new kernel, or because the package manager requires it.',
       },
       tolerateDown,
+      acceptUnavailable,
     ],
     usual: ['inventory', 'if-needed', 'limit', 'yes'],
     examples: [

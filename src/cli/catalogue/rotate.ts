@@ -1,13 +1,19 @@
 import type { CatalogueEntry } from '../command.ts';
-import { changeGroups } from './shared.ts';
+import { acceptUnavailable, changeGroups } from './shared.ts';
 
-const wholeCluster = { groups: changeGroups, usual: ['inventory', 'check', 'yes'], without: ['limit'] };
+const wholeCluster = {
+  groups: changeGroups,
+  flags: [acceptUnavailable],
+  usual: ['inventory', 'check', 'yes'],
+  without: ['limit'],
+};
 
 const subcommands: readonly CatalogueEntry[] = [
   {
     name: 'certs',
     summary: 'Renew the certificates and keys of the nodes, and the kubeconfig',
     groups: changeGroups,
+    flags: [acceptUnavailable],
     usual: ['inventory', 'limit', 'check', 'yes'],
     examples: [['Renew the certificates of every node', 'fleet rotate certs']],
   },
@@ -36,6 +42,7 @@ const subcommands: readonly CatalogueEntry[] = [
           'A directory with custom CAs, as for `k3s certificate rotate-ca`: server-ca.crt, server-ca.key and the four other CAs.',
         completes: 'folder',
       },
+      acceptUnavailable,
     ],
     usual: ['path', ...wholeCluster.usual],
     examples: [
@@ -51,6 +58,7 @@ export const rotateCommand: CatalogueEntry = {
   details: 'Servers restart one at a time. Except for `certs`, a snapshot is saved first.',
   arguments: [{ name: '<what>', description: 'certs, token, encryption-keys or ca.' }],
   groups: changeGroups,
+  flags: [acceptUnavailable],
   subcommands,
   usual: wholeCluster.usual,
   examples: [

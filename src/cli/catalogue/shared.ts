@@ -26,6 +26,13 @@ export const tolerateDown: Flag = {
     'Skip unreachable agents, and unreachable servers as long as the others keep quorum. Skipped hosts are listed and do not count as failures.',
 };
 
+/** For commands that wait for workloads. */
+export const acceptUnavailable: Flag = {
+  flags: '--accept-unavailable',
+  description:
+    'Continue without the workloads that an earlier run has left unavailable. All others are still protected.',
+};
+
 /** For commands that destroy data. */
 export const confirm: Flag = {
   flags: '--confirm <cluster>',

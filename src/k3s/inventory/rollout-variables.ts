@@ -24,6 +24,27 @@ export const rolloutVariables = {
     default: 300,
     description: 'How many seconds draining a node may take.',
   }),
+  workload_gate: flag({
+    scope: 'node',
+    default: true,
+    description:
+      'Whether a rollout waits after each wave until the workloads are as available as before, and keeps a ready pod of every workload that has several. The value of the first server holds for the cluster.',
+  }),
+  workload_timeout: seconds({
+    scope: 'node',
+    minimum: 1,
+    // As `progressDeadlineSeconds` of a Deployment.
+    default: 600,
+    description:
+      'How many seconds to wait for the workloads after a wave, and for each replica that a drain moves. The value of the first server holds for the cluster.',
+  }),
+  workload_exempt: words({
+    scope: 'node',
+    default: [],
+    description:
+      'Workloads that a rollout neither waits for nor protects, as `NAMESPACE/NAME`; `*` matches any characters. The value of the first server holds for the cluster.',
+    example: ['shop/reports', 'staging/*'],
+  }),
   force_bootstrap: flag({
     scope: 'server',
     default: false,

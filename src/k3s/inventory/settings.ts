@@ -74,6 +74,10 @@ export interface NodeSettings {
   readonly downloadTimeoutS: number;
   readonly rebootTimeoutS: number;
   readonly drainTimeoutS: number;
+  readonly workloadGate: boolean;
+  readonly workloadTimeoutS: number;
+  /** Patterns of `namespace/name`. */
+  readonly workloadExempt: readonly string[];
   readonly forceBootstrap: boolean;
   /** `3` or `25%`, as is `maxUnavailable`. */
   readonly agentBatch: string;
@@ -162,6 +166,9 @@ function readSettings(values: SettingValues): NodeSettings {
     downloadTimeoutS: number('download_timeout'),
     rebootTimeoutS: number('reboot_timeout'),
     drainTimeoutS: number('drain_timeout'),
+    workloadGate: flag('workload_gate'),
+    workloadTimeoutS: number('workload_timeout'),
+    workloadExempt: exemptWorkloadsOf(values),
     forceBootstrap: flag('force_bootstrap'),
     agentBatch,
     maxUnavailable: values.text('max_unavailable')?.trim() ?? agentBatch,
@@ -269,6 +276,19 @@ function maintenanceWindowsOf(values: SettingValues): readonly MaintenanceWindow
         `${JSON.stringify(text)} is not a valid maintenance window`,
         'Write for example Sat 02:00-05:00 Europe/Berlin, Mon-Fri 22:00-06:00 UTC or 02:00-04:00, or a list of these.',
       ),
+  );
+}
+
+function exemptWorkloadsOf(values: SettingValues): readonly string[] {
+  return (values.list('workload_exempt') ?? []).map((text) =>
+    /^[a-z0-9*-]+\/[a-z0-9*.-]+$/.test(text)
+      ? text
+      : refuse(
+          values.host,
+          'workload_exempt',
+          `${JSON.stringify(text)} is not NAMESPACE/NAME`,
+          'Write for example [shop/reports, staging/*].',
+        ),
   );
 }
 

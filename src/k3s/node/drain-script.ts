@@ -1,6 +1,6 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import type { Action } from '../../engine/action.ts';
+import type { Run } from '../../engine/action.ts';
 import { cordonAnnotation, drainAnnotation, type K3sNode } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { K3sNodeView } from './node.ts';
@@ -14,6 +14,15 @@ function marks(annotations: Readonly<Record<string, string | null>>, unschedulab
     metadata: { annotations },
     ...(unschedulable === undefined ? {} : { spec: { unschedulable } }),
   });
+}
+
+export function cordonScript(name: string): ShellScript {
+  return sh`${kubectl} patch node ${name} --type=merge -p ${marks({ [cordonAnnotation]: 'fleet' }, true)} > /dev/null`;
+}
+
+/** Whether the cordon for a drain is fleet's to set and to remove. */
+export function ownsCordon({ unschedulable, cordonedByFleet }: K3sNode): boolean {
+  return !unschedulable || cordonedByFleet;
 }
 
 /** Removes the drain annotations, and the cordon if fleet set it. */
@@ -66,9 +75,8 @@ export function drainScript(
     ...(settings.drainDeleteEmptyDir ? ['--delete-emptydir-data'] : []),
     ...(settings.drainForce ? ['--force'] : []),
   ];
-  const cordon = marks({ [cordonAnnotation]: 'fleet' }, true);
   return sh`node=${name}
-${cordons ? sh`${kubectl} patch node "$node" --type=merge -p ${cordon} > /dev/null || exit 1` : sh`:`}
+${cordons ? sh`${cordonScript(name)} || exit 1` : sh`:`}
 if said=$(${kubectl} drain "$node" ${flags} 2>&1); then
   ${kubectl} annotate node "$node" --overwrite ${`${drainAnnotation}=${purpose}`} > /dev/null
   exit
@@ -83,24 +91,24 @@ case $said in
   ${blockingBudgets} ;;
 *) fix='If a pod needs longer to terminate, raise drain_timeout; drain: false leaves the pods of this host alone.' ;;
 esac
-${cordons ? sh`if ${uncordonScript(name, true)} > /dev/null 2>&1; then echo "$node was uncordoned; nothing else was changed" >&2; else echo "$node stays cordoned: the uncordon request failed; run again" >&2; fi` : sh`echo "$node stays cordoned, as it was before" >&2`}
+${cordons ? sh`if ${uncordonScript(name, true)} > /dev/null 2>&1; then echo "$node was uncordoned; pods that were evicted stay where they are now" >&2; else echo "$node stays cordoned: the uncordon request failed; run again" >&2; fi` : sh`echo "$node stays cordoned, as it was before" >&2`}
 echo "$fix" >&2
 exit 1`;
 }
 
-/** Drains a node through a server, and cordons it unless it is cordoned already. */
+/** Drains a node through a server, and cordons it unless somebody else has. */
 export function drainAction(
   view: Pick<K3sNodeView, 'settings'>,
   node: K3sNode,
   purpose: string,
   server: string | undefined,
-): Action {
+): Run {
   return {
     kind: 'run',
     what: `drain ${node.name}`,
     danger: 'interrupts',
     host: server,
     deadlineMs: (view.settings.drainTimeoutS + 60) * 1000,
-    script: drainScript(view, node.name, purpose, !node.unschedulable),
+    script: drainScript(view, node.name, purpose, ownsCordon(node)),
   };
 }

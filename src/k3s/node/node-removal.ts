@@ -1,5 +1,5 @@
 import { sh } from '../../core/shell.ts';
-import { type Action, changedMeanwhile, waitUntil } from '../../engine/action.ts';
+import { type Action, changedMeanwhile, type Run, waitUntil } from '../../engine/action.ts';
 import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { type K3sNodes, k3sNodes, type ObservedObject } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
@@ -17,7 +17,7 @@ export function drainBefore(
   view: Pick<K3sNodeView, 'settings'>,
   name: string,
   { server, nodes }: ServerAnswer,
-): readonly Action[] {
+): readonly Run[] {
   const leaving = nodes.find((node) => node.name === name);
   const canTake = nodes.some((node) => node.name !== name && node.ready && !node.unschedulable);
   if (leaving?.ready !== true || !canTake || view.settings.drain === 'never') return [];

@@ -81,6 +81,7 @@ export interface RolloutOptions {
   readonly atAnyTime: boolean;
   readonly joinsTogether?: boolean;
   readonly laterVersions?: readonly string[];
+  readonly workloads?: { readonly command: string; readonly acceptsLosses: boolean };
 }
 
 /** A validated inventory, narrowed to one cluster and a limit. Operations do not modify it. */

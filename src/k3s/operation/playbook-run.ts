@@ -29,6 +29,8 @@ export interface PlaybookOptions extends ApprovalOptions {
   readonly forceBootstrap?: boolean;
   /** Ignore maintenance windows. */
   readonly now?: boolean;
+  /** Give up on the workloads that an earlier run has left unavailable. */
+  readonly acceptUnavailable?: boolean;
   /** Start new servers at the same time. */
   readonly joinsTogether?: boolean;
   /** The upgrades that follow this run, which its plan names. */
@@ -42,6 +44,9 @@ export interface PlaybookOptions extends ApprovalOptions {
 export interface PlaybookRun extends PreparedRun {
   readonly plays: readonly CompiledPlay[];
 }
+
+/** A restore replaces the workloads, and the other two commands only count changes. */
+const ignoreWorkloads: readonly string[] = ['snapshot', 'status', 'drift'];
 
 /** Compiles a playbook, and reports all its errors before any change. */
 export async function preparePlaybook(
@@ -100,6 +105,9 @@ export async function preparePlaybook(
         atAnyTime: options.now === true,
         joinsTogether: options.joinsTogether,
         laterVersions: options.laterVersions,
+        workloads: ignoreWorkloads.includes(command)
+          ? undefined
+          : { command, acceptsLosses: options.acceptUnavailable === true },
       })
     : undefined;
   return {

@@ -11,6 +11,7 @@ import {
 } from './cluster-view.ts';
 import { mayPass, refused } from './refusal.ts';
 import { reasonOf } from './server-waves.ts';
+import { splitBatch } from './split-batch.ts';
 
 /**
  * New agents join together, then agents that are already down follow, because neither reduces capacity. The rest follow in
@@ -58,14 +59,16 @@ export function agentWaves(
         'none: the agents are already down',
       ),
     ),
-    ...canariesFirst(view, ready, size).map((batch) =>
-      waveOf(
-        kindOf(batch),
-        batch,
-        whyOf(batch),
-        `pods of ${listed(hostsOf(batch))} may move; ${batch.length} of ${view.agents.length} agents at a time`,
+    ...canariesFirst(view, ready, size)
+      .flatMap((batch) => keepingReplicas(view, batch))
+      .map((batch) =>
+        waveOf(
+          kindOf(batch),
+          batch,
+          whyOf(batch),
+          `pods of ${listed(hostsOf(batch))} may move; ${batch.length} of ${view.agents.length} agents at a time`,
+        ),
       ),
-    ),
   ];
 }
 
@@ -130,6 +133,12 @@ function canariesFirst(view: ClusterView, agents: readonly NodeView[], size: num
   const first = ordered.filter(({ host }) => canary.has(host));
   const rest = ordered.filter(({ host }) => !canary.has(host));
   return [...inBatches(first, size), ...inBatches(rest, size)];
+}
+
+function keepingReplicas({ policy }: ClusterView, batch: readonly NodeView[]): NodeView[][] {
+  return splitBatch(hostsOf(batch), policy.replicaHosts ?? []).map((part) =>
+    batch.filter(({ host }) => part.includes(host)),
+  );
 }
 
 function inBatches(agents: readonly NodeView[], size: number): NodeView[][] {

@@ -2,6 +2,7 @@ import type { Rollout, Wave } from '../../engine/rolling/waves.ts';
 import type { MaintenanceWindow } from '../inventory/maintenance-window.ts';
 import type { PausePoint } from '../inventory/rollout-pauses.ts';
 import type { Role } from '../rules/paths.ts';
+import type { ReplicaHosts } from './split-batch.ts';
 
 /** Where a cluster keeps its state: SQLite on one server, etcd on the servers, or an external database. */
 export type Datastore = 'sqlite' | 'etcd' | 'external';
@@ -105,6 +106,8 @@ export interface Policy {
   readonly done?: readonly string[] | undefined;
   /** The maintenance windows and the current time. If unset, disruption is always allowed. */
   readonly maintenance?: { readonly windows: readonly MaintenanceWindow[]; readonly now: Date } | undefined;
+  /** Batches of agents are split so that each of these workloads keeps a pod. */
+  readonly replicaHosts?: ReplicaHosts | undefined;
   readonly pauseAfter?: readonly PausePoint[] | undefined;
 }
 

@@ -19,6 +19,7 @@ import { askIdentity, askInstallation, askServerData } from '../node/queries.ts'
 import { stopAction } from '../node/start-stop-restart.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { configPath, unitName } from '../rules/paths.ts';
+import { withReplicasMoved } from '../workloads/move-replicas.ts';
 import { absentActions, uninstallDanger } from './absent.ts';
 
 interface Observed extends ObservedNodes {
@@ -70,16 +71,19 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
         'Bring the other servers back first, or add a server. Until then move the host back to its old group.',
       );
     }
-    const isKnown = answering.nodes.some((one) => one.name === name);
+    const registered = answering.nodes.find((one) => one.name === name);
     const stops =
       observed.service.state === 'active' && whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
-    const leaving: readonly Action[] = isKnown
-      ? [
-          ...drainBefore(node, name, answering),
-          ...(stops ? [stopAction(unitName(was))] : []),
-          ...deleteNode(name, answering.server, sameNode(name, answering)),
-        ]
-      : [];
+    const leaving: readonly Action[] =
+      registered !== undefined
+        ? [
+            ...drainBefore(node, name, answering).flatMap((drain) =>
+              withReplicasMoved(drain, node, registered),
+            ),
+            ...(stops ? [stopAction(unitName(was))] : []),
+            ...deleteNode(name, answering.server, sameNode(name, answering)),
+          ]
+        : [];
     const { traces } = observed;
     const [first, ...rest] = [
       ...leaving,

@@ -1,4 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
+import { oncePer } from '../../core/once-per.ts';
 import { listed } from '../../core/words.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import type { Fleet } from '../../engine/fleet.ts';
@@ -7,19 +8,20 @@ import type {
   PreviewedHost,
   Rollout,
   RolloutInput,
+  RolloutRun,
   RolloutWave,
   Stop,
   WaveGate,
   WaveSource,
 } from '../../engine/rolling/waves.ts';
 import { viewOf } from '../../engine/step.ts';
-import { someEntry } from '../../engine/tasks/entries.ts';
+import { hasStep } from '../../engine/tasks/entries.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type Cluster, firstNodeOf } from '../inventory/cluster.ts';
 import { pausePoints, type RolloutPause } from '../inventory/rollout-pauses.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
-import { askRelease } from '../node/queries.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName } from '../node/node.ts';
+import { askIdentity, askRelease } from '../node/queries.ts';
 import { nodeWait, reportWait } from '../node/readiness.ts';
 import type {
   ClusterWave,
@@ -29,8 +31,13 @@ import type {
   Policy,
   RefusedCluster,
 } from '../planner/cluster-plan.ts';
+import { viewOf as clusterView } from '../planner/cluster-view.ts';
 import { planCluster } from '../planner/plan-cluster.ts';
+import type { Disruption } from '../workloads/disruption.ts';
+import { rolloutRecord } from '../workloads/facts/rollout-record.ts';
+import { type GateOptions, WorkloadGate } from '../workloads/workload-gate.ts';
 import { desiredCluster } from './desired.ts';
+import { gatedWaves } from './gated-waves.ts';
 import { type Observation, observe, observedHosts, queriesFor } from './observe.ts';
 import { wordsOf } from './wave-words.ts';
 
@@ -49,6 +56,8 @@ export interface ClusterRequest {
   readonly joinsTogether?: boolean | undefined;
   /** `fleet upgrade --upgrade-path`: the versions that follow in later runs. */
   readonly laterVersions?: readonly string[] | undefined;
+  /** Absent if the run does not look at workloads. */
+  readonly workloads?: Pick<GateOptions, 'command' | 'acceptsLosses'> | undefined;
   readonly clock: () => Date;
 }
 
@@ -61,6 +70,16 @@ class ClusterWaveSource implements WaveSource {
   #nodeNames: ReadonlyMap<string, string> = new Map();
   /** The last observed state of each host. */
   readonly #lastSeen = new Map<string, ObservedHost>();
+  needsFinish = false;
+  readonly #gateOf = oncePer(async (run: RolloutRun): Promise<WorkloadGate | undefined> => {
+    const { workloads } = this.options;
+    const settings = this.#settings;
+    if (workloads === undefined || !settings.workloadGate) return undefined;
+    const servers = this.cluster.servers.map(({ name }) => name);
+    const gate = await WorkloadGate.open(run, { ...workloads, servers, settings });
+    this.needsFinish = run.isPlan && gate.isOpen;
+    return gate;
+  });
 
   constructor(
     private readonly fleet: Fleet,
@@ -70,10 +89,15 @@ class ClusterWaveSource implements WaveSource {
 
   look(play: Play) {
     const hosts = observedHosts(this.cluster, play);
-    return new Map(hosts.map((host) => [host.name, queriesFor(host, this.fleet)]));
+    return new Map(
+      hosts.map((host) => [
+        host.name,
+        [...queriesFor(host, this.fleet), ...(this.#isServer(host.name) ? [rolloutRecord] : [])],
+      ]),
+    );
   }
 
-  async next(outlook: RolloutInput): Promise<Rollout | Stop> {
+  async next(outlook: RolloutInput, run?: RolloutRun): Promise<Rollout | Stop> {
     const observed = await observe(this.cluster, this.fleet, outlook);
     this.#nodeNames = new Map([...this.#nodeNames, ...observed.nodeNames]);
     const work = inPlaceWork(outlook.play);
@@ -84,18 +108,65 @@ class ClusterWaveSource implements WaveSource {
     const failed = [...outlook.failed, ...died];
     const policy = this.#policy(failed, workedOn(outlook), outlook.play);
     const ends = (name: string): boolean =>
-      work !== undefined || this.#isServer(name) || policy.canary.includes(name);
+      work !== undefined ||
+      this.#isServer(name) ||
+      policy.canary.includes(name) ||
+      run?.failureOf(name)?.code === 'WORKLOAD_UNAVAILABLE';
     // The same failure would hit the next server. The failed hosts report their own errors, so none is added.
     if (failed.some(ends) || out.some((name) => this.#isServer(name)))
       return { verdict: 'stop', failed: out };
     const hosts = this.#hosts(observed, out, failed);
     const desired = await this.#desired(outlook, observed);
-    const plan = planCluster(desired, { ...observed, hosts }, policy);
+    const state = { ...observed, hosts };
+    const replan = (changes: Partial<Policy>): Rollout | Stop =>
+      this.#plan(outlook.play, desired, state, { ...policy, ...changes }, out);
+    const rollout = replan({});
+    const gate = run && (await this.#gateOf(run));
+    if (rollout.verdict === 'stop' || run === undefined || gate === undefined) return rollout;
+    return gatedWaves({ rollout, replan, view: clusterView(desired, state, policy) }, gate, outlook, run);
+  }
+
+  /** A rotation restarts its first server in a play of its own, so the baseline is taken before that. */
+  async beforePlay(play: Play, run: RolloutRun): Promise<void> {
+    const gate =
+      this.options.workloads?.command === 'rotate' && hasStep(play, 'k3s_running')
+        ? await this.#gateOf(run)
+        : undefined;
+    if ((await gate?.observe()) === undefined) return;
+    const restarts = play.hosts.map(async (host): Promise<Disruption> => {
+      const view = k3sNode(viewOf(host, this.fleet));
+      const node = observedNodeName(view, await run.ask(host.name, askIdentity(view).fact));
+      return { host: host.name, node, drains: 'no', reboots: false, changesRole: false };
+    });
+    await gate?.begin(await Promise.all(restarts));
+  }
+
+  async finish(run: RolloutRun, isComplete: boolean): Promise<void> {
+    const gate = await this.#gateOf(run);
+    await (isComplete ? gate?.finish(run.plays.some((play) => hasStep(play, 'k3s_dns'))) : gate?.suspend());
+  }
+
+  /** @param out hosts that have failed because their preview did */
+  #plan(
+    play: Play,
+    desired: DesiredCluster,
+    observed: Observation,
+    policy: Policy,
+    out: readonly string[],
+  ): Rollout | Stop {
+    const { hosts } = observed;
+    const plan = planCluster(desired, observed, policy);
     if (plan.verdict === 'refused') {
       return { verdict: 'stop', failed: out, error: refusal(plan), mayPass: plan.mayPass === true };
     }
     const { laterVersions } = this.options;
-    const known = { desired, hosts, reboots: !hasStep(outlook.play, 'k3s_service'), work, laterVersions };
+    const known = {
+      desired,
+      hosts,
+      reboots: !hasStep(play, 'k3s_service'),
+      work: inPlaceWork(play),
+      laterVersions,
+    };
     // No wave needs the reports of etcd's leader, which take up to 15 s each. They are awaited once, so that kubectl shows them afterwards.
     const last = this.options.joinsTogether === true ? undefined : plan.waves.at(-1);
     const voting = last?.gates.flatMap((gate) => (gate.kind === 'voter' ? gate.hosts : [])) ?? [];
@@ -312,8 +383,4 @@ function awaited(gate: Gate): string {
     case 'api':
       return `/readyz ok on ${gate.servers.join(', ')}`;
   }
-}
-
-function hasStep({ tasks }: Play, name: string): boolean {
-  return someEntry(tasks, (entry) => entry.kind === 'task' && entry.step.name === name);
 }

@@ -1,35 +1,40 @@
-import { askEach } from '../../engine/fact.ts';
-import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { sh } from '../../core/shell.ts';
+import type { Run } from '../../engine/action.ts';
+import { askEach, askStable } from '../../engine/fact.ts';
+import { change, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes, nodeNamed } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
-import type { NodesByServer } from '../node/cluster-nodes.ts';
+import { answeringServer, type NodesByServer } from '../node/cluster-nodes.ts';
 import { type K3sNodeView, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askRelease } from '../node/queries.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
+import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { saveAction } from './snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
 interface Observed {
   readonly hostName: NodeIdentity;
   readonly wanted: K3sVersion;
+  readonly binary: InstalledBinary;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
   readonly nodes: NodesByServer;
   readonly snapshots: ReadonlyMap<string, SnapshotFolder | undefined>;
 }
 
 /**
- * A minor upgrade can only be undone with an earlier snapshot. One per cluster and version is enough: the first server takes it while
+ * A minor upgrade can only be undone with an earlier snapshot. One for each rollout is enough: the first server takes it while
  * all servers still run the old version.
  * @see https://docs.k3s.io/upgrades/manual and https://docs.k3s.io/datastore/backup-restore
  */
 export const k3sSavedBeforeStep = nodeStep<Observed>({
   name: 'k3s_saved_before',
   summary:
-    'Before k3s is upgraded, and before SQLite is converted to etcd, the database is saved, as one snapshot per cluster and version.',
+    'Before k3s is upgraded, and before SQLite is converted to etcd, the database is saved, as one snapshot for each rollout. The host fails if the snapshot does.',
   alters: ['snapshots'],
   look(node, host) {
     const { servers, settings, role } = node;
@@ -38,6 +43,7 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
     return {
       hostName: askIdentity(node),
       wanted: askRelease(node),
+      binary: askStable(installedBinary),
       servers: askEach(own, serverData(settings.k3sServerLocation)),
       nodes: askEach(own, k3sNodes),
       snapshots: askEach(isServer ? servers : [], snapshotFolder(snapshotFolderOf(node))),
@@ -49,8 +55,14 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
       return unchanged('the host has no cluster data');
     if (!own.running) return unchanged('k3s does not run, so its files do not change');
     const name = observedNodeName(node, observed.hostName);
-    const running = parseVersion(nodeNamed(observed.nodes.get(host.name), name)?.version ?? '');
-    const upgrades = running !== undefined && compareVersions(running, observed.wanted) !== 0;
+    const registered = parseVersion(nodeNamed(observed.nodes.get(host.name), name)?.version ?? '');
+    // A server may have no Node. Without the API only SQLite can be saved, and the upgrade may be the repair.
+    const canSave = own.datastore === 'sqlite' || answeringServer(observed.nodes) !== undefined;
+    const installed = observed.binary.version;
+    const upgrades =
+      registered === undefined
+        ? canSave && installed !== undefined && compareVersions(installed, observed.wanted) < 0
+        : compareVersions(registered, observed.wanted) !== 0;
     const label = `fleet-before-${observed.wanted.text.replace('+', '-')}`;
     switch (own.datastore) {
       case 'external':
@@ -61,13 +73,18 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
               fix: 'Back it up with its own tools, together with server/token of any server.',
             })
           : unchanged('k3s is not upgraded');
-      case 'etcd':
-        return upgrades ? saveOnce(observed, node, host, name, label) : unchanged('k3s is not upgraded');
+      case 'etcd': {
+        if (!upgrades) return unchanged('k3s is not upgraded');
+        const server = serverWithSnapshot(observed, label);
+        return server === undefined
+          ? save(observed, node, name, label)
+          : unchanged(`a snapshot ${label}-… is on ${server}`);
+      }
       case 'sqlite': {
         // k3s_membership has already refused conversions that are not possible.
         const migrates = node.servers.length > 1 || k3sSetting(node, 'cluster-init') === 'true';
         if (!upgrades && !migrates) return unchanged('k3s is not upgraded');
-        return saveOnce(observed, node, host, name, upgrades ? label : beforeEtcd);
+        return save(observed, node, name, upgrades ? label : beforeEtcd);
       }
     }
   },
@@ -75,39 +92,55 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
 
 const beforeEtcd = 'fleet-before-etcd';
 
-function saveOnce(
-  observed: Observed,
-  node: K3sNodeView,
-  host: HostView,
-  name: string,
-  label: string,
-): Plan<Observed> {
-  const has = [...observed.snapshots].find(([, folder]) =>
-    folder?.files.some((file) => isCalled(file.name, label)),
+/** Sorts the snapshot that a plan predicts after all real ones. */
+const notYet = new Date(8.64e15);
+
+/**
+ * The server that has the snapshot of this upgrade. A name proves nothing: the upgrade must be under way on another server, and no
+ * change to another version may have come since.
+ */
+function serverWithSnapshot({ snapshots, nodes, wanted }: Observed, label: string): string | undefined {
+  const [newest] = [...snapshots]
+    .flatMap(([server, folder]) => (folder?.files ?? []).map((file) => ({ ...file, server })))
+    .filter(({ name }) => name.startsWith('fleet-before-v') && !isSqliteSnapshot(name))
+    .sort((one, other) => other.at.getTime() - one.at.getTime());
+  if (newest === undefined || !isCalled(newest.name, label)) return undefined;
+  const isUnderWay = answeringServer(nodes)?.nodes.some(
+    ({ controlPlane, etcdVoter, version }) =>
+      (controlPlane || etcdVoter !== undefined) && version === wanted.text,
   );
-  if (has !== undefined) return unchanged(`a snapshot ${label}-… is on ${has[0]}`);
-  const isSqlite = observed.servers.get(host.name)?.datastore === 'sqlite';
-  const save = saveAction(node, isSqlite, name, label, `as ${label}-…`);
-  const before = observed.snapshots.get(host.name);
+  return isUnderWay === true || newest.at === notYet ? newest.server : undefined;
+}
+
+function save(observed: Observed, node: K3sNodeView, name: string, label: string): Plan<Observed> {
+  const isSqlite = observed.servers.get(node.host)?.datastore === 'sqlite';
+  const action = saveAction(node, isSqlite, name, label, `as ${label}-…`);
+  const { folder = snapshotFolderOf(node), files = [] } = observed.snapshots.get(node.host) ?? {};
   const because =
     label === beforeEtcd
-      ? 'SQLite will be converted to etcd, and there is no snapshot of it yet'
-      : `there is no snapshot from before the upgrade to ${observed.wanted.text}`;
-  return change(because, [save], {
-    after: {
-      snapshots: new Map([
-        ...observed.snapshots,
-        [host.name, withFile(before ?? { folder: snapshotFolderOf(node), files: [] }, label)],
-      ]),
-    },
+      ? 'SQLite will be converted to etcd'
+      : `there is no snapshot from before this upgrade to ${observed.wanted.text}`;
+  const predicted = { folder, files: [...files, { name: label, sizeBytes: 0, at: notYet }] };
+  return change(because, [isSqlite ? action : verified(action, folder, label)], {
+    // Until a server runs the new version, the files do not show which attempt a snapshot belongs to.
+    imperative: true,
+    after: { snapshots: new Map([...observed.snapshots, [node.host, predicted]]) },
   });
+}
+
+/** The server saves the snapshot, not the command, so only a new file proves it. */
+function verified(action: Run, folder: string, label: string): Run {
+  const files = sh`"$(printf '%s\\n' ${`${folder}/${label}-`}*)"`;
+  return {
+    ...action,
+    script: sh`earlier=${files}
+( ${action.script}
+) || exit
+[ "$earlier" != ${files} ] || { echo ${`k3s has saved no new snapshot in ${folder}`} >&2; exit 1; }`,
+  };
 }
 
 /** k3s names the snapshot LABEL-NODE-TIME. Without the separator, v1.34.1 would match v1.34.10. */
 function isCalled(file: string, label: string): boolean {
   return file === label || file.startsWith(`${label}-`);
-}
-
-function withFile({ folder, files }: SnapshotFolder, name: string): SnapshotFolder {
-  return { folder, files: [...files, { name, sizeBytes: 0, at: new Date(0) }] };
 }

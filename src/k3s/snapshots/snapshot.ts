@@ -1,5 +1,5 @@
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
-import type { Action } from '../../engine/action.ts';
+import type { Run } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { apiReady } from '../facts/nodes.ts';
@@ -78,7 +78,7 @@ export function saveAction(
   nodeName: string,
   prefix: string | undefined,
   place: string,
-): Action {
+): Run {
   return {
     kind: 'run',
     what: `save ${isSqlite ? 'SQLite' : 'etcd'} ${place}`,

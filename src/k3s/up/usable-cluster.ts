@@ -1,4 +1,5 @@
 import type { CompiledPlay } from '../../ansible/playbook/compile-play.ts';
+import { hasStep } from '../../engine/tasks/entries.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
 import { type KubeconfigResult, k3sKubeconfigStep } from '../kubeconfig/kubeconfig.ts';
 import type { ClusterRun } from '../operation/cluster-run.ts';
@@ -18,7 +19,8 @@ export interface UpOutcome extends RunOutcome {
 }
 
 /**
- * Runs site.yml until the cluster can be used. A plan without changes is not applied, so the wait for cluster DNS then follows alone.
+ * Runs site.yml until the cluster can be used. A plan without changes is not applied, so the waits for cluster DNS and
+ * for the workloads of an earlier run then follow alone.
  * @param apply plans the run, has it approved, and applies it
  * @param wait applies a run that changes nothing
  */
@@ -36,12 +38,16 @@ export async function applyUntilUsable(
   const stateNow = (): ClusterState | undefined => results.get(k3sDnsStep.name) as ClusterState | undefined;
   let outcome = await apply({ ...run, plays });
   if (dryRun) return outcome;
-  if (succeeded(outcome) && stateNow()?.dns === 'pending') {
-    const waiting = plays.filter(({ tasks }) =>
-      tasks.some((task) => task.kind === 'task' && task.step === k3sDnsStep),
-    );
+  const waves = run.waves?.needsFinish === true ? run.waves : undefined;
+  if (succeeded(outcome) && (stateNow()?.dns === 'pending' || waves !== undefined)) {
+    // Without tasks a rolling play only observes the nodes, which the workload gate needs.
+    const observing =
+      waves === undefined
+        ? []
+        : plays.filter(({ strategy }) => strategy === 'rolling').map((play) => ({ ...play, tasks: [] }));
+    const waiting = [...observing, ...plays.filter((play) => hasStep(play, k3sDnsStep.name))];
     outcome = {
-      ...(await wait({ ...run, plays: waiting, waves: undefined })),
+      ...(await wait({ ...run, plays: waiting, waves })),
       plan: outcome.plan,
     };
   }

@@ -6,13 +6,15 @@ import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { withNode } from '../node/cluster-nodes.ts';
-import { drainAction, uncordonScript } from '../node/drain-script.ts';
+import { drainAction, ownsCordon, uncordonScript } from '../node/drain-script.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { type ObservedNodes, ownNode } from '../node/own-node.ts';
 import { askNodes, askRelease, askService } from '../node/queries.ts';
 import { unitName } from '../rules/paths.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
+import { newestRecord, type RecordReading, rolloutRecord } from '../workloads/facts/rollout-record.ts';
+import { withReplicasMoved } from '../workloads/move-replicas.ts';
 
 const args = argumentsOf([], {
   reboot: flag(
@@ -26,6 +28,8 @@ interface Observed extends ObservedNodes {
   readonly wanted?: K3sVersion;
   /** By server. Queried only if `drain_force` allows deleting them. */
   readonly barePods: ReadonlyMap<string, readonly BarePod[] | undefined>;
+  /** By server. */
+  readonly records: ReadonlyMap<string, RecordReading | undefined>;
 }
 
 /** Recorded on the Node instead of a version when it is drained for a reboot. */
@@ -39,7 +43,7 @@ const forReboot = 'reboot';
 export const k3sDrainStep = defineStep<typeof args, Observed>({
   name: 'k3s_drain',
   summary:
-    'Before an upgrade or a reboot the node is cordoned and its pods are evicted, according to their PodDisruptionBudgets and the variable drain.',
+    'Before an upgrade or a reboot the node is cordoned and its pods are evicted, according to their PodDisruptionBudgets and the variable drain. Replicas of one workload leave one at a time.',
   args,
   examples: ['- k3s_drain:\n', '- k3s_drain:\n    reboot: true\n'],
   alters: ['nodes'],
@@ -50,6 +54,7 @@ export const k3sDrainStep = defineStep<typeof args, Observed>({
       service: askService(node),
       ...(args.reboot === true ? {} : { wanted: askRelease(node) }),
       barePods: askEach(node.settings.drainForce ? node.servers : [], barePods),
+      records: askEach(node.servers, rolloutRecord),
     };
   },
   plan(observed, _args, host): Plan<Observed> {
@@ -68,14 +73,19 @@ export const k3sDrainStep = defineStep<typeof args, Observed>({
       wanted === undefined
         ? 'its pods are evicted before the reboot'
         : `the node is upgraded from ${own.version} to ${wanted.text}`,
-      [drainAction(node, own, purpose, server === host.name ? undefined : server)],
+      withReplicasMoved(
+        drainAction(node, own, purpose, server === host.name ? undefined : server),
+        node,
+        own,
+        newestRecord(observed.records.values())?.rollout,
+      ),
       {
         ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
         after: {
           nodes: withNode(observed.nodes, {
             ...own,
             unschedulable: true,
-            cordonedByFleet: !own.unschedulable || own.cordonedByFleet,
+            cordonedByFleet: ownsCordon(own),
             drainedFor: purpose,
           }),
         },

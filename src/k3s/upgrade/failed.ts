@@ -37,7 +37,8 @@ export const k3sFailedStep = defineStep<typeof args, Record<never, never>>({
     const { changed, put_back: paths, version } = (rollback ?? {}) as Readonly<Record<string, unknown>>;
     const fix = error.fix ?? 'Fix the reported cause, then run the same command again.';
     const origin = { step: error.step, where: error.where };
-    if (changed !== true || !Array.isArray(paths))
+    // That error comes before k3s restarts, and stops the rollout by its code.
+    if (changed !== true || !Array.isArray(paths) || error.code === 'WORKLOAD_UNAVAILABLE')
       return { ...refuse(error.message, fix, error.code), origin };
     const hasRejected = paths.some((path) => path !== binaryPath);
     return {

@@ -5,7 +5,13 @@ import { FleetError } from '../../../src/core/errors.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Fleet, Host } from '../../../src/engine/fleet.ts';
 import type { Play } from '../../../src/engine/play.ts';
-import type { PreviewedHost, Rollout, RolloutInput, Stop } from '../../../src/engine/rolling/waves.ts';
+import type {
+  PreviewedHost,
+  Rollout,
+  RolloutInput,
+  RolloutRun,
+  Stop,
+} from '../../../src/engine/rolling/waves.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { EtcdUse } from '../../../src/k3s/facts/etcd-history.ts';
 import type { K3sNode } from '../../../src/k3s/facts/nodes.ts';
@@ -13,6 +19,7 @@ import { clusterOf } from '../../../src/k3s/inventory/cluster.ts';
 import { clusterWaves } from '../../../src/k3s/rollout/cluster-waves.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { type Nodes, nodesOf } from '../rules/inventory-of.ts';
+import { app, type Cells, crashing, answerOf as listing, node as nodeRow } from '../workloads/objects.ts';
 
 /** From the answers and previews of hosts to the waves that the engine gets. */
 
@@ -45,6 +52,7 @@ interface Situation extends Nodes {
   readonly steps?: readonly string[];
   /** A play of a bundled playbook, in place of one with `steps` on all hosts. */
   readonly play?: Play;
+  readonly run?: RolloutRun;
 }
 
 const member = (name: string, more: Partial<K3sNode> = {}): Partial<K3sNode> => ({
@@ -150,6 +158,7 @@ class Round {
     previews = {},
     failed = [],
     play = this.play,
+    run,
   }: Situation): Promise<Rollout | Stop> {
     const told = nodes?.map(nodeOf);
     const outlook: RolloutInput = {
@@ -167,7 +176,7 @@ class Round {
       },
       control: async () => undefined,
     };
-    return this.source.next(outlook);
+    return this.source.next(outlook, run);
   }
 }
 
@@ -642,5 +651,89 @@ describe('restarts, rotations, restores and system upgrades', () => {
   it('end at the first failure, also of an agent', async () => {
     const situation = { ...whole, vars: { max_unavailable: 4 }, failed: ['a1'] };
     expect(await wavesOf('restart', situation)).toEqual(['stop ']);
+  });
+});
+
+describe('the workload gate', () => {
+  const restarts = { intents: [{ step: 'k3s_running', changes: true }] };
+  const names = ['s1', 'a1', 'a2', 'a3'];
+
+  async function gated(vars: Record<string, unknown> = {}, command = 'restart') {
+    const seen = { lists: 0, warnings: [] as string[] };
+    const cluster: { objects: Cells[] } = { objects: app(['a1', 'a2']) };
+    const run: RolloutRun = {
+      isPlan: false,
+      plays: [],
+      failureOf: () => undefined,
+      warn: ({ message }) => void seen.warnings.push(message),
+      ask: async () => undefined,
+      askAgain: async (_host, fact) => {
+        seen.lists += 1;
+        return fact.parse(listing([...names.map((name) => nodeRow(name)), ...cluster.objects]));
+      },
+      perform: async () => undefined,
+      wait: async () => {},
+    };
+    const situation: Situation = {
+      agents: names.slice(1),
+      vars: { agent_batch: 3, ...vars },
+      hosts: Object.fromEntries(names.map((name) => [name, {}])),
+      nodes: names.map((name) => member(name)),
+      previews: { a1: restarts, a2: restarts, a3: restarts },
+      wish: { workloads: { command, acceptsLosses: false } },
+      steps: ['k3s_running'],
+      run,
+    };
+    const round = await Round.of(situation);
+    const play = { ...round.play, vars: { rollout_in_place: 'restart k3s' } };
+    const next = async (more: Partial<Situation> = {}) =>
+      (await round.next({ ...situation, play, ...more })) as Rollout;
+    return { seen, cluster, next, run, round };
+  }
+
+  it('lists no workloads in a run with nothing to change', async () => {
+    const { next, seen, round, run } = await gated();
+    await next({ previews: {} });
+    await round.source.finish?.(run, true);
+    expect(seen).toEqual({ lists: 0, warnings: [] });
+  });
+
+  it.each([
+    [{}, ['a1,a3', 'a2']],
+    [{ workload_exempt: ['shop/*'] }, ['a1,a2,a3']],
+    [{ workload_gate: false }, ['a1,a2,a3']],
+  ])('with %j makes the waves %j', async (vars, expected) => {
+    const { waves } = await (await gated(vars)).next();
+    expect(waves.map(({ hosts }) => hosts.join())).toEqual(expected);
+  });
+
+  it('refuses an exemption without a namespace', async () => {
+    await expect(gated({ workload_exempt: ['web'] }).then(({ next }) => next())).rejects.toThrow(
+      '"web" is not NAMESPACE/NAME',
+    );
+  });
+
+  it('holds the next healthy node, but no wave that repairs a node', async () => {
+    const { next, cluster } = await gated();
+    await (await next()).waves[0]?.begin?.();
+    cluster.objects = app([crashing('a1'), 'a2']);
+    expect((await next()).blocked).toBeDefined();
+    const repair = await next({ nodes: names.map((name) => member(name, { ready: name !== 'a3' })) });
+    expect([repair.waves[0]?.hosts, repair.blocked]).toEqual([['a3'], undefined]);
+  });
+
+  it('warns and proceeds if the API is down at the start, but not if it goes down later', async () => {
+    const { next, seen } = await gated();
+    expect((await next({ nodes: undefined })).blocked).toBeUndefined();
+    expect(seen.warnings).toEqual([expect.stringContaining('because the API does not answer')]);
+    await (await next()).waves[0]?.begin?.();
+    expect((await next({ nodes: undefined })).blocked).toBeDefined();
+  });
+
+  it('takes the baseline of a rotation before its first server restarts', async () => {
+    const { next, cluster, round, run } = await gated({}, 'rotate');
+    await round.source.beforePlay?.({ ...round.play, hosts: round.play.hosts.slice(0, 1) }, run);
+    cluster.objects = app([crashing('a1'), 'a2']);
+    expect((await next()).blocked).toBeDefined();
   });
 });

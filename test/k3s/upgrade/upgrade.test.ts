@@ -1,5 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import type { BarePod } from '../../../src/k3s/facts/bare-pods.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Kept } from '../../../src/k3s/facts/kept.ts';
@@ -43,6 +46,7 @@ describe('draining', () => {
       ...(args.reboot === true ? {} : { wanted: mustParseVersion(observed.wanted ?? next) }),
       nodes: new Map([['s1', told(agent('a1', observed.own), ...(observed.others ?? [node('s1')]))]]),
       barePods: new Map([['s1', observed.bare ?? []]]),
+      records: new Map(),
     };
     return { plan: decided(k3sDrainStep, all, view, args), all, view };
   };
@@ -51,7 +55,10 @@ describe('draining', () => {
     const { plan, all, view } = await drain();
     expect(plan).toMatchObject({
       verdict: 'change',
-      actions: [{ kind: 'run', what: 'drain a1', host: 's1' }],
+      actions: [
+        { kind: 'wait', host: 's1', isPreparation: true },
+        { kind: 'run', what: 'drain a1', host: 's1' },
+      ],
     });
     expect(settled(k3sDrainStep, all, view).verdict).toBe('unchanged');
   });
@@ -276,7 +283,9 @@ describe('a backup before an upgrade', () => {
   const save = async (
     observed: {
       data?: Partial<ServerData>;
+      /** Oldest first. */
       files?: readonly string[];
+      api?: K3sNodes;
       wanted?: string;
     },
     nodes: Nodes = { servers: ['s1', 's2', 's3'] },
@@ -284,25 +293,54 @@ describe('a backup before an upgrade', () => {
     const view = (await nodesOf(nodes))('s1');
     const folder = (names: readonly string[] = []) => ({
       folder: '/snapshots',
-      files: names.map((name) => ({ name, sizeBytes: 1, at: new Date(0) })),
+      files: names.map((name, index) => ({ name, sizeBytes: 1, at: new Date(index) })),
     });
     const all = {
       hostName: named('s1'),
       wanted: mustParseVersion(observed.wanted ?? next),
       servers: new Map([['s1', { ...member, ...observed.data }]]),
-      nodes: new Map([['s1', told(node('s1'))]]),
+      binary: { machine: 'x86_64', version: mustParseVersion(old) },
+      nodes: new Map([['s1', observed.api ?? told(node('s1'))]]),
       snapshots: new Map([['s2', folder(observed.files)]]),
     };
     return { plan: decided(k3sSavedBeforeStep, all, view), all, view };
   };
 
-  it('is one snapshot for the cluster and release', async () => {
+  it('is one snapshot for all servers of a plan', async () => {
     const { plan, all, view } = await save({});
     expect(scriptsIn(plan)).toMatch(/ etcd-snapshot save .* --name fleet-before-v1\.34\.1-k3s1\)$/m);
     expect(settled(k3sSavedBeforeStep, all, view).verdict).toBe('unchanged');
-    expect((await save({ files: ['fleet-before-v1.34.1-k3s1-s2-1'] })).plan.verdict).toBe('unchanged');
-    expect((await save({ files: ['fleet-before-v1.34.1-k3s10-s2-1'] })).plan.verdict).toBe('change');
     expect((await save({ wanted: old })).plan.verdict).toBe('unchanged');
+  });
+
+  const earlier = 'fleet-before-v1.34.1-k3s1-s2-1';
+  const api = told(node('s1'), node('s2', { version: next }));
+  const down = { unavailable: 'refused' };
+  it.each<[string, Parameters<typeof save>[0], string]>([
+    ['another server has been upgraded after it', { api, files: [earlier] }, 'unchanged'],
+    ['it is from an earlier attempt', { files: [earlier] }, 'change'],
+    ['some servers went back since', { api, files: [earlier, 'fleet-before-v1.33.4-k3s1-s1-2'] }, 'change'],
+    ['it is one of SQLite', { api, files: [`${earlier}.sqlite.tar`] }, 'change'],
+    ['it is for another version', { api, files: ['fleet-before-v1.34.1-k3s10-s2-1'] }, 'change'],
+    ['the server has no Node', { api: told(node('s2')) }, 'change'],
+    ['etcd has no quorum', { api: down }, 'unchanged'],
+    ['the server is stopped', { data: { running: false } }, 'unchanged'],
+  ])('is saved anew or not, if %s', async (_, observed, verdict) => {
+    expect((await save(observed)).plan.verdict).toBe(verdict);
+  });
+
+  it.each([
+    ['false', 1],
+    ['true', 1],
+    ['touch fleet-before-v1.34.1-k3s1-s1-2', 0],
+  ])('of etcd needs a new file: with %j as k3s, its status is %i', async (k3s, status) => {
+    const cwd = mkdtempSync(join(tmpdir(), 'fleet-snapshots-'));
+    onTestFinished(() => rmSync(cwd, { recursive: true }));
+    writeFileSync(join(cwd, earlier), '');
+    const input = scriptsIn((await save({})).plan)
+      .replace(/^exec .* etcd-snapshot save .*$/gm, `${k3s})`)
+      .replaceAll('/var/lib/rancher/k3s/server/db/snapshots', cwd);
+    expect(spawnSync('sh', { input, cwd }).status).toBe(status);
   });
 
   it('is a snapshot of SQLite, also before it becomes etcd', async () => {
@@ -312,7 +350,7 @@ describe('a backup before an upgrade', () => {
     expect((await save({ data: sqlite, wanted: old }, one)).plan.verdict).toBe('unchanged');
     expect(scriptsIn((await save({ data: sqlite, wanted: old })).plan)).toContain('fleet-before-etcd-s1"-$(');
     const saved = await save({ data: sqlite, wanted: old, files: ['fleet-before-etcd-s1-1.sqlite.tar'] });
-    expect(saved.plan.verdict).toBe('unchanged');
+    expect(saved.plan.verdict).toBe('change');
   });
 
   it('of an external database is left to the user', async () => {

@@ -1,7 +1,7 @@
 import { jobLabel } from '../../charts/facts/helm-charts.ts';
+import { type PodTrouble, podTrouble } from '../../facts/pod-trouble.ts';
 import { objectReady } from '../../rules/object-readiness.ts';
 import type { ClusterServices, ServedObject } from './cluster-services.ts';
-import { type PodTrouble, podTrouble } from './pods-trouble.ts';
 
 /** A workload with pods that are not running, or such a pod without a workload. */
 export interface NotRunning {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { podTrouble } from '../../../../src/k3s/facts/pod-trouble.ts';
 import type { ServedObject } from '../../../../src/k3s/status/facts/cluster-services.ts';
 import { type NotRunning, podsNotRunning } from '../../../../src/k3s/status/facts/pods.ts';
-import { podTrouble } from '../../../../src/k3s/status/facts/pods-trouble.ts';
 import { ago, type Desired, nowS, podOfWeb, served } from '../../facts/served-objects.ts';
 
 const notRunning = (objects: readonly ServedObject[], ...unready: string[]): readonly NotRunning[] =>

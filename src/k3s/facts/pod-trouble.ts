@@ -1,5 +1,11 @@
-import { secondsOf } from '../../facts/kubectl-get.ts';
-import type { ServedObject } from './cluster-services.ts';
+import { secondsOf } from './kubectl-get.ts';
+
+interface ObservedPod {
+  readonly status: object;
+  /** Seconds since 1970. */
+  readonly madeAtS: number;
+  readonly nodeName: string;
+}
 
 /** Why a pod is not running. */
 export interface PodTrouble {
@@ -36,9 +42,9 @@ interface PodStatus {
 }
 
 /** A restarted container counts as healthy after this time: most broken containers exit sooner. */
-const stableAfterS = 20;
+export const stableAfterS = 20;
 /** This many restarts count as a crash loop. */
-const manyRestarts = 3;
+export const manyRestarts = 3;
 
 const normalWaitReasons: ReadonlySet<string | undefined> = new Set([
   undefined,
@@ -54,7 +60,7 @@ const pullProblems: ReadonlySet<string | undefined> = new Set([
 ]);
 
 /** `undefined` for a pod that runs. */
-export function podTrouble(pod: ServedObject, nowS: number): PodTrouble | undefined {
+export function podTrouble(pod: ObservedPod, nowS: number): PodTrouble | undefined {
   const status = pod.status as PodStatus;
   const condition = (type: string): Readonly<Record<string, string>> | undefined =>
     status.conditions?.find((one) => one.type === type);
@@ -105,7 +111,7 @@ export function podTrouble(pod: ServedObject, nowS: number): PodTrouble | undefi
 }
 
 /** Why a pod without errors is still pending. The scheduler assigns no node before its volumes are provisioned. */
-function pendingReason(pod: ServedObject, sandbox: Readonly<Record<string, string>> | undefined): string {
+function pendingReason(pod: ObservedPod, sandbox: Readonly<Record<string, string>> | undefined): string {
   if (pod.nodeName === '') return 'it waits for a node or for its volumes';
   return sandbox?.status === 'False' ? 'it waits for its volumes or its network' : 'it is starting';
 }

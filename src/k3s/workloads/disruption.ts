@@ -1,0 +1,17 @@
+/** What a wave does to the pods of a node that is healthy before it. A wave that joins, starts or repairs a node has none. */
+export interface Disruption {
+  /** Inventory name. */
+  readonly host: string;
+  /** The name of its Node. */
+  readonly node: string;
+  /** `maybe` if that depends on the result of an earlier task. */
+  readonly drains: 'yes' | 'maybe' | 'no';
+  /** It may reboot, or get new system packages. */
+  readonly reboots: boolean;
+  /** It registers as a new Node, which gets its labels only after the last wave. */
+  readonly changesRole: boolean;
+  /** The k3s versions, if they differ. */
+  readonly upgrade?: { readonly from: string; readonly to: string } | undefined;
+  /** It is downgraded to a version that other nodes run. */
+  readonly rejoinsOlderNodes?: boolean;
+}

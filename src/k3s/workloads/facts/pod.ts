@@ -1,0 +1,80 @@
+import { secondsOf } from '../../facts/kubectl-get.ts';
+import { manyRestarts, podTrouble, stableAfterS } from '../../facts/pod-trouble.ts';
+import type { Pod, PodHost } from '../workload-state.ts';
+import type { ObjectRow } from './columns.ts';
+
+/**
+ * The kubelet forgets the crashes of a container that has run this long.
+ * @see https://kubernetes.io/docs/concepts/workloads/pods/pod-lifecycle/#restart-policy
+ */
+const backoffResetS = 600;
+
+interface Surroundings {
+  /** By the clock of the server. */
+  readonly nowS: number;
+  readonly nodes: ReadonlyMap<string, PodHost>;
+  /** PersistentVolumes by `namespace name` of their claim. */
+  readonly volumes: ReadonlyMap<string, ObjectRow>;
+}
+
+export function podOf(row: ObjectRow, { nowS, nodes, volumes }: Surroundings): Pod {
+  const { uid, namespace, name, node, containerIds, nodeSelector, tolerations } = row;
+  // The node's clock may be ahead of the server's.
+  const runsForS = Math.abs(nowS - Math.max(0, ...row.starts.map((time) => secondsOf(time) ?? 0)));
+  const ageS = nowS - (row.createdAtS ?? 0);
+  const earlyExits = earlyExitReasons(row);
+  const hasJustCrashed = runsForS < stableAfterS && earlyExits.some((reason) => reason !== 'Completed');
+  const trouble = troubleOf(row, nodes.get(node), hasJustCrashed, nowS);
+  const bound = row.claims.flatMap((claim) => volumes.get(`${namespace} ${claim}`) ?? []);
+  return {
+    uid,
+    namespace,
+    name,
+    node,
+    isAvailable: trouble === undefined,
+    isTerminating: row.deletedAtS !== undefined,
+    isUnschedulable: node === '' && row.schedulingReason === 'Unschedulable' && row.nominatedNode === '',
+    isCrashLooping:
+      earlyExits.length > 0 &&
+      runsForS < backoffResetS &&
+      row.restarts.some((restarts) => Number(restarts) >= manyRestarts),
+    isStarting: trouble?.isError === false,
+    reason: trouble?.reason ?? '',
+    ageS,
+    startsForS: earlyExits.length === 0 && row.lastReasons.length > 0 ? Math.min(ageS, runsForS) : ageS,
+    runsForS,
+    containerIds,
+    hasEmptyDir: row.emptyDirs !== '',
+    singleNodeClaims: bound
+      .filter(({ accessModes }) => !accessModes.some((mode) => mode.endsWith('Many')))
+      .map(({ claim }) => claim),
+    nodeSelector,
+    tolerations,
+    affinities: [row.affinity, ...bound.map(({ volumeAffinity }) => volumeAffinity)].filter(
+      (terms) => terms !== undefined,
+    ),
+  };
+}
+
+/** How the containers ended whose last run was short. A reboot ends them with the reason `Unknown`, which is not their fault. */
+function earlyExitReasons({ lastStarts, lastEnds, lastReasons }: ObjectRow): readonly string[] {
+  return lastReasons.filter((reason, index) => {
+    const endS = secondsOf(lastEnds[index]) ?? 0;
+    return reason !== 'Unknown' && endS - (secondsOf(lastStarts[index]) ?? endS) < backoffResetS;
+  });
+}
+
+function troubleOf(
+  row: ObjectRow,
+  node: PodHost | undefined,
+  hasJustCrashed: boolean,
+  nowS: number,
+): { readonly reason: string; readonly isError: boolean } | undefined {
+  const error = (reason: string): ReturnType<typeof troubleOf> => ({ reason, isError: true });
+  if (row.node !== '' && node?.isReady !== true) return error('its node is not Ready');
+  if (row.deletedAtS !== undefined) return error('it is terminating');
+  if (row.ready === 'True') return hasJustCrashed ? error('it has just restarted after a crash') : undefined;
+  const notReady = { reason: 'it is not ready', isError: false };
+  if (row.conditions.length === 0) return notReady;
+  return podTrouble({ status: row, madeAtS: row.createdAtS ?? nowS, nodeName: row.node }, nowS) ?? notReady;
+}

@@ -1,0 +1,114 @@
+import type { NodeMarks } from '../rules/node-marks.ts';
+import type { NodeSelectorTerm } from '../rules/selectors.ts';
+
+/** The workloads of a cluster at one moment. */
+export interface WorkloadState {
+  readonly workloads: readonly Workload[];
+  readonly budgets: readonly Budget[];
+  /** By name. */
+  readonly nodes: ReadonlyMap<string, PodHost>;
+}
+
+/**
+ * A Deployment, StatefulSet or DaemonSet; a PodDisruptionBudget, for the pods of operators that it covers; or a Longhorn Volume, which
+ * counts as one replica that is available while the volume is healthy.
+ */
+export interface Workload {
+  readonly uid: string;
+  readonly kind: string;
+  /** `namespace/name` */
+  readonly name: string;
+  /** Changes with the pod template. */
+  readonly revision: string;
+  readonly desired: number;
+  /** The available replicas in its status, which lags behind its pods. */
+  readonly reported: number;
+  /** Without those that have ended. */
+  readonly pods: readonly Pod[];
+  /** What its status says about missing replicas; empty if nothing. */
+  readonly problem: string;
+}
+
+export interface Pod {
+  readonly uid: string;
+  readonly namespace: string;
+  readonly name: string;
+  /** Empty until it is scheduled. */
+  readonly node: string;
+  /** It is Ready on a Ready node, is not terminating, and has not just crashed. */
+  readonly isAvailable: boolean;
+  readonly isTerminating: boolean;
+  /** The scheduler has found no node, and preempts no other pod for it. */
+  readonly isUnschedulable: boolean;
+  readonly isCrashLooping: boolean;
+  /** It is not available, and has no error. */
+  readonly isStarting: boolean;
+  /** Why it is not available; empty if it is. */
+  readonly reason: string;
+  readonly ageS: number;
+  /** Its age, or the time since a reboot has started it again. */
+  readonly startsForS: number;
+  /** The age of its newest running container. */
+  readonly runsForS: number;
+  readonly containerIds: string;
+  readonly hasEmptyDir: boolean;
+  /** Its claims that only one node can mount. */
+  readonly singleNodeClaims: readonly string[];
+  readonly nodeSelector: Readonly<Record<string, string>>;
+  readonly tolerations: readonly unknown[];
+  /** The required node affinities of the pod and of its volumes. A node must match each. */
+  readonly affinities: readonly (readonly NodeSelectorTerm[])[];
+}
+
+/** A PodDisruptionBudget. */
+export interface Budget {
+  /** `namespace/name` */
+  readonly name: string;
+  readonly desiredHealthy: number;
+  /** Those of its pods that a drain evicts. */
+  readonly pods: readonly Pod[];
+  readonly allowsDisruption: boolean;
+}
+
+/** A Node, as far as it decides where pods run. */
+export interface PodHost extends NodeMarks {
+  readonly name: string;
+  readonly isReady: boolean;
+  readonly cordonedBy: 'fleet' | 'user' | undefined;
+  /** fleet has evicted its pods, and has not uncordoned it yet. */
+  readonly isDrained: boolean;
+  readonly bootId: string;
+}
+
+export function availablePods({ pods }: Pick<Workload, 'pods'>): readonly Pod[] {
+  return pods.filter(({ isAvailable }) => isAvailable);
+}
+
+/** The pods show an eviction at once, and the status includes `minReadySeconds`: the lower count holds. */
+export function availableReplicas(workload: Workload): number {
+  const { kind, reported } = workload;
+  return kind === 'Volume' ? reported : Math.min(reported, availablePods(workload).length);
+}
+
+/** `Deployment shop/web` */
+export function titleOf({ kind, name }: Pick<Workload, 'kind' | 'name'>): string {
+  return `${kind === 'Volume' ? 'Longhorn volume' : kind} ${name}`;
+}
+
+/** Overrules the status of the pods for which `whyNot` has a reason. */
+export function withUnavailable(
+  state: WorkloadState,
+  whyNot: (pod: Pod) => string | undefined,
+): WorkloadState {
+  const overruled = (pod: Pod): Pod => {
+    const reason = pod.isAvailable ? whyNot(pod) : undefined;
+    return reason === undefined ? pod : { ...pod, isAvailable: false, reason };
+  };
+  return { ...state, workloads: state.workloads.map((one) => ({ ...one, pods: one.pods.map(overruled) })) };
+}
+
+/**
+ * How long a pod must have run, or outlived a restart of its kubelet, before a workload may depend on it alone. Without a readiness
+ * probe, a container that crashes at its start is Ready first.
+ */
+export const provenAfterS = 3;

@@ -1,0 +1,299 @@
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { FleetError } from '../../../src/core/errors.ts';
+import type { RolloutRun } from '../../../src/engine/rolling/waves.ts';
+import type { Disruption } from '../../../src/k3s/workloads/disruption.ts';
+import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.ts';
+import { type GateOptions, WorkloadGate } from '../../../src/k3s/workloads/workload-gate.ts';
+import { answerOf, app, type Cells, crashing, node, unschedulable } from './objects.ts';
+
+const [healthy, harmed] = [app(['a', 'b']), app([crashing('a'), 'b'])];
+const [from, to] = ['v1.33.9+k3s1', 'v1.33.10+k3s1'];
+const restart = (name: string, more: Partial<Disruption> = {}): Disruption => ({
+  host: name,
+  node: name,
+  drains: 'no',
+  reboots: false,
+  changesRole: false,
+  ...more,
+});
+const upgrade = (name: string) => restart(name, { drains: 'yes', upgrade: { from, to } });
+const back = (name: string) => restart(name, { drains: 'yes', upgrade: { from: to, to: from } });
+const unavailable = { code: 'WORKLOAD_UNAVAILABLE' };
+
+/** Two servers. Every wait reaches its deadline after one poll. */
+class Cluster {
+  /** `undefined` while the API is down. */
+  objects: Cells[] | undefined = healthy;
+  readonly files = new Map<string, string>();
+  readonly off = new Set<string>();
+  readonly warnings: string[] = [];
+  readonly scripts: string[] = [];
+
+  /** As a run that upgraded `a` and harmed `web` has left it, in format 1. */
+  static afterFailure(): Cluster {
+    const cluster = new Cluster();
+    cluster.files.set('s2', readFileSync(new URL('rollout-record-1.json', import.meta.url), 'utf8'));
+    cluster.objects = harmed;
+    return cluster;
+  }
+
+  async gate(options: Partial<GateOptions> = {}): Promise<WorkloadGate> {
+    const ask: RolloutRun['ask'] = async (host, fact) => {
+      if (this.off.has(host)) return undefined;
+      if (fact.key === rolloutRecord.key)
+        return fact.parse({ stdout: this.files.get(host) ?? 'absent\n', stderr: '', code: 0 });
+      return fact.parse(
+        this.objects === undefined
+          ? { stdout: 'ended 1\n', stderr: 'refused', code: 0 }
+          : answerOf(this.objects),
+      );
+    };
+    const run: RolloutRun = {
+      isPlan: false,
+      plays: [],
+      failureOf: () => undefined,
+      warn: ({ code }) => void this.warnings.push(code),
+      ask,
+      askAgain: ask,
+      perform: async (host, actions) => {
+        if (this.off.has(host)) return new FleetError({ code: 'CONNECTION_LOST', message: 'off' });
+        for (const action of actions) {
+          if (action.kind === 'write') this.files.set(host, String(action.content));
+          else if (action.kind === 'remove') this.files.delete(host);
+          else this.scripts.push(action.script.text);
+        }
+        return undefined;
+      },
+      wait: async ({ wait, askedOn }) => {
+        const message = wait.holds(await ask(askedOn, wait.fact));
+        if (message !== true && !wait.isOptional && wait.fault)
+          throw new FleetError(wait.fault(message, { code: '', message }));
+      },
+    };
+    const settings = { workloadExempt: [], workloadTimeoutS: 600 };
+    return WorkloadGate.open(run, {
+      command: 'up',
+      servers: ['s1', 's2'],
+      settings,
+      acceptsLosses: false,
+      ...options,
+    });
+  }
+
+  /** Takes a wave through the gate. @param after the objects once its nodes are Ready again */
+  async wave(gate: WorkloadGate, wave: Disruption[], after: Cells[] | undefined): Promise<void> {
+    if (!gate.admits(wave, await gate.observe())) await gate.awaitTurn(wave);
+    await gate.begin(wave);
+    this.objects = after;
+    await gate.settle(wave);
+  }
+
+  async admits(one: Disruption, options?: Partial<GateOptions>): Promise<boolean> {
+    const gate = await this.gate(options);
+    return gate.admits([one], await gate.observe());
+  }
+
+  patched(): string[] {
+    return this.scripts.flatMap(
+      (script) => /patch node (\S+).*"unschedulable":(\w+)/.exec(script)?.slice(1).join(' ') ?? [],
+    );
+  }
+}
+
+describe('within a run', () => {
+  it('the baseline is on every server during a wave, and on none at the end', async () => {
+    const cluster = new Cluster();
+    const gate = await cluster.gate();
+    await cluster.wave(gate, [upgrade('a')], healthy);
+    expect([...cluster.files.keys()]).toEqual(['s1', 's2']);
+    await gate.finish(true);
+    expect([cluster.files.size, cluster.warnings]).toEqual([0, []]);
+  });
+
+  it('the error has the workload, its counts, the reason, the nodes and both ways out', async () => {
+    const cluster = new Cluster();
+    await expect(cluster.wave(await cluster.gate(), [upgrade('a')], harmed)).rejects.toMatchObject({
+      ...unavailable,
+      message: expect.stringMatching(/shop\/web has 1 of 2 .*exits with code 3\)\nnodes changed so far: a$/),
+      fix: expect.stringMatching(/--accept-unavailable.*set k3s_version: v1\.33\.9\+k3s1 and run fleet up/),
+    });
+  });
+
+  it('a failed request passes, with a warning, only before there is a baseline', async () => {
+    const cluster = new Cluster();
+    const gate = await cluster.gate();
+    cluster.objects = undefined;
+    await cluster.wave(gate, [restart('a')], healthy);
+    expect(cluster.warnings).toEqual(['WORKLOADS_UNCHECKED']);
+    await expect(cluster.wave(gate, [restart('b')], undefined)).rejects.toMatchObject(unavailable);
+  });
+
+  it('a pod from before a reboot does not count', async () => {
+    const cluster = new Cluster();
+    cluster.objects = app([{ node: 'a', containerIds: 'old' }]);
+    const rebooted = [node('a', { bootId: 'second' }), ...cluster.objects];
+    await expect(cluster.wave(await cluster.gate(), [restart('a')], rebooted)).rejects.toThrow(
+      'since the reboot',
+    );
+  });
+
+  it('a workload is not left at once to a node that has just restarted', async () => {
+    const cluster = new Cluster();
+    const gate = await cluster.gate();
+    await cluster.wave(gate, [restart('a')], healthy);
+    const state = await gate.observe();
+    expect(['b', 'c'].map((name) => gate.admits([restart(name)], state))).toEqual([false, true]);
+  });
+
+  it('a whole batch is cordoned before its first eviction', async () => {
+    const cluster = new Cluster();
+    await cluster.wave(await cluster.gate(), [upgrade('a'), upgrade('c')], healthy);
+    expect(cluster.patched()).toEqual(['a true', 'c true']);
+  });
+
+  it('an add-on that k3s rolls out holds no wave, but the end of the run and the next run', async () => {
+    const traefik = (pod: string | Cells, revision: number) =>
+      app([pod], { name: 'traefik', revision }).map((one) => ({ ...one, namespace: 'kube-system' }));
+    const cluster = new Cluster();
+    cluster.objects = traefik('b', 1);
+    const gate = await cluster.gate();
+    for (const name of ['a', 'b']) await cluster.wave(gate, [upgrade(name)], traefik(crashing('b'), 2));
+    await expect(gate.finish(true)).rejects.toMatchObject(unavailable);
+    await expect((await cluster.gate()).finish(true)).rejects.toMatchObject(unavailable);
+  });
+
+  it('a downgrade is stopped like an upgrade, unless it takes back an unfinished one', async () => {
+    const downgrade = async (...rejoins: boolean[]) => {
+      const cluster = new Cluster();
+      const gate = await cluster.gate();
+      await cluster.wave(gate, [{ ...back('c'), rejoinsOlderNodes: rejoins[0] }], healthy);
+      await cluster.wave(gate, [{ ...back('a'), rejoinsOlderNodes: rejoins[1] }], harmed);
+      return cluster.admits(back('b'));
+    };
+    await expect(downgrade(false, true)).rejects.toMatchObject(unavailable);
+    expect(await downgrade(true, true)).toBe(true);
+  });
+
+  it('a pause ends the baseline, so that what breaks later is not blamed on the rollout', async () => {
+    const cluster = new Cluster();
+    const gate = await cluster.gate();
+    await cluster.wave(gate, [upgrade('a')], healthy);
+    await gate.suspend();
+    cluster.objects = harmed;
+    expect(await cluster.admits(upgrade('b'))).toBe(true);
+  });
+});
+
+describe('after a run that has left a workload unavailable', () => {
+  it.each<[string, Disruption, boolean]>([
+    ['an upgrade', restart('b', { upgrade: { from, to } }), false],
+    ['a drain', restart('b', { drains: 'yes' }), false],
+    ['a reboot', restart('b', { reboots: true }), false],
+    ['a restart, as for a new configuration', restart('b'), true],
+    ['going back', back('a'), true],
+  ])('%s', async (_, wave, isAdmitted) => {
+    const cluster = Cluster.afterFailure();
+    expect([await cluster.admits(wave), cluster.warnings]).toEqual([isAdmitted, ['ROLLOUT_HELD']]);
+  });
+
+  it.each<[string, Cells[] | undefined, boolean]>([
+    ['it is back', healthy, true],
+    ['it was deleted', [], true],
+    ['it was scaled down', app(['b']), true],
+    ['a new revision fails too', app([crashing('a'), 'b'], { revision: 2 }), false],
+    ['it cannot be listed', undefined, false],
+    [
+      'the node has been drained already',
+      [node('b', { unschedulable: true, cordonedBy: 'fleet', drainedFor: to }), ...harmed],
+      true,
+    ],
+  ])('an upgrade, if %s', async (_, objects, isAdmitted) => {
+    const cluster = Cluster.afterFailure();
+    cluster.objects = objects;
+    expect(await cluster.admits(upgrade('b'))).toBe(isAdmitted);
+  });
+
+  it('a restart in between succeeds, and launders nothing', async () => {
+    const cluster = Cluster.afterFailure();
+    for (let run = 0; run < 2; run += 1) {
+      const gate = await cluster.gate({ command: 'restart' });
+      await cluster.wave(gate, [restart('c')], harmed);
+      await gate.finish(false);
+    }
+    expect(await cluster.admits(upgrade('b'))).toBe(false);
+  });
+
+  it('going back passes every wave, and is ready only with the workloads', async () => {
+    const cluster = Cluster.afterFailure();
+    const db = (pod: string | Cells) => app([pod], { name: 'db' });
+    cluster.objects = [...harmed, ...db('c')];
+    const gate = await cluster.gate();
+    await cluster.wave(gate, [back('c')], [...harmed, ...db(crashing('a'))]);
+    await cluster.wave(gate, [back('a')], [...healthy, ...db(crashing('a'))]);
+    await expect(gate.finish(true)).rejects.toThrow('shop/db has 0 of 1');
+  });
+
+  it('the flag gives up that workload, and no other', async () => {
+    const cluster = Cluster.afterFailure();
+    const db = (pod: string | Cells) => app([pod], { name: 'db' });
+    const gone = app([crashing('a'), crashing('b')]);
+    cluster.objects = [...harmed, ...db('c')];
+    const gate = await cluster.gate({ acceptsLosses: true });
+    await cluster.wave(gate, [upgrade('b')], [...gone, ...db('c')]);
+    await expect(cluster.wave(gate, [upgrade('c')], [...gone, ...db(crashing('c'))])).rejects.toThrow(
+      /stops: Deployment shop\/db[^;]*$/,
+    );
+  });
+
+  it('a cordon that a killed run has left is removed before the wait', async () => {
+    const cluster = Cluster.afterFailure();
+    cluster.objects = [
+      node('a', { unschedulable: true, cordonedBy: 'fleet' }),
+      node('c', { unschedulable: true }),
+      ...app([unschedulable(), 'b']),
+    ];
+    await expect(cluster.wave(await cluster.gate(), [upgrade('b')], healthy)).rejects.toMatchObject(
+      unavailable,
+    );
+    expect(cluster.patched()).toEqual(['a null']);
+  });
+
+  it.each([
+    [true, false],
+    [false, true],
+  ])(
+    'a changed node that is down is an excuse only if it is gone (reachable: %s)',
+    async (isReachable, isAdmitted) => {
+      const gate = await Cluster.afterFailure().gate();
+      gate.noteDown([{ host: 'a', node: 'a', isReachable, isStopped: isReachable }]);
+      expect(gate.admits([upgrade('b')], await gate.observe())).toBe(isAdmitted);
+    },
+  );
+
+  it('a server that was off when the rollout ended does not open it again', async () => {
+    const cluster = new Cluster();
+    const gate = await cluster.gate();
+    await cluster.wave(gate, [upgrade('a')], healthy);
+    cluster.off.add('s1');
+    await gate.finish(true);
+    cluster.off.clear();
+    expect((await cluster.gate()).isOpen).toBe(false);
+  });
+
+  it.each(['{"format":1,"ser', '{"format":2,"serial":1}', ''])(
+    'the record %j holds back what an open one would',
+    async (text) => {
+      const cluster = new Cluster();
+      cluster.files.set('s1', text);
+      await expect(cluster.admits(upgrade('b'))).rejects.toMatchObject({
+        code: 'BASELINE_UNREADABLE',
+        host: 's1',
+      });
+      expect([
+        await cluster.admits(restart('b')),
+        await cluster.admits(upgrade('b'), { acceptsLosses: true }),
+      ]).toEqual([true, true]);
+    },
+  );
+});
