@@ -1,0 +1,126 @@
+import fc from 'fast-check';
+import type { ControlPlane } from '../../../fleet/control-plane.ts';
+
+export const agents = ['agent-1', 'agent-2', 'agent-3'] as const;
+
+/** A workload in the namespace `default`. */
+export interface App {
+  readonly name: string;
+  readonly kind?: 'Deployment' | 'StatefulSet' | 'DaemonSet' | 'ReplicaSet';
+  readonly replicas: number;
+  /**
+   * `prefers`, `pinned` and `volume` refer to `node`. `apart`: at most one replica on a node. `together`: all on one node, which only the
+   * scheduler knows.
+   */
+  readonly placement?: 'free' | 'prefers' | 'pinned' | 'volume' | 'apart' | 'together';
+  readonly node?: string;
+  readonly budget?: object | undefined;
+  /** For `Kubelets`. */
+  readonly annotations?: Readonly<Record<string, string>>;
+}
+
+/** Whether all replicas go down with one node, whatever the order. */
+export function mustBeInterrupted({ replicas, placement = 'free' }: App): boolean {
+  return replicas === 1 || ['pinned', 'volume', 'together'].includes(placement);
+}
+
+export function urlOf({ kind = 'Deployment', name }: Pick<App, 'kind' | 'name'>): string {
+  return `/apis/apps/v1/namespaces/default/${kind.toLowerCase()}s/${name}`;
+}
+
+export async function createApp(api: ControlPlane, app: App): Promise<void> {
+  const { name, kind, replicas, placement = 'free', node = '', budget, annotations } = app;
+  const metadata = { name };
+  const selector = { matchLabels: { app: name } };
+  const onNode = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [node] }] };
+  const byHost = {
+    requiredDuringSchedulingIgnoredDuringExecution: [
+      { topologyKey: 'kubernetes.io/hostname', labelSelector: selector },
+    ],
+  };
+  const where = {
+    free: {},
+    prefers: {
+      affinity: {
+        nodeAffinity: {
+          preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference: onNode }],
+        },
+      },
+    },
+    pinned: { nodeSelector: { 'kubernetes.io/hostname': node } },
+    volume: { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: name } }] },
+    apart: { affinity: { podAntiAffinity: byHost } },
+    together: { affinity: { podAffinity: byHost } },
+  }[placement];
+  if (placement === 'volume') {
+    const [accessModes, size] = [['ReadWriteOnce'], { storage: '1Gi' }];
+    const nodeAffinity = { required: { nodeSelectorTerms: [onNode] } };
+    await api.send('POST', '/api/v1/persistentvolumes', {
+      metadata,
+      spec: { accessModes, capacity: size, local: { path: '/data' }, nodeAffinity },
+    });
+    await api.send('POST', '/api/v1/namespaces/default/persistentvolumeclaims', {
+      metadata,
+      spec: { accessModes, resources: { requests: size }, volumeName: name },
+    });
+  }
+  const template = {
+    metadata: { labels: { app: name }, annotations },
+    spec: { containers: [{ name: 'main', image: 'app' }], ...where },
+  };
+  await api.send('POST', urlOf({ kind, name: '' }), {
+    metadata,
+    spec: { selector, template, ...(kind === 'DaemonSet' ? {} : { replicas }) },
+  });
+  if (budget !== undefined)
+    await api.send('POST', '/apis/policy/v1/namespaces/default/poddisruptionbudgets', {
+      metadata,
+      spec: { selector, ...budget },
+    });
+}
+
+const anyApp = fc.record({
+  kind: fc.constantFrom('Deployment', 'Deployment', 'Deployment', 'StatefulSet', 'StatefulSet', 'DaemonSet'),
+  replicas: fc.constantFrom(1, 2, 2, 2, 3),
+  placement: fc.constantFrom('free', 'prefers', 'prefers', 'apart', 'apart', 'pinned', 'volume'),
+  node: fc.constantFrom(...agents),
+  budget: fc.constantFrom(undefined, undefined, undefined, { minAvailable: 1 }, { maxUnavailable: 1 }),
+  startsIn: fc.constantFrom(0, 500, 2000, 5000),
+});
+
+/** A cluster's workloads. With `isDoomed`, the pods of the first one stop coming back at some point of a rollout. */
+export function drawCluster(
+  seed: number,
+  isDoomed: boolean,
+): { readonly apps: readonly App[]; readonly batch: number } {
+  const [drawn] = fc.sample(
+    fc.record({
+      apps: fc.array(anyApp, { minLength: 4, maxLength: 7 }),
+      batch: fc.constantFrom(1, 2, 3, 3),
+      fails: fc.constantFrom('replaced', 'rebooted'),
+    }),
+    { seed, numRuns: 1, unbiased: true },
+  );
+  const apps = (drawn?.apps ?? []).map(({ startsIn, ...rest }, index): App => {
+    const annotations = { 'starts-in': String(startsIn) };
+    const name = `app-${seed}-${index}`;
+    const app: App = {
+      ...rest,
+      name,
+      annotations,
+      ...(rest.kind === 'DaemonSet' ? { replicas: agents.length, placement: 'free' } : {}),
+    };
+    if (isDoomed && index === 0) {
+      const movable = mustBeInterrupted(app) ? ({ replicas: 2, placement: 'prefers' } as const) : {};
+      return {
+        ...app,
+        ...movable,
+        budget: undefined,
+        annotations: { ...annotations, fails: drawn?.fails ?? '' },
+      };
+    }
+    // Such a budget would block every drain.
+    return mustBeInterrupted(app) || app.kind === 'DaemonSet' ? { ...app, budget: undefined } : app;
+  });
+  return { apps, batch: drawn?.batch ?? 1 };
+}
