@@ -2,12 +2,19 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { stringify } from 'yaml';
-import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../test/fleet/k3s-artifacts.ts';
+import type { StampedEvent } from '../src/engine/event.ts';
+import {
+  airgapFolder,
+  defaultK3sVersion,
+  k3sArtifacts,
+  testedReleases,
+} from '../test/fleet/k3s-artifacts.ts';
 import { type FakeFleet, startNodes } from '../test/fleet/nodes.ts';
 import { distantInventory } from './distance.ts';
 import { median, seconds, table, times } from './figures.ts';
 import { type Command, measure, type Reading, untilQuiet } from './measure.ts';
 import { packCommit } from './packed-fleet.ts';
+import { withoutAddons } from './running-cluster.ts';
 import { mixedTask, turned } from './steps-on-one-host.ts';
 import { outcomeOf, tripsText } from './tools.ts';
 import { cpuOfNodes, type Workbench } from './workbench.ts';
@@ -40,6 +47,8 @@ interface Options {
   readonly commit: string;
   readonly rounds: number;
   readonly distances: readonly number[];
+  /** Also changes the version of a running cluster. */
+  readonly rollouts?: boolean;
 }
 
 /** Returns Markdown. */
@@ -52,6 +61,7 @@ export async function againstCommit(workbench: Workbench, options: Options): Pro
     await comparison.steps(distance);
     await comparison.ups(distance);
   }
+  if (options.rollouts === true) await comparison.rollouts();
   const head = [
     '',
     'round trip',
@@ -112,6 +122,35 @@ class Comparison {
     );
   }
 
+  /** Each run changes all nodes to the other of two patch versions, with drains. CoreDNS is the workload. */
+  async rollouts(): Promise<void> {
+    const releases = [testedReleases.first, testedReleases.patch];
+    const { directory } = await k3sArtifacts(releases);
+    const kubeconfig = path.join(this.workbench.folder, 'kubeconfig-rollouts');
+    const vars = { airgap_dir: directory, drain: 'all', server_config_yaml: withoutAddons, kubeconfig };
+    const [rollout, withoutPods, again] = [new Readings(), new Readings(), new Readings()];
+    await onNodes({ servers: 1, agents: 2, vars }, 0, async (nodes, inventory) => {
+      const up = (version: Version): Promise<Reading> =>
+        this.#timed(version, nodes, ['up', '--yes', '-i', inventory]);
+      await up('before');
+      for (let round = 0; round < this.rounds; round += 1) {
+        for (const version of turned(versions, round)) {
+          await nodes.writeInventory({ k3s_version: releases.reverse()[0] });
+          const reading = await up(version);
+          rollout.add(version, reading);
+          withoutPods.add(version, { ...reading, wallMs: reading.wallMs - waitedForPodsMs(reading) });
+          await up(version);
+          for (const other of [...versions, ...versions.toReversed()]) again.add(other, await up(other));
+        }
+      }
+    });
+    this.rows.push(
+      rollout.row('another version with drains, 1 + 2 nodes', 0),
+      withoutPods.row('– without the waits for pods', 0),
+      again.row('`up`, nothing to change', 0),
+    );
+  }
+
   /** The processor time is that of the command and the nodes together. */
   async #timed(version: Version, nodes: FakeFleet, args: readonly string[]): Promise<Reading> {
     process.stderr.write(`bench: ${version}: fleet ${args[0]}\n`);
@@ -125,6 +164,18 @@ class Comparison {
     const reading = await measure(command);
     return { ...reading, cpuMs: reading.cpuMs + cpu.cpuMs() - before };
   }
+}
+
+/** From each poll that found a pod missing to the end of that wait. The first poll of a gate is not part of it. */
+function waitedForPodsMs({ stdout }: Reading): number {
+  const events = stdout
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line) as StampedEvent);
+  return events.reduce((sum, event, index) => {
+    const isForPods = 'what' in event && ['the workloads', 'cluster DNS'].includes(String(event.what));
+    return isForPods ? sum + Date.parse(events[index + 1]?.at ?? event.at) - Date.parse(event.at) : sum;
+  }, 0);
 }
 
 class Readings {

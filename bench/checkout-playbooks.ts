@@ -43,11 +43,15 @@ interface Result {
   readonly statuses: TaskStatuses;
 }
 
-/** Returns Markdown: the times of each run, and the tasks whose statuses differ in any round. */
-export async function comparePlaybooks(workbench: Workbench, comparison: Comparison): Promise<string> {
+export async function provideAnsible(): Promise<void> {
   await installAnsible('2.18');
   // For the filters of ansible.utils.
   await installPythonPackage('netaddr', 'netaddr==1.3.0');
+}
+
+/** Returns Markdown: the times of each run, and the tasks whose statuses differ in any round. */
+export async function comparePlaybooks(workbench: Workbench, comparison: Comparison): Promise<string> {
+  await provideAnsible();
   const rounds: Record<Runner, (readonly Result[])[]> = { fleet: [], Ansible: [] };
   for (let round = 0; round < comparison.rounds; round += 1) {
     for (const runner of turned(runners, round))
@@ -100,7 +104,7 @@ async function runAll(
   }
 }
 
-async function commandOf(
+export async function commandOf(
   runner: Runner,
   workbench: Workbench,
   nodes: FakeFleet,

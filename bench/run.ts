@@ -19,6 +19,7 @@ import { firstInstallation } from './first-installation.ts';
 import { inventories } from './inventories.ts';
 import { checkoutOf, k3sAnsible } from './k3s-ansible.ts';
 import { neverWait } from './measure.ts';
+import { outage } from './outage.ts';
 import { planCost } from './plan-cost.ts';
 import { pushing } from './push.ts';
 import { queueOverhead } from './queue-overhead.ts';
@@ -27,15 +28,16 @@ import { rerun } from './rerun.ts';
 import { startup } from './startup.ts';
 import { stepsOnOneHost } from './steps-on-one-host.ts';
 import { type Workbench, withWorkbench } from './workbench.ts';
+import { workloadPoll } from './workload-poll.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     /** For the parts that compare several numbers of nodes, and otherwise use their own. */
     nodes: { type: 'string' },
-    /** For `against`. */
+    /** For `against`, `rollout` and `outage`. */
     commit: { type: 'string', default: 'HEAD' },
-    /** For `k3s-ansible` and `rerun`. */
+    /** For `k3s-ansible`, `rerun` and `outage`. */
     checkout: { type: 'string' },
     servers: { type: 'string', default: '1' },
     /** For `steps`: only the first playbook, without added latency. */
@@ -97,6 +99,15 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
     case 'against':
       say(await againstCommit(workbench, { commit: values.commit, rounds, distances: [0, 20] }));
       return;
+    case 'rollout':
+      say(await againstCommit(workbench, { commit: values.commit, rounds, distances: [], rollouts: true }));
+      return;
+    case 'outage':
+      say(await outage(workbench, { checkout: checkoutOf(values.checkout), commit: values.commit }));
+      return;
+    case 'poll':
+      say(await workloadPoll(workbench, rounds));
+      return;
     case 'first-server':
       for (const count of counts([1, 3])) say(await firstInstallation(workbench, { count, rounds }));
       return;
@@ -156,7 +167,7 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       return;
     default:
       throw new Error(
-        `unknown part ${part}; the parts are startup, steps, up, no-op, plan-cost, hosts, rerun, first-server, against, k3s-ansible, connect, facts, inventories, clusters, status-all, queue, workers, push`,
+        `unknown part ${part}; the parts are startup, steps, up, no-op, plan-cost, hosts, rerun, first-server, against, rollout, outage, poll, k3s-ansible, connect, facts, inventories, clusters, status-all, queue, workers, push`,
       );
   }
 }

@@ -1,0 +1,76 @@
+/** The requests that a Service loses during an upgrade of a real k3s: fleet, an earlier commit of it, and k3s-ansible. */
+import { mkdir } from 'node:fs/promises';
+import path from 'node:path';
+import { airgapFolder, k3sArtifacts, realReleases, testedReleases } from '../test/fleet/k3s-artifacts.ts';
+import type { FakeFleet } from '../test/fleet/nodes.ts';
+import { deployWebService, WebClient } from '../test/up/web-service.ts';
+import { commandOf, provideAnsible } from './checkout-playbooks.ts';
+import { seconds, table, times } from './figures.ts';
+import { type Command, measure } from './measure.ts';
+import { packCommit } from './packed-fleet.ts';
+import { fleetUp, nodesForCluster } from './running-cluster.ts';
+import type { Workbench } from './workbench.ts';
+
+const startS = 45;
+
+/** Returns Markdown. Each run changes all nodes to the other of two patch versions. */
+export async function outage(
+  workbench: Workbench,
+  { checkout, commit }: { readonly checkout: string; readonly commit: string },
+): Promise<string> {
+  if (realReleases() === undefined) throw new Error('outage needs pods: set FLEET_TEST_K3S_DIR');
+  await provideAnsible();
+  const folder = path.join(workbench.folder, 'outage');
+  await mkdir(folder);
+  const earlier = { ...workbench, packed: await packCommit(commit, folder) };
+  const nodes = await nodesForCluster(workbench, 3, { ansible: true });
+  try {
+    const ansible = async (playbook: string): Promise<Command> => ({
+      ...(await commandOf('Ansible', workbench, nodes, `playbooks/${playbook}`)),
+      cwd: checkout,
+    });
+    await timeOf(await ansible('site.yml'));
+    const { first, patch } = testedReleases;
+    const theirs = await measured(nodes, await ansible('upgrade.yml'), patch);
+    // Takes the cluster over.
+    await timeOf(fleetUp(workbench, nodes));
+    const results = {
+      "k3s-ansible's `upgrade.yml`, which drains no node": theirs,
+      '`fleet up`, no drains': await measured(nodes, fleetUp(workbench, nodes), first),
+      '`fleet up`, `drain: all`': await measured(nodes, fleetUp(workbench, nodes), patch, 'all'),
+      [`the same at ${commit}`]: await measured(nodes, fleetUp(earlier, nodes), first, 'all'),
+    };
+    const rows = Object.entries(results).map(([title, { sent, failed, wallMs }]) => [
+      title,
+      `${failed} of ${sent}`,
+      seconds([wallMs]),
+      times(wallMs / theirs.wallMs),
+    ]);
+    return `\n### Two replicas that start in ${startS} s\n\n${table(['', 'failed requests', 'time', 'ratio'], rows)}`;
+  } finally {
+    await nodes.stop();
+  }
+}
+
+/** Requests are counted until both replicas are back, which may be after the command has ended. */
+async function measured(
+  nodes: FakeFleet,
+  command: Command,
+  version: string,
+  drain = 'minor',
+): Promise<{ readonly sent: number; readonly failed: number; readonly wallMs: number }> {
+  const airgap = await airgapFolder(await k3sArtifacts([version]), version);
+  await nodes.writeInventory({ k3s_version: version, airgap_dir: airgap, drain });
+  await deployWebService(nodes, startS);
+  const client = new WebClient(nodes.node('server-1'));
+  const wallMs = await timeOf(command);
+  await deployWebService(nodes, startS);
+  return { ...(await client.stop()), wallMs };
+}
+
+async function timeOf(command: Command): Promise<number> {
+  process.stderr.write(`bench: ${command.argv.slice(1, 3).join(' ')}\n`);
+  const { code, stdout, stderr, wallMs } = await measure(command);
+  if (code !== 0) throw new Error(`${command.argv.join(' ')} failed:\n${stdout.slice(-4000)}${stderr}`);
+  return wallMs;
+}
