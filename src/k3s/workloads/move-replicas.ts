@@ -87,8 +87,8 @@ export class ReplicaMove {
   /** The pods to evict after the last poll. */
   evictions: readonly Pod[] = [];
   readonly #requested = new Set<string>();
-  /** UIDs of the workloads that had a pod to move. Their pods that are tied to the node serve until it has arrived. */
-  readonly #moving = new Set<string>();
+  /** By UID, the most available pods that a workload has had to move. Some may have started after the baseline. */
+  readonly #mostHere = new Map<string, number>();
   #start: { readonly baseline: Baseline; readonly movable: ReadonlySet<string> } | undefined;
 
   constructor(
@@ -113,7 +113,11 @@ export class ReplicaMove {
       movable: this.#movablePods(reading),
     };
     const { baseline, movable } = this.#start;
-    const short = new Map(shortfalls(baseline, reading).map((one) => [one.workload, one]));
+    const raised = baseline.map((one) => ({
+      ...one,
+      available: Math.max(one.available, this.#mostHere.get(one.uid) ?? 0),
+    }));
+    const short = new Map(shortfalls(raised, reading).map((one) => [one.workload, one]));
     const turns = reading.workloads.flatMap((workload) => {
       const leaving = availablePods(workload).filter(
         ({ uid, node }) => node === this.node && movable.has(uid),
@@ -157,8 +161,9 @@ export class ReplicaMove {
     const next = leaving.at(-1);
     const here = availablePods(workload).filter(({ node }) => node === this.node);
     if (here.length === 0 || workload.desired < 2) return undefined;
-    if (next === undefined && !this.#moving.has(workload.uid)) return undefined;
-    this.#moving.add(workload.uid);
+    // Pods that are tied to the node serve until the last one that moved has arrived.
+    if (next === undefined && !this.#mostHere.has(workload.uid)) return undefined;
+    this.#mostHere.set(workload.uid, Math.max(leaving.length, this.#mostHere.get(workload.uid) ?? 0));
     if (short !== undefined)
       return this.#needsNodeBack(workload, state) ? undefined : { reason: shortfallText([short]) };
     if (next !== undefined && here.length > 1)
@@ -187,13 +192,13 @@ export class ReplicaMove {
     );
   }
 
-  /** A pod that is about to serve, if no pod on another node does yet. */
+  /** A pod that is about to serve, if no pod on another node does yet. One on this node serves while the other moves. */
   #unprovenSuccessor({ pods }: Workload): Pod | undefined {
     const others = pods.filter(({ node }) => node !== this.node);
     const limitS = this.settings.workloadTimeoutS / 2;
     if (others.some(({ isAvailable, runsForS }) => isAvailable && runsForS >= Math.min(provenAfterS, limitS)))
       return undefined;
-    return others.find(
+    return [...others, ...pods.filter(({ node, isStarting }) => node === this.node && isStarting)].find(
       ({ isAvailable, isStarting, startsForS }) =>
         isAvailable || (isStarting && startsForS < Math.min(youngForS, limitS)),
     );

@@ -57,6 +57,11 @@ it.each<[string, Cells[][], string[]]>([
     [app(['a', { ...restarted('b', 1, 10, 'Unknown'), ready: 'False' }])],
     ['wait'],
   ],
+  [
+    'or is starting on the same node',
+    [starting('a', 20), 'a', crashing('b'), 'b'].map((pod) => app(['a', pod])),
+    ['wait', 'web-1', 'wait', 'drain'],
+  ],
   ['or has only just started', [app(['a', { node: 'b', starts: ago(1) }])], ['wait']],
   ['or is starting since before the run', [app(['a', starting('b', 10)])], ['wait']],
   [
