@@ -5,7 +5,7 @@ import type { RunContext } from '../run-context.ts';
 import { asRoot, type BetweenWaves } from './between-waves.ts';
 import type { RolloutWave, WaveGate, WavePause } from './waves.ts';
 
-/** Waits for the gates of a wave, then pauses if the wave has a pause. @throws FleetError PAUSED, or that of `settle` */
+/** Waits for the gates of a wave, then pauses if the wave has a pause. @throws FleetError PAUSED, or the error of `settle` */
 export async function afterWave(context: RunContext, wave: RolloutWave, run: BetweenWaves): Promise<void> {
   const gates = wave.gates().filter(({ host }) => context.stateOf(host).failed === undefined);
   const waited = await Promise.all(gates.map((gate) => passGate(context, gate, run)));

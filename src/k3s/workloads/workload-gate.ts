@@ -42,7 +42,7 @@ export interface DownNode extends Pick<Disruption, 'host' | 'node'> {
 }
 
 /**
- * Holds the waves of one run until the workloads are back. It keeps two baselines: that of this run holds every disruptive wave, and
+ * Holds the waves of one run until the workloads are back. It keeps two baselines: the current one holds every disruptive wave, and
  * the losses of an earlier run hold only drains, reboots and upgrades, because anything else may be their cure.
  */
 export class WorkloadGate {
