@@ -6,6 +6,7 @@ import type { Fleet } from './fleet.ts';
 import type { OpenConnection } from './hosts/sessions.ts';
 import type { Play } from './play.ts';
 import type { WaveSource } from './rolling/waves.ts';
+import type { RunRecorder } from './run-recorder.ts';
 import type { CheckArgs } from './step.ts';
 
 export interface RunOptions {
@@ -31,6 +32,7 @@ export interface RunOptions {
    * so that two runs with a common leader exclude each other.
    */
   readonly leaders?: readonly string[];
+  readonly recorder?: RunRecorder;
   /** Marks each planned change with a digest, so that plans can be compared. */
   readonly digests?: KeyedDigests;
   /** Describes changes for plans and logs. Without it, they show the names of the tasks. */

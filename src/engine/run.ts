@@ -84,7 +84,21 @@ export class Run {
   async #run(mode: 'plan' | 'apply', approval?: Approval): Promise<RunResult> {
     const startedAt = Date.now();
     const states = new Map<string, HostState>();
-    const context = this.#context(mode, states, approval);
+    const { recorder } = this.options;
+    const unrecorded = this.#context(mode, states, approval);
+    const recording = this.#betweenWaves(unrecorded);
+    let begun: Promise<void> | undefined;
+    let isRecorded = false;
+    const context: RunContext = {
+      ...unrecorded,
+      beforeChange: async (session) => {
+        await unrecorded.beforeChange(session);
+        begun ??= recorder?.begin(recording, this.id);
+        await begun;
+        isRecorded = true;
+      },
+    };
+    const isLeftOut = (host: string): boolean => this.#initialFacts.isLeftOut(host);
     const hosts = new Set(this.options.plays.flatMap((play) => play.hosts.map(({ name }) => name)));
     for (const name of hosts) context.stateOf(name);
     this.#emit({
@@ -97,7 +111,8 @@ export class Run {
       hosts: hosts.size,
     });
     try {
-      await this.#initialFacts.take(context);
+      await this.#initialFacts.take(unrecorded);
+      if (!context.signal.aborted) await recorder?.observed(recording);
       await this.#playsToTheEnd(context);
     } catch (thrown) {
       const [error] = asFleetErrors(thrown);
@@ -107,10 +122,11 @@ export class Run {
         states.set('', { ...newHostState(), failed: error });
       }
     } finally {
+      if (isRecorded)
+        await recorder?.end(recording, resultOf(states, isLeftOut, mode, context.signal).status);
       if (mode === 'plan') this.#sessions.clearPredictions();
       else await this.#locks.release();
     }
-    const isLeftOut = (host: string): boolean => this.#initialFacts.isLeftOut(host);
     const result = resultOf(states, isLeftOut, mode, this.options.signal);
     this.#emit({
       kind: 'run-finished',

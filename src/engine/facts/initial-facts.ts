@@ -14,7 +14,10 @@ import { lookAhead } from './look-ahead.ts';
 /** A run uses the facts of the plan before it only if they are newer than this. */
 const freshForMs = 30_000;
 
-type InitialFactsOptions = Pick<RunOptions, 'plays' | 'waves' | 'leaders' | 'mayBeDown' | 'open'>;
+type InitialFactsOptions = Pick<
+  RunOptions,
+  'plays' | 'waves' | 'leaders' | 'mayBeDown' | 'open' | 'recorder'
+>;
 
 /** Gathers the initial facts: one round trip per host, with every query that is known before the first task. */
 export class InitialFacts {
@@ -59,13 +62,17 @@ export class InitialFacts {
     this.sessions.forgetAll();
     this.#unreached.clear();
     this.#queried.clear();
-    const { plays, waves, leaders } = this.what;
+    const { plays, waves, leaders, recorder } = this.what;
     const worked = new Set(
       plays.filter(worksOnItsHosts).flatMap((play) => play.hosts.map(({ name }) => name)),
     );
     const connecting = new Map([...worked].map((name) => [name, this.sessions.connect(name)]));
     for (const connection of connecting.values()) connection.catch(() => {});
     let queries = 0;
+    const recordsOf = (session: HostSession): readonly Fact<unknown>[] =>
+      leaders?.includes(session.host) && session === this.sessions.of(session.host, { enabled: true })
+        ? (recorder?.facts ?? [])
+        : [];
     const ask = async (
       session: HostSession,
       facts: readonly Fact<unknown>[],
@@ -73,7 +80,7 @@ export class InitialFacts {
     ): Promise<void> => {
       // A plan runs this query too, because an apply right after it reuses the results. It goes first: if no job is running by then, all
       // later results show a finished state.
-      const all = this.#queried.has(session) ? facts : [unfinishedJobs, ...facts];
+      const all = this.#queried.has(session) ? facts : [unfinishedJobs, ...recordsOf(session), ...facts];
       this.#queried.add(session);
       queries += all.length;
       await (connecting.get(session.host) ?? session.connect()).catch((error) => {

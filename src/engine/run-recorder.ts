@@ -1,0 +1,15 @@
+import type { Fact } from './fact.ts';
+import type { RolloutRun } from './rolling/waves.ts';
+import type { RunResult } from './run-result.ts';
+
+/** Keeps a record of the runs that change anything, on the leaders. It may refuse a run because of what the record says. */
+export interface RunRecorder {
+  /** Queried on each leader, as root, in its first round trip. */
+  readonly facts: readonly Fact<unknown>[];
+  /** Called in a plan and in an apply, when the hosts have been queried. An error fails the run. */
+  observed(run: RolloutRun): Promise<void>;
+  /** Called once in an apply, when the leaders are locked, before the first change. After an error no host is changed. */
+  begin(run: RolloutRun, runId: string): Promise<void>;
+  /** Called if `begin` has succeeded, before the locks are released. Not called in a run that has lost a lock. */
+  end(run: RolloutRun, status: RunResult['status']): Promise<void>;
+}
