@@ -29,6 +29,8 @@ export interface Run {
    * reconnect fleet waits for its end, and so does the next run.
    */
   readonly survives?: true;
+  /** For long work that can be ended and begun again, such as a drain: the next run ends it, instead of waiting for it. */
+  readonly restartable?: true;
   /**
    * The danger to show before approval. `none` is for scripts that only delete internal files of fleet or k3s. Default: detected from the
    * commands in the script.

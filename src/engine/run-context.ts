@@ -6,6 +6,7 @@ import type { ActionClock } from './facts/action-clock.ts';
 import type { PredictedFacts } from './facts/predicted-facts.ts';
 import type { ControlFacts } from './hosts/control-facts.ts';
 import type { HostSession } from './hosts/host-session.ts';
+import type { Locks } from './locks/locks.ts';
 import type { Play, Task, TaskBecome } from './play.ts';
 import type { Intent } from './rolling/waves.ts';
 import type { RunOptions } from './run-options.ts';
@@ -77,15 +78,14 @@ export interface RunContext
   readonly knownHosts: () => Iterable<string>;
   readonly hostvars: HostvarsWatch;
   readonly control: ControlFacts;
-  /** Takes the lock of a host before the first change to it. @throws FleetError LOCKED */
+  readonly locks: Locks;
+  /** Takes the lock of a host, and has the run recorded before its first change. @throws FleetError LOCKED */
   readonly beforeChange: (session: HostSession) => Promise<void>;
   readonly clock: ActionClock;
   /** The predicted facts of a host in check mode. */
   readonly predictionsOf: (host: string) => PredictedFacts;
   /** Whether actions on a host may change the files of the control node. */
   readonly isControlNode: (host: string) => boolean;
-  /** Reacquires the lock of a host that this run rebooted. */
-  readonly afterReboot: (host: string) => Promise<void>;
   /** The tasks that are running now, as `host: task`. */
   readonly running: Set<string>;
   readonly extraVars: Readonly<Record<string, unknown>>;

@@ -1,17 +1,18 @@
-import { setMaxListeners } from 'node:events';
-import { asFleetErrors, usageError } from '../core/errors.ts';
+import { asFleetErrors, type FleetError, usageError } from '../core/errors.ts';
 import { kept, oncePer } from '../core/once-per.ts';
 import { secretsIn } from '../core/secret.ts';
 import type { Approval } from './approval/approval.ts';
 import { type EmitEvent, type Event, originOf, type StampedEvent } from './event.ts';
+import { ActionClock } from './facts/action-clock.ts';
 import { InitialFacts } from './facts/initial-facts.ts';
 import type { Host } from './fleet.ts';
 import { ControlFacts } from './hosts/control-facts.ts';
-import { Locks } from './hosts/lock.ts';
 import { Sessions } from './hosts/sessions.ts';
+import type { Locks } from './locks/locks.ts';
 import type { Play } from './play.ts';
 import { BetweenWaves } from './rolling/between-waves.ts';
 import { type EarlyPreviews, Rolling } from './rolling/rolling.ts';
+import { RunAuthority } from './run-authority.ts';
 import { type HostState, newHostState, type RunContext } from './run-context.ts';
 import { newRunId } from './run-id.ts';
 import type { RunOptions } from './run-options.ts';
@@ -41,7 +42,7 @@ export class Run {
   readonly #sessions: Sessions;
   readonly #initialFacts: InitialFacts;
   readonly #control: ControlFacts;
-  readonly #locks: Locks;
+  #locks: Locks | undefined;
   readonly #emit: EmitEvent;
   #sequence = 0;
   readonly #running = new Set<string>();
@@ -54,8 +55,6 @@ export class Run {
 
   constructor(private readonly options: RunOptions) {
     this.id = newRunId(options.cluster);
-    // Every active host adds a listener; Node warns above ten.
-    setMaxListeners(0, options.signal);
     this.#emit = (event: Event) => {
       this.#sequence += 1;
       const stamped = { at: new Date().toISOString(), sequence: this.#sequence, ...event };
@@ -65,10 +64,7 @@ export class Run {
     options.signal.addEventListener('abort', onAbort, { once: true });
     this.#sessions = new Sessions(options.open, this.#emit);
     this.#control = new ControlFacts(this.#sessions.clock);
-    this.#locks = new Locks(this.id, () =>
-      (options.leaders ?? []).map((host) => this.#sessions.of(host, { enabled: true })),
-    );
-    this.#initialFacts = new InitialFacts(this.#sessions, options);
+    this.#initialFacts = new InitialFacts(this.#sessions, options, this.id);
   }
 
   /** Decides everything and changes nothing. */
@@ -84,19 +80,24 @@ export class Run {
   async #run(mode: 'plan' | 'apply', approval?: Approval): Promise<RunResult> {
     const startedAt = Date.now();
     const states = new Map<string, HostState>();
-    const { recorder } = this.options;
-    const unrecorded = this.#context(mode, states, approval);
-    const recording = this.#betweenWaves(unrecorded);
-    let begun: Promise<void> | undefined;
-    let isRecorded = false;
-    const context: RunContext = {
-      ...unrecorded,
-      beforeChange: async (session) => {
-        await unrecorded.beforeChange(session);
-        begun ??= recorder?.begin(recording, this.id);
-        await begun;
-        isRecorded = true;
-      },
+    const authority = new RunAuthority(this.options, {
+      runId: this.id,
+      emit: this.#emit,
+      sessions: this.#sessions,
+      observed: (session) => this.#initialFacts.firstLocks.get(session),
+      // With a clock of its own: writing the record outdates no fact of a task.
+      recording: () =>
+        new BetweenWaves(
+          { ...context, clock: new ActionClock(), beforeChange: (session) => context.locks.acquire(session) },
+          this.options.plays,
+          this.#warned,
+        ),
+    });
+    this.#locks = authority.locks;
+    const context: RunContext = this.#context(mode, states, authority, approval);
+    const fail = (error: FleetError): void => {
+      this.#emit({ kind: 'run-failed', error: error.toFault() });
+      states.set('', { ...newHostState(), failed: error });
     };
     const isLeftOut = (host: string): boolean => this.#initialFacts.isLeftOut(host);
     const hosts = new Set(this.options.plays.flatMap((play) => play.hosts.map(({ name }) => name)));
@@ -111,21 +112,23 @@ export class Run {
       hosts: hosts.size,
     });
     try {
-      await this.#initialFacts.take(unrecorded);
-      if (!context.signal.aborted) await recorder?.observed(recording);
+      await this.#initialFacts.take(context);
+      await authority.observed();
       await this.#playsToTheEnd(context);
     } catch (thrown) {
       const [error] = asFleetErrors(thrown);
       // Ctrl-C between waves is no failure.
-      if (error.code !== 'INTERRUPTED' || !context.signal.aborted) {
-        this.#emit({ kind: 'run-failed', error: error.toFault() });
-        states.set('', { ...newHostState(), failed: error });
-      }
+      if ((error.code !== 'INTERRUPTED' || !context.signal.aborted) && !(await context.locks.areLost()))
+        fail(error);
     } finally {
-      if (isRecorded)
-        await recorder?.end(recording, resultOf(states, isLeftOut, mode, context.signal).status);
       if (mode === 'plan') this.#sessions.clearPredictions();
-      else await this.#locks.release();
+      else this.#initialFacts.firstLocks.clear();
+      await authority.end(resultOf(states, isLeftOut, mode, this.options.signal).status);
+    }
+    if (authority.revoked !== undefined) {
+      // It is the cause of whatever has stopped the hosts.
+      for (const state of states.values()) state.failed = undefined;
+      fail(authority.revoked);
     }
     const result = resultOf(states, isLeftOut, mode, this.options.signal);
     this.#emit({
@@ -208,11 +211,15 @@ export class Run {
     return this.options.forks ?? defaultForks;
   }
 
-  #context(mode: 'plan' | 'apply', states: Map<string, HostState>, approval?: Approval): RunContext {
+  #context(
+    mode: 'plan' | 'apply',
+    states: Map<string, HostState>,
+    authority: RunAuthority,
+    approval?: Approval,
+  ): RunContext {
     const {
       fleet,
       redactor,
-      signal,
       extraVars = {},
       decrypt,
       digests,
@@ -225,7 +232,10 @@ export class Run {
       mode,
       checkMode: mode === 'plan',
       fleet,
-      emit: this.#emit,
+      // A run whose authority was revoked reports that once, and not for each host that it stops.
+      emit: (event) => {
+        if (event.kind !== 'host-failed' || authority.revoked === undefined) this.#emit(event);
+      },
       checkArgs: (step, args, where) => {
         // Secrets from the playbook or a prompt are not in the inventory.
         for (const secret of secretsIn(args)) redactor.add(secret);
@@ -237,14 +247,14 @@ export class Run {
       knownHosts: () => states.keys(),
       hostvars: new HostvarsWatch(),
       control: this.#control,
-      signal,
-      beforeChange: (session) => this.#locks.acquire(session),
+      signal: authority.signal,
+      locks: authority.locks,
+      beforeChange: (session) => authority.beforeChange(session),
       clock: this.#sessions.clock,
       predictionsOf: (host) => this.#sessions.predictionsOf(host),
       isControlNode: (host) => this.#initialFacts.isControlNode(host),
       oneByOne: this.options.oneByOne,
       summarize: this.options.summarize,
-      afterReboot: (host) => this.#locks.takeAgain(host),
       running: this.#running,
       extraVars,
       decrypt,
@@ -307,7 +317,7 @@ export class Run {
   }
 
   async close(): Promise<void> {
-    await this.#locks.release();
+    await this.#locks?.release();
     await this.#sessions.close();
   }
 }

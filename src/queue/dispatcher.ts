@@ -13,7 +13,7 @@ import { formatDeadline } from '../core/duration-text.ts';
 import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
 import { nameList, oneLine } from '../core/wording.ts';
-import { staleAfterSeconds } from '../engine/hosts/lock.ts';
+import { staleAfterSeconds } from '../engine/locks/lease-duration.ts';
 import { failureOf, interruptedJob, type Job, type JobResult, type LogRow, PROGRESS_QUEUE } from './job.ts';
 import { BEAT_MS, openQueue, queueOptions } from './redis.ts';
 import type { Roster } from './roster.ts';

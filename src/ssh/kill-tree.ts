@@ -8,7 +8,7 @@ import { type ShellScript, sh } from '../core/shell.ts';
  * sessions would stay on the host.
  * macOS, which occurs only with `ansible_connection: local`, has no /proc: there the process group is killed.
  */
-export function killTreeScript(pid: number, graceTicks = 20): ShellScript {
+export function killTreeScript(pid: number | ShellScript, graceTicks = 20): ShellScript {
   return sh`
 root=${pid}; grace=${graceTicks}; me=$$
 kill -STOP "$root" 2>/dev/null || exit 0

@@ -78,7 +78,9 @@ describe('a server and an agent whose packages come into the next boot', () => {
       expect(changed.filter((task) => /SELinux/.test(task) && task.includes(name))).toHaveLength(1);
       expect(await on(lab, name, 'cat /usr/share/selinux/packages/k3s.pp')).toBe('k3s-selinux');
       expect(await on(lab, name, 'cat /var/log/transactional-update.log')).not.toMatch(/newer version/);
-      expect(await on(lab, name, 'ls -d /var/cache/fleet* /run/fleet 2>/dev/null || true')).toBe('');
+      expect(
+        await on(lab, name, 'ls -d /var/cache/fleet* /run/fleet/* 2>/dev/null | grep -v last-owner || true'),
+      ).toBe('');
     }
     expect((await packagesOn('server-1')).split('\n')).toEqual([...all, 'tzdata 2024a']);
     expect((await packagesOn('agent-1')).split('\n')).toEqual([...all, 'tzdata 2025b']);

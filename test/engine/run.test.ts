@@ -908,7 +908,7 @@ describe('the play itself', () => {
     });
     expect(only(events, 'warning')[0]).toMatchObject({ code: 'UNFINISHED_JOB', host: 'a' });
     expect(result.status).toBe('changed');
-    expect(onHost(where, 'ls /run/fleet 2>/dev/null')).toBe('');
+    expect(onHost(where, 'ls /run/fleet')).toBe('last-owner\n');
   });
 
   it.runIf(isIsolated)('also waits for it after a plan, and then reads all facts again', async () => {

@@ -12,6 +12,12 @@ import { runScript } from '../../src/ssh/run-script.ts';
 import { resolveTarget } from '../../src/ssh/target.ts';
 import { answering, fact } from './answering-host.ts';
 
+// These tests set the time, which must not look like a suspension.
+vi.mock(import('../../src/core/awake-clock.ts'), async (real) => ({
+  ...(await real()),
+  awakeMs: () => Date.now(),
+}));
+
 afterEach(() => {
   vi.unstubAllEnvs();
   vi.useRealTimers();

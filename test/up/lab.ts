@@ -164,7 +164,7 @@ export async function remains(lab: Pick<Lab, 'nodes'>, node: FakeNode): Promise<
     lab,
     node,
     `find / -xdev \\( -path /proc -o -path /sys \\) -prune -o \\( -name '.fleet-*~' -o -name '*.fleet-*~' \\) -print
-     find /run /tmp -xdev \\( -name '.fleet-*' -o -path '/run/fleet*' \\) -print`,
+     find /run /tmp -xdev \\( -name '.fleet-*' -o -path '/run/fleet?*' \\) ! -path /run/fleet/last-owner -print`,
   );
   return found.split('\n').filter((line) => line !== '');
 }

@@ -295,7 +295,9 @@ describe('three servers and two agents', () => {
     });
     const done = await first.ended;
     expect(done.code, done.stderr).toBe(0);
-    const left = lab.nodes.servers.map((node) => on(lab, node, 'ls -A /run/fleet 2> /dev/null || true'));
+    const left = lab.nodes.servers.map((node) =>
+      on(lab, node, 'ls -A /run/fleet | grep -vx last-owner || true'),
+    );
     expect(await Promise.all(left)).toEqual(['', '', '']);
   });
 });

@@ -10,19 +10,25 @@ import type { RunContext } from '../run-context.ts';
 import type { Decider } from '../tasks/decide.ts';
 import type { TaskReport } from '../tasks/report.ts';
 import { type Outcome, type PendingChange, perform } from './perform.ts';
+import { interrupted } from './wait.ts';
 
 /** How often a change is planned again after a lost connection or a concurrent modification. */
 const repairAttempts = 3;
 
 /** Applies the changes of one host and verifies each: afterwards its step must have nothing left to change. */
 export class Applier {
+  /** `Locks.epoch` before the pending changes were decided. */
+  #epoch: number;
+
   constructor(
     private readonly context: RunContext,
     private readonly host: string,
     private readonly decider: Decider,
     private readonly report: TaskReport,
     private readonly forks: LimitFunction,
-  ) {}
+  ) {
+    this.#epoch = context.locks.epoch;
+  }
 
   /**
    * Makes changes in order.
@@ -33,8 +39,12 @@ export class Applier {
     queries: readonly Fact<unknown>[],
   ): Promise<readonly Outcome[]> {
     const outcomes: Outcome[] = [];
-    for (const [index, outcome] of (await this.#send(changes, queries)).entries())
-      outcomes.push({ ...outcome, error: await this.#errorOf(changes[index] as PendingChange, outcome) });
+    for (const [index, outcome] of (await this.#send(changes, queries)).entries()) {
+      const error = await this.#errorOf(changes[index] as PendingChange, outcome);
+      const isTakenOver =
+        error !== undefined && error.code !== 'INTERRUPTED' && (await this.context.locks.areLost());
+      outcomes.push({ ...outcome, error: isTakenOver ? interrupted() : error });
+    }
     return outcomes;
   }
 
@@ -54,10 +64,14 @@ export class Applier {
       return [{ answers: [], observed: new Map(), error: notPlanned(this.#unapproved(first)) }];
     }
     try {
-      // A host that is waited for cannot be locked yet.
-      if (changes.some(({ change }) => change.changesNothing !== true)) await context.beforeChange(session);
+      if (changes.some(changesHost)) await context.beforeChange(session);
+      else if (changes.some(needsLock)) await context.locks.acquire(session);
     } catch (thrown) {
       return [{ answers: [], observed: new Map(), error: asHostError(thrown, this.host) }];
+    }
+    if (this.#epoch !== context.locks.epoch) {
+      this.#epoch = context.locks.epoch;
+      return [];
     }
     const hosts = [
       this.host,
@@ -117,6 +131,19 @@ export class Applier {
     }
     return error;
   }
+}
+
+function changesHost({ change }: PendingChange): boolean {
+  return (
+    change.changesNothing !== true && change.actions.some(({ kind }) => kind !== 'save' && kind !== 'collect')
+  );
+}
+
+/** fleet's own records do not count as a change, but another run writes them too. A host that is waited for cannot be locked yet. */
+function needsLock({ change }: PendingChange): boolean {
+  return (
+    change.changesNothing !== true || change.actions.some(({ kind }) => kind === 'write' || kind === 'remove')
+  );
 }
 
 function isDecidedAnew(error: FleetError): boolean {

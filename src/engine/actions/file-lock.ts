@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { usageError } from '../../core/errors.ts';
 import { isInUse } from '../../core/local-system.ts';
 import { whyFailed } from '../../core/system-failure.ts';
-import { isDead, machine } from '../hosts/lock.ts';
+import { isDead, machine } from '../locks/owner.ts';
 
 /** Editing a file takes some milliseconds, or seconds if it is large. */
 const timeoutMs = 10_000;

@@ -14,7 +14,7 @@ import type { ReadyTask } from '../tasks/prepare.ts';
 import type { TaskReport } from '../tasks/report.ts';
 import { type LocalFile, localFile } from '../transfer/local-file.ts';
 import { uploadFile } from '../transfer/upload.ts';
-import { type ScriptedAction, scriptOf } from './action-script.ts';
+import { handoverOf, type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
 import { collectFile } from './collect.ts';
 import { rebootHost } from './reboot.ts';
@@ -43,7 +43,7 @@ export async function performAlone(
   observed: Map<string, Known>,
   onAnswer: (answer: Answer | undefined) => void,
 ): Promise<void> {
-  const { signal } = context;
+  const { signal, locks } = context;
   const sessionOf = (host: string | undefined): HostSession =>
     host === undefined ? session : context.sessionOf(host, ready.task.become);
   /** A failed action may have changed something too. */
@@ -62,8 +62,13 @@ export async function performAlone(
         (reason) => report.waiting(ready, 'a download', reason, retryTimeoutMs),
       );
       await acting(
-        uploadFile(session, action, file, deadlineMs, (sent) =>
-          report.progress(ready, `sending ${action.path}`, sent, file.size),
+        uploadFile(
+          session,
+          action,
+          file,
+          deadlineMs,
+          (sent) => report.progress(ready, `sending ${action.path}`, sent, file.size),
+          (send) => locks.fenced(session, send),
         ),
       );
       const sum = { stdout: `${file.sha256}  -\n`, stderr: '', code: 0 };
@@ -73,8 +78,12 @@ export async function performAlone(
     case 'wait': {
       const target = sessionOf(action.host);
       const known = await acting(
-        waitUntilHolds(action, target, signal, (reason) =>
-          report.waiting(ready, action.what, reason, scaled(action.deadlineMs)),
+        waitUntilHolds(
+          action,
+          target,
+          signal,
+          (reason) => report.waiting(ready, action.what, reason, scaled(action.deadlineMs)),
+          (script) => context.beforeChange(target).then(() => locks.act(target, script)),
         ),
       );
       const derived = storeWaitResult(action, known, target);
@@ -88,8 +97,8 @@ export async function performAlone(
         action.because,
         scaled(action.deadlineMs),
       );
-      await acting(rebootHost(session, action, signal));
-      return context.afterReboot(session.host);
+      await acting(rebootHost(session, action, context));
+      return locks.afterReboot(session.host);
     case 'save':
       return acting(saveFile(action), controlNode);
     case 'collect':
@@ -106,14 +115,16 @@ export async function performAlone(
       return acting(pause(action.durationMs, signal));
     case 'run': {
       const runDeadlineMs = action.deadlineMs ?? deadlineMs;
-      const ended = reportIfSlow(report, ready, action, runDeadlineMs);
       const other = sessionOf(action.host);
-      const [answer] = await acting(
-        other.batch([{ script: scriptOf(action, {}, '') }], { deadlineMs: runDeadlineMs }).finally(ended),
+      // A server that was down when the run locked the others.
+      if (locks.hasBegun) await locks.acquire(other);
+      const ended = reportIfSlow(report, ready, action, runDeadlineMs);
+      const handover = handoverOf(action, other.host, runDeadlineMs);
+      const answer = await acting(
+        locks.act(other, scriptOf(action, {}, ''), runDeadlineMs, handover).finally(ended),
         other.host,
       );
-      if (answer?.code !== 0 && action.anyExit !== true)
-        throw commandFailed(action, answer ?? { stdout: '', stderr: 'no response from the host', code: 1 });
+      if (answer.code !== 0 && action.anyExit !== true) throw commandFailed(action, answer);
     }
   }
 }

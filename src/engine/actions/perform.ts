@@ -8,9 +8,10 @@ import type { Known } from '../facts/fact-store.ts';
 import { type Guard, guardScript } from '../facts/guard.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import { isConnectionLost, queryItem, sortedByKind } from '../hosts/host-session.ts';
+import { type Fence, type Handover, noFence } from '../locks/fence.ts';
 import type { AnyChange } from '../step.ts';
 import type { ReadyTask } from '../tasks/prepare.ts';
-import { isScripted, type ScriptedAction, scriptOf } from './action-script.ts';
+import { handoverOf, isScripted, type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
 import { type PerformContext, performAlone, reportIfSlow } from './perform-alone.ts';
 
@@ -55,6 +56,9 @@ type Script = { readonly of: ChangeInProgress } & (
 interface ActionScript {
   readonly kind: 'action';
   readonly item: Item;
+  readonly handover: Handover;
+  /** Whether it is the first action of its change. */
+  readonly isFirst: boolean;
   readonly deadlineMs: number;
   readonly onAnswer: (answer: Answer) => void;
   readonly run?: Run | undefined;
@@ -148,6 +152,9 @@ class BatchExecution {
     for (const [index, action] of actions.entries()) {
       if (isScripted(action)) {
         this.#nextScripts.push({ of: one, ...this.#actionScript(one, action, index, environment) });
+        // The host would not stop after the fence has refused such an action.
+        if (action.kind === 'run' && action.anyExit === true && index < actions.length - 1)
+          await this.#send();
         continue;
       }
       await this.#send();
@@ -182,10 +189,13 @@ class BatchExecution {
     const job = createHash('sha256').update(`${identity}\0${index}`).digest('hex').slice(0, 24);
     const run = action.kind === 'run' ? action : undefined;
     const mustSucceed = run?.anyExit !== true;
+    const deadlineMs = run?.deadlineMs ?? deadlineOf(ready);
     return {
       kind: 'action',
       item: { script: scriptOf(action, environment, job), mustSucceed, needsSuccess: true },
-      deadlineMs: run?.deadlineMs ?? deadlineOf(ready),
+      handover: handoverOf(action, this.performContext.session.host, deadlineMs),
+      isFirst: index === 0,
+      deadlineMs,
       run,
       onAnswer: (answer) => {
         one.answers[index] = answer;
@@ -201,7 +211,25 @@ class BatchExecution {
     this.#nextScripts = [];
     if (scripts.length === 0 || this.#stop !== undefined) return;
     await this.performContext.session.closeShellsOfOtherUsers();
-    await this.performContext.session.inTurn(() => this.#roundTrip(this.#withoutNeedlessGuard(scripts)));
+    await this.performContext.session.inTurn(() => this.#sendFenced(scripts));
+  }
+
+  /** If the host refuses an action and the run still has its locks, a begun change is completed, and any other is decided again. */
+  async #sendFenced(scripts: readonly Script[]): Promise<void> {
+    const { context, session } = this.performContext;
+    const action = scripts.find(({ kind }) => kind === 'action');
+    let fence = noFence;
+    if (action !== undefined) {
+      try {
+        fence = await context.locks.fenceOn(session);
+      } catch (thrown) {
+        return this.#fail((scripts.find(({ kind }) => kind !== 'query') ?? action).of, thrown);
+      }
+    }
+    const refused = await this.#roundTrip(this.#withoutNeedlessGuard(scripts), fence);
+    if (refused === undefined) return;
+    if (refused.isFirst) this.#stop ??= { of: refused.of };
+    else if (this.#stop === undefined) await this.#sendFenced(scripts.slice(scripts.indexOf(refused)));
   }
 
   /** A guard that comes first need not run if no action has outdated its facts. */
@@ -215,10 +243,12 @@ class BatchExecution {
     return rest;
   }
 
-  async #roundTrip(scripts: readonly Script[]): Promise<void> {
+  /** @returns the action that the fence has refused */
+  async #roundTrip(scripts: readonly Script[], fence: Fence): Promise<(Script & ActionScript) | undefined> {
     const [first] = scripts;
-    if (first === undefined) return;
-    const { session } = this.performContext;
+    if (first === undefined) return undefined;
+    const { context, session } = this.performContext;
+    let refused: (Script & ActionScript) | undefined;
     const sent = session.clock.stamp();
     const acted: ChangeInProgress[] = [];
     /** The facts that were queried after the last action. */
@@ -235,8 +265,10 @@ class BatchExecution {
     let ended = begin(first);
     const onAnswer = (index: number, answer: Answer): void => {
       const script = scripts[index] as Script;
-      answered = index + 1;
       ended?.();
+      if (script.kind === 'action' && context.locks.wasRefused(session, answer)) refused = script;
+      if (refused !== undefined) return;
+      answered = index + 1;
       if (script.kind === 'action') script.onAnswer(answer);
       else if (script.kind === 'query') {
         const known = session.learn(script.fact, answer, sent);
@@ -248,7 +280,10 @@ class BatchExecution {
     };
     try {
       const deadlineMs = scripts.reduce((sum, script) => sum + deadlineOfScript(script), 0);
-      await session.batch(scripts.map(itemOf), { deadlineMs, onAnswer });
+      await session.batch(
+        scripts.map((script) => itemOf(script, fence)),
+        { deadlineMs, onAnswer },
+      );
     } catch (thrown) {
       // Actions whose start was not reported may have run too.
       acted.push(...scripts.slice(answered).map(({ of }) => of));
@@ -261,6 +296,7 @@ class BatchExecution {
         for (const [fact, known] of latest) session.facts.set(fact, known, stamp);
       }
     }
+    return refused;
   }
 
   /** Advances the clock. @returns the stamp for facts that were queried after these actions, in the same round trip */
@@ -304,8 +340,9 @@ class BatchExecution {
   }
 }
 
-function itemOf(script: Script): Item {
-  if (script.kind === 'action') return script.item;
+function itemOf(script: Script, fence: Fence): Item {
+  if (script.kind === 'action')
+    return { ...script.item, script: fence.around(script.item.script, script.handover) };
   if (script.kind === 'guard') return { script: guardScript(script.of.pending.guards), mustSucceed: true };
   // After a failure the last queries still run: no action follows them, so that their results are current.
   return script.isLast ? queryItem(script.fact) : { script: script.fact.sh, needsSuccess: true };

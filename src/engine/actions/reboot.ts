@@ -1,3 +1,4 @@
+import { awakeMs } from '../../core/awake-clock.ts';
 import { FleetError } from '../../core/errors.ts';
 import { raw } from '../../core/shell.ts';
 import { whyFailed } from '../../core/system-failure.ts';
@@ -5,6 +6,7 @@ import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
 import type { Reboot } from '../action.ts';
 import type { Fact } from '../fact.ts';
 import type { HostSession } from '../hosts/host-session.ts';
+import type { RunContext } from '../run-context.ts';
 import { pause } from './wait.ts';
 
 /** Differs for each boot of a host. In a container the kernel's boot id stays the same, so the start time of process 1 is added. */
@@ -25,10 +27,14 @@ const rebootScript = raw(
 const pollEveryMs = 1_000;
 
 /** Reboots a host and waits until it responds with a new boot id. @throws FleetError REBOOT_TIMED_OUT */
-export async function rebootHost(session: HostSession, reboot: Reboot, signal: AbortSignal): Promise<void> {
+export async function rebootHost(
+  session: HostSession,
+  reboot: Reboot,
+  { signal, locks }: Pick<RunContext, 'signal' | 'locks'>,
+): Promise<void> {
   const before = await identity(session);
-  await session.batch([{ script: rebootScript, mustSucceed: true }], { deadlineMs: 30_000 });
-  const deadline = Date.now() + scaled(reboot.deadlineMs);
+  await locks.act(session, rebootScript, 30_000);
+  const deadline = awakeMs() + scaled(reboot.deadlineMs);
   let why = '';
   for (;;) {
     await pause(pollEveryMs, signal);
@@ -39,7 +45,7 @@ export async function rebootHost(session: HostSession, reboot: Reboot, signal: A
     });
     if (now !== undefined && now !== before) break;
     if (now === undefined) await session.disconnect();
-    if (Date.now() > deadline) {
+    if (awakeMs() > deadline) {
       throw new FleetError({
         code: 'REBOOT_TIMED_OUT',
         message: `the host did not come back within ${Math.round(scaled(reboot.deadlineMs) / 1000)} s of its reboot: ${why}`,

@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { awakeMs } from '../../core/awake-clock.ts';
 import { FleetError } from '../../core/errors.ts';
+import type { ShellScript } from '../../core/shell.ts';
 import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
 import type { Wait } from '../action.ts';
 import type { Fact } from '../fact.ts';
@@ -8,16 +10,19 @@ import { isUnreachable } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 
 const defaultEveryMs = 500;
-const retryDeadlineMs = 60_000;
 const probeEveryMs = 200;
 /** The longest time that a wait polls only its `glance`, without querying its main fact. */
 const maxProbingMs = 3000;
 /** How long a host may be unreachable: longer than a network glitch or a quick reboot, and far shorter than most deadlines. */
 const maxUnreachableMs = 120_000;
 
+/** Runs the `retry` or the `undo` of a wait, which change the host like any action. */
+export type ActInWait = (script: ShellScript) => Promise<unknown>;
+
 /**
  * Polls a fact until its condition is met, and returns the last result. An unreachable host is retried for two minutes, because it may be
  * rebooting.
+ * @param act absent for a wait that only observes
  * @throws FleetError WAIT_TIMED_OUT or WAIT_HOPELESS, with the last reason and the evidence from the host; the connection error if the
  * host stays unreachable; INTERRUPTED as soon as the signal fires
  */
@@ -26,13 +31,13 @@ export async function waitUntilHolds(
   session: HostSession,
   signal: AbortSignal,
   onReason: (reason: string) => void,
+  act?: ActInWait,
 ): Promise<Known | undefined> {
   try {
-    return await pollUntilHolds(wait, session, signal, onReason);
+    return await pollUntilHolds(wait, session, signal, onReason, act);
   } catch (error) {
     // The wait's own error is the more useful one.
-    if (wait.undo !== undefined)
-      await session.batch([{ script: wait.undo }], { deadlineMs: retryDeadlineMs }).catch(() => {});
+    if (wait.undo !== undefined) await act?.(wait.undo).catch(() => {});
     throw error;
   }
 }
@@ -42,8 +47,9 @@ async function pollUntilHolds(
   session: HostSession,
   signal: AbortSignal,
   onReason: (reason: string) => void,
+  act: ActInWait | undefined,
 ): Promise<Known | undefined> {
-  const startedAt = Date.now();
+  const startedAt = awakeMs();
   let deadline = startedAt + scaled(wait.deadlineMs);
   let progress = 0;
   let lastReason: string | undefined;
@@ -56,15 +62,15 @@ async function pollUntilHolds(
       (await awaitProbe(wait.glance, session, signal, { startedAt, deadline }))
     )
       positiveProbes += 1;
-    const askedAt = Date.now();
+    const askedAt = awakeMs();
     const known = await poll(wait.fact, session);
     const verdict =
       known === undefined ? 'no answer' : 'error' in known ? known.error.message : wait.holds(known.value);
     if (verdict === true) return known;
     const lost = known !== undefined && 'error' in known && isUnreachable(known.error, session.host);
-    if (!lost) reachedAt = Date.now();
-    else if (wait.awaitsHost !== true && Date.now() - reachedAt >= scaled(maxUnreachableMs))
-      throw unreachableError(wait, session.host, known.error, Date.now() - reachedAt);
+    if (!lost) reachedAt = awakeMs();
+    else if (wait.awaitsHost !== true && awakeMs() - reachedAt >= scaled(maxUnreachableMs))
+      throw unreachableError(wait, session.host, known.error, awakeMs() - reachedAt);
     let hopeless: string | undefined;
     if (known !== undefined && 'value' in known) {
       first ??= known;
@@ -72,17 +78,17 @@ async function pollUntilHolds(
     }
     if (hopeless !== undefined) throw await giveUp(wait, session, 'WAIT_HOPELESS', hopeless);
     const reached = wait.progress?.() ?? 0;
-    if (reached > progress) [progress, deadline] = [reached, Date.now() + scaled(wait.deadlineMs)];
-    if (Date.now() >= deadline && wait.isOptional === true) return known;
-    if (Date.now() >= deadline) throw await giveUp(wait, session, 'WAIT_TIMED_OUT', verdict);
+    if (reached > progress) [progress, deadline] = [reached, awakeMs() + scaled(wait.deadlineMs)];
+    if (awakeMs() >= deadline && wait.isOptional === true) return known;
+    if (awakeMs() >= deadline) throw await giveUp(wait, session, 'WAIT_TIMED_OUT', verdict);
     if (verdict !== lastReason) onReason(verdict);
     lastReason = verdict;
     const again = known !== undefined && 'value' in known ? wait.retry?.(known.value) : undefined;
-    if (again !== undefined) await session.batch([{ script: again }], { deadlineMs: retryDeadlineMs });
+    if (again !== undefined) await act?.(again);
     // After the first positive probe the condition is usually met a moment later, so poll again at once.
     if (positiveProbes === 1 && wait.everyMs === undefined && !signal.aborted) continue;
-    const everyMs = wait.everyMs ?? pauseAfter(Date.now() - askedAt, askedAt - startedAt, wait.glance);
-    await pause(Math.min(everyMs, Math.max(0, deadline - Date.now())), signal);
+    const everyMs = wait.everyMs ?? pauseAfter(awakeMs() - askedAt, askedAt - startedAt, wait.glance);
+    await pause(Math.min(everyMs, Math.max(0, deadline - awakeMs())), signal);
   }
 }
 
@@ -112,12 +118,12 @@ async function awaitProbe(
   signal: AbortSignal,
   { startedAt, deadline }: { readonly startedAt: number; readonly deadline: number },
 ): Promise<boolean> {
-  const end = Math.min(deadline, Date.now() + maxProbingMs);
+  const end = Math.min(deadline, awakeMs() + maxProbingMs);
   for (;;) {
     const known = await poll(glance, session);
     const isTooEarly = known !== undefined && 'value' in known && known.value === false;
-    if (!isTooEarly || Date.now() >= end) return !isTooEarly;
-    await pause(probePause(Date.now() - startedAt), signal);
+    if (!isTooEarly || awakeMs() >= end) return !isTooEarly;
+    await pause(probePause(awakeMs() - startedAt), signal);
   }
 }
 

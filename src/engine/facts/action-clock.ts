@@ -49,6 +49,12 @@ export class ActionClock {
     this.#lastBarrier = this.#now;
   }
 
+  /** Outdates all facts of all hosts: somebody else may have acted. */
+  outdateAll(): void {
+    this.acted([]);
+    this.barrier();
+  }
+
   /** Whether no action has ended since the last barrier. Then the same facts are current for the tasks of all hosts. */
   get isAtBarrier(): boolean {
     return this.#lastBarrier === this.#now;

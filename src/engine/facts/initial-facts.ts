@@ -1,14 +1,13 @@
-import { raw } from '../../core/shell.ts';
-import { waitUntil } from '../action.ts';
-import { jobsDirectory } from '../actions/action-script.ts';
-import { waitUntilHolds } from '../actions/wait.ts';
 import type { Fact } from '../fact.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Sessions } from '../hosts/sessions.ts';
+import { type LockState, lockState } from '../locks/lock-state.ts';
+import { hasOldWork } from '../locks/old-work.ts';
 import type { RunContext } from '../run-context.ts';
 import type { RunOptions } from '../run-options.ts';
 import { worksOnItsHosts } from '../tasks/entries.ts';
+import { valueIn } from './fact-store.ts';
 import { lookAhead } from './look-ahead.ts';
 
 /** A run uses the facts of the plan before it only if they are newer than this. */
@@ -23,6 +22,8 @@ type InitialFactsOptions = Pick<
 export class InitialFacts {
   /** When the facts were last gathered, in ms since the epoch. */
   askedAt = 0;
+  /** The lock of each host when it was first observed: for an approved plan, before that plan. */
+  readonly firstLocks = new Map<HostSession, LockState>();
   /** The clock tick at that time: after any action the facts must be gathered again. */
   #tick: number | undefined;
   /** Hosts that are known not to be the control node. */
@@ -30,11 +31,15 @@ export class InitialFacts {
   /** Hosts without a connection, and why. */
   readonly #unreached = new Map<string, unknown>();
   readonly #queried = new Set<HostSession>();
+  readonly #lockState: Fact<LockState>;
 
   constructor(
     private readonly sessions: Sessions,
     private readonly what: InitialFactsOptions,
-  ) {}
+    runId: string,
+  ) {
+    this.#lockState = lockState(runId);
+  }
 
   /** True if unknown, such as for a host that was not reached yet. */
   isControlNode(host: string): boolean {
@@ -54,7 +59,7 @@ export class InitialFacts {
       await this.#gather(context);
       if (context.signal.aborted) return;
     }
-    if (context.mode === 'apply') await this.#awaitOldJobs(context);
+    if (context.mode === 'apply') await this.#takeOverOldWork(context);
   }
 
   async #gather(context: RunContext): Promise<void> {
@@ -80,7 +85,7 @@ export class InitialFacts {
     ): Promise<void> => {
       // A plan runs this query too, because an apply right after it reuses the results. It goes first: if no job is running by then, all
       // later results show a finished state.
-      const all = this.#queried.has(session) ? facts : [unfinishedJobs, ...recordsOf(session), ...facts];
+      const all = this.#queried.has(session) ? facts : [this.#lockState, ...recordsOf(session), ...facts];
       this.#queried.add(session);
       queries += all.length;
       await (connecting.get(session.host) ?? session.connect()).catch((error) => {
@@ -108,6 +113,10 @@ export class InitialFacts {
     // After Ctrl-C slow queries are abandoned, because nothing is changing the hosts yet.
     await Promise.race([Promise.all(answers), aborted(context.signal)]);
     if (context.signal.aborted) return;
+    for (const session of this.#queried) {
+      const state = valueIn<LockState>(session.facts.last(this.#lockState.key));
+      if (state !== undefined && !this.firstLocks.has(session)) this.firstLocks.set(session, state);
+    }
     this.#tick = context.clock.now;
     this.askedAt = Date.now();
     context.emit({
@@ -147,29 +156,18 @@ export class InitialFacts {
     );
   }
 
-  async #awaitOldJobs(context: RunContext): Promise<void> {
+  async #takeOverOldWork(context: RunContext): Promise<void> {
+    const busy = [...this.#queried].filter((session) => {
+      const state = valueIn<LockState>(session.facts.last(this.#lockState.key));
+      return state !== undefined && hasOldWork(state);
+    });
+    // If a lock is taken, the run that the work belongs to is still alive.
     await Promise.all(
-      [...this.#queried].map(async (session) => {
-        const known = session.facts.last(unfinishedJobs.key);
-        if (known === undefined || 'error' in known || known.value === 0) return;
-        // If the lock is taken, the run that the job belongs to is still alive.
-        try {
-          await context.beforeChange(session);
-        } catch (thrown) {
-          this.#fail(context, session.host, thrown);
-          return;
-        }
-        context.emit({
-          kind: 'warning',
-          code: 'UNFINISHED_JOB',
-          message: 'an earlier run was interrupted in the middle of a job; waiting for the job to end',
-          host: session.host,
-        });
-        await waitUntilHolds(waitForUnfinishedJobs, session, context.signal, () => {});
-        await session.batch([{ script: removeFinishedJobs }], { deadlineMs: 10_000 });
-        context.clock.acted([session.host]);
-      }),
+      busy.map((session) =>
+        context.locks.acquire(session).catch((thrown) => this.#fail(context, session.host, thrown)),
+      ),
     );
+    if (busy.length > 0) context.clock.outdateAll();
   }
 }
 
@@ -179,26 +177,3 @@ function aborted(signal: AbortSignal): Promise<void> {
     else signal.addEventListener('abort', () => resolve(), { once: true });
   });
 }
-
-/** How many jobs of interrupted runs are still running. */
-const unfinishedJobs: Fact<number> = {
-  key: 'fleet:jobs',
-  sh: raw(
-    `n=0; for pid in ${jobsDirectory}/*/pid; do [ -s "$pid" ] && [ ! -f "\${pid%/pid}/code" ] && kill -0 "$(cat "$pid")" 2>/dev/null && n=$((n + 1)); done; echo "$n"`,
-  ),
-  parse: ({ stdout }) => Number(stdout.trim()),
-  volatile: true,
-};
-
-/** Removes the files of finished jobs of interrupted runs, because their scripts may contain secrets. */
-const removeFinishedJobs = raw(
-  `for pid in ${jobsDirectory}/*/pid; do [ -e "$pid" ] || continue; kill -0 "$(cat "$pid")" 2>/dev/null && [ ! -f "\${pid%/pid}/code" ] || rm -rf "\${pid%/pid}"; done`,
-);
-
-/** In the middle of an installation a host would report an inconsistent state. */
-const waitForUnfinishedJobs = waitUntil({
-  what: 'the job of an earlier, interrupted run to end',
-  fact: unfinishedJobs,
-  holds: (count) => count === 0 || `${count} still running in ${jobsDirectory}`,
-  deadlineMs: 900_000,
-});

@@ -184,6 +184,17 @@ export class HostSession {
     }
   }
 
+  /** A batch of one script. */
+  async runScript(script: ShellScript, deadlineMs: number): Promise<Answer> {
+    const [answer] = await this.batch([{ script }], { deadlineMs });
+    return answer ?? { stdout: '', stderr: 'no response from the host', code: 1 };
+  }
+
+  /** Whether a batch would have to wait for another. */
+  get isBusy(): boolean {
+    return this.#runningBatches > 0;
+  }
+
   /**
    * Closes the idle shells that `become_user` opened on this host for other users than root. Actions may change these accounts: a
    * shell would keep its old groups, and usermod and userdel refuse a user who has a process.
@@ -200,7 +211,7 @@ export class HostSession {
 
   async #closeUnprivilegedShell(): Promise<void> {
     const shell = this.#shell;
-    if (shell === undefined || this.#runningBatches > 0 || this.keepsShell) return;
+    if (shell === undefined || this.isBusy || this.keepsShell) return;
     this.#shell = undefined;
     await (await shell).close();
   }

@@ -1,5 +1,6 @@
 import type { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
+import type { Answer } from '../../ssh/connection.ts';
 import type { Remove, Run, Write } from '../action.ts';
 import { scriptOf } from '../actions/action-script.ts';
 import { commandFailed } from '../actions/action-text.ts';
@@ -7,6 +8,7 @@ import { storeWaitResult, waitUntilHolds } from '../actions/wait.ts';
 import type { Fact } from '../fact.ts';
 import { valueIn } from '../facts/fact-store.ts';
 import { asHostError, isUnreachable } from '../hosts/host-error.ts';
+import type { HostSession } from '../hosts/host-session.ts';
 import type { Play } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
 import type { Notice } from '../step.ts';
@@ -61,9 +63,7 @@ export class BetweenWaves implements RolloutRun {
     const session = this.context.sessionOf(host, asRoot);
     try {
       await this.context.beforeChange(session);
-      if (actions.length === 0) return undefined;
-      const items = actions.map((action) => ({ script: scriptOf(action, {}, '') }));
-      const answers = await session.batch(items, { deadlineMs: actionDeadlineMs * actions.length });
+      const answers = await this.#send(session, actions);
       return actions.flatMap((action, index) => {
         const answer = answers[index];
         return answer === undefined || answer.code === 0 ? [] : commandFailed(action, answer);
@@ -73,6 +73,22 @@ export class BetweenWaves implements RolloutRun {
     } finally {
       this.context.clock.acted([host]);
     }
+  }
+
+  /** After a refusal by the fence all actions are sent again, in their order. */
+  async #send(
+    session: HostSession,
+    actions: readonly (Run | Write | Remove)[],
+  ): Promise<readonly (Answer | undefined)[]> {
+    if (actions.length === 0) return [];
+    const { locks } = this.context;
+    const fence = await locks.fenceOn(session);
+    const items = actions.map((action) => ({
+      script: fence.around(scriptOf(action, {}, ''), { deadlineMs: actionDeadlineMs }),
+    }));
+    const answers = await session.batch(items, { deadlineMs: actionDeadlineMs * actions.length });
+    const isRefused = answers.some((answer) => answer !== undefined && locks.wasRefused(session, answer));
+    return isRefused ? this.#send(session, actions) : answers;
   }
 
   async wait({ host, wait, askedOn }: WaveGate, onClosed?: () => void): Promise<void> {

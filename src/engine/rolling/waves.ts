@@ -146,7 +146,7 @@ export interface RolloutRun {
   ask<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
   /** The same, ignoring the cache. */
   askAgain<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
-  /** Locks a host, and acts on it as root. @returns the first error, including LOCKED */
+  /** Locks a host, and acts on it as root. The actions must be idempotent. @returns the first error, including LOCKED */
   perform(host: string, actions: readonly (Run | Write | Remove)[]): Promise<FleetError | undefined>;
   /** @throws FleetError why the gate has not opened */
   wait(gate: WaveGate): Promise<void>;

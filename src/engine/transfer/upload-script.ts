@@ -29,14 +29,21 @@ function stagedPrefix(path: string): string {
  * there already.
  * @param fill adds the missing bytes to `$part`, which has `$have` of `$want` bytes. It may use stdin and stdout. If it fails, the script
  * ends with its exit status
+ * @param mayLand exits if the file must not replace its destination any more. `$part` is kept then
  */
-export function receiveScript(upload: Upload, file: LocalFile, fill: ShellScript): ShellScript {
+export function receiveScript(
+  upload: Upload,
+  file: LocalFile,
+  fill: ShellScript,
+  mayLand: ShellScript,
+): ShellScript {
   return lines(
     sh`fill() {
 ${fill}
 }`,
     readyPart(upload, file),
     file.size < summedAlongFromBytes ? filledThenSummed : filledAndSummed,
+    mayLand,
     landPart(upload, file),
   );
 }

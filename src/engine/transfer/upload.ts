@@ -2,11 +2,12 @@ import { open } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { deferred } from '../../core/deferred.ts';
 import { FleetError } from '../../core/errors.ts';
-import { lines, sh } from '../../core/shell.ts';
+import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { Upload, UploadPace } from '../action.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import { resumed } from '../hosts/resume.ts';
+import type { Fence, SendFenced } from '../locks/fence.ts';
 import { fetchScript, noToolExit } from './file-server-script.ts';
 import { type LocalFile, readSize } from './local-file.ts';
 import { type Fetched, isSpread, type Offer, spreadFile } from './spread.ts';
@@ -71,6 +72,7 @@ interface Sending {
   /** Excludes the transfer time, which is added by file size. */
   readonly deadlineMs: number;
   readonly onProgress: (arrivedBytes: number) => void;
+  readonly fenced: SendFenced;
 }
 
 /**
@@ -84,8 +86,10 @@ export async function uploadFile(
   file: LocalFile,
   deadlineMs: number,
   onProgress: (arrivedBytes: number) => void,
+  fenced: SendFenced,
 ): Promise<void> {
   const sending: Sending = {
+    fenced,
     session,
     upload,
     file,
@@ -120,20 +124,27 @@ export function throttledProgress(
   };
 }
 
+/** The lock is checked again at the end of the transfer. A stalled transfer is ended, because it would go on writing to the file. */
+function fencedReceive({ session, upload, file }: Sending, fence: Fence, fill: ShellScript): ShellScript {
+  return fence.around(receiveScript(upload, file, fill, fence.check), {
+    restartsAs: `${session.host} ${upload.path}`,
+  });
+}
+
 /** Lets the host fetch the whole file from another one. If that is interrupted, the rest is sent directly. */
-async function fetchFromHost(
-  { session, upload, file, deadlineMs, onProgress }: Sending,
-  { address, port, secret }: Offer,
-): Promise<Fetched> {
+async function fetchFromHost(sending: Sending, { address, port, secret }: Offer): Promise<Fetched> {
+  const { session, file, deadlineMs, onProgress, fenced } = sending;
   const fetch = lines(sh`: > "$part"`, fetchScript(address, port, secret));
   try {
-    const answer = await session.runBeside(receiveScript(upload, file, fetch), {
-      deadlineMs: deadlineMs + file.size / slowestBytesPerMs,
-      onStdout: (chunk) => {
-        const at = /at (\d+)\n/.exec(chunk.toString('latin1'))?.[1];
-        if (at !== undefined) onProgress(Number(at));
-      },
-    });
+    const answer = await fenced((fence) =>
+      session.runBeside(fencedReceive(sending, fence, fetch), {
+        deadlineMs: deadlineMs + file.size / slowestBytesPerMs,
+        onStdout: (chunk) => {
+          const at = /at (\d+)\n/.exec(chunk.toString('latin1'))?.[1];
+          if (at !== undefined) onProgress(Number(at));
+        },
+      }),
+    );
     if (answer.code === 0) onProgress(file.size);
     return answer.code === 0 ? 'fetched' : answer.code === noToolExit ? 'unable' : 'failed';
   } catch (thrown) {
@@ -147,9 +158,11 @@ async function sendWithResume(sending: Sending): Promise<void> {
   let begun = 0;
   let isSecond = false;
   const attempt = async (): Promise<void> => {
-    const answer = await send(sending, (have) => {
-      begun = have;
-    });
+    const answer = await sending.fenced((fence) =>
+      send(sending, fence, (have) => {
+        begun = have;
+      }),
+    );
     if (answer.code === 0) return;
     if (answer.code !== exits.damaged || begun === 0 || isSecond) throw uploadFailed(sending, answer);
     // The partial file may be corrupt, if the script of a lost connection was still writing to it: retry once from the start.
@@ -159,10 +172,8 @@ async function sendWithResume(sending: Sending): Promise<void> {
   await resumed(sending.session, attempt, () => begun);
 }
 
-async function send(
-  { session, upload, file, deadlineMs, onProgress }: Sending,
-  onBegin: (have: number) => void,
-): Promise<Answer> {
+async function send(sending: Sending, fence: Fence, onBegin: (have: number) => void): Promise<Answer> {
+  const { session, upload, file, deadlineMs, onProgress } = sending;
   const { promise: resumeOffset, resolve: begin } = deferred<number | undefined>();
   let stdout = '';
   const onStdout = (chunk: Buffer): void => {
@@ -174,7 +185,7 @@ async function send(
   };
   try {
     const answer = await session.runBeside(
-      receiveScript(upload, file, sh`cat >> "$part" || { rm -f -- "$part"; exit 1; }`),
+      fencedReceive(sending, fence, sh`cat >> "$part" || { rm -f -- "$part"; exit 1; }`),
       {
         stdin: Readable.from(chunksOf(file, resumeOffset, upload.pace, onProgress), { objectMode: false }),
         deadlineMs: deadlineMs + file.size / slowest(upload.pace),

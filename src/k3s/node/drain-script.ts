@@ -60,7 +60,8 @@ const longhornAdvice =
   'Longhorn blocks the drain while this node has the last healthy replica of a volume, or an attached volume. Wait for rebuilds, give such volumes a second replica, or set node-drain-policy in Longhorn to block-for-eviction-if-contains-last-replica.';
 
 /**
- * Cordons the node and evicts its pods. After a failure the node is uncordoned, and the last line of stderr has the fix.
+ * Cordons the node and evicts its pods. After a failure the node is uncordoned, and the last line of stderr has the fix. kubectl's
+ * own timeout covers only the evictions, and the run that would end a hanging request may have been killed.
  * @param purpose what the node is drained for: a k3s version, `reboot` or `removal`
  */
 export function drainScript(
@@ -77,7 +78,7 @@ export function drainScript(
   ];
   return sh`node=${name}
 ${cordons ? sh`${cordonScript(name)} || exit 1` : sh`:`}
-if said=$(${kubectl} drain "$node" ${flags} 2>&1); then
+if said=$(timeout ${scaled(settings.drainTimeoutS + 20)} env ${kubectl} drain "$node" ${flags} 2>&1); then
   ${kubectl} annotate node "$node" --overwrite ${`${drainAnnotation}=${purpose}`} > /dev/null
   exit
 fi
@@ -108,6 +109,7 @@ export function drainAction(
     what: `drain ${node.name}`,
     danger: 'interrupts',
     host: server,
+    restartable: true,
     deadlineMs: (view.settings.drainTimeoutS + 60) * 1000,
     script: drainScript(view, node.name, purpose, ownsCordon(node)),
   };

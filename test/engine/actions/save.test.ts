@@ -17,7 +17,7 @@ import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
 import { saveFile } from '../../../src/engine/actions/save.ts';
-import { machine } from '../../../src/engine/hosts/lock.ts';
+import { machine } from '../../../src/engine/locks/owner.ts';
 
 let home = '';
 const at = (...parts: string[]): string => join(home, ...parts);

@@ -9,6 +9,12 @@ import type { RolloutWave } from '../../../src/engine/rolling/waves.ts';
 import type { RunContext } from '../../../src/engine/run-context.ts';
 import { answering, fact } from '../answering-host.ts';
 
+// These tests set the time, which must not look like a suspension.
+vi.mock(import('../../../src/core/awake-clock.ts'), async (real) => ({
+  ...(await real()),
+  awakeMs: () => Date.now(),
+}));
+
 const state = fact<string>('state');
 const mayHold = fact<boolean>('may-hold');
 const isReady = {
@@ -22,7 +28,13 @@ async function waited(host: ReturnType<typeof answering>, more: object = {}): Pr
   const reasons: string[] = [];
   const { signal } = new AbortController();
   const wait = waitUntil({ ...isReady, everyMs: 1, ...more });
-  const known = await waitUntilHolds(wait, host.session, signal, (why) => reasons.push(why));
+  const known = await waitUntilHolds(
+    wait,
+    host.session,
+    signal,
+    (why) => reasons.push(why),
+    (script) => host.session.batch([{ script }], { deadlineMs: 1000 }),
+  );
   storeWaitResult(wait, known, host.session);
   return reasons;
 }

@@ -16,6 +16,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import type { ShellScript } from '../../../src/core/shell.ts';
 import { ActionClock } from '../../../src/engine/facts/action-clock.ts';
 import { HostSession } from '../../../src/engine/hosts/host-session.ts';
+import { noFence } from '../../../src/engine/locks/fence.ts';
 import { uploadFile } from '../../../src/engine/transfer/upload.ts';
 import type { RunOptions } from '../../../src/ssh/connection.ts';
 import { LocalConnection } from '../../../src/ssh/local-connection.ts';
@@ -130,6 +131,7 @@ async function sentToThoseAt(
         { path: source, sha256: createHash('sha256').update(content).digest('hex'), size },
         60_000,
         () => {},
+        (send) => send(noFence),
       );
       expect(readFileSync(path).equals(content), connection.host).toBe(true);
       expect(readdirSync(place)).toEqual(['own.tar']);

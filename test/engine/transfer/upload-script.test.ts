@@ -54,7 +54,10 @@ describe.each(shells.map((words) => [words.join(' '), words] as const))('in %s',
     const file = { path: '/own.tar', sha256: sum(content), size: content.length };
     const part = stagedBeside(path, file.sha256);
     if (given.arrived !== undefined) writeFileSync(part, given.arrived);
-    const script = lines(given.prelude ?? sh``, receiveScript(upload, file, given.fill ?? takesIn)).text;
+    const script = lines(
+      given.prelude ?? sh``,
+      receiveScript(upload, file, given.fill ?? takesIn, sh`:`),
+    ).text;
     const [program = 'sh', ...options] = shell;
     const child = spawn(program, [...options, '-c', script], { stdio: 'pipe' });
     let said = '';

@@ -16,7 +16,7 @@ test.each([
     'sh',
     [
       '-c',
-      `kubectl() { [ "$1" != drain ] || { echo "$REFUSAL"; return 1; }; }\n${script.replaceAll(kubectl.text, 'kubectl')}`,
+      `timeout() { shift 2; "$@"; }; kubectl() { [ "$1" != drain ] || { echo "$REFUSAL"; return 1; }; }\n${script.replaceAll(kubectl.text, 'kubectl')}`,
     ],
     { encoding: 'utf8', env: { PATH: process.env.PATH, REFUSAL: refusal } },
   );

@@ -3,9 +3,11 @@ import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
 import { jobsDirectory } from '../../../engine/actions/action-script.ts';
 import type { ControlFact, Fact } from '../../../engine/fact.ts';
-import { lockDirectory, machine, staleAfterSeconds } from '../../../engine/hosts/lock.ts';
+import { readLock } from '../../../engine/locks/lock-state.ts';
+import { isOfThisProcess, machine } from '../../../engine/locks/owner.ts';
 
 export interface Leftovers {
+  /** Of another process. */
   readonly lock:
     | {
         /** The process and machine of the run. */
@@ -43,12 +45,7 @@ export function leftovers(dataFolder: string, systemdFolder: string): Fact<Lefto
   ];
   return {
     key: `fleet:leftovers:${dataFolder}:${systemdFolder}`,
-    sh: sh`lock=${lockDirectory}
-if [ -d "$lock" ]; then
-  beat=$(cat "$lock/beat" 2> /dev/null); beat=\${beat:-$(stat -c %Y "$lock" 2> /dev/null || date +%s)}
-  if [ $(($(date +%s) - beat)) -gt ${staleAfterSeconds} ]; then echo stale; else echo fresh; fi
-  echo "owner $(cat "$lock/owner" 2> /dev/null)"
-fi
+    sh: sh`${readLock}
 for job in ${jobsDirectory}/*/; do
   [ -d "$job" ] || continue
   if [ ! -s "\${job}pid" ] || [ -f "\${job}code" ] || ! kill -0 "$(cat "\${job}pid")" 2> /dev/null; then echo "job \${job%/}"; fi
@@ -61,7 +58,10 @@ true`,
     parse: ({ stdout }) => {
       const [owner] = linesOf(stdout, 'owner');
       return {
-        lock: owner === undefined ? undefined : { owner, isStale: /^stale$/m.test(stdout) },
+        lock:
+          owner === undefined || isOfThisProcess(owner)
+            ? undefined
+            : { owner, isStale: /^stale$/m.test(stdout) },
         jobs: linesOf(stdout, 'job'),
         files: linesOf(stdout, 'file'),
         parts: linesOf(stdout, 'part'),

@@ -63,7 +63,7 @@ describe.runIf(isIsolated)('the lock of a host', () => {
       message: expect.stringContaining(`run ${first.run.id}`),
       fix: expect.stringContaining('90 s'),
     });
-    expect(onHost(where, 'ls /run/fleet 2>/dev/null'), 'nothing is left').toBe('');
+    expect(onHost(where, 'ls /run/fleet')).toBe('last-owner\n');
     expect((await applied(other, writes)).result.status).toBe('changed');
   });
 
@@ -125,7 +125,7 @@ describe.runIf(isIsolated)('the lock of a host', () => {
   it('is shared by hosts of one run that name the same machine', async () => {
     const where = await here();
     expect((await applied(where, writes, { hosts: ['a', 'b', 'c'] })).result.status).toBe('changed');
-    expect(onHost(where, 'ls /run/fleet 2>/dev/null')).toBe('');
+    expect(onHost(where, 'ls /run/fleet')).toBe('last-owner\n');
   });
 
   it('shows its holder without control characters', async () => {

@@ -1,0 +1,61 @@
+import { createHash } from 'node:crypto';
+import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import type { Answer } from '../../ssh/connection.ts';
+import { leaseFile, lockDirectory, runsDirectory, runtimeDirectory } from './lock-files.ts';
+import { runIdOf } from './owner.ts';
+import { endOverdueScript, registerScript } from './running-work.ts';
+
+/** What the next run does with an action that is still running. */
+export type Handover =
+  /** Waits for it until this deadline, counted from the action's start, and then ends it. */
+  | { readonly deadlineMs: number }
+  /** Ends it at once. So does the same run, when it sends an action with this name again after a lost connection. */
+  | { readonly restartsAs: string };
+
+/**
+ * Makes a host refuse the actions of a run that does not hold its lock.
+ * @see https://martin.kleppmann.com/2016/02/08/how-to-do-distributed-locking.html
+ */
+export interface Fence {
+  /** Exits unless the run holds the lock, and has renewed it lately. It starts no process. */
+  readonly check: ShellScript;
+  /** An action behind the check, which the next run can find while it runs. */
+  around(action: ShellScript, handover: Handover): ShellScript;
+}
+
+/** Sends a script behind the fence of its host, and sends it again if the host has refused a run that still holds its locks. */
+export type SendFenced = (send: (fence: Fence) => Promise<Answer>) => Promise<Answer>;
+
+/** For a host that the run has not locked. */
+export const noFence: Fence = { check: raw(':'), around: (action) => action };
+
+/** EX_NOPERM in sysexits.h. Any command may exit with it, so the last line of stderr counts too. */
+const refusedExit = 77;
+const refusedLine = 'fleet-lock-not-held';
+
+export function isRefusal({ code, stderr }: Answer): boolean {
+  return code === refusedExit && stderr.endsWith(`${refusedLine}\n`);
+}
+
+export function fenceOf(owner: string): Fence {
+  const runId = runIdOf(owner);
+  const check = sh`{ read -r fleet_owner < ${lockDirectory}/owner && [ "$fleet_owner" = ${owner} ] &&
+  read -r fleet_until < ${leaseFile(runId)} && IFS='. ' read -r fleet_s fleet_cs _ < /proc/uptime &&
+  [ "$fleet_s$fleet_cs" -lt "$fleet_until" ]; } 2>/dev/null ||
+{ [ -d ${runtimeDirectory} ] && [ ! -x ${runtimeDirectory} ]; } || { echo ${refusedLine} >&2; exit ${refusedExit}; }`;
+  const fileOf = (name: string | ShellScript): ShellScript =>
+    sh`${`${runsDirectory}/${runId}`}.${name}.action`;
+  // Registered before the check: a run that takes the lock in between either finds the action, or has it refused.
+  const around: Fence['around'] = (action, handover) => {
+    if ('deadlineMs' in handover)
+      return lines(
+        registerScript(fileOf(raw('$$')), Math.ceil(scaled(handover.deadlineMs) / 1000)),
+        check,
+        action,
+      );
+    const file = fileOf(createHash('sha256').update(handover.restartsAs).digest('hex').slice(0, 16));
+    return lines(sh`[ ! -e ${file} ] || ${endOverdueScript(file)}`, registerScript(file, 0), check, action);
+  };
+  return { check, around };
+}

@@ -1,0 +1,45 @@
+import { waitUntil } from '../action.ts';
+import { type ActInWait, waitUntilHolds } from '../actions/wait.ts';
+import type { HostSession } from '../hosts/host-session.ts';
+import type { RunContext } from '../run-context.ts';
+import { type LockState, lockState } from './lock-state.ts';
+import { endOthersScript, removeFinishedJobs } from './running-work.ts';
+
+/** Whether a host must be taken over before its facts can be trusted. The actions of a live run come and go. */
+export function hasOldWork({ holder, jobs, actions }: LockState): boolean {
+  return jobs.length > 0 || (actions.length > 0 && holder?.isAbandoned !== false);
+}
+
+/**
+ * Ends the drains and uploads that earlier runs have left running on a locked host, and waits for their other work: in the middle of an
+ * installation a host would report an inconsistent state.
+ */
+export async function takeOverWork(
+  session: HostSession,
+  found: LockState,
+  { runId, emit, signal }: Pick<RunContext, 'runId' | 'emit' | 'signal'>,
+  act: ActInWait,
+): Promise<void> {
+  emit({
+    kind: 'warning',
+    code: 'UNFINISHED_JOB',
+    message: `an earlier run was interrupted, and its work is still running (${processesOf(found)}); fleet ends a drain or an upload, and waits for anything else`,
+    host: session.host,
+  });
+  const endOverdue = endOthersScript(runId);
+  await act(endOverdue);
+  const wait = waitUntil({
+    what: 'the job of an earlier, interrupted run to end',
+    fact: lockState(runId),
+    holds: (state) =>
+      state.jobs.length + state.actions.length === 0 || `still running: ${processesOf(state)}`,
+    retry: ({ actions }) => (actions.length === 0 ? undefined : endOverdue),
+    deadlineMs: 900_000,
+  });
+  await waitUntilHolds(wait, session, signal, () => {}, act);
+  await act(removeFinishedJobs);
+}
+
+function processesOf({ jobs, actions }: LockState): string {
+  return `process ${[...jobs, ...actions].join(', ')}`;
+}

@@ -1,0 +1,84 @@
+import { setMaxListeners } from 'node:events';
+import { asFleetErrors, type FleetError } from '../core/errors.ts';
+import { interrupted } from './actions/wait.ts';
+import type { HostSession } from './hosts/host-session.ts';
+import type { Sessions } from './hosts/sessions.ts';
+import { Locks, type LocksOptions } from './locks/locks.ts';
+import { asRoot } from './rolling/between-waves.ts';
+import type { RolloutRun } from './rolling/waves.ts';
+import type { RunOptions } from './run-options.ts';
+import type { RunResult } from './run-result.ts';
+
+interface RunParts extends Pick<LocksOptions, 'runId' | 'emit' | 'observed'> {
+  readonly sessions: Sessions;
+  /** The hosts, for the recorder. */
+  readonly recording: () => RolloutRun;
+}
+
+/**
+ * Whether one plan or apply may change hosts: it needs their locks, and the consent of its recorder. Without either it stops as after
+ * Ctrl-C, so that no `rescue`, `always`, handler or `ignore_errors` acts any more.
+ */
+export class RunAuthority {
+  readonly locks: Locks;
+  /** Fires for Ctrl-C, and when the authority is revoked. */
+  readonly signal: AbortSignal;
+  readonly #revocation = new AbortController();
+  #recording: RolloutRun | undefined;
+  #begun: Promise<void> | undefined;
+
+  constructor(
+    private readonly options: Pick<RunOptions, 'signal' | 'leaders' | 'recorder'>,
+    private readonly parts: RunParts,
+  ) {
+    const { leaders } = options;
+    const { runId, emit, observed, sessions } = parts;
+    this.signal = AbortSignal.any([options.signal, this.#revocation.signal]);
+    // Every active host adds a listener; Node warns above ten.
+    setMaxListeners(0, this.signal);
+    this.locks = new Locks({
+      runId,
+      emit,
+      observed,
+      signal: this.signal,
+      clock: sessions.clock,
+      leaders: leaders && (() => leaders.map((host) => sessions.of(host, asRoot))),
+      successor: async () => undefined,
+      onLost: (error) => this.#revocation.abort(error),
+    });
+  }
+
+  /** Why the run may change nothing more. */
+  get revoked(): FleetError | undefined {
+    return this.#revocation.signal.reason;
+  }
+
+  async observed(): Promise<void> {
+    if (!this.signal.aborted) await this.options.recorder?.observed(this.#hosts);
+  }
+
+  /** @throws FleetError LOCKED; INTERRUPTED if the authority is revoked */
+  async beforeChange(session: HostSession): Promise<void> {
+    await this.locks.acquire(session);
+    this.#begun ??= this.options.recorder
+      ?.begin(this.#hosts, this.parts.runId)
+      .catch((thrown) => this.#revocation.abort(asFleetErrors(thrown)[0]));
+    await this.#begun;
+    if (this.revoked !== undefined) throw interrupted();
+  }
+
+  /** Records the outcome, and releases the locks. */
+  async end(status: RunResult['status']): Promise<void> {
+    try {
+      if (this.#begun !== undefined && this.revoked === undefined)
+        await this.options.recorder?.end(this.#hosts, status);
+    } finally {
+      await this.locks.release();
+    }
+  }
+
+  get #hosts(): RolloutRun {
+    this.#recording ??= this.parts.recording();
+    return this.#recording;
+  }
+}
