@@ -82,7 +82,9 @@ export class WorkloadGate {
 
   static async open(run: RolloutRun, options: GateOptions): Promise<WorkloadGate> {
     const store = new RecordStore(run, options.servers);
-    return new WorkloadGate(run, options, store, await store.load());
+    const inherited = await store.load();
+    if (store.damage !== undefined) run.warn(store.damage.toFault());
+    return new WorkloadGate(run, options, store, inherited);
   }
 
   /** Whether there is a baseline, of this run or an earlier one. */
@@ -106,9 +108,9 @@ export class WorkloadGate {
     return this.#review(await this.#watch.recent());
   }
 
-  /** Warns that the next wave is not protected, unless it is: by a baseline that is open already. */
+  /** Warns that the next wave is not protected, unless it is: by the baseline of this run. */
   proceedUnchecked(reason: string): void {
-    if (this.#rollout !== undefined) return;
+    if (this.#baseline !== undefined) return;
     this.run.warn({
       code: 'WORKLOADS_UNCHECKED',
       message: `fleet proceeds without checking the workloads, because ${reason}`,
@@ -229,7 +231,7 @@ export class WorkloadGate {
   /** Drops the losses that are made good or accepted, and warns of the others. */
   #review(reading: WorkloadReading): WorkloadState | undefined {
     if ('unavailable' in reading) {
-      this.proceedUnchecked(unreadableText(reading));
+      if (!this.isOpen) this.proceedUnchecked(unreadableText(reading));
       return undefined;
     }
     const short = this.#shortfalls(this.#losses, reading);

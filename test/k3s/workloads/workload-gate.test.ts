@@ -294,6 +294,14 @@ describe('after a run that has left a workload unavailable', () => {
         await cluster.admits(restart('b')),
         await cluster.admits(upgrade('b'), { acceptsLosses: true }),
       ]).toEqual([true, true]);
+      expect(cluster.warnings).toContain('BASELINE_UNREADABLE');
     },
   );
+
+  it('does not keep a wave that cannot be checked from being named', async () => {
+    const cluster = new Cluster();
+    await expect(cluster.wave(await cluster.gate(), [upgrade('a')], harmed)).rejects.toThrow();
+    (await cluster.gate()).proceedUnchecked('the API does not answer');
+    expect(cluster.warnings).toContain('WORKLOADS_UNCHECKED');
+  });
 });
