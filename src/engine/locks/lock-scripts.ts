@@ -26,9 +26,13 @@ const exitNotHeld = sh`if [ -e "$lease" ]; then exit ${lockExits.notHeld}; else 
 
 const readUptime = sh`IFS='. ' read -r seconds hundredths _ < /proc/uptime; now=$((seconds * 100 + 1$hundredths - 100))`;
 
-/** A short lease is a heartbeat that is dated back: so every release of fleet honours it. Renamed, because readers take no flock. */
-function writeBeat({ leaseSeconds }: LeaseTerms): ShellScript {
-  return sh`echo $(($(date +%s) - ${staleAfterSeconds - leaseSeconds})) > "$lock/beat.$$" && mv -f "$lock/beat.$$" "$lock/beat"`;
+/**
+ * The lock expires a third of the lease after the run must stop acting, so an agent's does not outlast the servers'. For that the
+ * heartbeat is dated back, which every release of fleet honours. It is renamed, because readers take no flock.
+ */
+function writeBeat({ leaseSeconds }: LeaseTerms, validMs: number): ShellScript {
+  const ageSeconds = staleAfterSeconds - Math.round(validMs / 1000 + leaseSeconds / 3);
+  return sh`echo $(($(date +%s) - ${ageSeconds})) > "$lock/beat.$$" && mv -f "$lock/beat.$$" "$lock/beat"`;
 }
 
 function writeLease(validMs: number): ShellScript {
@@ -56,7 +60,7 @@ if [ "$held" != "$owner" ]; then
   printf '%s\\n' "$owner" > "$lock/owner" || { rm -rf "$lock"; exit 1; }
 fi
 ${readUptime}
-mkdir -p ${runsDirectory} && ${writeBeat(terms)} && ${writeLease(validMs)} || exit 1
+mkdir -p ${runsDirectory} && ${writeBeat(terms, validMs)} && ${writeLease(validMs)} || exit 1
 ${listWorkScript(runIdOf(terms.owner))}`;
 }
 
@@ -64,7 +68,7 @@ ${listWorkScript(runIdOf(terms.owner))}`;
 export function renewScript(terms: LeaseTerms, validMs: number, revives: boolean): ShellScript {
   return sh`${opening(terms.owner)}
 [ "$held" = "$owner" ] || ${exitNotHeld}
-${writeBeat(terms)} || exit 1
+${writeBeat(terms, validMs)} || exit 1
 ${readUptime}
 ${revives ? sh`mkdir -p ${runsDirectory}` : sh`read -r until < "$lease" && [ "$now" -lt "$until" ] || exit 0`}
 ${writeLease(validMs)}`;

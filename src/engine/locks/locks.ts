@@ -10,7 +10,7 @@ import type { RunContext } from '../run-context.ts';
 import { type Fence, fenceOf, type Handover, isRefusal, noFence } from './fence.ts';
 import { HostLock } from './host-lock.ts';
 import { Lease, type LeaseListener, type Stopwatch, startStopwatch, yieldTimeoutMs } from './lease.ts';
-import { leaseSeconds } from './lease-duration.ts';
+import { leaseSeconds, staleAfterSeconds } from './lease-duration.ts';
 import { isLocked, locked, lockLost, lockUnconfirmed, overtaken } from './lock-errors.ts';
 import type { LeaseTerms } from './lock-scripts.ts';
 import { type LockState, ownerBetween } from './lock-state.ts';
@@ -53,6 +53,7 @@ export class Locks {
   #leadersTaken: Promise<void> | undefined;
   #released: Promise<void> | undefined;
   #hasActed = false;
+  readonly #sinceStart = startStopwatch();
 
   constructor(private readonly options: LocksOptions) {
     this.#terms = { owner: ownerOf(options.runId), leaseSeconds: leaseSeconds() };
@@ -178,6 +179,8 @@ export class Locks {
       await this.#releaseAll();
       throw refused.signal.reason;
     }
+    // The run may have slept before it had a heartbeat.
+    if (this.#sinceStart() > staleAfterSeconds * 1000) this.#outdateFacts();
     const held = taken.filter((one) => one !== undefined);
     for (const { lock, since } of held) this.#lease.add(lock, since);
     await Promise.all(held.map((one) => kept(this.#acquired, one.lock.session, () => this.#takeOver(one))));

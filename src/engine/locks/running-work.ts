@@ -1,4 +1,4 @@
-import { raw, type ShellScript, sh } from '../../core/shell.ts';
+import { quote, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { killTreeScript } from '../../ssh/kill-tree.ts';
 import { jobsDirectory } from '../actions/action-script.ts';
 import { runsDirectory } from './lock-files.ts';
@@ -16,26 +16,27 @@ export function registerScript(file: ShellScript, graceSeconds: number): ShellSc
  * Defines `is_running FILE`, which sets `pid`, and `due` in clock ticks since the boot. Field 22 of /proc/PID/stat is the start time, and
  * a tick is 10 ms.
  */
-const isRunning = sh`started_of() { set -- \${1##*) }; started=\${20}; [ "$1" != Z ]; }
+const isRunning = sh`started_of() { stat=$1; set -- \${stat##*) }; started=\${20}; [ "$1" != Z ]; }
 is_running() {
   { read -r grace pid noted < "$1" && read -r current < "/proc/$pid/stat"; } 2>/dev/null || return 1
   started_of "$noted"; noted=$started; due=$((started + grace * 100))
   started_of "$current" && [ "$started" = "$noted" ]
 }`;
 
-const allActions = sh`${runsDirectory}/*.action`;
+const allActions = raw(`${runsDirectory}/*.action`);
 
 /** Kills the actions whose grace period is over, with their children. */
 export function endOverdueScript(files: ShellScript): ShellScript {
   return sh`( ${isRunning}
 read -r current < /proc/self/stat; started_of "$current"; now=$started
-for file in ${files}; do
+set -- ${files}
+for file; do
   if is_running "$file" && [ "$due" -le "$now" ]; then ( ${killTreeScript(raw('$pid'))} ); fi
 done )`;
 }
 
 export function actionsOf(runId: string): ShellScript {
-  return sh`${`${runsDirectory}/${runId}`}.*.action`;
+  return raw(`${runsDirectory}/${quote(runId)}.*.action`);
 }
 
 /** Sets `"$@"` to the action files of all other runs. */
