@@ -8,6 +8,7 @@ import { InitialFacts } from './facts/initial-facts.ts';
 import type { Host } from './fleet.ts';
 import { ControlFacts } from './hosts/control-facts.ts';
 import { Sessions } from './hosts/sessions.ts';
+import { isLocked } from './locks/lock-errors.ts';
 import type { Locks } from './locks/locks.ts';
 import type { Play } from './play.ts';
 import { BetweenWaves } from './rolling/between-waves.ts';
@@ -165,6 +166,7 @@ export class Run {
     const postponed: Postponed[] = [];
     let isAsked = context.mode === 'plan';
     for (const [index, play] of plays.entries()) {
+      if (this.#isLockedOut(context)) return false;
       if (!isAsked && play.strategy !== 'rolling' && mayChange(play)) {
         isAsked = true;
         for (const later of plays.slice(index + 1)) {
@@ -179,6 +181,14 @@ export class Run {
         if (!(await resume())) return false;
     }
     return true;
+  }
+
+  /** Whether another run has the cluster. The planner would take the hosts that have reported it for unreachable. */
+  #isLockedOut(context: RunContext): boolean {
+    return [...context.knownHosts()].some((host) => {
+      const { failed } = context.stateOf(host);
+      return isLocked(failed) && this.options.leaders?.includes(failed?.host ?? '') === true;
+    });
   }
 
   /** Whether all hosts of a rolling play have failed and reported why. The planner would only repeat that reason. */

@@ -122,6 +122,14 @@ describe.runIf(isIsolated)('the lock of a host', () => {
     expect([...result.failed].map(([host, { code }]) => `${host} ${code}`)).toEqual(['a LOCKED', 'b LOCKED']);
   });
 
+  it('of a server ends the run after the play that has met it', async () => {
+    const where = await here();
+    someoneElse(where, `date +%s > ${lock}/beat`);
+    const book = writes.concat("      when: inventory_hostname == 'a'\n", writes);
+    const { events } = await applied(where, book, { hosts: ['a', 'b'], leaders: ['b'] });
+    expect(only(events, 'play-started')).toHaveLength(1);
+  });
+
   it('is shared by hosts of one run that name the same machine', async () => {
     const where = await here();
     expect((await applied(where, writes, { hosts: ['a', 'b', 'c'] })).result.status).toBe('changed');
