@@ -3,7 +3,7 @@ import { isFolder, realPath, stateOf } from '../../ansible/inventory/control-mac
 import { folderEntries } from '../../ansible/inventory/folder-entries.ts';
 import { realFiles } from '../../ansible/inventory/inventory-files.ts';
 import { expandHome } from '../../core/local-system.ts';
-import type { Differences } from './changed-files.ts';
+import type { Differences } from '../../k3s/checkout/changed-files.ts';
 
 /** An inventory that exists in the base commit, but not in the working tree. */
 export interface GoneInventory {

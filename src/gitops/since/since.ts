@@ -7,13 +7,13 @@ import { inventoriesIn } from '../../clusters/read-members.ts';
 import { FleetError } from '../../core/errors.ts';
 import { expandHome } from '../../core/local-system.ts';
 import { nameList, oneLine } from '../../core/wording.ts';
+import { ChangedFiles, differencesSince } from '../../k3s/checkout/changed-files.ts';
+import { changedFileOf } from '../../k3s/checkout/used-files.ts';
 import { clusterOf, clustersOf } from '../../k3s/inventory/cluster.ts';
 import { readInventory } from '../../k3s/load/read-inventory.ts';
 import { note, type OperationContext } from '../../k3s/operation/context.ts';
-import type { InventoryOptions } from '../../k3s/operation/loaded-cluster.ts';
-import { ChangedFiles, differencesSince } from './changed-files.ts';
+import { filesOfOptions, type InventoryOptions } from '../../k3s/operation/loaded-cluster.ts';
 import { type GoneInventory, goneInventories } from './gone-inventories.ts';
-import { changedFileOf } from './used-files.ts';
 
 /** Which clusters use files that differ from a commit. */
 export interface Comparison {
@@ -121,19 +121,11 @@ export async function loadClustersSince(
 
 /** A changed file among those that the flags name, or ansible.cfg. It affects every cluster. */
 function commonFile(
-  { extraVars = [], limit, vaultPasswordFiles = [], vaultIds = [], playDefaults }: InventoryOptions,
+  inventory: InventoryOptions,
   changed: ChangedFiles,
   wavesFiles: readonly string[],
 ): string | undefined {
-  const files = [
-    ...wavesFiles,
-    ...[...extraVars, ...(limit?.split(/[,:]/) ?? [])].flatMap((one) =>
-      one.startsWith('@') ? one.slice(1) : [],
-    ),
-    ...(playDefaults?.configFile === undefined ? [] : [playDefaults.configFile]),
-    ...vaultPasswordFiles,
-    ...vaultIds.map((one) => one.slice(one.indexOf('@') + 1)),
-  ];
+  const files = [...wavesFiles, ...filesOfOptions(inventory)];
   return files.map((file) => changed.at(resolve(expandHome(file)))).find((found) => found !== undefined);
 }
 

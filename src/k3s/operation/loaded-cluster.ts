@@ -135,6 +135,24 @@ export function varsNearbyText(folder: string): string {
   return `The variables beside your playbook in ${visible(folder)} are used as well.`;
 }
 
+/** The files that the flags name, and ansible.cfg. */
+export function filesOfOptions({
+  extraVars = [],
+  limit,
+  vaultPasswordFiles = [],
+  vaultIds = [],
+  playDefaults,
+}: InventoryOptions): readonly string[] {
+  return [
+    ...[...extraVars, ...(limit?.split(/[,:]/) ?? [])].flatMap((one) =>
+      one.startsWith('@') ? one.slice(1) : [],
+    ),
+    ...(playDefaults?.configFile === undefined ? [] : [playDefaults.configFile]),
+    ...vaultPasswordFiles,
+    ...vaultIds.map((one) => one.slice(one.indexOf('@') + 1)),
+  ];
+}
+
 export function withConnection(options: InventoryOptions, more: ConnectionOptions): InventoryOptions {
   return { ...options, connection: { ...options.connection, ...more } };
 }

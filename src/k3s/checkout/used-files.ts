@@ -8,8 +8,8 @@ import { patternsIn } from '../../ansible/playbook/playbook-folder.ts';
 import { expandHome, portablePath } from '../../core/local-system.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { withSecretsRevealed } from '../../core/secret.ts';
-import type { Cluster } from '../../k3s/inventory/cluster.ts';
-import { allVariables } from '../../k3s/inventory/variables.ts';
+import type { Cluster } from '../inventory/cluster.ts';
+import { allVariables } from '../inventory/variables.ts';
 import type { ChangedFiles } from './changed-files.ts';
 
 /** How many parent directories are searched for playbook variables, plus one. */
@@ -26,27 +26,32 @@ export async function changedFileOf(
   cluster: Cluster,
   changed: ChangedFiles,
 ): Promise<string | undefined> {
-  return (
-    (await inInventory(fleet, changed)) ??
-    (await besideInventory(fleet, cluster, changed)) ??
-    inVariables(fleet, cluster, changed)
-  );
+  for await (const path of changedPathsOf(fleet, cluster, changed)) return changed.in(path) ?? path;
+  return undefined;
 }
 
-async function inInventory({ sources }: LoadedFleet, changed: ChangedFiles): Promise<string | undefined> {
+/** Like `changedFileOf`, and yields all such files, or directories that contain them. */
+export async function* changedPathsOf(
+  fleet: LoadedFleet,
+  cluster: Cluster,
+  changed: ChangedFiles,
+): AsyncGenerator<string> {
+  yield* inInventory(fleet, changed);
+  yield* besideInventory(fleet, cluster, changed);
+  yield* inVariables(fleet, cluster, changed);
+}
+
+async function* inInventory({ sources }: LoadedFleet, changed: ChangedFiles): AsyncGenerator<string> {
   for (const source of sources) {
     const path = resolve(expandHome(source));
     if (stateOf(path).kind === 'missing') continue;
     // Markdown files are not part of an inventory. They count only if a variable names them.
-    const found = isFolder(path)
-      ? changed.allIn(path).find((file) => !file.endsWith('.md'))
-      : changed.at(path);
-    if (found !== undefined) return found;
-    if (changed.isIgnored(path)) return path;
+    if (isFolder(path)) yield* changed.allIn(path).filter((file) => !file.endsWith('.md'));
+    else if (changed.at(path) !== undefined) yield path;
+    if (changed.isIgnored(path)) yield path;
     // A program can read any file.
-    if (changed.first !== undefined && (await hasProgram(path))) return changed.first;
+    if (changed.first !== undefined && (await hasProgram(path))) yield* changed.differences.changed;
   }
-  return undefined;
 }
 
 async function hasProgram(path: string, depth = 0): Promise<boolean> {
@@ -58,11 +63,11 @@ async function hasProgram(path: string, depth = 0): Promise<boolean> {
 }
 
 /** Checks group_vars and host_vars next to the inventory and in every possible playbook directory, including deleted ones. */
-async function besideInventory(
+async function* besideInventory(
   { folders, playbookFolder }: LoadedFleet,
   { nodes }: Cluster,
   changed: ChangedFiles,
-): Promise<string | undefined> {
+): AsyncGenerator<string> {
   const groups = new Set(['all', ...nodes.flatMap((host) => host.groups)]);
   const names = { group_vars: groups, host_vars: new Set(nodes.map(({ name }) => name)) };
   for (const folder of new Set([...folders.flatMap(foldersAbove), playbookFolder])) {
@@ -72,17 +77,13 @@ async function besideInventory(
       const entries = [...entryNames].flatMap((name) =>
         ['', '.yml', '.yaml', '.json'].map((ending) => join(path, name + ending)),
       );
-      for (const entry of entries) {
-        const found = changed.in(entry);
-        if (found !== undefined) return found;
-      }
+      yield* entries.filter((entry) => changed.in(entry) !== undefined);
     }
     if (folders.includes(folder) || !Object.keys(names).some((kind) => isFolder(join(folder, kind))))
       continue;
     for (const file of changed.allIn(folder))
-      if (dirname(file) === folder && (await isPlaybook(file, changed))) return file;
+      if (dirname(file) === folder && (await isPlaybook(file, changed))) yield file;
   }
-  return undefined;
 }
 
 /** Adding or deleting a playbook changes whether the variables next to it are loaded. */
@@ -104,7 +105,7 @@ function foldersAbove(start: string): readonly string[] {
 }
 
 /** Files that fleet's variables name, and those that their templates read. */
-function inVariables(fleet: LoadedFleet, { nodes }: Cluster, changed: ChangedFiles): string | undefined {
+function* inVariables(fleet: LoadedFleet, { nodes }: Cluster, changed: ChangedFiles): Generator<string> {
   const { folders, playbookFolder } = fleet;
   const places = [...new Set([...folders, playbookFolder, join(playbookFolder, 'files'), process.cwd()])];
   const visited = { paths: new Set<string>(), texts: new Set<string>() };
@@ -113,17 +114,14 @@ function inVariables(fleet: LoadedFleet, { nodes }: Cluster, changed: ChangedFil
       if (!vars.has(name)) continue;
       const value = ifReadable(() => vars.get(name)) ?? vars.raw(name);
       const isPath = name.endsWith('_dir');
-      for (const word of wordsIn(withSecretsRevealed(value), isPath ? visited.paths : visited.texts)) {
-        const found = named(word, isPath, places, folders, changed);
-        if (found !== undefined) return found;
-      }
+      for (const word of wordsIn(withSecretsRevealed(value), isPath ? visited.paths : visited.texts))
+        yield* named(word, isPath, places, folders, changed);
     }
   }
   for (const path of fleet.askedPaths) {
-    const found = /[*?[]/.test(path) ? changed.matching(path) : changed.in(path);
-    if (found !== undefined) return found;
+    if (/[*?[]/.test(path)) yield* changed.matching(path);
+    else if (changed.in(path) !== undefined) yield path;
   }
-  return undefined;
 }
 
 /** Yields each string in a value, and its words, once: a path may be part of a string, as in `-F ssh/config`. */
@@ -141,23 +139,20 @@ function* wordsIn(value: unknown, visited: Set<string>, depth = 0): Generator<st
   }
 }
 
-/** The changed file that a word names, or one in the directory that it names. */
-function named(
+/** The changed file that a word names, or the directory with changed files. */
+function* named(
   word: string,
   isPath: boolean,
   places: readonly string[],
   inventories: readonly string[],
   changed: ChangedFiles,
-): string | undefined {
+): Generator<string> {
   for (const place of places) {
     const path = resolve(place, expandHome(word));
-    const file = changed.at(path);
-    if (file !== undefined) return file;
+    if (changed.at(path) !== undefined) yield path;
     // A bare word such as `north` is more often a label than a directory, and `.` contains all clusters.
     const isAbove = inventories.some((folder) => join(folder, sep).startsWith(join(path, sep)));
     if (isAbove || !(isPath || portablePath(word).includes('/'))) continue;
-    const below = changed.in(path);
-    if (below !== undefined) return below;
+    if (changed.in(path) !== undefined) yield path;
   }
-  return undefined;
 }

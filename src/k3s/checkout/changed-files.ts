@@ -4,8 +4,8 @@ import { isFolder, realPath } from '../../ansible/inventory/control-machine.ts';
 import { globMatcher } from '../../core/glob.ts';
 import { pathKey, portablePath } from '../../core/local-system.ts';
 import { orElse } from '../../core/or-else.ts';
-import { git, worktreeRootOf } from '../git.ts';
-import { mergeBaseOf } from './commit.ts';
+import { type MergeBase, mergeBaseOf } from './commit.ts';
+import { git, worktreeRootOf } from './git.ts';
 
 /** The differences between a commit and the working trees, with full paths. */
 export interface Differences {
@@ -35,7 +35,8 @@ export async function differencesSince(named: string, folders: readonly string[]
     tops.set(top, [...(tops.get(top) ?? []), folder]);
   }
   const all = [];
-  for (const [top, directories] of tops) all.push(await differencesIn(top, named, directories));
+  for (const [top, directories] of tops)
+    all.push(await differencesIn(top, await mergeBaseOf(top, named), directories));
   return {
     changed: all.flatMap(({ changed }) => changed),
     leading: all.flatMap(({ leading }) => leading),
@@ -47,8 +48,12 @@ export async function differencesSince(named: string, folders: readonly string[]
   };
 }
 
-async function differencesIn(top: string, named: string, folders: readonly string[]): Promise<Differences> {
-  const { commit, isLatest } = await mergeBaseOf(top, named);
+/** Compares one working tree with a commit. @param folders where ignored files are looked for */
+export async function differencesIn(
+  top: string,
+  { commit, isLatest }: MergeBase,
+  folders: readonly string[],
+): Promise<Differences> {
   // Only exact renames: inventories of different clusters are too similar for fuzzy matching.
   const raw = await git(top, 'diff', '--raw', '-z', '--no-ext-diff', '--find-renames=100%', commit, '--');
   const entries = [...entriesOf((raw ?? '').split('\0'))];
@@ -133,10 +138,7 @@ export class ChangedFiles {
 
   /** The changed file at a path, which need not exist any more. */
   at(path: string): string | undefined {
-    return this.#find(
-      path,
-      (spelled) => this.#changed.get(pathKey(spelled)) ?? ancestorIn(this.#leading, spelled),
-    );
+    return this.#find(path, (spelled) => this.#exactlyAt(spelled));
   }
 
   /** A changed file at a path or below it. */
@@ -153,10 +155,17 @@ export class ChangedFiles {
       .map((path) => join(folder, path.slice(real.length)));
   }
 
-  /** A changed file whose path matches a shell pattern. */
-  matching(pattern: string): string | undefined {
+  /** The changed files at a path or below it, with the symlinks that lead there and the files that symlinks there point to. */
+  reachedFrom(path: string): readonly string[] {
+    return [path, ...(isFolder(path) ? this.allIn(path) : [])]
+      .flatMap((file) => this.#spellingsOf(file))
+      .flatMap((spelled) => this.#exactlyAt(spelled) ?? []);
+  }
+
+  /** The changed files whose paths match a shell pattern. */
+  matching(pattern: string): readonly string[] {
     const parts = portablePath(pathKey(pattern)).split('/').map(globMatcher);
-    return this.differences.changed.find((path) => {
+    return this.differences.changed.filter((path) => {
       const names = portablePath(pathKey(path)).split('/');
       return names.length === parts.length && names.every((name, index) => parts[index]?.(name));
     });
@@ -175,6 +184,10 @@ export class ChangedFiles {
   /** Whether git ignores a file, and cannot compare it. */
   isIgnored(path: string): boolean {
     return this.#find(path, (spelled) => ancestorIn(this.#ignored, spelled)) !== undefined;
+  }
+
+  #exactlyAt(spelled: string): string | undefined {
+    return this.#changed.get(pathKey(spelled)) ?? ancestorIn(this.#leading, spelled);
   }
 
   #find(path: string, ask: (spelled: string) => string | undefined): string | undefined {

@@ -1,6 +1,6 @@
 import { usageError } from '../../core/errors.ts';
 import { quote } from '../../core/shell.ts';
-import { git } from '../git.ts';
+import { git } from './git.ts';
 
 /** The base of a comparison. */
 export interface MergeBase {
