@@ -10,7 +10,7 @@ if [ "${ASKED#fleet up}" != "$ASKED" ]; then
     [ "$(git verify-tag --format='%(tag)' "plan-$commit")" = "plan-$commit" ]; then
     git cat-file blob "plan-$commit" > plan.json
     code=0
-    fleet up plan.json --private-key "$FLEET_SSH_KEY" || code=$?
+    fleet up plan.json --refuse-older-commit --private-key "$FLEET_SSH_KEY" || code=$?
     [ "$code" != 0 ] || git push --quiet origin ":refs/fleet/plan-$commit"
     [ "$code" = 4 ] || exit "$code"
     why="Nothing was changed, because the approved plan is stale: the job's log says why. "

@@ -5,6 +5,8 @@ export type {
   Confirm,
   Danger,
   FleetEvent,
+  History,
+  HistoryEntry,
   Inventory,
   LoadOptions,
   NodeStatus,
@@ -28,6 +30,7 @@ export type {
 export { type ErrorDetails, FleetError } from './library/fleet-error.ts';
 export {
   apply,
+  history,
   listSnapshots,
   loadCluster,
   plan,

@@ -136,8 +136,16 @@ function reportsText(
   );
 }
 
-/** Flags that only override a check. They are not in the fingerprint, so a run with them resumes one that stopped without them. */
-const permissions = ['now', 'tolerateDown', 'forceBootstrap', 'allowRemovedApis', 'acceptUnavailable'];
+/** Flags that only override or add a check. They are not in the fingerprint, so a run with them resumes one that stopped without them. */
+const permissions = [
+  'now',
+  'tolerateDown',
+  'forceBootstrap',
+  'allowRemovedApis',
+  'acceptUnavailable',
+  'allowOlderCommit',
+  'refuseOlderCommit',
+];
 
 function decidingFlags({ values }: OwnFlags): readonly (readonly [string, unknown])[] {
   return Object.entries(values).filter(([key]) => !permissions.includes(key));

@@ -12,6 +12,7 @@ export const commandLoaders: Readonly<Record<string, () => Promise<RunCommand>>>
   explain: async () => (await import('./commands/explain.ts')).explain,
   facts: async () => (await import('./commands/facts.ts')).facts,
   help: async () => (await import('./commands/help.ts')).help,
+  history: async () => (await import('./commands/history.ts')).history,
   init: async () => (await import('./commands/init.ts')).init,
   inventory: async () => (await import('./commands/inventory.ts')).inventory,
   kubeconfig: async () => (await import('./commands/kubeconfig.ts')).kubeconfig,

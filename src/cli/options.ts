@@ -71,6 +71,8 @@ export function runOptions({ settings, flags }: Invocation): UpOptions {
     forceBootstrap: flags.has('forceBootstrap'),
     now: flags.has('now'),
     acceptUnavailable: flags.has('acceptUnavailable'),
+    allowOlderCommit: flags.has('allowOlderCommit'),
+    refuseOlderCommit: flags.has('refuseOlderCommit'),
     prune: flags.has('prune'),
     allowRemovedApis: flags.has('allowRemovedApis'),
   };

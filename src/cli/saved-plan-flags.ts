@@ -29,10 +29,12 @@ const planFlags = [
   'allowRemovedApis',
   'acceptUnavailable',
   'prune',
+  'allowOlderCommit',
+  'refuseOlderCommit',
 ];
 
-/** Flags that may be overridden: for a checkout that has moved, or to apply a plan outside the maintenance window. */
-const overridable = ['playbookDir', 'now'];
+/** Flags that may be overridden: for a checkout that has moved or is behind, or to apply a plan outside the maintenance window. */
+const overridable = ['playbookDir', 'now', 'allowOlderCommit', 'refuseOlderCommit'];
 
 /** The flags of a plan as they are saved. */
 export async function optionsOf(invocation: Invocation): Promise<PlanOptions> {

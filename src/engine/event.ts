@@ -211,7 +211,7 @@ export const eventSchemas = [
     durationMs,
   }),
   event('message', 'A message of a playbook (`debug`).', { ...task, text: Type.String() }),
-  event('warning', 'A warning. The run continues.', { ...errorSchema.properties }),
+  event('warning', 'A warning. The run continues.', { ...errorSchema.properties, dangers }),
   event('host-failed', 'A host leaves the run; no later task runs on it.', { host, error: errorSchema }),
   event('run-failed', 'An error that belongs to no single host.', { error: errorSchema }),
   event('interrupted', 'Ctrl-C: running actions are completed, and no new one is started.', {

@@ -2,9 +2,11 @@ import type { Fact } from './fact.ts';
 import type { RolloutRun } from './rolling/waves.ts';
 import type { RunResult } from './run-result.ts';
 
-/** Keeps a record of the runs that change anything, on the leaders. It may refuse a run because of what the record says. */
+/** Keeps a record of the runs that change anything. It may refuse a run because of what the record says. */
 export interface RunRecorder {
-  /** Queried on each leader, as root, in its first round trip. */
+  /** The hosts that keep the record. */
+  readonly hosts: readonly string[];
+  /** Queried on each of them, as root, in its first round trip. */
   readonly facts: readonly Fact<unknown>[];
   /** Called in a plan and in an apply, when the hosts have been queried. An error fails the run. */
   observed(run: RolloutRun): Promise<void>;

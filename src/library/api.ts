@@ -73,6 +73,10 @@ export interface PlanOptions extends OperationOptions {
   readonly allowRemovedApis?: boolean;
   /** Continue without the workloads that an earlier run has left unavailable. */
   readonly acceptUnavailable?: boolean;
+  /** Apply the inventory although its git branch is behind the commit that was last applied. */
+  readonly allowOlderCommit?: boolean;
+  /** Refuse an older commit also on a detached HEAD. Overrides `allowOlderCommit`. */
+  readonly refuseOlderCommit?: boolean;
 }
 
 export interface ApplyOptions extends PlanOptions {
@@ -82,7 +86,14 @@ export interface ApplyOptions extends PlanOptions {
 export interface UpgradeOptions
   extends Pick<
     ApplyOptions,
-    'emit' | 'signal' | 'confirm' | 'now' | 'allowRemovedApis' | 'acceptUnavailable'
+    | 'emit'
+    | 'signal'
+    | 'confirm'
+    | 'now'
+    | 'allowRemovedApis'
+    | 'acceptUnavailable'
+    | 'allowOlderCommit'
+    | 'refuseOlderCommit'
   > {
   /** A version or channel. Default: `k3s_version`. */
   readonly to?: string;
@@ -159,6 +170,41 @@ export interface Status {
   readonly problems: readonly string[];
   /** Unreachable hosts, and failed manifests, charts and scheduled snapshots. */
   readonly errors: readonly ErrorDetails[];
+  readonly warnings: readonly ErrorDetails[];
+  /** The last entry of the history. */
+  readonly lastChange?: HistoryEntry;
+}
+
+/** A run that has changed the cluster. */
+export interface HistoryEntry {
+  readonly serial: number;
+  /** The identifier in its events and journal. */
+  readonly run: string;
+  readonly startedAt: Date;
+  /** Absent while it runs, and if it was killed. */
+  readonly endedAt?: Date;
+  /** `user@host` of the control node. */
+  readonly user: string;
+  /** The fleet command, without flags. */
+  readonly command: string;
+  readonly k3sVersion?: string;
+  /** `pending`: it is running, or it was killed and no run has followed. */
+  readonly outcome: 'pending' | 'succeeded' | 'failed' | 'interrupted';
+  /** Absent if the inventory was not in git. */
+  readonly git?: {
+    /** The remote as `host/path`. */
+    readonly repository?: string;
+    readonly commit: string;
+    readonly committedAt: Date;
+    /** The files that the cluster uses had uncommitted changes. */
+    readonly modified: boolean;
+  };
+}
+
+export interface History {
+  /** Oldest first. */
+  readonly entries: readonly HistoryEntry[];
+  /** Servers whose copy could not be read. */
   readonly warnings: readonly ErrorDetails[];
 }
 

@@ -10,7 +10,7 @@ const objectSource = 'inventory';
 /** How a path or an object is read. Each call has its own `files`, so that no output of a vault password program is reused. */
 export function sourceOptions(
   inventory: unknown,
-): Pick<InventoryOptions, 'sources' | 'files' | 'playbookDir'> {
+): Pick<InventoryOptions, 'sources' | 'files' | 'playbookDir' | 'isObject'> {
   if (typeof inventory === 'string' && inventory !== '')
     return { sources: [inventory], files: { ...realFiles } };
   const text = Buffer.from(jsonOfData(inventory, 'inventory'));
@@ -23,12 +23,12 @@ export function sourceOptions(
     read: async (at) => (at === path ? text : realFiles.read(at)),
     isProgram: async (at) => at !== path && realFiles.isProgram(at),
   };
-  return { sources: [objectSource], files, playbookDir: '.' };
+  return { sources: [objectSource], files, playbookDir: '.', isObject: true };
 }
 
 /** Whether an error is located in an inventory object, where lines and columns mean nothing. */
-export function isInObject({ file }: Place, { sources, playbookDir }: InventoryOptions): boolean {
-  return playbookDir !== undefined && sources.some((source) => resolve(source) === resolve(file));
+export function isInObject({ file }: Place, { sources, isObject }: InventoryOptions): boolean {
+  return isObject === true && sources.some((source) => resolve(source) === resolve(file));
 }
 
 /** Refuses the values that `JSON.stringify` would drop or alter, such as an unset environment variable. @throws FleetError INVENTORY_OBJECT */

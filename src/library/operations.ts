@@ -1,5 +1,6 @@
 import { FleetError, usageError } from '../core/errors.ts';
 import { Redactor, Secret } from '../core/secret.ts';
+import type { HistoryEntry as ReportedEntry } from '../k3s/history/history.ts';
 import { firstNodeOf } from '../k3s/inventory/cluster.ts';
 import { settingsOf } from '../k3s/inventory/settings.ts';
 import { loadCluster as load } from '../k3s/load/load-cluster.ts';
@@ -11,12 +12,15 @@ import { resetCluster } from '../k3s/removal/reset.ts';
 import { listSnapshots as list } from '../k3s/snapshots/list.ts';
 import { restoreSnapshot as restore } from '../k3s/snapshots/restore.ts';
 import { saveSnapshot as save } from '../k3s/snapshots/save.ts';
+import { clusterHistory } from '../k3s/status/cluster-history.ts';
 import { clusterStatus } from '../k3s/status/status.ts';
 import { applyCluster, planChanges } from '../k3s/up/up.ts';
 import { upgradeCluster } from '../k3s/upgrade/upgrade.ts';
 import type {
   ApplyOptions,
   Cluster,
+  History,
+  HistoryEntry,
   Inventory,
   LoadOptions,
   OperationOptions,
@@ -86,6 +90,8 @@ const planTypes: OptionTypes<PlanOptions> = {
   now: 'a boolean',
   allowRemovedApis: 'a boolean',
   acceptUnavailable: 'a boolean',
+  allowOlderCommit: 'a boolean',
+  refuseOlderCommit: 'a boolean',
 };
 
 const resetTypes: OptionTypes<ResetOptions> = { confirm: ['a function'], clusterName: ['a string'] };
@@ -127,8 +133,29 @@ export function status(cluster: Cluster, options: StatusOptions = {}): Promise<S
       problems: report.missing,
       errors: [...observed.failures, ...report.errors].map((error) => detailsOf(error, loaded.options)),
       warnings: report.warnings.map((warning) => detailsOf(warning, loaded.options)),
+      lastChange: report.lastChange && withDates(report.lastChange),
     };
   });
+}
+
+/** The runs that have changed the cluster. It needs one reachable server, and no API. */
+export function history(cluster: Cluster, options: OperationOptions = {}): Promise<History> {
+  return operate('history', cluster, options, {}, async (loaded, context) => {
+    const { entries, warnings } = await clusterHistory(loaded, context);
+    return {
+      entries: entries.map(withDates),
+      warnings: warnings.map((warning) => detailsOf(warning, loaded.options)),
+    };
+  });
+}
+
+function withDates({ startedAt, endedAt, git, ...entry }: ReportedEntry): HistoryEntry {
+  return {
+    ...entry,
+    startedAt: new Date(startedAt),
+    endedAt: endedAt === undefined ? undefined : new Date(endedAt),
+    git: git && { ...git, committedAt: new Date(git.committedAt) },
+  };
 }
 
 /** Upgrades k3s: saves a snapshot, then upgrades the servers one at a time, then the agents. */
@@ -140,6 +167,8 @@ export function upgrade(cluster: Cluster, options: UpgradeOptions): Promise<Resu
     now: 'a boolean',
     allowRemovedApis: 'a boolean',
     acceptUnavailable: 'a boolean',
+    allowOlderCommit: 'a boolean',
+    refuseOlderCommit: 'a boolean',
   };
   return operate('upgrade', cluster, options, types, async (loaded, context) =>
     resultOf(await upgradeCluster(loaded, options, context)),

@@ -1,5 +1,10 @@
 import type { Danger } from '../engine/approval/danger.ts';
-import { groupDangers, type HostDanger, type ShownDanger } from '../engine/approval/danger-groups.ts';
+import {
+  dangersOfRun,
+  groupDangers,
+  type HostDanger,
+  type ShownDanger,
+} from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
 
@@ -13,6 +18,7 @@ export function dangersOfWave(wave: {
 /** The dangers that an event starts. They count from the start, because a task that fails may already have deleted something. */
 export function dangersStarted(event: StampedEvent): readonly HostDanger[] {
   if (event.kind === 'wave-started') return dangersOfWave(event);
+  if (event.kind === 'warning' && event.code === 'GOING_BACK') return dangersOfRun(event);
   return event.kind === 'task-started'
     ? (event.dangers ?? []).map((one) => ({ ...one, host: event.host }))
     : [];

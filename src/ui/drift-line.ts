@@ -19,8 +19,13 @@ export function countsOf(
     const items = drift[kind];
     return items.length === 0 ? [] : `${items.length} ${kind}${kind === 'known' ? '' : named(items)}`;
   });
-  if (drift.errors.length > 0) return [...counts, failedOf(drift)];
-  return counts.length === 0 ? ['no drift'] : counts;
+  const behind = isCheckoutBehind(drift) ? ['checkout is behind'] : [];
+  if (drift.errors.length > 0) return [...counts, failedOf(drift), ...behind];
+  return [...(counts.length === 0 ? ['no drift'] : counts), ...behind];
+}
+
+export function isCheckoutBehind({ warnings = [] }: ClusterDrift): boolean {
+  return warnings.some(({ code }) => code === 'CHECKOUT_BEHIND');
 }
 
 /** `agent-2 failed (CONNECT_TIMEOUT)` */
@@ -50,9 +55,11 @@ export function driftLineOfAll(all: readonly ClusterDrift[], left: readonly stri
     return amount === 0 ? [] : `${amount} ${kind}${kind === 'known' ? '' : ` (${clustersIn(having)})`}`;
   });
   const failed = all.filter(({ errors }) => errors.length > 0);
+  const behind = all.filter(isCheckoutBehind);
   const summary = [
     ...parts,
     ...(failed.length === 0 ? [] : [`${failed.length} failed (${clustersIn(failed)})`]),
+    ...(behind.length === 0 ? [] : [`checkout is behind (${clustersIn(behind)})`]),
     ...(left.length === 0 ? [] : [`no longer present: ${nameList(left.map(oneLine), NAMED)}`]),
   ];
   return `${count(all.length, 'cluster')}: ${summary.length === 0 ? 'no drift' : summary.join(', ')}`;

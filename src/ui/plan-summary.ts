@@ -2,7 +2,12 @@ import { groupBy } from '../core/grouping.ts';
 import { allHosts, hostsInWords } from '../core/host-names.ts';
 import { capitalized, nameList, oneLine } from '../core/wording.ts';
 import { listed } from '../core/words.ts';
-import { groupDangers, type HostDanger, type ShownDanger } from '../engine/approval/danger-groups.ts';
+import {
+  dangersOfRun,
+  groupDangers,
+  type HostDanger,
+  type ShownDanger,
+} from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import { countPlan, type PlanCounts } from '../engine/plan-counts.ts';
@@ -63,6 +68,7 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
   return {
     dangers: [
       ...groupDangers([
+        ...(changes.length === 0 ? [] : events.flatMap(dangersOfRun)),
         ...ends.flatMap(dangersOfTask),
         ...rollouts.flatMap(({ waves }) => waves.flatMap(dangersOfWave)),
       ]),

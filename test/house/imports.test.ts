@@ -34,6 +34,7 @@ const folders = [
   'k3s/addons',
   'k3s/host',
   'k3s/operation',
+  'k3s/history',
   'k3s/checkout',
   'k3s/node',
   'k3s/planner',

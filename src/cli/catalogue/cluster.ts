@@ -5,6 +5,7 @@ import {
   acceptUnavailable,
   changeClusterGroups,
   changeGroups,
+  olderCommit,
   pattern,
   readOnlyClusterGroups,
   tolerateDown,
@@ -77,6 +78,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       allowRemovedApis,
       acceptUnavailable,
       forceBootstrap,
+      ...olderCommit,
       commentLabel,
       ...startAt,
     ],
@@ -99,7 +101,16 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       { name: '[plan]', description: 'A plan file from `fleet plan --out FILE`.', completes: 'file' },
     ],
     groups: [...waveGroups, 'queue'],
-    flags: [tolerateDown, now, prune, allowRemovedApis, acceptUnavailable, forceBootstrap, ...startAt],
+    flags: [
+      tolerateDown,
+      now,
+      prune,
+      allowRemovedApis,
+      acceptUnavailable,
+      forceBootstrap,
+      ...olderCommit,
+      ...startAt,
+    ],
     usual: ['inventory', 'yes', 'limit', 'diff', 'extra-vars', 'ask-become-pass', 'all', 'verbose'],
     examples: [
       ['Show the plan for ./inventory.yml, ask, and apply it', 'fleet up'],
@@ -139,6 +150,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       now,
       allowRemovedApis,
       acceptUnavailable,
+      ...olderCommit,
     ],
     usual: ['to', 'inventory', 'upgrade-path', 'check', 'yes', 'all'],
     examples: [
@@ -169,7 +181,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       'Lists nodes, drift, charts, unhealthy pods and service addresses. Drift is the number of steps that `fleet up` would change. Exit code 0: the API server responds, every node is ready, and no manifest, chart or scheduled snapshot has failed. 1: there is a problem. ' +
       'With --wait: 0 once everything is healthy. ' +
       'JSON fields: `nodes`, `strangers` (cluster nodes that are not in the inventory), `api`, `charts`, `manifests`, `pods`, ' +
-      '`addresses`, `errors`, and `missing` (the conditions that --wait would wait for).',
+      '`addresses`, `errors`, `lastChange` (the last entry of `fleet history`), and `missing` (the conditions that --wait would wait for).',
     groups: [...readOnlyClusterGroups, 'queue'],
     flags: [
       {
@@ -212,6 +224,19 @@ export const clusterCommands: readonly CatalogueEntry[] = [
         'Check all clusters from cron, with one line for a chat',
         'fleet drift --all -i clusters/ --report drift.json --output line',
       ],
+    ],
+  },
+  {
+    name: 'history',
+    summary: 'List the runs that have changed the cluster',
+    details:
+      'Shows who ran which command when, with its outcome, k3s version and git commit, oldest first. It needs one reachable server, and no API. ' +
+      'With --all: the last run of each cluster. JSON fields: `entries`, and `warnings` (servers whose copy could not be read).',
+    groups: readOnlyClusterGroups,
+    usual: ['inventory', 'all', 'output'],
+    examples: [
+      ['Show who changed the cluster, and from which commit', 'fleet history'],
+      ['Show the last change of each cluster', 'fleet history --all -i clusters/'],
     ],
   },
   {
@@ -288,6 +313,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       },
       now,
       acceptUnavailable,
+      ...olderCommit,
       syntaxCheck,
     ],
     usual: ['inventory', 'limit', 'check', 'diff', 'extra-vars', 'tags', 'become'],

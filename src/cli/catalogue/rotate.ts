@@ -1,5 +1,5 @@
 import type { CatalogueEntry } from '../command.ts';
-import { acceptUnavailable, changeGroups } from './shared.ts';
+import { acceptUnavailable, changeGroups, olderCommit } from './shared.ts';
 
 const wholeCluster = {
   groups: changeGroups,
@@ -27,6 +27,7 @@ const subcommands: readonly CatalogueEntry[] = [
     name: 'encryption-keys',
     summary: 'Encrypt all Secrets with a new key, or for the first time',
     ...wholeCluster,
+    flags: [acceptUnavailable, ...olderCommit],
     examples: [['Rotate the key without a prompt', 'fleet rotate encryption-keys --yes']],
   },
   {

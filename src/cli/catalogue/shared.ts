@@ -33,6 +33,20 @@ export const acceptUnavailable: Flag = {
     'Continue without the workloads that an earlier run has left unavailable. All others are still protected.',
 };
 
+/** For commands that apply the inventory. */
+export const olderCommit: readonly Flag[] = [
+  {
+    flags: '--allow-older-commit',
+    description:
+      'Go back: apply the inventory although its git branch is behind the commit that was last applied.',
+  },
+  {
+    flags: '--refuse-older-commit',
+    description:
+      'Refuse to go back also on a detached HEAD, as in a pipeline that is run again. Overrides --allow-older-commit.',
+  },
+];
+
 /** For commands that destroy data. */
 export const confirm: Flag = {
   flags: '--confirm <cluster>',

@@ -14,7 +14,7 @@ export const topics: readonly { readonly title: string; readonly names: readonly
   },
   { title: 'Remove nodes or a cluster', names: ['remove', 'reset'] },
   { title: 'Work on hosts, as with Ansible', names: ['run', 'play', 'inventory', 'facts'] },
-  { title: 'Review plans and runs', names: ['show', 'report'] },
+  { title: 'Review plans and runs', names: ['show', 'report', 'history'] },
   { title: 'Learn about fleet', names: ['explain', 'doc', 'completion', 'licenses', 'help'] },
 ];
 

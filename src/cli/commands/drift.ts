@@ -4,7 +4,7 @@ import type { ClusterDrift } from '../../gitops/drift/cluster-drift.ts';
 import { clusterName } from '../../k3s/inventory/cluster.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import type { InventoryOptions } from '../../k3s/operation/loaded-cluster.ts';
-import { driftLine, driftLineOfAll } from '../../ui/drift-line.ts';
+import { driftLine, driftLineOfAll, isCheckoutBehind } from '../../ui/drift-line.ts';
 import { driftsView, driftView } from '../../ui/drift-view.ts';
 import { safeJson } from '../../ui/json.ts';
 import type { Invocation, RunCommand } from '../command.ts';
@@ -30,6 +30,7 @@ export const drift: RunCommand = (invocation) => {
       line: () => driftLine(named),
       text: () => driftView(named, console.outPalette),
     });
+    if (settings.output !== 'json') for (const warning of found.warnings ?? []) console.warn(warning);
     if (settings.output !== 'json') console.errors(found.errors.map((problem) => new FleetError(problem)));
     await saveBaseline();
     return driftCode([found]);
@@ -55,7 +56,11 @@ function showDrift(
   as: { readonly json: () => unknown; readonly line: () => string; readonly text: () => string },
 ): void {
   console.asIs(output === 'json' ? safeJson(as.json(), 2) : output === 'line' ? as.line() : as.text());
-  if (output === 'text' && all.some((drift) => drift.new.length + drift.known.length > 0))
+  if (
+    output === 'text' &&
+    !all.some(isCheckoutBehind) &&
+    all.some((drift) => drift.new.length + drift.known.length > 0)
+  )
     console.note('To see each difference: fleet plan --diff. To apply the inventory: fleet up.');
 }
 

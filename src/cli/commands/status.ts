@@ -5,6 +5,7 @@ import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { withConnection } from '../../k3s/operation/loaded-cluster.ts';
 import { type ClusterStatus, clusterStatus, statusDialTimeoutMs } from '../../k3s/status/status.ts';
 import { defaultStatusWaitMs } from '../../k3s/status/wait.ts';
+import { lastChangeLine } from '../../ui/history-table.ts';
 import { servicesText } from '../../ui/status-services.ts';
 import { statusTable } from '../../ui/status-table.ts';
 import type { RunCommand } from '../command.ts';
@@ -69,6 +70,7 @@ function printStatus(console: Console, { report, observed, isDriftKnown }: Clust
   console.result(statusTable(report.nodes, console.outPalette));
   const below = servicesText(observed, console.outPalette);
   if (below !== '') console.result(`\n${below}`);
+  if (report.lastChange !== undefined) console.result(`\n${lastChangeLine(report.lastChange)}`);
   if (!report.apiAnswers) remark('No API server answers.');
   if (servicesError !== undefined) remark(`Cannot list the workloads of the cluster: ${servicesError}.`);
   for (const { host, reason } of report.nodes)

@@ -20,6 +20,7 @@ export class Approval {
       if (event.kind === 'waves-planned')
         for (const danger of event.waves.flatMap(({ dangers = [] }) => dangers))
           this.#named.add(keyOf(danger));
+      if (event.kind === 'warning') for (const danger of event.dangers ?? []) this.#named.add(keyOf(danger));
       if (event.kind !== 'task-finished') continue;
       for (const danger of event.dangers ?? [])
         this.#named.add(isUndecided(danger) ? keyOfTask(danger, event) : keyOf(danger, event));
@@ -32,7 +33,7 @@ export class Approval {
 
   /**
    * @param dangers as events show them, without secrets
-   * @param source absent for the dangers of a wave
+   * @param source absent for the dangers of a wave or of the whole run
    */
   unnamed(dangers: readonly Danger[], source?: DangerSource): readonly Danger[] {
     return dangers.filter(

@@ -2,6 +2,7 @@ import { escapeRegExp } from '../../core/glob.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { allHosts } from '../../core/host-names.ts';
 import { capitalized, oneLine } from '../../core/wording.ts';
+import type { Event } from '../event.ts';
 import { type Danger, type DangerKind, dangerKinds } from './danger.ts';
 
 /** A plan line marked with `!`, as plain text. */
@@ -12,6 +13,11 @@ export interface ShownDanger {
 
 export interface HostDanger extends Danger {
   readonly host: string;
+}
+
+/** The dangers of a run as a whole, which a warning carries. They have no host. */
+export function dangersOfRun(event: Event): readonly HostDanger[] {
+  return event.kind === 'warning' ? (event.dangers ?? []).map((danger) => ({ ...danger, host: '' })) : [];
 }
 
 /** Replaces the host in a text that names it, so that the same danger of several hosts becomes one line. */
@@ -39,6 +45,7 @@ export function dangerKey(danger: HostDanger): string {
 }
 
 function withoutName({ what, host }: HostDanger): string {
+  if (host === '') return oneLine(what);
   const name = new RegExp(`(?<=\\s)${escapeRegExp(host)}(?=$|[\\s,;:)])`, 'g');
   return oneLine(what).replace(name, HOST_PLACEHOLDER);
 }

@@ -28,4 +28,6 @@ export interface ClusterDrift {
   readonly unseen: readonly DriftItem[];
   /** Why the check is incomplete. */
   readonly errors: readonly ShownProblem[];
+  /** About the history of the cluster, such as CHECKOUT_BEHIND. Absent without any. */
+  readonly warnings?: readonly ShownProblem[];
 }

@@ -15,12 +15,13 @@ export interface DriftCheck extends Omit<Baseline, 'drift'> {
   /** Whether a difference that was not found again is resolved: its host may have been unreachable. */
   readonly isOver: (item: Decision) => boolean;
   readonly errors: readonly ShownProblem[];
+  readonly warnings?: readonly ShownProblem[];
 }
 
 /** Classifies drift as new, known or gone. @returns the drift and the next baseline */
 export function compareWithBaseline(
   last: Baseline | undefined,
-  { found, isOver, errors, ...now }: DriftCheck,
+  { found, isOver, errors, warnings = [], ...now }: DriftCheck,
 ): { readonly drift: ClusterDrift; readonly next: Baseline } {
   const before = last?.drift ?? [];
   // A different token or fleet version changes every digest, even without a change on the hosts.
@@ -48,6 +49,7 @@ export function compareWithBaseline(
       gone: left.filter(isOver).map(shown),
       unseen: unseen.map(shown),
       errors,
+      ...(warnings.length === 0 ? {} : { warnings }),
     },
     next: { ...now, drift: [...dated.map(({ because: _because, ...item }) => item), ...unseen] },
   };

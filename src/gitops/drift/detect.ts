@@ -6,6 +6,7 @@ import { KeyedDigests } from '../../core/keyed-digest.ts';
 import { type Decision, decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import { problemIn, type ShownProblem } from '../../engine/event-error.ts';
+import { historyWarningIn } from '../../k3s/history/warnings.ts';
 import { wholeCluster } from '../../k3s/inventory/cluster.ts';
 import { hostDriftCodes } from '../../k3s/node/overrides.ts';
 import { type ClusterRun, prepareClusterRun } from '../../k3s/operation/cluster-run.ts';
@@ -101,6 +102,7 @@ export async function detectDrift(
     found,
     isOver: resolvedIn(events, { nodes, checked, errors }),
     errors,
+    warnings: events.flatMap((event) => historyWarningIn(event) ?? []),
   };
 }
 

@@ -1,7 +1,7 @@
 import { groupBy } from '../../core/grouping.ts';
 import { nameList, oneLine, taskTitle } from '../../core/wording.ts';
 import { Approval } from '../../engine/approval/approval.ts';
-import { groupDangers } from '../../engine/approval/danger-groups.ts';
+import { dangersOfRun, groupDangers } from '../../engine/approval/danger-groups.ts';
 import {
   compareDecisions,
   type Decision,
@@ -48,6 +48,7 @@ export function differencesFrom(saved: PlannedCluster, now: PlannedCluster): rea
 export function whatIsCompared({ events, tokenDigest, variableDigests }: PlannedCluster): PlannedCluster {
   const isCompared = (event: StampedEvent): boolean =>
     event.kind === 'waves-planned' ||
+    dangersOfRun(event).length > 0 ||
     (event.kind === 'task-finished' && !['unchanged', 'skipped'].includes(event.status));
   return { tokenDigest, variableDigests, events: events.filter(isCompared) };
 }
@@ -68,7 +69,10 @@ function newDangers(saved: PlannedCluster, now: PlannedCluster): readonly string
       ? approval.unnamed(event.dangers ?? [], event).map((danger) => ({ ...danger, host: event.host }))
       : [],
   );
-  return groupDangers(unnamed).map(({ text }) => `new: ${text}`);
+  const ofRun = decisionsOf(now.events).length === 0 ? [] : now.events.flatMap(dangersOfRun);
+  return groupDangers([...ofRun.filter((danger) => approval.unnamed([danger]).length > 0), ...unnamed]).map(
+    ({ text }) => `new: ${text}`,
+  );
 }
 
 /** Hides follow-on differences: one new change may turn all later tasks into "known after apply". */

@@ -51,7 +51,7 @@ function gitError(
     return usageError({
       code: 'GIT_MISSING',
       message: 'git was not found',
-      fix: 'Install git: --since, --queue and fleet worker need it.',
+      fix: 'Install git: --since, --queue, fleet worker and the check for an old checkout need it.',
     });
   const [, owned] =
     /(?:dubious ownership in repository at|unsafe repository \()\s*'([^\n]*?)'/.exec(stderr) ?? [];

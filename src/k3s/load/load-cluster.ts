@@ -4,10 +4,17 @@ import type { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
 import { isBundledFolder } from '../../ansible/playbook/bundled.ts';
 import { type FleetError, FleetErrors, usageError } from '../../core/errors.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
-import { clusterOf } from '../inventory/cluster.ts';
+import { Checkout } from '../checkout/checkout.ts';
+import { type Head, headOf } from '../checkout/head.ts';
+import { clusterOf, wholeCluster } from '../inventory/cluster.ts';
 import { validateFleet } from '../inventory/validate.ts';
 import { type OperationContext, warnAll } from '../operation/context.ts';
-import type { Decrypt, InventoryOptions, LoadedCluster } from '../operation/loaded-cluster.ts';
+import {
+  type Decrypt,
+  filesOfOptions,
+  type InventoryOptions,
+  type LoadedCluster,
+} from '../operation/loaded-cluster.ts';
 import { learnSecrets } from './learn-secrets.ts';
 import { readInventory, vaultDecrypter } from './read-inventory.ts';
 
@@ -31,6 +38,8 @@ export async function loadCluster(
   context: OperationContext,
   requirements: InventoryRequirements = {},
 ): Promise<LoadedCluster> {
+  // Now, so that a later `git pull` does not make this inventory look new. The git config of an untrusted directory can run programs.
+  const head = options.noPrograms || options.isObject ? undefined : headOf(options.sources);
   const fleet = await readInventory(options, {
     playbook: requirements.playbook,
     onUnreadable: (warnings) => warnAll(context, warnings),
@@ -40,7 +49,7 @@ export async function loadCluster(
   const { overrides } = requirements;
   return validated(
     overrides === undefined ? fleet : fleet.withExtraVars(overrides),
-    { options, requirements, decrypt, limit, reported: new Set() },
+    { options, requirements, decrypt, limit, head, reported: new Set() },
     context,
   );
 }
@@ -50,6 +59,7 @@ interface Loading {
   readonly requirements: InventoryRequirements;
   readonly decrypt: Decrypt;
   readonly limit: readonly string[] | undefined;
+  readonly head: Head | undefined;
   /** Warnings that another validation of the same inventory need not repeat. */
   readonly reported: ReadonlySet<string>;
 }
@@ -59,7 +69,7 @@ async function validated(
   loading: Loading,
   context: OperationContext,
 ): Promise<LoadedCluster> {
-  const { options, requirements, decrypt, limit } = loading;
+  const { options, requirements, decrypt, limit, head } = loading;
   const { needsCluster = true, playbook, tolerates = [] } = requirements;
   const validation = { needsCluster, cluster: options.cluster, asksHosts: true };
   const isTolerated = ({ code }: FleetError): boolean => tolerates.includes(code);
@@ -93,6 +103,12 @@ async function validated(
     playbookFolder: playbook === undefined && fleet.hasVarsBesidePlaybook ? fleet.playbookFolder : undefined,
     toleratedErrors,
     cluster: () => clusterOf(fleet, options.cluster),
+    checkout:
+      head &&
+      ((path) => {
+        const files = [...filesOfOptions(options), ...(path === undefined ? [] : [path])];
+        return new Checkout(head, fleet, wholeCluster(fleet, clusterOf(fleet, options.cluster)), files);
+      }),
     hostsOf: (pattern) => limitedHosts(fleet, pattern, limit),
     beside: async (folder) => {
       if (isBundledFolder(folder)) return fleet;

@@ -2,12 +2,13 @@ import { bundledPlaybook } from '../../ansible/playbook/bundled.ts';
 import type { FleetError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import type { Fleet } from '../../engine/fleet.ts';
-import { clusterName, firstNodeOf, wholeCluster } from '../inventory/cluster.ts';
+import { clusterName, firstNodeOf } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
 import { note, type OperationContext } from './context.ts';
 import { withInventoryPlace } from './inventory-place.ts';
 import { type InventoryOptions, type LoadedCluster, varsNearbyText } from './loaded-cluster.ts';
 import { type PlaybookOptions, type PlaybookRun, preparePlaybook } from './playbook-run.ts';
+import { recordedRun } from './recorded-run.ts';
 import { confirmAndApply, type RunOutcome } from './run.ts';
 
 /** A run of a bundled playbook on one cluster. */
@@ -55,10 +56,8 @@ export async function prepareClusterRun(
     return host === undefined ? error : withInventoryPlace(error, { host, role, command });
   };
   return {
-    ...run,
+    ...recordedRun(run, loaded, { bundled: playbook }, options, context),
     plays: run.plays.map((play) => ({ ...play, explain })),
-    // The locks on all servers allow one run at a time per cluster, even with --limit.
-    leaders: wholeCluster(loaded.fleet, cluster).servers.map((host) => host.name),
     cluster: name,
     clusterName: name,
     clusterContext: settings.clusterContext,

@@ -10,6 +10,7 @@ import type { ConnectionDefaults } from '../../engine/hosts/access.ts';
 import type { WaveSource } from '../../engine/rolling/waves.ts';
 import { viewOf } from '../../engine/step.ts';
 import type { AskSecret } from '../../ssh/private-keys.ts';
+import type { Checkout } from '../checkout/checkout.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import type { OperationContext } from './context.ts';
@@ -33,6 +34,8 @@ export interface InventoryOptions {
   /** The inventory may neither run programs nor read outside of its project. */
   readonly noPrograms?: boolean;
   readonly files?: InventoryFiles;
+  /** The inventory is an object of a library user, so no commit describes it. */
+  readonly isObject?: boolean;
   readonly connection?: ConnectionOptions;
   readonly playDefaults?: PlayDefaults;
   /** Learns the secrets of the inventory. Each cluster has its own. */
@@ -99,6 +102,8 @@ export interface LoadedCluster {
   readonly toleratedErrors: readonly FleetError[];
   /** @throws FleetError if the inventory has no cluster, or several and none was chosen */
   cluster(): Cluster;
+  /** Absent outside of git. @param playbook of the user, which counts among the files of the cluster */
+  readonly checkout?: (playbook?: string) => Checkout;
   /** The hosts of a pattern (default: all) within the limit. @throws FleetError NO_HOSTS */
   hostsOf(pattern?: string): readonly Host[];
   /** The inventory with the variables beside a playbook in this directory. @throws FleetErrors */

@@ -31,6 +31,10 @@ export interface PlaybookOptions extends ApprovalOptions {
   readonly now?: boolean;
   /** Give up on the workloads that an earlier run has left unavailable. */
   readonly acceptUnavailable?: boolean;
+  /** Apply the inventory although its git branch is behind the commit that was last applied. */
+  readonly allowOlderCommit?: boolean;
+  /** Refuse an older commit also on a detached HEAD. Overrides `allowOlderCommit`. */
+  readonly refuseOlderCommit?: boolean;
   /** Start new servers at the same time. */
   readonly joinsTogether?: boolean;
   /** The upgrades that follow this run, which its plan names. */

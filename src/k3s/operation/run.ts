@@ -1,4 +1,4 @@
-import { type FleetError, usageError } from '../../core/errors.ts';
+import { FleetError, usageError } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { Approval } from '../../engine/approval/approval.ts';
 import type { StampedEvent } from '../../engine/event.ts';
@@ -7,6 +7,7 @@ import { countPlan } from '../../engine/plan-counts.ts';
 import { openRun } from '../../engine/run.ts';
 import type { RunOptions } from '../../engine/run-options.ts';
 import type { RunResult } from '../../engine/run-result.ts';
+import type { HistoryRecorder } from '../history/history-recorder.ts';
 import {
   type ConfirmRequest,
   Interrupted,
@@ -19,7 +20,9 @@ import { journalFolder } from './journals.ts';
 import { summarizeChange } from './summarize-change.ts';
 
 /** Plays that are ready to run. */
-export type PreparedRun = Omit<RunOptions, 'emit' | 'signal'>;
+export interface PreparedRun extends Omit<RunOptions, 'emit' | 'signal'> {
+  readonly recorder?: HistoryRecorder;
+}
 
 export interface ApprovalOptions {
   /** Plan only. */
@@ -142,6 +145,7 @@ export function verifyAndApply(
   return withRun(prepared, context, async (run) => {
     const planned = await run.plan();
     if (planned.status === 'interrupted') return planned;
+    if (planned.status !== 'unchanged' && !dryRun) throwRefusal(prepared);
     verify(planned.plan);
     if (planned.status === 'unchanged') note(context, 'Nothing to change.');
     if (planned.status === 'unchanged' || dryRun) return planned;
@@ -163,10 +167,16 @@ function applyIfConfirmed(
     const hasFailedHosts = errors.length > 0;
     const { toChange, undecided } = countPlan(plan);
     if (toChange + undecided === 0) return { ...planned, status: hasFailedHosts ? 'failed' : 'unchanged' };
+    throwRefusal(prepared);
     if (!(await unlessAborted(context.signal, () => isConfirmed({ plan, hasFailedHosts }))))
       return { ...planned, status: 'declined' };
     return run.apply(new Approval(plan));
   });
+}
+
+/** Nobody is asked to approve changes that the apply would refuse. */
+function throwRefusal({ recorder }: PreparedRun): void {
+  if (recorder?.refusal !== undefined) throw new FleetError(recorder.refusal);
 }
 
 /** Opens a run whose plan and apply share their connections. Only an apply writes a journal, which begins with the plan. */
@@ -205,6 +215,7 @@ async function withRun(
     return await use({
       plan: async () => outcomeOf(await run.plan()),
       apply: async (approval) => {
+        if (prepared.recorder !== undefined) prepared.recorder.approval = approval;
         journal = startJournal(run.id, context);
         record = (event) => journal?.append(event);
         for (const event of plan) record(event);

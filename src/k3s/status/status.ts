@@ -2,6 +2,8 @@ import { formatDeadline } from '../../core/duration-text.ts';
 import { FleetError, type Problem, usageError } from '../../core/errors.ts';
 import { oneLine } from '../../core/wording.ts';
 import { changesByHost } from '../../engine/plan-counts.ts';
+import { type HistoryEntry, publicEntry } from '../history/history.ts';
+import { historyWarningIn } from '../history/warnings.ts';
 import { hostDriftCodes } from '../node/overrides.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
 import { Interrupted, note, type OperationContext, withNoticesOnly } from '../operation/context.ts';
@@ -52,6 +54,8 @@ export interface StatusReport extends Partial<Omit<ObservedServices, 'pods'>> {
   readonly pods: readonly Omit<NotRunning, 'isStarting'>[] | undefined;
   /** The problems that `waitMs` waits for. */
   readonly missing: readonly string[];
+  /** The last entry of the history. */
+  readonly lastChange?: HistoryEntry;
 }
 
 export interface ClusterStatus {
@@ -101,12 +105,12 @@ export async function clusterStatus(
     isHealthy: errors.length === 0 && (waitMs === undefined ? areReady : missing.length === 0),
     report,
     observed,
-    isDriftKnown: drift !== undefined,
+    isDriftKnown: drift.changes !== undefined,
     timeout: hasTimedOut ? stillUnhealthy(missing, waitMs) : undefined,
   };
 }
 
-function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift | undefined): StatusReport {
+function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift): StatusReport {
   const { apiAnswers, several, quorum, services, snapshotErrors = [] } = observed;
   const isStarting = ({ service }: NodeStatus): boolean => service === 'activating';
   const isApiStarting = !apiAnswers && observed.nodes.some((one) => one.role === 'server' && isStarting(one));
@@ -117,7 +121,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
     // A plan counts a k3s that is still starting, and all objects that its API cannot list yet, as changes.
     nodes: observed.nodes.map((one) =>
       one.error === undefined && !isStarting(one) && !isApiStarting
-        ? { ...one, drift: drift?.changes.get(one.host) ?? (drift && 0) }
+        ? { ...one, drift: drift.changes && (drift.changes.get(one.host) ?? 0) }
         : one,
     ),
     strangers: observed.unmanagedNodes,
@@ -126,7 +130,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
         ? []
         : [{ code: 'TWO_CLUSTERS', message: several.because, fix: several.fix }]),
       ...(quorum === undefined ? [] : [quorum]),
-      ...(drift?.warnings ?? []),
+      ...drift.warnings,
     ],
     errors: errors.map((error) => maskProblem(error.toFault(), loaded.options.redactor)),
     api: observed.api,
@@ -135,6 +139,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
     pods: services && shownPods(services.pods).map(({ isStarting: _never, ...pod }) => pod),
     addresses: services?.addresses,
     missing: healthProblems(observed),
+    lastChange: drift.lastChange,
   };
 }
 
@@ -147,17 +152,18 @@ function stillUnhealthy(problems: readonly string[], waitMs: number): FleetError
 }
 
 interface Drift {
-  /** How many steps would change or are overridden, by host. */
-  readonly changes: ReadonlyMap<string, number>;
+  /** How many steps would change or are overridden, by host. Absent if the plan fails. */
+  readonly changes?: ReadonlyMap<string, number>;
+  readonly lastChange: HistoryEntry | undefined;
   readonly warnings: readonly Problem[];
 }
 
-/** Plans `up` without the unreachable hosts. `undefined` if the plan fails. */
+/** Plans `up` without the unreachable hosts. */
 async function driftOf(
   loaded: LoadedCluster,
   { forks, skipTags }: StatusOptions,
   context: OperationContext,
-): Promise<Drift | undefined> {
+): Promise<Drift> {
   const run = await prepareClusterRun(
     loaded,
     { command: 'status', playbook: 'site', vars: { reports_drift: true } },
@@ -166,7 +172,12 @@ async function driftOf(
   );
   const { status, plan } = await planRun(run, withNoticesOnly(context));
   if (status === 'interrupted') throw new Interrupted();
-  if (plan.some(({ kind }) => kind === 'run-failed' || kind === 'host-failed')) return undefined;
+  const lastChange = run.recorder?.entries.map(publicEntry).at(-1);
+  const ofHistory = plan.flatMap((event) => historyWarningIn(event) ?? []);
+  // The table of several clusters shows no reports.
+  for (const event of plan) if (historyWarningIn(event) !== undefined) context.emit(event);
+  if (plan.some(({ kind }) => kind === 'run-failed' || kind === 'host-failed'))
+    return { lastChange, warnings: ofHistory };
   const warnings = plan.flatMap((event) =>
     event.kind === 'warning' && driftWarnings.has(event.code)
       ? [{ code: event.code, host: event.host, message: event.message, fix: event.fix }]
@@ -175,5 +186,5 @@ async function driftOf(
   const changes = new Map(changesByHost(plan));
   for (const { code, host } of warnings)
     if (host !== undefined && hostDriftCodes.has(code)) changes.set(host, (changes.get(host) ?? 0) + 1);
-  return { changes, warnings };
+  return { changes, lastChange, warnings: [...ofHistory, ...warnings] };
 }

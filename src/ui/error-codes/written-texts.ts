@@ -32,6 +32,13 @@ export const writtenTexts: Readonly<Record<string, { readonly message?: string; 
     fix: 'Check its name and version.',
   },
   CHART_SETTING: { message: 'An entry of `charts` is not valid.' },
+  CHECKOUT_BEHIND: {
+    message:
+      'The git checkout is behind the commit that was last applied, and the files of the cluster differ.',
+  },
+  CHECKOUT_UNKNOWN: {
+    fix: 'Install git, or fix the error that `git status` shows in the directory of the inventory.',
+  },
   CLUSTERS_OVERLAP: {
     message: 'Two clusters use the same address or name.',
     fix: 'Change the address or name in one of the clusters, unless they are in separate networks.',

@@ -67,7 +67,7 @@ describe.each(['github', 'gitlab', 'gitea'] as const)('on %s', (platform) => {
     expect(commentText()).toContain(`Planned: ${second}. The merge runs this plan.`);
     await asked();
     expect(await lab.merge('change', 'squash')).toMatchObject({ outcome: 'success' });
-    expect(await asked()).toEqual(['up plan.json KEY', 'version: 3']);
+    expect(await asked()).toEqual(['up plan.json --refuse-older-commit KEY', 'version: 3']);
   });
 
   test('what was pushed after the approval does not run, until a maintainer approves its plan', async () => {
@@ -84,10 +84,10 @@ describe.each(['github', 'gitlab', 'gitea'] as const)('on %s', (platform) => {
     expect(await lab.ask(command)).toMatchObject({ outcome: 'failure' });
     // Nobody knows any more since when to look: all clusters are planned.
     const again = 'plan --all --skip-tags kubeconfig KEY --out plan.json --output markdown';
-    expect(await asked()).toEqual(['up plan.json KEY', 'version: 666', again]);
+    expect(await asked()).toEqual(['up plan.json --refuse-older-commit KEY', 'version: 666', again]);
     endsWith('up', 0);
     expect(await lab.ask(command)).toMatchObject({ outcome: 'success' });
-    expect(await asked()).toEqual(['up plan.json KEY', 'version: 666']);
+    expect(await asked()).toEqual(['up plan.json --refuse-older-commit KEY', 'version: 666']);
   });
 
   test('its own comment is found among hundreds, and nobody else’s is changed', async () => {

@@ -4,6 +4,7 @@ import type { Remove, Run, Write } from '../../../engine/action.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { parseJson } from '../../facts/kubectl-get.ts';
 import { schemaProblem } from '../../facts/schema-problem.ts';
+import { writeJsonRecord } from '../../node/json-record.ts';
 import { fleetFolder } from '../../rules/paths.ts';
 
 /** A file on every server, not an object: looking for it costs no request, and a restore does not bring back an old one. */
@@ -71,23 +72,7 @@ export function newestRecord(readings: Iterable<RecordReading | undefined>): Rol
 }
 
 export function writeRecord(record: RolloutRecord): readonly (Run | Write)[] {
-  const content = `${JSON.stringify(record)}\n`;
-  return [
-    {
-      kind: 'run',
-      what: `create ${fleetFolder}`,
-      script: sh`[ -d ${fleetFolder} ] || { umask 022; mkdir -p ${fleetFolder}; }`,
-    },
-    {
-      kind: 'write',
-      path: recordPath,
-      content,
-      mode: '0600',
-      owner: 'root',
-      group: 'root',
-      isUsersOwn: true,
-    },
-  ];
+  return writeJsonRecord(recordPath, JSON.stringify(record));
 }
 
 export const removeRecord: Remove = { kind: 'remove', path: recordPath };

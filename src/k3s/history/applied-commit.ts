@@ -1,0 +1,77 @@
+import type { Problem } from '../../core/errors.ts';
+import { oneLine } from '../../core/wording.ts';
+import type { Danger } from '../../engine/approval/danger.ts';
+import type { Checkout, Order, Revision } from '../checkout/checkout.ts';
+import { commitText, timeText } from './history.ts';
+import type { StoredEntry } from './history-file.ts';
+
+type AppliedEntry = StoredEntry & { readonly git: Revision };
+
+/** A checkout that does not descend from the applied commit. */
+export interface Divergence extends Order {
+  readonly applied: AppliedEntry;
+  readonly own: Revision;
+  readonly filesDiffer: boolean;
+  readonly isDetached: boolean;
+}
+
+/**
+ * Compares a checkout with the last commit that was applied from its repository.
+ * @returns `undefined` if there is none, or the checkout contains it
+ * @throws FleetError if git fails
+ */
+export async function divergenceOf(
+  checkout: Checkout,
+  entries: readonly StoredEntry[],
+): Promise<Divergence | undefined> {
+  const candidates = entries.filter((one): one is AppliedEntry => one.setsCommit && one.git !== undefined);
+  for (const applied of candidates.toReversed()) {
+    if (await checkout.surelyContains(applied.git.commit)) return undefined;
+    const [own, order] = await Promise.all([checkout.revision(), checkout.orderTo(applied.git)]);
+    if (own === undefined || order === undefined) continue;
+    if (!order.isBehind && order.decidedBy === 'ancestry') return undefined;
+    const [filesDiffer, isDetached] = await Promise.all([
+      checkout.differsFrom(applied.git),
+      checkout.isDetached(),
+    ]);
+    return { ...order, applied, own, filesDiffer, isDetached };
+  }
+  return undefined;
+}
+
+/** @param refusesOlder `--refuse-older-commit` is given */
+export function behindProblem(divergence: Divergence, refusesOlder: boolean): Problem {
+  const { own, applied, decidedBy, isDetached } = divergence;
+  const byTime = decidedBy === 'time' ? `; ${timesText(divergence)}` : '';
+  return {
+    code: 'CHECKOUT_BEHIND',
+    message: `this checkout at ${commitText(own)} is behind ${appliedText(applied)}, and the files of the cluster differ${byTime}`,
+    fix: refusesOlder
+      ? 'Run it on the newest commit. --refuse-older-commit forbids going back: commit a git revert instead.'
+      : isDetached
+        ? 'Check out the newest commit, unless you mean to go back.'
+        : 'Update the checkout: git pull. If you mean to go back, add --allow-older-commit.',
+  };
+}
+
+/** Saved plans are compared by this text. */
+export function goingBack({ applied }: Divergence): Danger {
+  return {
+    kind: 'downgrades',
+    what: `go back to an inventory older than ${appliedText(applied)}`,
+    cluster: true,
+  };
+}
+
+export function newerByTimeText(divergence: Divergence): string {
+  return `This checkout counts as newer than ${appliedText(divergence.applied)}: ${timesText(divergence)}.`;
+}
+
+function appliedText({ git, user, startedAt, outcome }: AppliedEntry): string {
+  const verb = outcome === 'succeeded' ? 'applied' : 'began to apply';
+  return `commit ${commitText(git)}, which ${oneLine(user)} ${verb} at ${timeText(startedAt)}`;
+}
+
+function timesText({ own, applied }: Divergence): string {
+  return `git cannot decide by ancestry, so the commit times were compared (${timeText(own.committedAt)} here, ${timeText(applied.git.committedAt)} there)`;
+}

@@ -1,0 +1,218 @@
+import { hostname } from 'node:os';
+import { FleetError, type Problem } from '../../core/errors.ts';
+import { userName } from '../../core/local-system.ts';
+import type { Redactor } from '../../core/secret.ts';
+import { type Approval, notPlanned } from '../../engine/approval/approval.ts';
+import { originOf } from '../../engine/event.ts';
+import type { Fact } from '../../engine/fact.ts';
+import type { RolloutRun } from '../../engine/rolling/waves.ts';
+import type { RunRecorder } from '../../engine/run-recorder.ts';
+import type { RunResult } from '../../engine/run-result.ts';
+import type { Checkout } from '../checkout/checkout.ts';
+import { installedBinary } from '../facts/binary.ts';
+import {
+  behindProblem,
+  type Divergence,
+  divergenceOf,
+  goingBack,
+  newerByTimeText,
+} from './applied-commit.ts';
+import { commitText, copyProblems, type HistoryCopies, mergeCopies, tidied } from './history.ts';
+import { historyCopy, type StoredEntry, writeHistory } from './history-file.ts';
+
+export interface RecorderOptions {
+  /** The hosts that keep a copy. */
+  readonly hosts: readonly string[];
+  readonly command: string;
+  readonly checkout: Checkout | undefined;
+  readonly redactor: Redactor;
+  readonly note: (message: string) => void;
+  /** Absent for a command that does not apply the inventory, such as `start`. */
+  readonly applies?: {
+    readonly olderCommit: 'allow' | 'refuse' | 'if-detached';
+    /** Absent for a channel. */
+    readonly k3sVersion: string | undefined;
+    /** No option leaves out hosts or tasks. */
+    readonly isComplete: boolean;
+  };
+}
+
+/** Adds a run to the history of its cluster, and keeps an older checkout from undoing a newer one. */
+export class HistoryRecorder implements RunRecorder {
+  readonly facts: readonly Fact<unknown>[] = [historyCopy];
+  readonly hosts: readonly string[];
+  /** As last read, without this run. */
+  entries: readonly StoredEntry[] = [];
+  /** Why the run must not change anything, according to those entries. */
+  refusal: Problem | undefined;
+  /** Of the plan that is applied. Absent with `--yes`. */
+  approval: Approval | undefined;
+  #divergence: Divergence | undefined;
+  #comparedAt: string | undefined;
+  #begun: { readonly entry: StoredEntry; readonly hosts: readonly string[] } | undefined;
+
+  constructor(private readonly options: RecorderOptions) {
+    this.hosts = options.hosts;
+  }
+
+  async observed(run: RolloutRun): Promise<void> {
+    if (this.options.applies === undefined) return;
+    await this.#check(run, await byHost(this.hosts, (host) => run.ask(host, historyCopy)));
+  }
+
+  async begin(run: RolloutRun, runId: string): Promise<void> {
+    const { command, checkout, applies, redactor } = this.options;
+    this.#begun = undefined;
+    // Agents that keep the history are not locked yet.
+    requireLocks(await byHost(this.hosts, (host) => run.perform(host, [])));
+    const { copies, k3sVersion } = await readAgain(run, this.hosts);
+    await this.#check(run, copies);
+    if (this.refusal !== undefined) throw new FleetError(this.refusal);
+    if (this.#goesBack !== undefined) this.#announce(run, this.#goesBack);
+    if ([...copies.values()].some((copy) => copy?.state === 'newer')) return;
+    const git = await checkout?.revision().catch((error: unknown) => warnOfGit(run, error));
+    const entry: StoredEntry = {
+      serial: (this.entries.at(-1)?.serial ?? 0) + 1,
+      run: runId,
+      startedAt: new Date().toISOString(),
+      user: `${userName()}@${hostname()}`,
+      command,
+      k3sVersion: applies?.k3sVersion ?? k3sVersion,
+      outcome: 'pending',
+      // From the start, because a run that fails or is killed has applied a part.
+      setsCommit: applies !== undefined && git !== undefined && this.#divergence?.isBehind !== true,
+      git: git && { ...git, repository: git.repository && redactor.mask(git.repository, 'own') },
+    };
+    const hosts = this.hosts.filter((host) => {
+      const state = copies.get(host)?.state;
+      return state !== undefined && (state !== 'no-k3s' || applies !== undefined);
+    });
+    const actions = writeHistory(tidied([...this.entries, entry]));
+    const errors = await byHost(hosts, (host) => run.perform(host, actions));
+    requireLocks(errors);
+    warnOfUnsaved(run, errors);
+    this.#begun = { entry, hosts };
+  }
+
+  async end(run: RolloutRun, status: RunResult['status']): Promise<void> {
+    if (this.#begun === undefined) return;
+    const { entry, hosts } = this.#begun;
+    const { copies, k3sVersion } = await readAgain(run, hosts);
+    const outcome = status === 'failed' || status === 'interrupted' ? status : 'succeeded';
+    const isApplied =
+      outcome === 'succeeded' &&
+      this.options.applies?.isComplete === true &&
+      run.plays.every((play) => play.hosts.every(({ name }) => run.failureOf(name) === undefined));
+    const ended: StoredEntry = {
+      ...entry,
+      endedAt: new Date().toISOString(),
+      outcome,
+      k3sVersion: (outcome === 'succeeded' ? k3sVersion : undefined) ?? entry.k3sVersion,
+      // The newer commit stays protected while any node may still have it.
+      setsCommit: entry.setsCommit || (this.#goesBack !== undefined && isApplied),
+    };
+    // A command with `changed_when: false` takes the locks too.
+    const entries = status === 'unchanged' ? this.entries : tidied([...this.entries, ended]);
+    const errors = await byHost(
+      hosts.filter((host) => copies.get(host) !== undefined),
+      (host) => run.perform(host, writeHistory(copies.get(host)?.state === 'no-k3s' ? [] : entries)),
+    );
+    warnOfUnsaved(run, errors);
+  }
+
+  get #goesBack(): Divergence | undefined {
+    return this.#divergence?.isBehind === true && this.#divergence.filesDiffer ? this.#divergence : undefined;
+  }
+
+  async #check(run: RolloutRun, copies: HistoryCopies): Promise<void> {
+    this.entries = mergeCopies(copies);
+    const problems = copyProblems(copies);
+    for (const problem of problems) run.warn(problem);
+    const olderCommit = this.options.applies?.olderCommit;
+    if (olderCommit === undefined) return;
+    this.refusal =
+      olderCommit === 'allow' ? undefined : problems.find(({ code }) => code === 'HISTORY_FORMAT');
+    await this.#compare(run);
+    const back = this.#goesBack;
+    if (back === undefined) return;
+    const problem = behindProblem(back, olderCommit === 'refuse');
+    if (olderCommit === 'refuse' || (olderCommit === 'if-detached' && !back.isDetached))
+      this.refusal = problem;
+    const warning = {
+      ...problem,
+      fix: olderCommit === 'allow' ? undefined : problem.fix,
+      dangers: run.isPlan ? [goingBack(back)] : undefined,
+    };
+    run.warn(warning, warning.message);
+  }
+
+  /** Asks git again only if the history has changed. */
+  async #compare(run: RolloutRun): Promise<void> {
+    const { checkout, note } = this.options;
+    const state = JSON.stringify(this.entries);
+    if (checkout === undefined || state === this.#comparedAt) return;
+    this.#comparedAt = state;
+    const found = await divergenceOf(checkout, this.entries).catch((error: unknown) => warnOfGit(run, error));
+    if (found?.isBehind === false && found.filesDiffer) note(newerByTimeText(found));
+    this.#divergence = found;
+  }
+
+  /** @throws FleetError DANGER_NOT_PLANNED if the newer commit was applied after the plan */
+  #announce(run: RolloutRun, back: Divergence): void {
+    // The events of the plan had their secrets masked.
+    const dangers = this.options.redactor.maskDeep([goingBack(back)], originOf);
+    if ((this.approval?.unnamed(dangers).length ?? 0) > 0) throw notPlanned(dangers);
+    const warning = {
+      code: 'GOING_BACK',
+      message: `applying the older commit ${commitText(back.own)}`,
+      fix: 'Revert the newer commits in git, or the next run from there applies them again.',
+      dangers,
+    };
+    run.warn(warning);
+  }
+}
+
+async function byHost<Value>(
+  hosts: readonly string[],
+  work: (host: string) => Promise<Value>,
+): Promise<ReadonlyMap<string, Value>> {
+  return new Map(await Promise.all(hosts.map(async (host) => [host, await work(host)] as const)));
+}
+
+/** In one round trip per host. The version is that of the first host with k3s. */
+async function readAgain(
+  run: RolloutRun,
+  hosts: readonly string[],
+): Promise<{ readonly copies: HistoryCopies; readonly k3sVersion: string | undefined }> {
+  const [copies, binaries] = await Promise.all([
+    byHost(hosts, (host) => run.askAgain(host, historyCopy)),
+    Promise.all(hosts.map((host) => run.ask(host, installedBinary))),
+  ]);
+  return { copies, k3sVersion: binaries.find((binary) => binary?.version !== undefined)?.version?.text };
+}
+
+type HostErrors = ReadonlyMap<string, FleetError | undefined>;
+
+function requireLocks(errors: HostErrors): void {
+  for (const error of errors.values()) if (error?.code === 'LOCKED') throw error;
+}
+
+/** Only a warning: this run may be the one that frees the disk. */
+function warnOfUnsaved(run: RolloutRun, errors: HostErrors): void {
+  for (const [host, error] of errors)
+    if (error !== undefined)
+      run.warn({
+        code: 'HISTORY_NOT_SAVED',
+        message: `cannot save the history on ${host}: ${error.message}`,
+        fix: 'Check the disk of the host. The next run that changes the cluster copies the history from the other servers.',
+      });
+}
+
+function warnOfGit(run: RolloutRun, error: unknown): undefined {
+  if (!(error instanceof FleetError)) throw error;
+  run.warn({
+    code: 'CHECKOUT_UNKNOWN',
+    message: `the commit of this checkout is neither compared with the applied one nor recorded: ${error.message}`,
+    fix: error.fix,
+  });
+}

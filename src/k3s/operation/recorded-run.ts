@@ -1,0 +1,85 @@
+import type { Host } from '../../engine/fleet.ts';
+import { hasStep } from '../../engine/tasks/entries.ts';
+import { HistoryRecorder, type RecorderOptions } from '../history/history-recorder.ts';
+import { firstNodeOf, wholeCluster } from '../inventory/cluster.ts';
+import { settingsOf } from '../inventory/settings.ts';
+import { parseVersion } from '../rules/version.ts';
+import { note, type OperationContext } from './context.ts';
+import { type LoadedCluster, selectedNodes } from './loaded-cluster.ts';
+import type { PlaybookOptions, PlaybookRun } from './playbook-run.ts';
+
+/** The command of each bundled playbook with another name. */
+const commands: Readonly<Record<string, string>> = {
+  restore: 'snapshot restore',
+  'restore-back': 'snapshot restore',
+  'rotate-ca': 'rotate ca',
+  'rotate-certs': 'rotate certs',
+  'rotate-encryption-keys': 'rotate encryption-keys',
+  'rotate-token': 'rotate token',
+};
+
+/** The steps that make a cluster match its inventory. */
+const inventorySteps: readonly string[] = ['k3s_config', 'k3s_manifests', 'k3s_helm_charts'];
+
+/** A bundled playbook by its name, or one of the user. */
+type Playbook =
+  | { readonly bundled: string; readonly path?: never }
+  | { readonly bundled?: never; readonly path: string };
+
+export function appliesInventory({ plays }: PlaybookRun): boolean {
+  return plays.some((play) => inventorySteps.some((step) => hasStep(play, step)));
+}
+
+/** The hosts that keep the history: all servers, or the agents if their servers are managed elsewhere. */
+export function historyHosts(loaded: LoadedCluster): readonly Host[] {
+  const { servers } = wholeCluster(loaded.fleet, loaded.cluster());
+  return servers.length > 0 ? servers : selectedNodes(loaded);
+}
+
+/** The run with the locks and the history of its cluster. */
+export function recordedRun(
+  run: PlaybookRun,
+  loaded: LoadedCluster,
+  playbook: Playbook,
+  options: PlaybookOptions,
+  context: OperationContext,
+): PlaybookRun {
+  return {
+    ...run,
+    // The locks on all servers allow one run at a time per cluster, even with --limit.
+    leaders: wholeCluster(loaded.fleet, loaded.cluster()).servers.map(({ name }) => name),
+    recorder: new HistoryRecorder({
+      hosts: historyHosts(loaded).map(({ name }) => name),
+      command: commands[playbook.bundled ?? ''] ?? run.command,
+      checkout: loaded.checkout?.(playbook.path),
+      redactor: run.redactor,
+      note: (message) => note(context, message),
+      applies: whatIsApplied(run, loaded, playbook, options),
+    }),
+  };
+}
+
+function whatIsApplied(
+  run: PlaybookRun,
+  loaded: LoadedCluster,
+  { bundled }: Playbook,
+  { allowOlderCommit, refuseOlderCommit, tags = [], skipTags = [], startAt }: PlaybookOptions,
+): RecorderOptions['applies'] {
+  const isSite = bundled === 'site' || bundled === 'upgrade';
+  if (!isSite && !appliesInventory(run)) return undefined;
+  const cluster = loaded.cluster();
+  // A restore goes back on purpose, and is confirmed with the name of the cluster.
+  const isAllowed = allowOlderCommit === true || bundled === 'restore';
+  const hasAllTasks =
+    tags.length === 0 &&
+    skipTags.every((tag) => tag === 'kubeconfig') &&
+    startAt === undefined &&
+    run.confirmTask === undefined &&
+    inventorySteps.every((step) => run.plays.some((play) => hasStep(play, step)));
+  return {
+    olderCommit: refuseOlderCommit === true ? 'refuse' : isAllowed ? 'allow' : 'if-detached',
+    k3sVersion: parseVersion(settingsOf(firstNodeOf(cluster)).k3sVersion)?.text,
+    isComplete:
+      hasAllTasks && selectedNodes(loaded).length === wholeCluster(loaded.fleet, cluster).nodes.length,
+  };
+}

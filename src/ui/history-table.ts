@@ -1,0 +1,47 @@
+import { oneLine } from '../core/wording.ts';
+import { commitText, type HistoryEntry, timeText } from '../k3s/history/history.ts';
+import type { Palette } from './color.ts';
+import { columnText } from './table.ts';
+
+export const historyHead: readonly string[] = [
+  'SERIAL',
+  'STARTED',
+  'OUTCOME',
+  'COMMAND',
+  'K3S',
+  'USER',
+  'COMMIT',
+];
+
+export function historyCells({
+  serial,
+  startedAt,
+  outcome,
+  command,
+  k3sVersion,
+  user,
+  git,
+}: HistoryEntry): readonly string[] {
+  return [
+    String(serial),
+    timeText(startedAt),
+    outcome,
+    command,
+    k3sVersion ?? '-',
+    user,
+    git === undefined ? '-' : commitText(git),
+  ];
+}
+
+/** The table that `fleet history` prints. */
+export function historyTable(entries: readonly HistoryEntry[], palette: Palette): string {
+  const rows = entries.map((entry) => [...historyCells(entry), entry.git?.repository ?? '-']);
+  return columnText([...historyHead, 'REPOSITORY'], rows, palette);
+}
+
+export function lastChangeLine({ serial, command, user, startedAt, outcome, git }: HistoryEntry): string {
+  const commit = git === undefined ? '' : `, commit ${commitText(git)}`;
+  return oneLine(
+    `Last change: #${serial}, fleet ${command} by ${user} at ${timeText(startedAt)}${commit}, ${outcome}`,
+  );
+}
