@@ -47,7 +47,7 @@ it('exports exactly this, for good', () => {
   );
   const values = Object.keys(library).sort();
   expect(values.join(' ')).toBe(
-    'FleetError apply listSnapshots loadCluster plan removeNodes reset restoreSnapshot saveSnapshot status upgrade',
+    'FleetError apply history listSnapshots loadCluster plan removeNodes reset restoreSnapshot saveSnapshot status upgrade',
   );
   expect(names.filter((name) => !values.includes(name)).join(' ')).toBe(
     'ApplyOptions Cluster Confirm Danger FleetEvent Inventory LoadOptions NodeStatus OperationOptions Plan PlannedChange PlanOptions ' +

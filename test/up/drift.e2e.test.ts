@@ -2,7 +2,9 @@ import { copyFile, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ClusterDrift, DriftItem } from '../../src/gitops/drift/cluster-drift.ts';
-import { FleetCli } from './fleet-cli.ts';
+import { history, loadCluster } from '../../src/index.ts';
+import { commitOn, gitIn } from '../gitops/since/repository.ts';
+import { type Ended, FleetCli, ofKind } from './fleet-cli.ts';
 import { kubectl, type Lab, on, startLab } from './lab.ts';
 
 /** `fleet drift` reports what people and programs change on the hosts, once. */
@@ -56,6 +58,46 @@ describe('a server and an agent that are looked at every night', () => {
   test('have no drift after up, on a machine without a kubeconfig too', async () => {
     const drift = await look(0);
     expect(drift).toMatchObject({ new: [], known: [], gone: [], errors: [] });
+  });
+
+  test('a checkout that is behind is named, and goes back only if that is meant', async () => {
+    const cli = await machine();
+    const inventory = path.join(cli.folder, 'lab.yml');
+    const run = (code: number, line: string): Promise<Ended> =>
+      cli.run(line.split(' '), { inventory, expect: code });
+    const record = (): Promise<string> => on(lab, 'server-1', 'cat /usr/local/lib/fleet/k3s-history.json');
+    gitIn(cli.folder, 'init');
+    commitOn(1, cli.folder, { 'lab.yml': lab.nodes.inventoryText() });
+    commitOn(2, cli.folder, { 'lab.yml': lab.nodes.inventoryText({ node_labels: ['site=office'] }) });
+    const commit = gitIn(cli.folder, 'rev-parse', '--short=12', 'HEAD').trim();
+    await run(0, 'up --yes -e db_password=typed-3c9e1');
+    const recorded = await record();
+    expect(recorded).not.toContain('typed-3c9e1');
+
+    gitIn(cli.folder, 'reset', '--hard', 'HEAD~');
+    const behind = new RegExp(`behind commit ${commit}, which \\S+ applied at`);
+    const danger = `! Go back to an inventory older than commit ${commit}`;
+    expect((await run(2, 'plan --out old.plan')).stdout).toContain(danger);
+    const status = await run(0, 'status');
+    expect(status.stdout).toMatch(new RegExp(`Last change: #2, fleet up by .* ${commit}, succeeded`));
+    expect(status.stderr).toMatch(behind);
+    expect((await run(2, 'drift')).stderr).toMatch(behind);
+    expect((await run(1, 'up --all --yes')).stderr).toMatch(behind);
+    gitIn(cli.folder, 'switch', '--detach');
+    expect((await run(1, 'up old.plan --refuse-older-commit')).stderr).toMatch(behind);
+    expect(await record()).toBe(recorded);
+
+    const back = await run(0, 'up --yes');
+    expect(back.stdout + back.stderr).toContain(danger);
+    const { events } = await run(0, 'up --yes --output json');
+    expect(ofKind(events, 'warning').map(({ code }) => code)).not.toContain('CHECKOUT_BEHIND');
+    expect(ofKind(events, 'run-finished')[0]?.hosts['server-1']?.roundTrips).toBe(1);
+    expect((await run(0, 'history')).stdout).toMatch(new RegExp(`^2 .* succeeded +up +v1.* ${commit}`, 'm'));
+    expect((await history(await loadCluster(inventory))).entries).toMatchObject([
+      { serial: 1, git: undefined },
+      { serial: 2, git: { committedAt: new Date('2026-01-02'), modified: false } },
+      { serial: 3, git: { committedAt: new Date('2026-01-01') } },
+    ]);
   });
 
   test('changes by hand are new once, and known from then on', async () => {

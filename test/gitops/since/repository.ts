@@ -34,6 +34,14 @@ export function commit(cwd: string, files: Files = {}): void {
   gitIn(cwd, 'commit', '--quiet', '--allow-empty', '--message', 'Change');
 }
 
+/** Commits everything on a day of January 2026. */
+export function commitOn(day: number, cwd: string, files: Files = {}): void {
+  write(cwd, files);
+  gitIn(cwd, 'add', '--all');
+  const dated = { ...env, GIT_COMMITTER_DATE: new Date(Date.UTC(2026, 0, day)).toISOString() };
+  execFileSync('git', ['commit', '--quiet', '--message', 'Change'], { cwd, env: dated });
+}
+
 /** A repository with these files on `main`, in which a branch `change` has begun. */
 export function repository(files: Files): string {
   const cwd = emptyFolder();
