@@ -1,6 +1,6 @@
+import type { EventOf } from './event.ts';
 import type { Fact } from './fact.ts';
 import type { RolloutRun } from './rolling/waves.ts';
-import type { RunResult } from './run-result.ts';
 
 /** Keeps a record of the runs that change anything. It may refuse a run because of what the record says. */
 export interface RunRecorder {
@@ -13,5 +13,5 @@ export interface RunRecorder {
   /** Called once in an apply, when the leaders are locked, before the first change. After an error no host is changed. */
   begin(run: RolloutRun, runId: string): Promise<void>;
   /** Called if `begin` has succeeded, before the locks are released. Not called in a run that has lost a lock. */
-  end(run: RolloutRun, status: RunResult['status']): Promise<void>;
+  end(run: RolloutRun, status: EventOf<'run-finished'>['status']): Promise<void>;
 }

@@ -50,7 +50,7 @@ it('exports exactly this, for good', () => {
     'FleetError apply history listSnapshots loadCluster plan removeNodes reset restoreSnapshot saveSnapshot status upgrade',
   );
   expect(names.filter((name) => !values.includes(name)).join(' ')).toBe(
-    'ApplyOptions Cluster Confirm Danger FleetEvent Inventory LoadOptions NodeStatus OperationOptions Plan PlannedChange PlanOptions ' +
+    'ApplyOptions Cluster Confirm Danger FleetEvent History HistoryEntry Inventory LoadOptions NodeStatus OperationOptions Plan PlannedChange PlanOptions ' +
       'RemoveOptions ResetOptions RestoreOptions RestoreResult Result SavedSnapshot SaveSnapshotOptions Snapshot SnapshotList Status ' +
       'StatusOptions UpgradeOptions ErrorDetails',
   );

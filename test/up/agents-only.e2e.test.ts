@@ -57,6 +57,8 @@ test('the agents are installed, and a second run changes nothing', async () => {
   expect(await lab.versions()).toEqual({ 'server-1': serverRuns, 'agent-1': first, 'agent-2': first });
   expect(endedAs((await edge.up()).events, 'changed')).toEqual([]);
   await edge.run(['drift'], { expect: 0 });
+  const history = await edge.run(['history', '--output', 'json'], { expect: 0 });
+  expect(JSON.parse(history.stdout).entries).toMatchObject([{ serial: 1, command: 'up', k3sVersion: first }]);
 });
 
 test('status shows their Nodes, and a stopped agent is started', async () => {

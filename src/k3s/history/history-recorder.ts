@@ -194,13 +194,14 @@ async function readAgain(
 type HostErrors = ReadonlyMap<string, FleetError | undefined>;
 
 function requireLocks(errors: HostErrors): void {
-  for (const error of errors.values()) if (error?.code === 'LOCKED') throw error;
+  for (const error of errors.values())
+    if (error?.code === 'LOCKED' || error?.code === 'LOCK_LOST') throw error;
 }
 
 /** Only a warning: this run may be the one that frees the disk. */
 function warnOfUnsaved(run: RolloutRun, errors: HostErrors): void {
   for (const [host, error] of errors)
-    if (error !== undefined)
+    if (error !== undefined && error.code !== 'LOCK_LOST')
       run.warn({
         code: 'HISTORY_NOT_SAVED',
         message: `cannot save the history on ${host}: ${error.message}`,

@@ -35,6 +35,7 @@ export const writtenTexts: Readonly<Record<string, { readonly message?: string; 
   CHECKOUT_BEHIND: {
     message:
       'The git checkout is behind the commit that was last applied, and the files of the cluster differ.',
+    fix: 'Update the checkout: git pull. To go back, commit a git revert, or add --allow-older-commit.',
   },
   CHECKOUT_UNKNOWN: {
     fix: 'Install git, or fix the error that `git status` shows in the directory of the inventory.',
