@@ -6,7 +6,6 @@ import type { Redactor } from '../core/secret.ts';
 import { indent, oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Comparison } from '../gitops/since/since.ts';
-import { historyWarningIn } from '../k3s/history/warnings.ts';
 import { ClustersJson } from '../ui/clusters-json.ts';
 import { ClustersLines } from '../ui/clusters-lines.ts';
 import { wavesText } from '../ui/clusters-order.ts';
@@ -57,12 +56,7 @@ export function clustersContext(invocation: Invocation, comparison?: Comparison)
         console.redactorsInWork.add(redactor);
         view?.working(name);
       },
-      event: (name, event) => {
-        view?.event(name, event);
-        const warning = settings.output === 'json' ? undefined : historyWarningIn(event);
-        if (warning !== undefined)
-          console.warn({ ...warning, message: `${oneLine(name)}: ${warning.message}` });
-      },
+      event: (name, event) => view?.event(name, event),
       ended: ({ row }, { plan, notices, exception }) => {
         if (settings.debug && exception !== undefined) console.note(console.stack(exception));
         view?.ended(row);

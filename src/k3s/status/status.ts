@@ -174,7 +174,7 @@ async function driftOf(
   if (status === 'interrupted') throw new Interrupted();
   const lastChange = run.recorder?.entries.map(publicEntry).at(-1);
   const ofHistory = plan.flatMap((event) => historyWarningIn(event) ?? []);
-  // The table of several clusters shows no reports.
+  // With --all, warnings are collected from events.
   for (const event of plan) if (historyWarningIn(event) !== undefined) context.emit(event);
   if (plan.some(({ kind }) => kind === 'run-failed' || kind === 'host-failed'))
     return { lastChange, warnings: ofHistory };
