@@ -43,7 +43,7 @@ export class RunAuthority {
       signal: this.signal,
       clock: sessions.clock,
       leaders: leaders && (() => leaders.map((host) => sessions.of(host, asRoot))),
-      successor: async () => undefined,
+      successor: async () => options.recorder?.successor(this.#hosts),
       onLost: (error) => this.#revocation.abort(error),
     });
   }

@@ -12,6 +12,8 @@ export interface RunRecorder {
   observed(run: RolloutRun): Promise<void>;
   /** Called once in an apply, when the leaders are locked, before the first change. After an error no host is changed. */
   begin(run: RolloutRun, runId: string): Promise<void>;
+  /** Names the first run that was recorded after this one began. Asked when reboots have cleared the locks of all leaders. */
+  successor(run: RolloutRun): Promise<string | undefined>;
   /** Called if `begin` has succeeded, before the locks are released. Not called in a run that has lost a lock. */
   end(run: RolloutRun, status: EventOf<'run-finished'>['status']): Promise<void>;
 }

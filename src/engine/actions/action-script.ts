@@ -4,7 +4,6 @@ import { reveal } from '../../core/secret.ts';
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { bytesOf } from '../../core/user-text.ts';
 import type { Action, Remove, Run, Write } from '../action.ts';
-import type { Handover } from '../locks/fence.ts';
 
 /** Where jobs that outlive a connection keep their script and output. Only root can read it, and a reboot empties it. */
 export const jobsDirectory = '/run/fleet/jobs';
@@ -52,13 +51,6 @@ export function scriptOf(
     case 'remove':
       return action.recursive === true ? sh`rm -rf -- ${action.path}` : sh`rm -f -- ${action.path}`;
   }
-}
-
-/** What becomes of an action on a host whose lock the next run has taken. A job is never ended. */
-export function handoverOf(action: Run | Write | Remove, host: string, deadlineMs: number): Handover {
-  if (action.kind !== 'run') return { deadlineMs };
-  if (action.restartable === true) return { restartsAs: `${host} ${action.what}` };
-  return { deadlineMs: action.survives === true ? Number.MAX_SAFE_INTEGER : deadlineMs };
 }
 
 export function exportsOf(environment: Readonly<Record<string, string>>): ShellScript[] {

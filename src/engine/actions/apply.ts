@@ -67,6 +67,8 @@ export class Applier {
       if (changes.some(changesHost)) await context.beforeChange(session);
       else if (changes.some(needsLock)) await context.locks.acquire(session);
     } catch (thrown) {
+      // The task has not begun: its queue stops before it.
+      if (context.signal.aborted) return [];
       return [{ answers: [], observed: new Map(), error: asHostError(thrown, this.host) }];
     }
     if (this.#epoch !== context.locks.epoch) {

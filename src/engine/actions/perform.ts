@@ -8,10 +8,10 @@ import type { Known } from '../facts/fact-store.ts';
 import { type Guard, guardScript } from '../facts/guard.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import { isConnectionLost, queryItem, sortedByKind } from '../hosts/host-session.ts';
-import { type Fence, type Handover, noFence } from '../locks/fence.ts';
+import { type Fence, type Handover, handoverOf, noFence } from '../locks/fence.ts';
 import type { AnyChange } from '../step.ts';
 import type { ReadyTask } from '../tasks/prepare.ts';
-import { handoverOf, isScripted, type ScriptedAction, scriptOf } from './action-script.ts';
+import { isScripted, type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
 import { type PerformContext, performAlone, reportIfSlow } from './perform-alone.ts';
 

@@ -75,8 +75,8 @@ export class InitialFacts {
     for (const connection of connecting.values()) connection.catch(() => {});
     let queries = 0;
     const recordsOf = (session: HostSession): readonly Fact<unknown>[] =>
-      leaders?.includes(session.host) && session === this.sessions.of(session.host, { enabled: true })
-        ? (recorder?.facts ?? [])
+      recorder?.hosts.includes(session.host) && session === this.sessions.of(session.host, { enabled: true })
+        ? recorder.facts
         : [];
     const ask = async (
       session: HostSession,

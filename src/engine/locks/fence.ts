@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Answer } from '../../ssh/connection.ts';
+import type { Remove, Run, Write } from '../action.ts';
 import { leaseFile, lockDirectory, runsDirectory, runtimeDirectory } from './lock-files.ts';
 import { runIdOf } from './owner.ts';
 import { endOverdueScript, registerScript } from './running-work.ts';
@@ -12,6 +13,13 @@ export type Handover =
   | { readonly deadlineMs: number }
   /** Ends it at once. So does the same run, when it sends an action with this name again after a lost connection. */
   | { readonly restartsAs: string };
+
+/** A job must not be interrupted, so it has no deadline here. */
+export function handoverOf(action: Run | Write | Remove, host: string, deadlineMs: number): Handover {
+  if (action.kind !== 'run') return { deadlineMs };
+  if (action.restartable === true) return { restartsAs: `${host} ${action.what}` };
+  return { deadlineMs: action.survives === true ? Number.MAX_SAFE_INTEGER : deadlineMs };
+}
 
 /**
  * Makes a host refuse the actions of a run that does not hold its lock.

@@ -5,8 +5,8 @@ import type { ShellScript } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { interrupted } from '../actions/wait.ts';
+import type { ActionClock } from '../facts/action-clock.ts';
 import { type HostSession, isConnectionLost } from '../hosts/host-session.ts';
-import type { RunContext } from '../run-context.ts';
 import { type Fence, fenceOf, type Handover, isRefusal, noFence } from './fence.ts';
 import { HostLock } from './host-lock.ts';
 import { Lease, type LeaseListener, type Stopwatch, startStopwatch, yieldTimeoutMs } from './lease.ts';
@@ -14,16 +14,15 @@ import { leaseSeconds, staleAfterSeconds } from './lease-duration.ts';
 import { isLocked, locked, lockLost, lockUnconfirmed, overtaken } from './lock-errors.ts';
 import type { LeaseTerms } from './lock-scripts.ts';
 import { type LockState, ownerBetween } from './lock-state.ts';
-import { takeOverWork } from './old-work.ts';
+import { type LockingRun, takeOverWork } from './old-work.ts';
 import { ownerOf, runIdOf } from './owner.ts';
 
 /** One refusal follows each gap or reboot. A host that goes on refusing cannot renew the lock. */
 const maxRefusals = 10;
 const shortActionDeadlineMs = 60_000;
 
-export interface LocksOptions
-  extends Pick<RunContext, 'runId' | 'emit' | 'signal' | 'clock'>,
-    Pick<LeaseListener, 'successor' | 'onLost'> {
+export interface LocksOptions extends LockingRun, Pick<LeaseListener, 'successor' | 'onLost'> {
+  readonly clock: ActionClock;
   /** In the order in which they are tried. Absent in a run without a cluster. */
   readonly leaders: (() => readonly HostSession[]) | undefined;
   /** The lock of a host when the run first observed it. */

@@ -1,9 +1,15 @@
 import { waitUntil } from '../action.ts';
 import { type ActInWait, waitUntilHolds } from '../actions/wait.ts';
+import type { EmitEvent } from '../event.ts';
 import type { HostSession } from '../hosts/host-session.ts';
-import type { RunContext } from '../run-context.ts';
 import { type LockState, lockState } from './lock-state.ts';
 import { endOthersScript, removeFinishedJobs } from './running-work.ts';
+
+export interface LockingRun {
+  readonly runId: string;
+  readonly emit: EmitEvent;
+  readonly signal: AbortSignal;
+}
 
 /** Whether a host must be taken over before its facts can be trusted. The actions of a live run come and go. */
 export function hasOldWork({ holder, jobs, actions }: LockState): boolean {
@@ -17,7 +23,7 @@ export function hasOldWork({ holder, jobs, actions }: LockState): boolean {
 export async function takeOverWork(
   session: HostSession,
   found: LockState,
-  { runId, emit, signal }: Pick<RunContext, 'runId' | 'emit' | 'signal'>,
+  { runId, emit, signal }: LockingRun,
   act: ActInWait,
 ): Promise<void> {
   emit({

@@ -94,6 +94,14 @@ export class HistoryRecorder implements RunRecorder {
     this.#begun = { entry, hosts };
   }
 
+  async successor(run: RolloutRun): Promise<string | undefined> {
+    const own = this.#begun?.entry;
+    if (own === undefined) return undefined;
+    const entries = mergeCopies(await byHost(this.hosts, (host) => run.askAgain(host, historyCopy)));
+    const next = entries.find((entry) => entry.serial > own.serial);
+    return next && `${next.user}, run ${next.run}`;
+  }
+
   async end(run: RolloutRun, status: RunResult['status']): Promise<void> {
     if (this.#begun === undefined) return;
     const { entry, hosts } = this.#begun;
@@ -194,14 +202,13 @@ async function readAgain(
 type HostErrors = ReadonlyMap<string, FleetError | undefined>;
 
 function requireLocks(errors: HostErrors): void {
-  for (const error of errors.values())
-    if (error?.code === 'LOCKED' || error?.code === 'LOCK_LOST') throw error;
+  for (const error of errors.values()) if (error?.code === 'LOCKED') throw error;
 }
 
-/** Only a warning: this run may be the one that frees the disk. */
+/** Only a warning: this run may be the one that frees the disk. A run that has lost its lock reports that itself. */
 function warnOfUnsaved(run: RolloutRun, errors: HostErrors): void {
   for (const [host, error] of errors)
-    if (error !== undefined && error.code !== 'LOCK_LOST')
+    if (error !== undefined && error.code !== 'INTERRUPTED')
       run.warn({
         code: 'HISTORY_NOT_SAVED',
         message: `cannot save the history on ${host}: ${error.message}`,

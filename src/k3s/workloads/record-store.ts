@@ -40,8 +40,12 @@ export class RecordStore {
   /** A failure is only a warning: this run still has the baseline, and may be the one that frees the disk. */
   async save(rollout: OpenRollout): Promise<void> {
     const errors = await this.#write(rollout);
-    // The tasks of the wave report the lock of another run.
-    if (errors.length < this.servers.length || errors.some(({ code }) => code === 'LOCKED')) return;
+    // The tasks of the wave report the lock of another run, and the run a lock that it has lost.
+    if (
+      errors.length < this.servers.length ||
+      errors.some(({ code }) => code === 'LOCKED' || code === 'INTERRUPTED')
+    )
+      return;
     this.run.warn({
       code: 'BASELINE_NOT_SAVED',
       message: `no server could save the baseline of the workloads: ${errors[0]?.message}`,

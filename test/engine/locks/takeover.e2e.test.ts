@@ -83,7 +83,7 @@ const stepThat = (...actions: [Action, ...Action[]]) =>
     name: 'acts',
     summary: 'Performs the given actions.',
     args: argumentsOf([], {}),
-    examples: [],
+    examples: ['- acts:'],
     look: () => ({}),
     plan: () => change('it always acts', actions, { imperative: true }),
   });

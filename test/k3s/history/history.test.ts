@@ -98,3 +98,12 @@ test('a full disk does not stop the run', async () => {
   await servers.change();
   expect([servers.codes, outcomes()]).toEqual([['HISTORY_NOT_SAVED'], ['1 succeeded']]);
 });
+
+test('names the run that has followed one which still believes to have the locks', async () => {
+  await servers.change();
+  const sleeper = await servers.recorder();
+  await sleeper.begin(servers.run, 'sleeper');
+  expect(await sleeper.successor(servers.run)).toBeUndefined();
+  await servers.change();
+  expect(await sleeper.successor(servers.run)).toContain(`run ${servers.entries[2]?.run}`);
+});
