@@ -1,4 +1,5 @@
 import { FleetError, FleetErrors, usageError } from '../../core/errors.ts';
+import type { Host } from '../../engine/fleet.ts';
 import { k3sNodes } from '../../k3s/facts/nodes.ts';
 import { desiredRelease, releaseAt } from '../../k3s/facts/release.ts';
 import { serverData } from '../../k3s/facts/server-data.ts';
@@ -13,11 +14,15 @@ import {
   parseVersion,
   whyNotUpgrade,
 } from '../../k3s/rules/version.ts';
+import { type StagedBinaries, stagedBinaries } from '../facts/binary.ts';
+import { answeringServer } from '../node/cluster-nodes.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
 import { note, type OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { confirmAndApply, succeeded } from '../operation/run.ts';
+import { isUnfinished, progressFacts, type UpgradeProgress } from '../preflight/unfinished-upgrade.ts';
+import { isHealthy } from '../preflight/upgradable.ts';
 import { siteVars, type UpOptions } from '../up/up.ts';
 import { applyUntilUsable, type UpOutcome } from '../up/usable-cluster.ts';
 
@@ -43,6 +48,7 @@ export async function upgradeCluster(
   const versions = await versionsToInstall(target, options, context);
   const isPath = versions.length > 1;
   if (isPath) note(context, `${versions.length} upgrades, one after the other: ${versions.join(', then ')}.`);
+  const agents = agentsInLimit(target).map(({ name }) => name);
   let outcome: UpOutcome = { status: 'unchanged', errors: [], plan: [] };
   for (const [index, version] of versions.entries()) {
     const later = versions.slice(index + 1);
@@ -50,7 +56,7 @@ export async function upgradeCluster(
     const isCovered: boolean = outcome.status === 'changed';
     const own = isCovered ? { ...options, approved: true } : { ...options, laterVersions: later };
     // The requirements of the last version are checked before the first one is installed.
-    const vars = { ...siteVars(options), upgrade_target: versions.at(-1) };
+    const vars = { ...siteVars(options), upgrade_target: versions.at(-1), upgrade_agents: agents };
     const run = await prepareClusterRun(
       await withVersion(version),
       { command: 'upgrade', playbook: 'upgrade', vars, written: target.fleet },
@@ -81,15 +87,18 @@ async function versionsToInstall(
   // Agents may skip minor versions.
   if (cluster.servers.length === 0) return [k3sVersion];
   const to = await desiredRelease(k3sVersion, channelsUrl, airgapDir).read();
-  const { running, hasEtcd } = await runningVersions(loaded, context);
+  const { running, hasEtcd, unfinished } = await observeCluster(loaded, to, context);
   // The run resolves the channel again for each node, and never downgrades.
   if (isChannel(k3sVersion) && running.some((from) => compareVersions(from, to) >= 0)) return [k3sVersion];
   const backwards = running.map((from) => whyNotUpgrade(from, to)).find((why) => why?.isBackwards);
-  const path = upgradePath(running, to, hasEtcd);
   if (backwards !== undefined)
     throw new FleetError({ code: 'UPGRADE_PATH', message: backwards.because, fix: backwards.fix });
-  if (path.between.length === 0) return [to.text];
   const requestedPath = options.upgradePath;
+  // Only with a path or a channel can the same command have been installing another version than `to`.
+  const first =
+    unfinished !== undefined && (requestedPath !== undefined || isChannel(k3sVersion)) ? [unfinished] : [];
+  const path = upgradePath(first.length > 0 ? first : running, to, hasEtcd);
+  if (path.between.length === 0) return [...first, to].map(({ text }) => text);
   if (requestedPath === undefined) throw intermediateVersionsNeeded(path);
   const named = requestedPath === 'auto' ? [] : requestedPath;
   const stops = path.between.map(async (stop) => {
@@ -103,7 +112,7 @@ async function versionsToInstall(
       fix: `Specify another version instead: ${stop.release}.`,
     });
   });
-  return [...(await Promise.all(stops)), to].map(({ text }) => text);
+  return [...first, ...(await Promise.all(stops)), to].map(({ text }) => text);
 }
 
 const etcdUpgradeReason =
@@ -124,24 +133,67 @@ function intermediateVersionsNeeded({ from, between, to }: UpgradePath): FleetEr
   });
 }
 
-/** The versions of the servers, from the first API that responds, and whether they have embedded etcd. */
-async function runningVersions(
+function agentsInLimit(loaded: LoadedCluster): readonly Host[] {
+  const included = new Set(loaded.hostsOf('all'));
+  return loaded.cluster().agents.filter((host) => included.has(host));
+}
+
+/** Whether an upgrade to this version has begun on a host, and has not ended. */
+function awaits(host: UpgradeProgress & { readonly staged?: StagedBinaries }, version: K3sVersion): boolean {
+  return (
+    isUnfinished(host, version) ||
+    [...(host.staged?.values() ?? [])].some((one) => one?.text === version.text)
+  );
+}
+
+interface ObservedCluster {
+  /** The versions that the API reports for the servers; without an API, those of their binaries. */
+  readonly running: readonly K3sVersion[];
+  readonly hasEtcd: boolean;
+  /** A version before the target that an interrupted upgrade has installed on a server, and not finished on all nodes. */
+  readonly unfinished?: K3sVersion;
+}
+
+/** @throws FleetError NOT_UPGRADABLE if no API responds, and no upgrade was interrupted on a server */
+async function observeCluster(
   loaded: LoadedCluster,
+  to: K3sVersion,
   context: OperationContext,
-): Promise<{ readonly running: readonly K3sVersion[]; readonly hasEtcd: boolean }> {
+): Promise<ObservedCluster> {
   const servers = await queryHosts(loaded, context, loaded.cluster().servers, (host) => ({
     api: k3sNodes,
     data: serverData(nodeViewOf(loaded, host).settings.k3sServerLocation),
   }));
   const hasEtcd = servers.some(({ facts }) => facts.data?.datastore === 'etcd');
-  for (const {
-    facts: { api },
-  } of servers) {
-    if (api === undefined || !('nodes' in api)) continue;
-    const running = api.nodes
-      .filter((node) => node.controlPlane)
-      .flatMap((node) => parseVersion(node.version) ?? []);
-    return { running, hasEtcd };
+  const nodes = answeringServer(new Map(servers.map(({ host, facts }) => [host.name, facts.api])))?.nodes;
+  const reported = nodes
+    ?.filter((node) => node.controlPlane)
+    .flatMap((node) => parseVersion(node.version) ?? []);
+  const isSettled = nodes?.every(
+    (node) => isHealthy(node) && !node.cordonedByFleet && node.version === nodes[0]?.version,
+  );
+  if (reported !== undefined && (isSettled || reported.some(({ text }) => text === to.text)))
+    return { running: reported, hasEtcd };
+
+  const reachable = servers.flatMap(({ host, result }) => (result.failed === undefined ? [host] : []));
+  const hosts = await queryHosts(
+    loaded,
+    context,
+    reachable.length === 0 ? [] : [...reachable, ...agentsInLimit(loaded)],
+    (host) => ({
+      ...progressFacts(nodeViewOf(loaded, host)),
+      staged: stagedBinaries,
+    }),
+  );
+  const ofServers = hosts.slice(0, reachable.length).map(({ facts }) => facts);
+  if (reported !== undefined || ofServers.some((facts) => isUnfinished(facts, facts.binary?.version))) {
+    const installed = ofServers.flatMap(({ binary }) => binary?.version ?? []).sort(compareVersions);
+    const newest = installed.at(-1);
+    const isPending =
+      newest !== undefined &&
+      compareVersions(newest, to) < 0 &&
+      hosts.some(({ facts }) => awaits(facts, newest));
+    return { running: reported ?? installed, hasEtcd, unfinished: isPending ? newest : undefined };
   }
   const [failed] = servers.flatMap(({ result }) => result.failed ?? []);
   throw (

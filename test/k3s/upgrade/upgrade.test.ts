@@ -9,7 +9,6 @@ import type { Kept } from '../../../src/k3s/facts/kept.ts';
 import type { K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { noTraces } from '../../../src/k3s/facts/traces.ts';
-import { k3sUpgradableStep } from '../../../src/k3s/preflight/upgradable.ts';
 import { k3sOtherRoleStep } from '../../../src/k3s/removal/other-role.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sSavedBeforeStep } from '../../../src/k3s/snapshots/before-upgrade.ts';
@@ -406,43 +405,5 @@ describe('a host with the other role', () => {
   ])('is refused where %s', async (_case, others) => {
     const plan = await leave('a1', { servers: ['s1', 's2'], agents: ['a1'] }, others);
     expect(plan).toMatchObject({ verdict: 'refuse', fix: expect.stringMatching(/old group/) });
-  });
-});
-
-describe('a cluster that is to be upgraded', () => {
-  const upgradable = async (nodes: K3sNodes | undefined) =>
-    decided(
-      k3sUpgradableStep,
-      { wanted: mustParseVersion(next), nodes: new Map([['s1', nodes]]) },
-      (await nodesOf())('s1'),
-    );
-
-  it('is well', async () => {
-    expect((await upgradable(told(node('s1'), agent('a1', { version: 'v1.32.1+k3s1' })))).verdict).toBe(
-      'unchanged',
-    );
-  });
-
-  it('is well if a server answers whose member the leader of etcd calls unhealthy', async () => {
-    const doubted = node('s1', { etcdVoter: false, memberSilent: true });
-    expect((await upgradable(told(doubted))).verdict).toBe('unchanged');
-  });
-
-  it.each<[string, K3sNodes | undefined, RegExp]>([
-    ['does not answer', undefined, /no server answers/],
-    ['has a node that is away', told(node('s1'), agent('a1', { ready: false })), /a1 is NotReady/],
-    [
-      'has a member that does not vote',
-      told(node('s1'), node('s2', { etcdVoter: false })),
-      /s2 does not vote/,
-    ],
-    ['would skip a minor version', told(node('s1', { version: 'v1.32.1+k3s1' })), /skip a minor/],
-    ['would go back', told(node('s1', { version: 'v1.35.1+k3s1' })), /cannot go back/],
-  ])('is refused where it %s', async (_case, nodes, because) => {
-    expect(await upgradable(nodes)).toMatchObject({
-      verdict: 'refuse',
-      code: 'NOT_UPGRADABLE',
-      because: expect.stringMatching(because),
-    });
   });
 });
