@@ -11,7 +11,15 @@ const DEFAULT_TIMEOUT_MS = 5 * 60_000;
 /** Flags that would tell a worker what to do or how to log in, by key. */
 const notInJobs = [
   ...['extraVars', 'playbookDir', 'limit', 'tags', 'skipTags', 'startAt', 'to', 'upgradePath'],
-  ...['tolerateDown', 'now', 'prune', 'allowRemovedApis', 'acceptUnavailable', 'forceBootstrap'],
+  ...[
+    'tolerateDown',
+    'now',
+    'prune',
+    'allowRemovedApis',
+    'acceptUnavailable',
+    'forceBootstrap',
+    'allowOlderCommit',
+  ],
   ...flagGroups.connection.map(flagKey),
 ];
 

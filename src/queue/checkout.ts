@@ -7,8 +7,10 @@ import { orElse } from '../core/or-else.ts';
 import { retry } from '../core/retry.ts';
 import { jsonText } from '../core/whole-number.ts';
 import { oneLine } from '../core/wording.ts';
-import { git, worktreeRootOf } from '../gitops/git.ts';
+import { git, worktreeRootOf } from '../k3s/checkout/git.ts';
 import { type OperationContext, warn } from '../k3s/operation/context.ts';
+import type { Tip } from './job.ts';
+import { currentBranch, remoteOf, repositoryNames, type Source } from './source.ts';
 
 /** The files of one commit, in a temporary directory. */
 export interface Tree {
@@ -17,9 +19,18 @@ export interface Tree {
   readonly folder: string;
 }
 
+/** The branch after an attempt to fetch it. */
+interface Fetched {
+  /** The commits that it was at, newest first. */
+  readonly commits: readonly string[];
+  readonly failure: FleetError | undefined;
+}
+
 /** The clone in which a worker was started. Its working tree is never changed, so several workers can share it. */
 export class Checkout {
   readonly #oneAtATime = pLimit(1);
+  /** A fetch that has not begun yet. */
+  #nextFetch: Promise<Fetched> | undefined;
 
   private constructor(
     readonly top: string,
@@ -32,14 +43,10 @@ export class Checkout {
   /** @param named default: the branch that is checked out. @throws FleetError if the branch cannot be fetched */
   static async open(named: string | undefined, context: Pick<OperationContext, 'emit'>): Promise<Checkout> {
     const top = await worktreeRootOf(process.cwd());
-    const branch = named ?? (await git(top, 'symbolic-ref', '--quiet', '--short', 'HEAD'))?.trim();
+    const branch = named ?? (await currentBranch(top));
     if (branch === undefined || (await git(top, 'check-ref-format', `refs/heads/${branch}`)) === undefined)
       throw noBranch(top, named);
-    const remotes = ((await git(top, 'remote')) ?? '').split('\n').filter((name) => name !== '');
-    const remote =
-      (await git(top, 'config', `branch.${branch}.remote`))?.trim() ??
-      (remotes.includes('origin') ? 'origin' : remotes[0]);
-    const checkout = new Checkout(top, branch, remotes.includes(remote ?? '') ? remote : undefined, context);
+    const checkout = new Checkout(top, branch, await remoteOf(top, branch), context);
     await checkout.#fetch();
     if ((await git(top, 'rev-parse', '--verify', '--quiet', checkout.#ref)) === undefined)
       throw noBranch(top, branch);
@@ -52,25 +59,49 @@ export class Checkout {
       : `refs/remotes/${this.remote}/${this.branch}`;
   }
 
-  /** Fetches the branch, and checks out one of its commits. @throws FleetError COMMIT_NOT_ON_BRANCH */
-  treeOf(commit: string): Promise<Tree> {
-    return this.#oneAtATime(async () => {
-      // Always, so that a commit which was taken off the branch is refused.
+  async source(): Promise<Source> {
+    return { repository: await repositoryNames(this.top, this.remote, this.#ref), branches: [this.branch] };
+  }
+
+  /** Checks out a commit of the branch, also if the remote is unreachable. @throws FleetError COMMIT_NOT_ON_BRANCH */
+  async treeOf(commit: string): Promise<Tree> {
+    const { commits, failure } = await this.#fetched();
+    if (!commits.includes(commit)) throw failure ?? this.#notOnBranch(commit);
+    if (failure !== undefined) warn(this.context, failure.toFault());
+    return this.#oneAtATime(() => this.#checkOut(commit));
+  }
+
+  /** Asks the remote where the branch is now. @throws FleetError if it does not answer, or the commit has left the branch */
+  async tipAfter(commit: string): Promise<Tip> {
+    const { commits, failure } = await this.#fetched();
+    if (failure !== undefined)
+      throw new FleetError({
+        code: 'BRANCH_UNREACHABLE',
+        message: `the worker cannot check the branch ${oneLine(this.branch)} for newer commits: ${failure.message}`,
+        fix: 'Restore its access to the git remote, then run the same command again.',
+      });
+    if (!commits.includes(commit)) throw this.#notOnBranch(commit);
+    return { branch: this.branch, commit: commits[0] ?? commit };
+  }
+
+  #notOnBranch(commit: string): FleetError {
+    return new FleetError({
+      code: 'COMMIT_NOT_ON_BRANCH',
+      message: `the worker takes only commits of the branch ${oneLine(this.branch)}, and ${commit.slice(0, 12)} is none`,
+      fix: `Push the commit to ${oneLine(this.branch)}, or check that branch out and pull it.`,
+    });
+  }
+
+  /** Jobs share a fetch only if it begins after they have asked: a running one may have missed a push. */
+  #fetched(): Promise<Fetched> {
+    this.#nextFetch ??= this.#oneAtATime(async () => {
+      this.#nextFetch = undefined;
       const failure = await this.#fetch().catch((error: unknown) => asFleetErrors(error)[0]);
       // The other commits of a merged pull request were never the state of the branch, and were not reviewed one by one.
       const commits = (await git(this.top, 'rev-list', '--first-parent', this.#ref, '--')) ?? '';
-      if (!commits.split('\n').includes(commit))
-        throw (
-          failure ??
-          new FleetError({
-            code: 'COMMIT_NOT_ON_BRANCH',
-            message: `the worker takes only commits of the branch ${oneLine(this.branch)}, and ${commit.slice(0, 12)} is none`,
-            fix: `Push the commit to ${oneLine(this.branch)}, or check that branch out and pull it.`,
-          })
-        );
-      if (failure !== undefined) warn(this.context, failure.toFault());
-      return this.#checkOut(commit);
+      return { commits: commits.split('\n'), failure };
     });
+    return this.#nextFetch;
   }
 
   async remove({ root }: Tree): Promise<void> {
@@ -128,7 +159,11 @@ export class Checkout {
       '--no-tags',
       this.remote,
       `+refs/heads/${this.branch}:${this.#ref}`,
-    );
+    ).catch((error: unknown) => {
+      if (!(error instanceof FleetError)) throw error;
+      // git prints the user of a URL, which may be a token.
+      throw usageError({ ...error.toFault(), message: error.message.replace(/:\/\/[^\s/]*@/g, '://') });
+    });
   }
 
   /** Another worker in this clone may be writing the same file of git. */

@@ -5,12 +5,15 @@ import { usageError } from '../core/errors.ts';
 import { expandHome, portablePath } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
 import { nameList, oneLine } from '../core/wording.ts';
-import { git, worktreeRootOf } from '../gitops/git.ts';
 import { loadClustersSince } from '../gitops/since/since.ts';
+import { git, worktreeRootOf } from '../k3s/checkout/git.ts';
+import { type Source, sourcesOfHead } from './source.ts';
 
 /** The commit whose files the workers use. */
 export interface Commit {
   readonly id: string;
+  /** Whose workers may be meant, the most likely first. */
+  readonly sources: readonly Source[];
   /** The path of an inventory from the root of the repository. */
   readonly pathOf: (inventory: string) => string;
 }
@@ -23,12 +26,12 @@ export async function commitOf({ command, inventory, chosen }: ClusterSet): Prom
   const id = (await git(top, 'rev-parse', '--verify', '--quiet', 'HEAD'))?.trim();
   const isClean =
     id !== undefined && (await git(top, 'status', '--porcelain', '--', '.', ':!*.fleet/*')) === '';
-  if (isClean) return { id, pathOf };
+  if (isClean) return { id, pathOf, sources: await sourcesOfHead(top) };
   const options = { command, changes: false, followsWaves: false, commit: 'HEAD' };
   const { comparison } = await loadClustersSince(inventory, options, { emit: () => {} });
   // An unreadable inventory counts as touched, and has its own error.
   const touched = chosen.filter(({ name, isUnread }) => !isUnread && Object.hasOwn(comparison.touched, name));
-  if (id !== undefined && touched.length === 0) return { id, pathOf };
+  if (id !== undefined && touched.length === 0) return { id, pathOf, sources: await sourcesOfHead(top) };
   const files = new Set(touched.map(({ name }) => oneLine(comparison.touched[name] ?? '')));
   throw usageError({
     code: 'NOT_COMMITTED',

@@ -17,6 +17,7 @@ import { staleAfterSeconds } from '../engine/locks/lease-duration.ts';
 import { failureOf, interruptedJob, type Job, type JobResult, type LogRow, PROGRESS_QUEUE } from './job.ts';
 import { BEAT_MS, openQueue, queueOptions } from './redis.ts';
 import type { Roster } from './roster.ts';
+import { type Source, sourcesMatch, sourceText } from './source.ts';
 import type { Route, Wave } from './wave.ts';
 
 const LOCKED_RETRY_SECONDS = 10;
@@ -145,8 +146,7 @@ export class Dispatcher {
       const open = await this.#openJob(errand);
       if (open?.id === id) return this.#follow(errand, open.queue);
       // A worker that has lost its job still finishes its running actions.
-      const isChanged =
-        job.wave !== undefined && this.roster.workers.some(({ changing }) => changing.includes(job.cluster));
+      const isChanged = job.wave !== undefined && this.roster.changing.includes(job.cluster);
       if (open === undefined && !isChanged) {
         const options = { ...jobOptions, jobId: id, deduplication: { id: keyOf(job) } };
         const added = await this.#queue(queue).add(`${job.operation} ${job.cluster}`, job, options);
@@ -236,15 +236,19 @@ export class Dispatcher {
   }
 
   #noWorker({ cluster, operation, inventory }: Job): FleetError {
+    const { source } = this.roster;
+    const on = (one: Source | undefined): string => (one === undefined ? '' : ` on ${sourceText(one)}`);
     const others = [...this.roster.pools].flatMap(([queue, pool]) =>
       this.roster.staffOf(queue) === undefined
         ? []
-        : oneLine(`${pool.clusters} in ${pool.inventories.join(' ')} (${pool.operations.join(' ')})`),
+        : oneLine(
+            `${pool.clusters} in ${pool.inventories.join(' ')} (${pool.operations.join(' ')})${sourcesMatch(pool.source, source) ? '' : on(pool.source)}`,
+          ),
     );
     return new FleetError({
       code: 'NO_WORKER',
       message: `no worker for ${operation} on ${oneLine(cluster)} in ${oneLine(inventory)} was there within ${formatDeadline(this.options.timeoutMs)}`,
-      fix: `Start \`fleet worker\` where it reaches the cluster, or raise --queue-timeout.${others.length === 0 ? '' : ` There are workers for: ${nameList(others)}.`}`,
+      fix: `Start \`fleet worker\`${on(source)} where it reaches the cluster, or raise --queue-timeout.${others.length === 0 ? '' : ` There are workers for: ${nameList(others)}.`}`,
     });
   }
 

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
+import type { Queue } from 'bullmq';
 import type { Redis } from 'ioredis';
 import type {
   BatchToRelease,
@@ -17,6 +18,7 @@ import { deferred } from '../core/deferred.ts';
 import { formatDeadline } from '../core/duration-text.ts';
 import { FleetError } from '../core/errors.ts';
 import { userName } from '../core/local-system.ts';
+import { kept } from '../core/once-per.ts';
 import { Redactor } from '../core/secret.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { scaled } from '../core/timeout-factor.ts';
@@ -28,11 +30,13 @@ import type { QueueAddress } from './address.ts';
 import type { Commit } from './commit.ts';
 import { Dispatcher, type Errand } from './dispatcher.ts';
 import { failureOf, JOB_FORMAT, type Job, type JobResult } from './job.ts';
+import { wavesQueueOf } from './pools.ts';
 import { asQueueError, BEAT_MS, connect, openQueue } from './redis.ts';
 import { Roster } from './roster.ts';
 import { Routes } from './routes.ts';
+import { chooseSource } from './source.ts';
 import { takeOverWaves } from './take-over.ts';
-import { COMMAND_ALIVE_MS, WAVES_QUEUE, Wave } from './wave.ts';
+import { COMMAND_ALIVE_MS, Wave, type WaveHead } from './wave.ts';
 
 export interface HandOutOptions extends Pick<Job, 'diff' | 'verbose'> {
   readonly address: QueueAddress;
@@ -88,15 +92,15 @@ class QueuedWorkers implements Workers {
     this.lost.catch(() => {});
     this.#roster = new Roster(redis);
     this.#dispatcher = new Dispatcher(redis, this.#roster, { timeoutMs: options.timeoutMs, removes: true });
-    this.#routes = new Routes(set.all, this.#roster.pools, ({ inventory }) =>
-      options.commit.pathOf(inventory),
-    );
+    this.#routes = new Routes(set.all, this.#roster, ({ inventory }) => options.commit.pathOf(inventory));
     this.#roster.onBeat.add(async (hasLostData) => this.#report(hasLostData));
   }
 
   async start(): Promise<void> {
     await Promise.race([this.#roster.refresh(), this.lost]);
     if (this.#roster.error !== undefined) throw this.#roster.error;
+    const ofWorkers = [...this.#roster.pools.values()].flatMap(({ source }) => source ?? []);
+    this.#roster.source = chooseSource(this.options.commit.sources, ofWorkers);
   }
 
   /** What it leaves in Redis expires, so it does not wait for a Redis that is away. */
@@ -128,7 +132,7 @@ class QueuedWorkers implements Workers {
       }),
     );
     const { signal, stopRunning } = this.context;
-    const waves = openQueue(this.redis, WAVES_QUEUE);
+    const wavesQueues = new Map<string, Queue>();
     /** The clusters that a worker has begun, with their results. */
     const known = new Map<string, JobResult | undefined>();
     const applySignals = async (): Promise<void> => {
@@ -147,7 +151,11 @@ class QueuedWorkers implements Workers {
       await wave.release(head, work, signal.aborted ? 0 : stopAfter);
       await applySignals();
       const removed = { removeOnComplete: true, removeOnFail: true };
-      await waves.add(head.owner, {}, { ...removed, jobId: wave.id, delay: COMMAND_ALIVE_MS });
+      const queues = new Set(jobs.flatMap(({ routes }) => routes.map(({ queue }) => queue)));
+      for (const name of [...queues].map((queue) => wavesQueueOf(this.#roster.pools.get(queue)?.source)))
+        kept(wavesQueues, name, () => openQueue(this.redis, name));
+      for (const waves of wavesQueues.values())
+        await waves.add(head.owner, {}, { ...removed, jobId: wave.id, delay: COMMAND_ALIVE_MS });
     };
     const onBeat = (hasLostData: boolean): Promise<void> =>
       hasLostData ? write() : wave.keepReleased('command');
@@ -176,8 +184,10 @@ class QueuedWorkers implements Workers {
         this.#roster.onBeat.delete(onBeat);
         for (const one of [signal, stopRunning]) one.removeEventListener('abort', onSignal);
         await wave.remove();
-        await waves.remove(wave.id);
-        await waves.close();
+        for (const waves of wavesQueues.values()) {
+          await waves.remove(wave.id);
+          await waves.close();
+        }
       },
     };
   }
@@ -198,15 +208,13 @@ class QueuedWorkers implements Workers {
   }
 
   /** The hash of a cluster's inputs would identify the rollout better, but a guessed password could be tested against it. */
-  #headOf(
-    { command, request }: ClusterOrder,
-    members: readonly Member[],
-  ): { rollout: string; clusters: string[] } {
+  #headOf({ command, request }: ClusterOrder, members: readonly Member[]): Omit<WaveHead, 'owner'> {
     const [first] = members;
     const salt = first && request?.(first).salt;
     return {
       rollout: salt ?? [command, this.options.commit.id, this.set.inventory.cluster].join(' '),
       clusters: members.map(({ name }) => name),
+      source: this.#roster.source,
     };
   }
 

@@ -5,7 +5,7 @@ import { kept } from '../core/once-per.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Checkout, Tree } from './checkout.ts';
-import { failureOf, type JobResult, type PerformJob } from './job.ts';
+import { changesClusters, failureOf, type JobResult, type PerformJob } from './job.ts';
 import type { FromChild, ToChild } from './job-server.ts';
 
 /** Between the plan and the change, or two waves, the process of a command is kept for this long. */
@@ -107,10 +107,13 @@ class JobProcess {
     try {
       await this.#tree.catch(() => {});
       if (this.hasFailed) return await this.#ended.promise;
-      this.#send({ id, job });
+      const tip = changesClusters(job.operation) ? await this.checkout.tipAfter(job.commit) : undefined;
+      this.#send({ id, job, tip });
       if (signal.aborted) stop();
       signal.addEventListener('abort', stop);
       return await result.promise;
+    } catch (error) {
+      return failureOf(error);
     } finally {
       this.#running.delete(id);
     }

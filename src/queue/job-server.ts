@@ -2,11 +2,11 @@ import { rmSync } from 'node:fs';
 import { kept } from '../core/once-per.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { type Tree, withRelativePaths } from './checkout.ts';
-import { failureOf, type Job, type JobResult, type PerformJob } from './job.ts';
+import { failureOf, type Job, type JobResult, type PerformJob, type Tip } from './job.ts';
 
 export type ToChild =
   | { readonly tree: Tree; readonly settings: unknown }
-  | { readonly id: number; readonly job: Job }
+  | { readonly id: number; readonly job: Job; readonly tip?: Tip }
   | { readonly stop: number };
 
 export type FromChild = { readonly id: number } & (
@@ -29,9 +29,9 @@ export class JobServer<Settings> {
   async receive(message: ToChild): Promise<void> {
     if ('stop' in message) return this.#stops.get(message.stop)?.abort();
     if ('tree' in message) return this.#enter(message.tree, message.settings as Settings);
-    const { id, job } = message;
+    const { id, job, tip } = message;
     const { signal } = kept(this.#stops, id, () => new AbortController());
-    const result = await this.#perform?.(job, { signal, emit: (event) => this.#answer({ id, event }) });
+    const result = await this.#perform?.(job, { signal, tip, emit: (event) => this.#answer({ id, event }) });
     this.#stops.delete(id);
     if (result !== undefined) this.#answer({ id, result });
   }

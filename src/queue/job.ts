@@ -58,10 +58,25 @@ export interface JobResult extends Omit<MemberResult<unknown>, 'row'> {
 /** A row of a job's log, as JSON. Each attempt begins with the name of its worker. */
 export type LogRow = { readonly worker: string } | { readonly events: readonly StampedEvent[] };
 
+/** The newest commit of the worker's branch. */
+export interface Tip {
+  readonly branch: string;
+  readonly commit: string;
+}
+
+export function changesClusters(operation: Operation): boolean {
+  return operation === 'up' || operation === 'upgrade';
+}
+
 /** Runs a job, and never rejects. On abort, running actions finish and no new one starts. */
 export type PerformJob = (
   job: Job,
-  context: { readonly emit: (event: StampedEvent) => void; readonly signal: AbortSignal },
+  context: {
+    readonly emit: (event: StampedEvent) => void;
+    readonly signal: AbortSignal;
+    /** For `up` and `upgrade`: fetched right before the job starts. */
+    readonly tip?: Tip;
+  },
 ) => Promise<JobResult>;
 
 /** The queue whose events name the jobs that have a new log row or a result. A missed event only delays the reader. */

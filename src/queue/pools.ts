@@ -4,6 +4,7 @@ import type { Redis } from 'ioredis';
 import { orElse } from '../core/or-else.ts';
 import { schemaProblem } from '../k3s/facts/schema-problem.ts';
 import { committed, PREFIX } from './redis.ts';
+import { type Source, sourceSchema } from './source.ts';
 
 /** A worker that has not announced itself for this long is absent. */
 const PRESENT_MS = 15_000;
@@ -16,6 +17,8 @@ const poolSchema = Type.Object({
   /** From the root of the repository. */
   inventories: names,
   operations: names,
+  /** The workers of an earlier fleet have none. */
+  source: Type.Optional(sourceSchema),
 });
 
 const presenceSchema = Type.Object({
@@ -37,8 +40,16 @@ const workersKey = `${PREFIX}:workers`;
 
 /** Readable in Bull Board: `site=north-1f3a5c7e`. */
 export function queueOf(pool: Pool): string {
-  const digest = createHash('sha256').update(JSON.stringify(pool)).digest('hex').slice(0, 8);
-  return `${pool.clusters.replace(/[^\w.=-]+/g, '_').slice(0, 40)}-${digest}`;
+  return `${pool.clusters.replace(/[^\w.=-]+/g, '_').slice(0, 40)}-${digestOf(pool)}`;
+}
+
+/** The queue whose jobs let a worker of this source finish a wave. */
+export function wavesQueueOf(source: Source | undefined): string {
+  return source === undefined ? 'waves' : `waves-${digestOf(source)}`;
+}
+
+function digestOf(value: Pool | Source): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 8);
 }
 
 /** BullMQ's own list of workers is that of the connections: it needs CLIENT LIST, and has workers whose link is dead. */

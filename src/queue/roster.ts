@@ -4,6 +4,7 @@ import { deferred } from '../core/deferred.ts';
 import { kept } from '../core/once-per.ts';
 import { type Pool, type Presence, presentWorkers, readPools } from './pools.ts';
 import { BEAT_MS, committed, PREFIX } from './redis.ts';
+import { type Source, sourcesMatch } from './source.ts';
 import type { Route } from './wave.ts';
 
 const COUNTER_KEPT_MS = 24 * 3_600_000;
@@ -18,7 +19,8 @@ export interface Staff {
 export class Roster {
   /** By queue. Pools are only added. */
   readonly pools = new Map<string, Pool>();
-  workers: readonly Presence[] = [];
+  /** The repository and branch whose workers count. */
+  source: Source | undefined;
   /** When Redis last answered, and the error since then. */
   answeredAt = Date.now();
   error: unknown;
@@ -30,6 +32,7 @@ export class Roster {
   readonly #staffedAt = new Map<string, number>();
   readonly #timer = setInterval(() => void this.#beat(), BEAT_MS).unref();
   #staff = new Map<string, Staff>();
+  #workers: readonly Presence[] = [];
   #beats = 0;
   #reading: Promise<void> | undefined;
   #next = deferred<void>();
@@ -46,6 +49,13 @@ export class Roster {
   async refresh(): Promise<void> {
     await this.#reading;
     await this.#beat();
+  }
+
+  /** The clusters that workers are changing. In another repository or branch, the same name may be another cluster. */
+  get changing(): readonly string[] {
+    return this.#workers.flatMap(({ queue, changing }) =>
+      sourcesMatch(this.pools.get(queue)?.source, this.source) ? changing : [],
+    );
   }
 
   /** `undefined` if no worker takes the jobs of this queue. */
@@ -96,11 +106,11 @@ export class Roster {
     // The counter also falls back if Redis starts from an old snapshot.
     if (beats <= this.#beats) [this.lostDataAt, this.#isLossHandled] = [Date.now(), false];
     this.#beats = beats;
-    this.workers = await presentWorkers(this.redis);
-    if (this.pools.size === 0 || this.workers.some(({ queue }) => !this.pools.has(queue)))
+    this.#workers = await presentWorkers(this.redis);
+    if (this.pools.size === 0 || this.#workers.some(({ queue }) => !this.pools.has(queue)))
       for (const [queue, pool] of await readPools(this.redis)) kept(this.pools, queue, () => pool);
     this.#staff = new Map();
-    for (const { queue, atOnce, running } of this.workers.filter((worker) => worker.atOnce > 0)) {
+    for (const { queue, atOnce, running } of this.#workers.filter((worker) => worker.atOnce > 0)) {
       const others = this.#staff.get(queue) ?? { atOnce: 0, running: 0 };
       this.#staff.set(queue, { atOnce: others.atOnce + atOnce, running: others.running + running });
       this.#staffedAt.set(queue, Date.now());

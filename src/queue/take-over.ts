@@ -4,22 +4,25 @@ import { count, nameList, oneLine } from '../core/wording.ts';
 import { note, type OperationContext, warn } from '../k3s/operation/context.ts';
 import { BEAT_MS } from './redis.ts';
 import type { Roster } from './roster.ts';
+import { sourcesMatch } from './source.ts';
 import { Wave, type WaveHead } from './wave.ts';
 
 /**
- * Ends the unfinished waves that have one of these clusters: their running clusters finish, and no other starts. Otherwise an old
- * commit could be applied after a newer one.
+ * Ends the unfinished waves of this source that have one of these clusters: their running clusters finish, and no other starts.
+ * Otherwise an old commit could be applied after a newer one.
  * @returns when the workers completed clusters of this rollout, by name
  * @throws FleetError ROLLOUT_RUNNING if the command of such a wave is alive
  */
 export async function takeOverWaves(
   redis: Redis,
   roster: Roster,
-  { rollout, clusters }: Omit<WaveHead, 'owner'>,
+  { rollout, clusters, source }: Omit<WaveHead, 'owner'>,
   context: Pick<OperationContext, 'emit'>,
 ): Promise<ReadonlyMap<string, Date>> {
   const wanted = new Set(clusters);
-  const waves = (await Wave.open(redis)).filter(({ head }) => head.clusters.some((name) => wanted.has(name)));
+  const waves = (await Wave.open(redis)).filter(
+    ({ head }) => sourcesMatch(head.source, source) && head.clusters.some((name) => wanted.has(name)),
+  );
   for (const { wave, head } of waves) {
     note(context, `Found an unfinished wave of ${oneLine(head.owner)}.`);
     if (await isCommandAlive(wave, roster))
@@ -71,8 +74,7 @@ async function untilIdle(
   context: Pick<OperationContext, 'emit'>,
 ): Promise<void> {
   const names = new Set(clusters);
-  const running = (): readonly string[] =>
-    roster.workers.flatMap(({ changing }) => changing.filter((name) => names.has(name)));
+  const running = (): readonly string[] => roster.changing.filter((name) => names.has(name));
   await roster.refresh();
   if (running().length > 0)
     note(

@@ -1,6 +1,7 @@
 import type { Redis } from 'ioredis';
 import type { Job, JobResult } from './job.ts';
 import { committed, PREFIX } from './redis.ts';
+import type { Source } from './source.ts';
 
 /** As long as the record of waves. */
 const KEPT_MS = 14 * 24 * 3_600_000;
@@ -9,15 +10,14 @@ const RELEASED_MS = 3_600_000;
 /** A command that is silent for this long counts as dead. */
 export const COMMAND_ALIVE_MS = 10_000;
 
-/** The queue whose jobs let a worker finish a wave. */
-export const WAVES_QUEUE = 'waves';
-
 export interface WaveHead {
   /** Equal for commands that continue each other. */
   readonly rollout: string;
   /** For users: `fleet up of ann@laptop`. */
   readonly owner: string;
   readonly clusters: readonly string[];
+  /** The waves of an earlier fleet have none. */
+  readonly source?: Source;
 }
 
 /** What a worker needs to hand out the rest of a wave. */
@@ -43,6 +43,7 @@ export interface Progress {
 
 const indexKey = `${PREFIX}:open-waves`;
 const CLUSTER = 'cluster:';
+const ATTEMPT = 'attempt:';
 
 /** The state of a batch of clusters in Redis. With it, workers keep the stop rule without the command. */
 export class Wave {
@@ -60,7 +61,7 @@ export class Wave {
     const found = [];
     for (const id of await redis.smembers(indexKey)) {
       const wave = new Wave(redis, id);
-      const head = await wave.#json<WaveHead>('head');
+      const head = await wave.head();
       if (head === undefined) await redis.srem(indexKey, id);
       else found.push({ wave, head });
     }
@@ -89,6 +90,10 @@ export class Wave {
   /** The time left until its command counts as dead, in ms; 0 if it does. */
   async commandAliveMs(): Promise<number> {
     return Math.max(0, await this.redis.pttl(`${this.#key}:command`));
+  }
+
+  head(): Promise<WaveHead | undefined> {
+    return this.#json('head');
   }
 
   work(): Promise<WaveWork | undefined> {
@@ -133,6 +138,17 @@ export class Wave {
         .hsetnx(this.#key, CLUSTER + cluster, '{}')
         .pexpire(this.#key, KEPT_MS),
     );
+  }
+
+  /** Records the latest attempt at a cluster; `undefined` when that has found the cluster locked. */
+  async setAttempt(cluster: string, id: string | undefined): Promise<void> {
+    await this.#set(ATTEMPT + cluster, id ?? '');
+  }
+
+  /** Whether another attempt has taken over from this one. */
+  async hasLaterAttempt(cluster: string, id: string): Promise<boolean> {
+    const latest = await this.redis.hget(this.#key, ATTEMPT + cluster);
+    return latest !== null && latest !== '' && latest !== id;
   }
 
   async end(cluster: string, result: JobResult): Promise<void> {

@@ -4,6 +4,7 @@ import { DelayedError, type Job as QueuedJob, QueueEventsProducer, WaitingError,
 import type { Redis } from 'ioredis';
 import { deferred } from '../core/deferred.ts';
 import { formatDuration } from '../core/duration-text.ts';
+import type { Problem } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import { oneLine } from '../core/wording.ts';
@@ -13,6 +14,7 @@ import { note, type OperationContext, unlessAborted, warn } from '../k3s/operati
 import type { QueueAddress } from './address.ts';
 import { finishWave } from './finish-wave.ts';
 import {
+  changesClusters,
   checkedJob,
   failureOf,
   type Job,
@@ -22,9 +24,9 @@ import {
   type PerformJob,
   PROGRESS_QUEUE,
 } from './job.ts';
-import { announce, type Pool, queueOf, withdraw } from './pools.ts';
+import { announce, type Pool, queueOf, wavesQueueOf, withdraw } from './pools.ts';
 import { asQueueError, BEAT_MS, connect, queueOptions } from './redis.ts';
-import { COMMAND_ALIVE_MS, WAVES_QUEUE, Wave } from './wave.ts';
+import { COMMAND_ALIVE_MS, Wave } from './wave.ts';
 
 export interface WorkerOptions {
   readonly address: QueueAddress;
@@ -90,15 +92,15 @@ class QueueWorker {
     jobs.on('lockRenewalFailed', (ids) => {
       for (const { id = '', stop } of this.#running) if (ids.includes(id)) stop.abort();
     });
-    const changes = pool.operations.some((name) => name === 'up' || name === 'upgrade');
-    const waves = changes
-      ? [
-          new Worker(WAVES_QUEUE, (job, token) => this.#finishWave(job, token), {
-            ...shared,
-            concurrency: 10,
-          }),
-        ]
-      : [];
+    // The waves of an earlier fleet have no source.
+    const sources = pool.operations.some(changesClusters) ? new Set([pool.source, undefined]) : [];
+    const waves = [...sources].map(
+      (source) =>
+        new Worker(wavesQueueOf(source), (job, token) => this.#finishWave(job, token), {
+          ...shared,
+          concurrency: 10,
+        }),
+    );
     const workers: Worker[] = [jobs, ...waves];
     for (const worker of workers) worker.on('error', this.#onError);
     const timer = setInterval(() => void this.#beat(), BEAT_MS);
@@ -179,12 +181,19 @@ class QueueWorker {
     const progress = await wave.progressOf(cluster);
     if (progress?.result !== undefined) return progress.result;
     if (!(await wave.allows(cluster))) return null;
-    await wave.begin(cluster);
+    const attempt = randomUUID();
+    await Promise.all([wave.begin(cluster), wave.setAttempt(cluster, attempt)]);
     // The lock on the cluster outlives a dead worker by a short time.
     const waitsForLock = progress !== undefined && queued.attemptsMade + 1 < (queued.opts.attempts ?? 0);
     const result = await this.#perform(queued, running, waitsForLock);
-    if (waitsForLock && result.row.fault?.code === 'LOCKED') throw new Error(result.row.fault.message);
-    if (result.status !== 'interrupted') await wave.end(cluster, result);
+    const { fault } = result.row;
+    if (waitsForLock && fault?.code === 'LOCKED') {
+      await wave.setAttempt(cluster, undefined);
+      throw new Error(fault.message);
+    }
+    // If the lock went to another worker with the same job, the result of that worker counts.
+    const isReplaced = fault?.code === 'LOCK_LOST' && (await wave.hasLaterAttempt(cluster, attempt));
+    if (result.status !== 'interrupted' && !isReplaced) await wave.end(cluster, result);
     return result;
   }
 
@@ -206,8 +215,11 @@ class QueueWorker {
     const flush = (): void => (events.length > 0 ? send({ events: events.splice(0) }) : undefined);
     const timer = setInterval(flush, SENT_AFTER_MS);
     let isLocked = false;
+    let lockLost: Problem | undefined;
     const emit = (event: StampedEvent): void => {
-      isLocked ||= hidesLocked && problemIn(event)?.code === 'LOCKED';
+      const problem = problemIn(event);
+      if (problem?.code === 'LOCK_LOST') lockLost ??= problem;
+      isLocked ||= hidesLocked && problem?.code === 'LOCKED';
       if (!isLocked) events.push(event);
     };
     note(this.context, `${title} started`);
@@ -215,7 +227,12 @@ class QueueWorker {
     if (this.context.signal.aborted) stop.abort();
     const performing = this.options.perform(job, { emit, signal: stop.signal });
     this.#performing.add(performing);
-    const result = await performing;
+    const ended = await performing;
+    // A worker that wakes up is also interrupted, and an interrupted job would be repeated over the run that took over.
+    const result: JobResult =
+      lockLost === undefined
+        ? ended
+        : { ...ended, status: 'failed', row: { ...ended.row, state: 'failed', fault: lockLost } };
     this.#performing.delete(performing);
     clearInterval(timer);
     flush();

@@ -10,11 +10,12 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { bundleProgram } from '../../scripts/bundle.ts';
 import { untilEnded } from '../fleet/awaited.ts';
 import { repositoryRoot } from '../fleet/docker.ts';
+import { git } from '../gitops/pipelines/repository.ts';
 import { FleetProcess } from '../up/fleet-cli.ts';
-import { QueueLab, shops } from './queue-lab.ts';
+import { QueueLab, type Started, shops } from './queue-lab.ts';
 import type { Order, Report } from './steered-worker.ts';
 
-vi.setConfig({ maxConcurrency: 12, testTimeout: 240_000 });
+vi.setConfig({ maxConcurrency: 16, testTimeout: 240_000 });
 
 let folder: string;
 
@@ -45,9 +46,9 @@ class Crew {
 
   constructor(private readonly lab: QueueLab) {}
 
-  async add(clusters = 'all', atOnce = 10): Promise<ChildProcess> {
+  async add(clusters = 'all', atOnce = 10, options: Started = {}): Promise<ChildProcess> {
     const program = [process.execPath, path.join(folder, 'worker.mjs')];
-    const worker = this.lab.spawn([clusters, String(atOnce)], { program }, ['ipc']);
+    const worker = this.lab.spawn([clusters, String(atOnce)], { ...options, program }, ['ipc']);
     worker.on('message', (report: Report) => {
       if ('aborted' in report) this.#aborted.add(report.aborted);
       if ('started' in report) {
@@ -100,7 +101,7 @@ async function setUp(settings: readonly string[] = []) {
 
 /** Waits until no worker is left to hand out a wave. */
 const untilWavesEnd = (lab: QueueLab) =>
-  vi.waitUntil(async () => !(await lab.leftovers()).some((key) => key.startsWith('fleet:waves:')), {
+  vi.waitUntil(async () => !(await lab.leftovers()).some((key) => key.startsWith('fleet:waves')), {
     timeout: 120_000,
     interval: 500,
   });
@@ -310,4 +311,67 @@ test.concurrent('a cluster without a worker is named, and done when one comes', 
   await crew.add('e');
   await crew.end('changed', 'e');
   expect(await command.ended).toMatchObject({ code: 0 });
+});
+
+test.concurrent('a job that has lost the lock on its cluster fails, and is not repeated', async () => {
+  await using all = await setUp();
+  const { crew, upgrade } = all;
+  await crew.add('all', 1);
+  const command = upgrade();
+  await crew.end('LOCK_LOST', 'a');
+  await Promise.race([command.ended, crew.untilRunning('a')]);
+  expect(crew.started).toBe('a');
+  expect(await command.ended).toMatchObject({ code: 3, stderr: expect.stringContaining('LOCK_LOST') });
+});
+
+test.concurrent('a worker that wakes up does not fail the cluster that another one continues', async () => {
+  await using all = await setUp();
+  const { lab, crew, upgrade } = all;
+  const sleeper = await crew.add();
+  const command = upgrade('--cluster', 'a');
+  await crew.untilRunning('a');
+  sleeper.kill('SIGSTOP');
+  crew.running.clear();
+  await crew.add();
+  await crew.untilRunning('a');
+  sleeper.send({ cluster: 'a', end: 'LOCK_LOST' } satisfies Order);
+  for (const signal of ['SIGCONT', 'SIGTERM'] as const) sleeper.kill(signal);
+  await untilEnded(sleeper);
+  expect((await lab.leftovers()).filter((key) => key.endsWith(':failed'))).toEqual([]);
+  await crew.end('changed', 'a');
+  expect(await command.ended).toMatchObject({ code: 0 });
+});
+
+test.concurrent('two branches roll out clusters of the same names side by side, each on its workers', async () => {
+  await using all = await setUp();
+  const { lab, crew, upgrade } = all;
+  const cwd = await lab.newClone();
+  await git(cwd, 'checkout', '--quiet', '-b', 'staging');
+  await git(cwd, 'push', '--quiet', 'origin', 'staging');
+  const staging = new Crew(lab);
+  await Promise.all([crew.add(), staging.add('all', 10, { cwd })]);
+  const ofMain = upgrade();
+  await crew.untilRunning('a', 'b');
+  const ofStaging = lab.start(['upgrade', '--all', '--yes'], { cwd });
+  await Promise.race([staging.end('changed', ...'abcde'), ofStaging.ended]);
+  expect(await ofStaging.ended).toMatchObject({ code: 0 });
+  await crew.end('changed', ...'abcde');
+  expect(await ofMain.ended).toMatchObject({ code: 0 });
+  expect([crew.started, staging.started]).toEqual(['abcde', 'abcde']);
+});
+
+test.concurrent('an updated worker finishes the jobs that were left in the queue of an earlier fleet', async () => {
+  await using all = await setUp();
+  const { lab, crew, upgrade } = all;
+  const earlier = await crew.add('all', 10, { env: { EARLIER_FLEET: '1' } });
+  const command = upgrade();
+  await crew.untilRunning('a', 'b');
+  command.kill('SIGKILL');
+  earlier.kill('SIGTERM');
+  await crew.untilAborted('a', 'b');
+  await crew.end('interrupted', 'a', 'b');
+  await crew.add();
+  await crew.end('changed', ...'abcd');
+  await untilWavesEnd(lab);
+  expect(crew.started).toBe('aabbcd');
 });

@@ -3,7 +3,10 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { Queue, QueueEvents } from 'bullmq';
 import { inject } from 'vitest';
+import type { JobResult } from '../../src/queue/job.ts';
+import { readPools } from '../../src/queue/pools.ts';
 import { untilEnded } from '../fleet/awaited.ts';
 import { git, Repository } from '../gitops/pipelines/repository.ts';
 import { type Ended, FleetProcess } from '../up/fleet-cli.ts';
@@ -20,7 +23,7 @@ export function shops(sites: Readonly<Record<string, string>>): Record<string, s
   return { ...Object.fromEntries(files), 'clusters/group_vars/all.yml': common };
 }
 
-interface Started {
+export interface Started {
   readonly cwd?: string;
   readonly env?: NodeJS.ProcessEnv;
   /** The program and its first arguments, in place of the built command. */
@@ -95,6 +98,20 @@ export class QueueLab {
     });
     await worker.untilSaid(/^Worker .* takes /m);
     return worker;
+  }
+
+  /** Writes a job to the queue of the only pool, and waits for its result. */
+  resultOf(job: object): Promise<JobResult> {
+    return this.redis.ask(async (connection) => {
+      const [name = ''] = (await readPools(connection)).keys();
+      const queue = new Queue(name, { connection, prefix: 'fleet' });
+      const events = new QueueEvents(name, { connection, prefix: 'fleet', lastEventId: '0' });
+      try {
+        return (await (await queue.add('', job)).waitUntilFinished(events)) as JobResult;
+      } finally {
+        await Promise.all([queue.close(), events.close()]);
+      }
+    });
   }
 
   /** The keys of jobs and waves that Redis still has. */

@@ -10,6 +10,7 @@ import {
   operationsNamed,
   type PerformJob,
 } from '../../src/queue/job.ts';
+import { sourcesOfHead } from '../../src/queue/source.ts';
 import { runWorker } from '../../src/queue/worker.ts';
 
 export interface Order {
@@ -30,25 +31,35 @@ const changed: JobResult = {
   notices: [],
 };
 
-const steered: PerformJob = async ({ cluster }, { signal }) => {
+const steered: PerformJob = async ({ cluster }, { signal, emit }) => {
   const order = deferred<string>();
   waiting.set(cluster, order);
   report({ started: cluster });
   signal.addEventListener('abort', () => report({ aborted: cluster }));
   const end = await order.promise;
   if (end === 'changed') return changed;
-  return end === 'interrupted'
+  // As after a sleep, in which the worker has lost the lock of its job too.
+  if (end === 'LOCK_LOST')
+    emit({
+      kind: 'host-failed',
+      host: cluster,
+      error: { code: end, message: 'as ordered' },
+      at: new Date().toISOString(),
+      sequence: 1,
+    });
+  return end === 'interrupted' || end === 'LOCK_LOST'
     ? interruptedJob
     : failureOf(new FleetError({ code: end, message: 'as ordered' }));
 };
 
+const [source] = process.env.EARLIER_FLEET ? [] : await sourcesOfHead(process.cwd());
 const stop = new AbortController();
 process.on('SIGTERM', () => stop.abort());
 process.on('message', ({ cluster, end }: Order) => waiting.get(cluster)?.resolve(end));
 await runWorker(
   {
     address: parseQueueAddress(process.env.FLEET_QUEUE ?? '', 'FLEET_QUEUE'),
-    pool: { clusters, inventories: ['clusters'], operations: operationsNamed([]) },
+    pool: { clusters, inventories: ['clusters'], operations: operationsNamed([]), source },
     atOnce: Number(atOnce),
     perform: process.env.WAIT_MS ? () => sleep(Number(process.env.WAIT_MS), changed) : steered,
   },

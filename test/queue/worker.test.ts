@@ -2,10 +2,7 @@
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { Queue, QueueEvents } from 'bullmq';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import type { JobResult } from '../../src/queue/job.ts';
-import { queueOf } from '../../src/queue/pools.ts';
 import { makeCertificate } from '../fleet/release-server.ts';
 import { git } from '../gitops/pipelines/repository.ts';
 import type { FleetProcess } from '../up/fleet-cli.ts';
@@ -90,6 +87,13 @@ describe('a worker for one site that only looks', () => {
     expect(up.stderr).toContain('There are workers for: site=north in clusters (plan status drift)');
   });
 
+  test('gets no job of a fork', async () => {
+    const cwd = await lab.newClone();
+    await git(cwd, 'remote', 'set-url', 'origin', 'https://s3cret@git.invalid/fork/clusters.git');
+    const { stderr } = await lab.run(['status', ...north, '--queue-timeout', '1'], { cwd });
+    expect(stderr).toMatch(/NO_WORKER.*on main of git.invalid\/fork\/clusters .*drift\) on main of \//s);
+  });
+
   test('runs nothing else for somebody who writes jobs to Redis', async () => {
     const { clone } = lab.repository;
     const unreviewed = await lab.repository.commit('topic', { 'clusters/README.md': 'first\n' });
@@ -117,22 +121,8 @@ describe('a worker for one site that only looks', () => {
       [{ inventory: 'clusters/../clusters/one.yml' }, 'JOB_REFUSED'],
       [{ commit: unreviewed }, 'COMMIT_NOT_ON_BRANCH'],
     ] as const;
-    const name = queueOf({
-      clusters: 'site=north',
-      inventories: ['clusters'],
-      operations: ['plan', 'status', 'drift'],
-    });
-    const codes = await lab.redis.ask(async (connection) => {
-      const queue = new Queue(name, { connection, prefix: 'fleet' });
-      const events = new QueueEvents(name, { connection, prefix: 'fleet' });
-      await events.waitUntilReady();
-      const results: JobResult[] = [];
-      for (const [other] of cases)
-        results.push(await (await queue.add('', { ...valid, ...other })).waitUntilFinished(events));
-      await Promise.all([queue.close(), events.close()]);
-      return results.map(({ row }) => row.fault?.code);
-    });
-    expect(codes).toEqual(cases.map(([, code]) => code));
+    for (const [other, code] of cases)
+      expect((await lab.resultOf({ ...valid, ...other })).row.fault?.code, JSON.stringify(other)).toBe(code);
   });
 
   test('a file that is not committed, or a commit that is not pushed, is refused', async () => {
@@ -151,6 +141,7 @@ describe('a worker for one site that only looks', () => {
 
   test.each([
     [['upgrade', '--all', '--to', 'stable'], 'FLAG_NOT_IN_JOB] --to '],
+    [['up', '--all', '--allow-older-commit'], 'FLAG_NOT_IN_JOB] --allow-older-commit '],
     [['up', '--all', '-e', 'a=b'], 'FLAG_NOT_IN_JOB] --extra-vars '],
     [['status', '--all', '--timeout', '3'], 'FLAG_NOT_IN_JOB] --timeout '],
     [['status', '--queue', 'redis://:s3cret@127.0.0.1:1'], 'FLAG_MEANINGLESS] --queue '],

@@ -36,7 +36,12 @@ export const worker: RunCommand = async (invocation) => {
   const stop = new AbortController();
   const context = { ...noticeContext(invocation), signal: stop.signal };
   const checkout = await Checkout.open(flags.text('branch'), context);
-  const pool = { clusters, inventories: sources.map(pathsIn(checkout.top)), operations };
+  const pool = {
+    clusters,
+    inventories: sources.map(pathsIn(checkout.top)),
+    operations,
+    source: await checkout.source(),
+  };
   const given: Given = { settings: forTrees(settings, sources), flags: flags.values };
   const jobs = new JobProcesses(checkout, given, startJobProcess);
   const { runWorker } = await import('../../queue/worker.ts');
