@@ -1,7 +1,8 @@
+import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StampedEvent } from '../../src/engine/event.ts';
 import { channelOf, testedReleases } from '../fleet/k3s-artifacts.ts';
-import { ofKind } from './fleet-cli.ts';
+import { FleetProcess, ofKind } from './fleet-cli.ts';
 import { on, remains } from './lab.ts';
 import { killedRuns, momentAt, momentPairs, seed } from './random-moments.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
@@ -75,7 +76,7 @@ describe(`kill -9 while a cluster is upgraded (FLEET_TEST_SEED=${seed})`, () => 
 
   /** Interrupts a command while k3s restarts on a node, and leaves k3s stopped there. */
   async function interruptRestart(
-    command: readonly string[],
+    start: () => FleetProcess,
     name: string,
     signal: NodeJS.Signals,
   ): Promise<void> {
@@ -87,7 +88,7 @@ describe(`kill -9 while a cluster is upgraded (FLEET_TEST_SEED=${seed})`, () => 
       name,
       `mkfifo /run/restarts; mkdir -p ${folder}; echo '${hold}' > ${folder}/hold.conf; systemctl daemon-reload`,
     );
-    const running = lab.cli.start(command);
+    const running = start();
     const early = running.ended.then(({ stdout, stderr }) => stdout.slice(-3000) + stderr);
     expect(await Promise.race([on(lab, name, 'cat /run/restarts'), early])).toBe('');
     running.kill(signal);
@@ -95,13 +96,27 @@ describe(`kill -9 while a cluster is upgraded (FLEET_TEST_SEED=${seed})`, () => 
     await on(lab, name, `systemctl stop ${unit}; rm -r ${folder} /run/restarts; systemctl daemon-reload`);
   }
 
+  /** Unlike `--yes`, the library approves only the dangers that its plan names. */
+  function upgradeInLibrary(to: string): FleetProcess {
+    const script = `const [, library, inventory, to] = process.argv;
+      const { loadCluster, upgrade } = await import(library);
+      await upgrade(await loadCluster(inventory), { to, upgradePath: 'auto', confirm: () => true });`;
+    const library = new URL('../../src/index.ts', import.meta.url).href;
+    const node = ['--import', import.meta.resolve('tsx'), '--input-type=module', '--eval', script];
+    const options = { cwd: lab.cli.folder, env: { PATH: process.env.PATH, HOME: lab.cli.home } };
+    return new FleetProcess(
+      spawn(process.execPath, [...node, library, lab.nodes.inventoryPath, to], options),
+      false,
+    );
+  }
+
   test('upgrade continues with the API down, and finishes a version of its path before the next', async () => {
     const old = (await lab.versions())['server-1'];
     const versions = minors.length > 0 ? minors : releases.filter((release) => release !== old);
     const target = versions.at(-1) ?? '';
     const command = ['upgrade', '--to', target, '--upgrade-path', 'auto', '--yes', '--output', 'json'];
-    await interruptRestart(command, 'server-1', 'SIGTERM');
-    await interruptRestart(command, 'agent-1', 'SIGKILL');
+    await interruptRestart(() => lab.cli.start(command), 'server-1', 'SIGTERM');
+    await interruptRestart(() => upgradeInLibrary(target), 'agent-1', 'SIGKILL');
     expect(await on(lab, 'agent-1', 'k3s --version')).toContain(versions[0]);
     const { events } = await lab.cli.run(command, { expect: 0 });
     expect(ofKind(events, 'run-started').filter(({ mode }) => mode === 'apply')).toHaveLength(

@@ -1,4 +1,5 @@
 import { FleetError, FleetErrors, usageError } from '../../core/errors.ts';
+import { nameList } from '../../core/wording.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { k3sNodes } from '../../k3s/facts/nodes.ts';
 import { desiredRelease, releaseAt } from '../../k3s/facts/release.ts';
@@ -16,9 +17,9 @@ import {
 } from '../../k3s/rules/version.ts';
 import { type StagedBinaries, stagedBinaries } from '../facts/binary.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
-import { prepareClusterRun } from '../operation/cluster-run.ts';
+import { confirmPlaybook, prepareClusterRun } from '../operation/cluster-run.ts';
 import { note, type OperationContext } from '../operation/context.ts';
-import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
+import { type LoadedCluster, nodeViewOf, selectedNodes } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { confirmAndApply, succeeded } from '../operation/run.ts';
 import { isUnfinished, progressFacts, type UpgradeProgress } from '../preflight/unfinished-upgrade.ts';
@@ -45,24 +46,28 @@ export async function upgradeCluster(
     return pinned;
   };
   const target = options.to === undefined ? loaded : await withVersion(options.to);
-  const versions = await versionsToInstall(target, options, context);
+  const { versions, restarting } = await stagesOf(target, options, context);
   const isPath = versions.length > 1;
   if (isPath) note(context, `${versions.length} upgrades, one after the other: ${versions.join(', then ')}.`);
   const agents = agentsInLimit(target).map(({ name }) => name);
   let outcome: UpOutcome = { status: 'unchanged', errors: [], plan: [] };
+  // The requirements of the last version are checked before the first one is installed.
+  const vars = { ...siteVars(options), upgrade_target: versions.at(-1), upgrade_agents: agents };
+  const playbook = { command: 'upgrade', playbook: 'upgrade', vars, written: target.fleet };
+  let isCovered = false;
   for (const [index, version] of versions.entries()) {
+    const pinned = await withVersion(version);
+    // Without an API, a plan cannot name the drains and workloads of the other nodes.
+    if (index === 0 && !options.approved && !options.dryRun && restarting.length > 0) {
+      note(context, `The API is down, so ${nameList(restarting)} is finished first. A second plan follows.`);
+      outcome = await confirmPlaybook(limitedTo(pinned, restarting), playbook, options, context);
+      if (!succeeded(outcome)) return outcome;
+    }
     const later = versions.slice(index + 1);
-    // The first plan with changes names the later upgrades, so its approval covers them.
-    const isCovered: boolean = outcome.status === 'changed';
-    const own = isCovered ? { ...options, approved: true } : { ...options, laterVersions: later };
-    // The requirements of the last version are checked before the first one is installed.
-    const vars = { ...siteVars(options), upgrade_target: versions.at(-1), upgrade_agents: agents };
-    const run = await prepareClusterRun(
-      await withVersion(version),
-      { command: 'upgrade', playbook: 'upgrade', vars, written: target.fleet },
-      own,
-      context,
-    );
+    const own: UpgradeOptions = isCovered
+      ? { ...options, approved: true }
+      : { ...options, laterVersions: later };
+    const run = await prepareClusterRun(pinned, playbook, own, context);
     if (isPath && !options.dryRun) note(context, `Upgrade ${index + 1} of ${versions.length}: ${version}`);
     const question = later.length > 0 ? `Do it, and the ${later.length} after it?` : 'Do it?';
     const current = await applyUntilUsable(run, own, context, (one) =>
@@ -71,23 +76,41 @@ export async function upgradeCluster(
     if (options.dryRun && later.length > 0)
       note(context, `These versions follow, each with a separate plan: ${later.join(', ')}.`);
     if (options.dryRun || !succeeded(current)) return current;
-    outcome = isCovered ? { ...outcome, cluster: current.cluster } : current;
+    // The first plan with changes names the later upgrades, so its approval covers them.
+    isCovered ||= current.status === 'changed';
+    outcome = outcome.status === 'changed' ? { ...outcome, cluster: current.cluster } : current;
   }
   return outcome;
+}
+
+/** The versions to install, and the servers that must bring the API back before the other nodes can be planned. */
+async function stagesOf(
+  loaded: LoadedCluster,
+  options: UpgradeOptions,
+  context: OperationContext,
+): Promise<{ readonly versions: readonly string[]; readonly restarting: readonly string[] }> {
+  const cluster = loaded.cluster();
+  const { k3sVersion, channelsUrl, airgapDir } = settingsOf(firstNodeOf(cluster));
+  // Agents may skip minor versions.
+  if (cluster.servers.length === 0) return { versions: [k3sVersion], restarting: [] };
+  const to = await desiredRelease(k3sVersion, channelsUrl, airgapDir).read();
+  const observed = await observeCluster(loaded, to, context);
+  const selected = selectedNodes(loaded).map(({ name }) => name);
+  const restarting = observed.restarting.filter((name) => selected.includes(name));
+  return {
+    versions: await versionsToInstall(loaded, observed, to, options),
+    restarting: restarting.length < selected.length ? restarting : [],
+  };
 }
 
 /** @throws FleetError UPGRADE_PATH for a downgrade, or if intermediate versions are needed without `upgradePath` */
 async function versionsToInstall(
   loaded: LoadedCluster,
+  { running, hasEtcd, unfinished }: ObservedCluster,
+  to: K3sVersion,
   options: UpgradeOptions,
-  context: OperationContext,
 ): Promise<readonly string[]> {
-  const cluster = loaded.cluster();
-  const { k3sVersion, channelsUrl, airgapDir } = settingsOf(firstNodeOf(cluster));
-  // Agents may skip minor versions.
-  if (cluster.servers.length === 0) return [k3sVersion];
-  const to = await desiredRelease(k3sVersion, channelsUrl, airgapDir).read();
-  const { running, hasEtcd, unfinished } = await observeCluster(loaded, to, context);
+  const { k3sVersion, channelsUrl, airgapDir } = settingsOf(firstNodeOf(loaded.cluster()));
   // The run resolves the channel again for each node, and never downgrades.
   if (isChannel(k3sVersion) && running.some((from) => compareVersions(from, to) >= 0)) return [k3sVersion];
   const backwards = running.map((from) => whyNotUpgrade(from, to)).find((why) => why?.isBackwards);
@@ -133,6 +156,14 @@ function intermediateVersionsNeeded({ from, between, to }: UpgradePath): FleetEr
   });
 }
 
+function limitedTo(loaded: LoadedCluster, hosts: readonly string[]): LoadedCluster {
+  return {
+    ...loaded,
+    options: { ...loaded.options, limit: hosts.join(',') },
+    hostsOf: (pattern) => loaded.hostsOf(pattern).filter(({ name }) => hosts.includes(name)),
+  };
+}
+
 function agentsInLimit(loaded: LoadedCluster): readonly Host[] {
   const included = new Set(loaded.hostsOf('all'));
   return loaded.cluster().agents.filter((host) => included.has(host));
@@ -150,6 +181,8 @@ interface ObservedCluster {
   /** The versions that the API reports for the servers; without an API, those of their binaries. */
   readonly running: readonly K3sVersion[];
   readonly hasEtcd: boolean;
+  /** If no API responds: the servers on which an upgrade was interrupted. */
+  readonly restarting: readonly string[];
   /** A version before the target that an interrupted upgrade has installed on a server, and not finished on all nodes. */
   readonly unfinished?: K3sVersion;
 }
@@ -173,7 +206,7 @@ async function observeCluster(
     (node) => isHealthy(node) && !node.cordonedByFleet && node.version === nodes[0]?.version,
   );
   if (reported !== undefined && (isSettled || reported.some(({ text }) => text === to.text)))
-    return { running: reported, hasEtcd };
+    return { running: reported, hasEtcd, restarting: [] };
 
   const reachable = servers.flatMap(({ host, result }) => (result.failed === undefined ? [host] : []));
   const hosts = await queryHosts(
@@ -185,15 +218,23 @@ async function observeCluster(
       staged: stagedBinaries,
     }),
   );
-  const ofServers = hosts.slice(0, reachable.length).map(({ facts }) => facts);
-  if (reported !== undefined || ofServers.some((facts) => isUnfinished(facts, facts.binary?.version))) {
-    const installed = ofServers.flatMap(({ binary }) => binary?.version ?? []).sort(compareVersions);
+  const ofServers = hosts.slice(0, reachable.length);
+  const restarting = ofServers.flatMap(({ host, facts }) =>
+    reported === undefined && isUnfinished(facts, facts.binary?.version) ? host.name : [],
+  );
+  if (reported !== undefined || restarting.length > 0) {
+    const installed = ofServers.flatMap(({ facts }) => facts.binary?.version ?? []).sort(compareVersions);
     const newest = installed.at(-1);
     const isPending =
       newest !== undefined &&
       compareVersions(newest, to) < 0 &&
       hosts.some(({ facts }) => awaits(facts, newest));
-    return { running: reported ?? installed, hasEtcd, unfinished: isPending ? newest : undefined };
+    return {
+      running: reported ?? installed,
+      hasEtcd,
+      restarting,
+      unfinished: isPending ? newest : undefined,
+    };
   }
   const [failed] = servers.flatMap(({ result }) => result.failed ?? []);
   throw (
