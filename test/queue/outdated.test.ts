@@ -1,7 +1,7 @@
 /** The real worker gets the same job of a released wave again and again, in one checkout, while the branch moves. */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
@@ -17,11 +17,13 @@ const files: Record<string, string> = {
   'clusters/one.yml': `${shop['clusters/one.yml']}    extra_manifests: ['{{ inventory_dir }}/../manifests/one.yaml']
     token: "{{ lookup('file', inventory_dir ~ '/../keys/token') }}"
     charts:
-      - {name: shop, repository: 'https://charts.invalid', version: 1.0.0, values_files: [../values/one.yml]}
+      - {name: shop, repository: 'https://charts.invalid', version: 1.0.0, values_files: [../values/one.yml, shop.yml]}
 `,
   '.gitignore': 'keys/\n',
   'manifests/one.yaml': namespace('one'),
+  'clusters/files/shop.yml': 'title: shop\n',
   'values/one.yml': 'replicas: 1\n',
+  'shared/servers.yml': 'api_port: 6443\n',
 };
 
 /** Nothing listens at the address of the server, so this is the error of a job that has started. */
@@ -38,6 +40,10 @@ const change = (file: string): Promise<string> =>
 
 beforeAll(async () => {
   lab = await QueueLab.start(files);
+  await symlink(
+    '../../shared/servers.yml',
+    path.join(lab.repository.clone, 'clusters/group_vars/server.yml'),
+  );
   commit = await change('NOTES.md');
   site = await lab.newClone();
   await mkdir(path.join(site, 'keys'));
@@ -70,6 +76,8 @@ test.each([
   'clusters/host_vars/one-1.yml',
   'manifests/one.yaml',
   'values/one.yml',
+  'clusters/files/shop.yml',
+  'shared/servers.yml',
   'ansible.cfg',
 ])('does not start after a commit to %s', async (file) => {
   const tip = await change(file);

@@ -10,6 +10,8 @@ import { git, worktreeRootOf } from './git.ts';
 /** The differences between a commit and the working trees, with full paths. */
 export interface Differences {
   readonly changed: readonly string[];
+  /** The changed paths that only lead through a symlink to a changed file, with that file. */
+  readonly linked?: ReadonlyMap<string, string>;
   /** Changed paths that may point to other files: symlinks, submodules and nested repositories. */
   readonly leading: readonly string[];
   /** Files that are gone, with their new path if they were only renamed. */
@@ -39,6 +41,7 @@ export async function differencesSince(named: string, folders: readonly string[]
     all.push(await differencesIn(top, await mergeBaseOf(top, named), directories));
   return {
     changed: all.flatMap(({ changed }) => changed),
+    linked: new Map(all.flatMap(({ linked = [] }) => [...linked])),
     leading: all.flatMap(({ leading }) => leading),
     gone: new Map(all.flatMap(({ gone }) => [...gone])),
     ignored: all.flatMap(({ ignored }) => ignored),
@@ -66,8 +69,10 @@ export async function differencesIn(
     within.length === 0 ? '' : await git(top, ...others, '--ignored', '--directory', '--', ...within);
   const full = (path: string): string => resolve(top, path);
   const [before, added] = [entries.flatMap(({ paths }) => paths).map(full), pathsIn(unknown).map(full)];
+  const linked = new Map(await throughLinks(top, before));
   return {
-    changed: [...before, ...added],
+    changed: [...before, ...added, ...linked.keys()],
+    linked,
     leading: [
       ...entries.filter(({ modes }) => /1[26]0000/.test(modes)).flatMap(({ paths }) => paths.map(full)),
       ...added.filter((path) => isLink(path) || isFolder(path)),
@@ -84,6 +89,22 @@ export async function differencesIn(
     commits: new Map([[top, commit]]),
     lacksHistory: isLatest,
   };
+}
+
+/** The other paths of these files, through tracked symlinks: a directory of variables may link to a shared file. */
+async function throughLinks(
+  top: string,
+  files: readonly string[],
+): Promise<readonly (readonly [string, string])[]> {
+  if (files.length === 0) return [];
+  const links = pathsIn(await git(top, 'ls-files', '--stage', '-z'))
+    .filter((line) => line.startsWith('120000'))
+    .map((line) => resolve(top, line.slice(line.indexOf('\t') + 1)));
+  return links.flatMap((link) => {
+    const target = realPath(link);
+    const reached = files.filter((file) => join(file, sep).startsWith(join(target, sep)));
+    return reached.map((file) => [join(link, relative(target, file)), file] as const);
+  });
 }
 
 function pathsIn(listed: string | undefined): readonly string[] {
@@ -123,7 +144,9 @@ export class ChangedFiles {
   readonly #spelled = new Map<string, readonly string[]>();
 
   constructor(readonly differences: Differences) {
-    this.#changed = new Map(differences.changed.map((path) => [pathKey(path), path]));
+    this.#changed = new Map(
+      differences.changed.map((path) => [pathKey(path), differences.linked?.get(path) ?? path]),
+    );
     this.#leading = new Set(differences.leading.map((path) => pathKey(path)));
     this.#ignored = new Set(differences.ignored.map((path) => pathKey(path)));
     for (const [key, path] of this.#changed)

@@ -107,7 +107,8 @@ function foldersAbove(start: string): readonly string[] {
 /** Files that fleet's variables name, and those that their templates read. */
 function* inVariables(fleet: LoadedFleet, { nodes }: Cluster, changed: ChangedFiles): Generator<string> {
   const { folders, playbookFolder } = fleet;
-  const places = [...new Set([...folders, playbookFolder, join(playbookFolder, 'files'), process.cwd()])];
+  const searched = [...folders, playbookFolder].flatMap((folder) => [folder, join(folder, 'files')]);
+  const places = [...new Set([...searched, process.cwd()])];
   const visited = { paths: new Set<string>(), texts: new Set<string>() };
   for (const { vars } of nodes) {
     for (const { name } of allVariables()) {

@@ -1,1 +1,0 @@
-export { git, worktreeRootOf } from '../k3s/checkout/git.ts';
