@@ -68,7 +68,8 @@ export const writtenTexts: Readonly<Record<string, { readonly message?: string; 
   FILE_ABSENT: { fix: 'Correct the path, unless fleet runs on another machine.' },
   FILE_REFUSED: { fix: 'Free some space or change the permissions, then run the same command again.' },
   GIT_BRANCH: {
-    message: 'The clone of a worker has no branch checked out, or lacks the branch of --branch.',
+    message:
+      'The clone of a worker has no branch checked out, or lacks the branch of --branch; or HEAD fits several branches that have workers.',
   },
   HOST_KEY_ACCEPTED: { fix: 'Compare its fingerprint with the fingerprint on the host.' },
   HOST_KEY_UNCHECKED: {
