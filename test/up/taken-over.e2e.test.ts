@@ -18,22 +18,19 @@ function startUp(env: NodeJS.ProcessEnv = {}): FleetProcess {
   return running;
 }
 
-/** k3s hides its arguments, so a drain is found by the `timeout` that has started it. */
+/** The PIDs of `kubectl drain`. k3s hides its arguments, so each is found by the `timeout` that has started it. */
 async function drains(): Promise<string[]> {
-  const found = await on(
-    lab,
-    'server-1',
-    `grep -la '^timeout.*kubectl.drain' /proc/[0-9]*/cmdline 2> /dev/null; true`,
-  );
-  return found.match(/\d+/g) ?? [];
+  const script = `for parent in $(pgrep -f '^timeout.*kubectl drain'); do pgrep -P $parent; done; true`;
+  return (await on(lab, 'server-1', script)).match(/\d+/g) ?? [];
 }
 
 /** Begins an upgrade, and kills it while a PodDisruptionBudget blocks its drain. @returns whether that drain's kubectl still runs */
 async function killedInDrain(vars: object = {}): Promise<() => Promise<boolean>> {
   await lab.write({ k3s_version: patch, drain: 'agents', ...vars });
   const running = startUp();
-  await running.until((event) => event.kind === 'task-waiting' && event.what.includes('drain agent-1'));
-  const pid = await on(lab, 'server-1', `pgrep -P ${(await drains())[0]}`);
+  await running.until((event) => event.kind === 'task-started' && event.step === 'k3s_drain');
+  await expect.poll(drains, soon).toHaveLength(1);
+  const [pid] = await drains();
   running.kill('SIGKILL');
   await running.ended;
   return async () => (await on(lab, 'server-1', `readlink /proc/${pid}/exe; true`)) !== '';
