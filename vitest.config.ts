@@ -45,6 +45,8 @@ export default defineConfig({
           hookTimeout: 1_200_000,
           // Each waits for its nodes a large part of the time: five keep two processors busy.
           maxWorkers: 5,
+          // Of concurrent tests in one file: the labs on which test/up/takeover/ plays many seeds.
+          maxConcurrency: Number(process.env.FLEET_TEST_LABS ?? 5),
           // Importing testcontainers and the sources anew takes 2 s for each file.
           isolate: false,
           // After the unit tests, which report faults in minutes.

@@ -7,7 +7,7 @@ import type { FleetProcess } from './fleet-cli.ts';
 export const seed = Number(process.env.FLEET_TEST_SEED ?? 20_261_121);
 
 /** mulberry32: small, and the same everywhere. */
-function randomOf(start: number): () => number {
+export function randomOf(start: number): () => number {
   let state = start;
   return () => {
     state = (state + 0x6d2b79f5) | 0;
