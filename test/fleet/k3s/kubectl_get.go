@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
+	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -19,30 +21,45 @@ import (
 //	get --raw PATH
 //	get TYPE[,TYPE…] [-n NAMESPACE | -A] -o jsonpath={range .items[*]}…{end}
 //
-// ok is false for any other call, and whenever the answer is not a success: then the real kubectl is to run, with its own messages.
-func kubectlGet(args []string) (out []byte, ok bool) {
+// ok is false for any other call, and for every failure but a PATH that is not found: then the real kubectl is to run, with its own
+// messages.
+func kubectlGet(args []string) (exitCode int, ok bool) {
 	call, ok := parseGet(args)
 	if !ok {
-		return nil, false
+		return 0, false
 	}
 	server, config, ok := readKubeconfig(call.kubeconfig)
 	if !ok {
-		return nil, false
+		return 0, false
 	}
 	client := &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config}}
 	if call.raw != "" {
-		return fetchBody(client, server+call.raw)
+		return printRaw(fetchBody(client, server+call.raw))
 	}
 	var printed bytes.Buffer
 	for _, list := range call.lists {
-		body, ok := fetchBody(client, server+list)
-		if !ok || !printItems(&printed, call.template, body) {
-			return nil, false
+		body, status := fetchBody(client, server+list)
+		if status != 200 || !printItems(&printed, call.template, body) {
+			return 0, false
 		}
 	}
 	// kubectl keeps what it discovers, and callers who do not want that in a home must see it.
 	os.MkdirAll(filepath.Join(os.Getenv("HOME"), ".kube", "cache", "discovery"), 0o750)
-	return printed.Bytes(), true
+	os.Stdout.Write(printed.Bytes())
+	return 0, true
+}
+
+func printRaw(body []byte, status int) (exitCode int, ok bool) {
+	if status == 200 {
+		os.Stdout.Write(body)
+		return 0, true
+	}
+	var failure obj
+	if status != 404 || json.Unmarshal(body, &failure) != nil || failure["reason"] != "NotFound" {
+		return 0, false
+	}
+	fmt.Fprintf(os.Stderr, "Error from server (NotFound): %s\n", failure["message"])
+	return 1, true
 }
 
 type getCall struct {
@@ -119,21 +136,25 @@ func listPath(r *resource, namespace string) string {
 	return path + "/" + r.plural
 }
 
-func fetchBody(client *http.Client, address string) ([]byte, bool) {
+// fetchBody returns the status 0 if there is no complete response.
+func fetchBody(client *http.Client, address string) ([]byte, int) {
 	// A server that takes longer is left to the real kubectl, which knows how long the caller waits.
 	ctx, cancel := contextTimeout(2 * time.Second)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, "GET", address, nil)
 	if err != nil {
-		return nil, false
+		return nil, 0
 	}
 	resp, err := client.Do(req)
 	if err != nil {
-		return nil, false
+		return nil, 0
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	return body, err == nil && resp.StatusCode == 200
+	if err != nil {
+		return nil, 0
+	}
+	return body, resp.StatusCode
 }
 
 // readKubeconfig takes the only cluster and the only user of a kubeconfig. Others are left to the real kubectl.

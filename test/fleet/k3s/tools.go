@@ -31,9 +31,8 @@ func runTool(name string, args []string) int {
 			return 1
 		}
 	}
-	if out, ok := kubectlGet(args); ok {
-		os.Stdout.Write(out)
-		return 0
+	if exitCode, ok := kubectlGet(args); ok {
+		return exitCode
 	}
 	path := realKubectl()
 	if path == "" {
