@@ -1,6 +1,7 @@
 /** Requests to the API of a cluster, with what a kubeconfig says. Each start of kubectl takes 0.3 s of processor time. */
 import { readFile } from 'node:fs/promises';
 import { Agent, request } from 'node:https';
+import { createSecureContext } from 'node:tls';
 import { parse } from 'yaml';
 
 interface Kubeconfig {
@@ -24,13 +25,13 @@ export async function apiAccess(kubeconfig: string, context?: string): Promise<A
   if (cluster?.server === undefined || user === undefined)
     throw new Error(`${kubeconfig} has no whole context ${context ?? ''}`);
   const bytes = (base64 = ''): Buffer => Buffer.from(base64, 'base64');
-  const agent = new Agent({
-    keepAlive: false,
+  // Otherwise each connection parses the key and the certificates again.
+  const secureContext = createSecureContext({
     ca: bytes(cluster['certificate-authority-data']),
     cert: bytes(user['client-certificate-data']),
     key: bytes(user['client-key-data']),
   });
-  return { server: cluster.server, agent };
+  return { server: cluster.server, agent: new Agent({ keepAlive: false, secureContext }) };
 }
 
 /**
