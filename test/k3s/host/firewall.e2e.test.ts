@@ -7,13 +7,13 @@ import { type FakeNode, startNodes } from '../../fleet/nodes.ts';
 import { endedAs, FleetCli, ofKind } from '../../up/fleet-cli.ts';
 import { type Lab, on } from '../../up/lab.ts';
 
-/** Real ufw and firewalld on two servers and an agent: what they let through, that a second run changes nothing, and that no trace is left. */
+/** Real ufw and firewalld on a server and an agent: what they let through, that a second run changes nothing, and that no trace is left. */
 
 type FirewallLab = Pick<Lab, 'nodes' | 'cli'>;
 let lab: FirewallLab;
 
-/** etcd needs an odd number of servers. Nothing is done to the third: two show what servers let each other do, and ufw is slow. */
-const tested = ['server-1', 'server-2', 'agent-1'];
+/** ufw and firewalld are slow, so the other servers get no firewall. They only send packets. */
+const tested = ['server-1', 'agent-1'];
 
 const play = (state: 'present' | 'absent') => `- hosts: ${tested.join(',')}
   gather_facts: false
@@ -82,7 +82,7 @@ async function expectOnlyNodesGetThrough(): Promise<void> {
   // All at once: a blocked port shows itself only by its time-out.
   const probes = {
     etcdAmongServers: reaches(two, one, 2379),
-    etcdPeers: reaches(one, two, 2380),
+    etcdPeers: reaches(two, one, 2380),
     etcdFromAgent: reaches(agent, one, 2379),
     api: reaches(agent, one, 6443),
     kubeletOfServer: reaches(agent, one, 10250),
