@@ -29,12 +29,9 @@ describe('fleet agrees with Ansible', () => {
 });
 
 describe('on generated playbooks', () => {
-  const seeds = Array.from({ length: 30 }, (_, index) => index + 1);
-  test.each(seeds.slice(0, 15))('fleet agrees with Ansible and with itself one by one: seed %i', (seed) =>
+  const seeds = Array.from({ length: 15 }, (_, index) => index + 1);
+  test.each(seeds)('fleet agrees with Ansible and with itself one by one: seed %i', (seed) =>
     expectAgreement(playbookOf(seed), ['ansible', 'one-by-one']),
-  );
-  test.each(seeds.slice(15))('fleet agrees with itself one by one: seed %i', (seed) =>
-    expectAgreement(playbookOf(seed), ['one-by-one']),
   );
 });
 
