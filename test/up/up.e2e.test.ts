@@ -156,7 +156,8 @@ describe('one server and two agents', () => {
         (what) =>
           `${binaryPath} kubectl get ${what} -o jsonpath='{range .items[*]}item ${fields}{"\\n"}{end}'`,
       );
-      const own = `(${k3sNodes.sh.text}\n) && (${apiReady.sh.text}) && echo && (export HOME=/run/k3s/test; ${lists.join(' && ')})`;
+      const missing = `${binaryPath} kubectl get --raw /apis/longhorn.io/v1beta2/volumes 2>&1; echo "status $?"`;
+      const own = `(${k3sNodes.sh.text}\n) && (${apiReady.sh.text}) && echo && (export HOME=/run/k3s/test; ${lists.join(' && ')}; ${missing})`;
       const ofKubectl = own.replaceAll(`${binaryPath} kubectl`, '/opt/k3s-stand-in/kubectl');
       expect(ofKubectl).not.toBe(own);
       // Without a kubectl the stand-in can only answer by itself. Nodes report every few seconds: what counts is an answer between two equal ones.
