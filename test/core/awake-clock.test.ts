@@ -1,17 +1,18 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { awakeMs } from '../../src/core/awake-clock.ts';
 import { startDeadline } from '../../src/core/deadline.ts';
+import { passTime } from './pass-time.ts';
 
 afterEach(() => {
   vi.restoreAllMocks();
   vi.useRealTimers();
 });
 
-test('counts the time in which timers ran, and no jump of the clock', () => {
-  vi.useFakeTimers();
+test('counts the time in which the process is awake, and no jump of the clock', () => {
+  vi.useFakeTimers({ toFake: ['Date'] });
   const start = awakeMs();
   for (const jumpMs of [3_600_000, -7_200_000]) {
-    vi.advanceTimersByTime(30_000);
+    passTime(30);
     vi.setSystemTime(Date.now() + jumpMs);
     awakeMs();
   }

@@ -10,13 +10,8 @@ import type { ChannelOpener } from '../../src/ssh/channel.ts';
 import { connectionLost } from '../../src/ssh/errors.ts';
 import { runScript } from '../../src/ssh/run-script.ts';
 import { resolveTarget } from '../../src/ssh/target.ts';
+import { passTime } from '../core/pass-time.ts';
 import { answering, fact } from './answering-host.ts';
-
-// These tests set the time, which must not look like a suspension.
-vi.mock(import('../../src/core/awake-clock.ts'), async (real) => ({
-  ...(await real()),
-  awakeMs: () => Date.now(),
-}));
 
 afterEach(() => {
   vi.unstubAllEnvs();
@@ -50,7 +45,7 @@ describe('FLEET_TIMEOUT_FACTOR', () => {
     vi.useFakeTimers({ toFake: ['Date'] });
     const host = answering({ state: ['starting'] });
     const holds = (state: string): string => {
-      vi.advanceTimersByTime(60_000);
+      passTime(60);
       return state;
     };
     const wait = waitUntil({

@@ -46,7 +46,7 @@ function writeLease(validMs: number): ShellScript {
  * @param dead the owner whose lock may be taken over although its heartbeat is recent; empty for none
  */
 export function takeScript(terms: LeaseTerms, validMs: number, dead: string): ShellScript {
-  return sh`[ -w /run ] || [ "$(id -u)" = 0 ] || exit ${lockExits.notRoot}
+  return sh`[ -O /run ] || [ "$(id -u)" = 0 ] || exit ${lockExits.notRoot}
 (umask 077; mkdir -p ${runtimeDirectory}) && chmod 711 ${runtimeDirectory} || exit 1
 ${opening(terms.owner)}
 if [ "$held" != "$owner" ]; then

@@ -7,13 +7,8 @@ import { afterWave } from '../../../src/engine/rolling/after-wave.ts';
 import { BetweenWaves } from '../../../src/engine/rolling/between-waves.ts';
 import type { RolloutWave } from '../../../src/engine/rolling/waves.ts';
 import type { RunContext } from '../../../src/engine/run-context.ts';
+import { passTime } from '../../core/pass-time.ts';
 import { answering, fact } from '../answering-host.ts';
-
-// These tests set the time, which must not look like a suspension.
-vi.mock(import('../../../src/core/awake-clock.ts'), async (real) => ({
-  ...(await real()),
-  awakeMs: () => Date.now(),
-}));
 
 const state = fact<string>('state');
 const mayHold = fact<boolean>('may-hold');
@@ -51,7 +46,7 @@ describe('a wait', () => {
     onTestFinished(() => void vi.useRealTimers());
     const slow = (more: object) => {
       const holds = (now: string) => {
-        vi.setSystemTime(Date.now() + 40_000);
+        passTime(40);
         return isReady.holds(now);
       };
       return waited(answering({ state: ['one', 'two', 'three', 'ready'] }), { holds, ...more });
@@ -110,12 +105,11 @@ describe('a wait', () => {
     /** Each answer takes 50 s. */
     function slow(state: readonly unknown[]): ReturnType<typeof answering> {
       const host = answering({ state });
-      let now = 0;
-      const clock = vi.spyOn(Date, 'now').mockImplementation(() => now);
-      onTestFinished(() => clock.mockRestore());
+      vi.useFakeTimers({ toFake: ['Date'] });
+      onTestFinished(() => void vi.useRealTimers());
       const { ask } = host.session;
       host.session.ask = async (facts) => {
-        now += 50_000;
+        passTime(50);
         const [[key, known] = []] = await ask(facts);
         const value = known !== undefined && 'value' in known ? known.value : undefined;
         return new Map([[String(key), value instanceof FleetError ? { error: value } : { value }]]);

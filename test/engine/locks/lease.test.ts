@@ -2,9 +2,6 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { HostLock, Standing } from '../../../src/engine/locks/host-lock.ts';
 import { Lease, startStopwatch } from '../../../src/engine/locks/lease.ts';
 
-vi.mock('node:timers/promises', () => ({
-  setTimeout: (ms: number) => new Promise((done) => setTimeout(done, ms)),
-}));
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
@@ -41,6 +38,8 @@ function leased(successor?: string) {
   return { answers, told, setServers, wantToAct };
 }
 
+/** The pauses between two questions take real time. */
+const soon = { timeout: 20_000 };
 const pass = (seconds: number) => vi.advanceTimersByTimeAsync(seconds * 1000);
 const sleep = () => vi.setSystemTime(Date.now() + 100_000);
 
@@ -74,7 +73,7 @@ test.each([
     expect(told).toEqual(['waiting']);
     setServers(kind);
     await pass(25);
-    expect(told.slice(1)).toEqual(end);
+    await expect.poll(() => told.slice(1), soon).toEqual(end);
   },
 );
 
@@ -87,7 +86,7 @@ test.each([
   setServers('rebooted');
   wantToAct();
   await pass(1);
-  expect(told).toEqual(end);
+  await expect.poll(() => told, soon).toEqual(end);
 });
 
 test.each([
@@ -102,5 +101,5 @@ test.each([
   expect(told).toEqual([]);
   answers.s1 = kind;
   await pass(6);
-  expect(told).toEqual(end);
+  await expect.poll(() => told, soon).toEqual(end);
 });
