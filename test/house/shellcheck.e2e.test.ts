@@ -31,6 +31,7 @@ const accepted: readonly (readonly [codes: readonly number[], text: RegExp, reas
   [[2027, 2086], /sh\.helm\.release|the download has the/, 'the value is a variable or a plain word'],
   [[2046, 2091], /\$\(sed -n -e/, 'prints one option, or none'],
   [[2231], /\/proc\/\$1\/fd/, '$1 may be a pattern'],
+  [[2211], /^\/run\/fleet\/runs\/\S*\*\.action$/, 'a pattern that other scripts use as an argument'],
   [[2018, 2019], /tr A-Z a-z/, 'host names are ASCII'],
   [[2035], /\*\/disable_ipv6/, 'no name of an interface begins with a dash'],
   [[2043], /for f in \/boot\/boot\.txt/, 'a list with one item'],
