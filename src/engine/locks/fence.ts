@@ -48,20 +48,20 @@ export function isRefusal({ code, stderr }: Answer): boolean {
 
 export function fenceOf(owner: string): Fence {
   const runId = runIdOf(owner);
-  const check = sh`{ read -r fleet_owner < ${lockDirectory}/owner && [ "$fleet_owner" = ${owner} ] &&
-  read -r fleet_until < ${leaseFile(runId)} && IFS='. ' read -r fleet_s fleet_cs _ < /proc/uptime &&
-  [ "$fleet_s$fleet_cs" -lt "$fleet_until" ]; } 2>/dev/null ||
-{ [ -d ${runtimeDirectory} ] && [ ! -x ${runtimeDirectory} ]; } || { echo ${refusedLine} >&2; exit ${refusedExit}; }`;
+  const isOwner = sh`read -r fleet_owner < ${lockDirectory}/owner && [ "$fleet_owner" = ${owner} ]`;
+  const readClocks = sh`read -r fleet_until < ${leaseFile(runId)} && IFS='. ' read -r fleet_s fleet_cs _ < /proc/uptime`;
+  const mayAct = sh`{ ${isOwner} && ${readClocks} && [ "$fleet_s$fleet_cs" -lt "$fleet_until" ]; } 2>/dev/null`;
+  const cannotCheck = sh`{ [ -d ${runtimeDirectory} ] && [ ! -x ${runtimeDirectory} ]; }`;
+  const check = sh`${mayAct} || ${cannotCheck} || { echo ${refusedLine} >&2; exit ${refusedExit}; }`;
   const fileOf = (name: string | ShellScript): ShellScript =>
     sh`${`${runsDirectory}/${runId}`}.${name}.action`;
   // Registered before the check: a run that takes the lock in between either finds the action, or has it refused.
   const around: Fence['around'] = (action, handover) => {
-    if ('deadlineMs' in handover)
-      return lines(
-        registerScript(fileOf(raw('$$')), Math.ceil(scaled(handover.deadlineMs) / 1000)),
-        check,
-        action,
-      );
+    if ('deadlineMs' in handover) {
+      const register = registerScript(fileOf(raw('$$')), Math.ceil(scaled(handover.deadlineMs) / 1000));
+      // On one line, so that the shell's errors have the line numbers of the user's script.
+      return sh`${register}; ${check}; ${action}`;
+    }
     const file = fileOf(createHash('sha256').update(handover.restartsAs).digest('hex').slice(0, 16));
     return lines(sh`[ ! -e ${file} ] || ${endOverdueScript(file)}`, registerScript(file, 0), check, action);
   };

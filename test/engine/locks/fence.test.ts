@@ -34,6 +34,13 @@ describe.runIf(isIsolated).each(Object.entries(shells))('the fence in %s', (_nam
     },
   );
 
+  it('keeps the line numbers in the errors of an action', async () => {
+    const { run } = await lockedHost();
+    const action = raw('# first\nno-such-program 2>&1');
+    expect(run(action)).toContain('not found');
+    expect(run(fence.around(action, { deadlineMs: 1000 }))).toBe(run(action));
+  });
+
   it('stays closed after a late heartbeat', async () => {
     const { run } = await lockedHost(0);
     run(renewScript(terms, 60_000, false));
