@@ -159,11 +159,7 @@ export class Checkout {
       '--no-tags',
       this.remote,
       `+refs/heads/${this.branch}:${this.#ref}`,
-    ).catch((error: unknown) => {
-      if (!(error instanceof FleetError)) throw error;
-      // git prints the user of a URL, which may be a token.
-      throw usageError({ ...error.toFault(), message: error.message.replace(/:\/\/[^\s/]*@/g, '://') });
-    });
+    );
   }
 
   /** Another worker in this clone may be writing the same file of git. */

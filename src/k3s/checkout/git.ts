@@ -67,7 +67,9 @@ function gitError(
       message: `${folder} is not in a git working tree`,
       fix: 'Name an inventory that is kept in git: --since, --queue and fleet worker need one.',
     });
-  const why = kind === 'timeout' ? `it ${reason}. ${slowHostAdvice}` : stderr.trim() || reason;
+  // git prints the user of a URL, which may be a token.
+  const output = stderr.replace(/:\/\/[^\s/]*@/g, '://').trim();
+  const why = kind === 'timeout' ? `it ${reason}. ${slowHostAdvice}` : output || reason;
   return usageError({
     code: 'GIT_FAILED',
     message: `git ${args[0]} failed: ${why}`,
