@@ -16,9 +16,6 @@ import { isUnfinished, progressFacts } from './unfinished-upgrade.ts';
 /** How many nodes a message names. */
 const maxListedNodes = 5;
 
-const repairFirst =
-  'Repair them first (fleet status shows them). To upgrade without this check, set k3s_version and run fleet up.';
-
 type ByHost<Value> = ReadonlyMap<string, Value | undefined>;
 
 interface Observed {
@@ -67,13 +64,7 @@ export const k3sUpgradableStep = nodeStep<Observed>({
       observedNodeName(view.peer(name), observed.identities.get(name)),
     );
     const unhealthy = nodes.filter((node) => !isHealthy(node) && !exempt.includes(node.name));
-    if (unhealthy.length > 0) {
-      return refuse(
-        `not all nodes are ready: ${unhealthy.slice(0, maxListedNodes).map(unhealthyReason).join('; ')}${unhealthy.length > maxListedNodes ? `; and ${unhealthy.length - maxListedNodes} more` : ''}`,
-        repairFirst,
-        'NOT_UPGRADABLE',
-      );
-    }
+    if (unhealthy.length > 0) return notReady(unhealthy.map(unhealthyReason));
     return nodes.every(isHealthy)
       ? unchanged(`${count(nodes.length, 'node')} Ready`)
       : continues(interrupted);
@@ -119,9 +110,16 @@ function planWithoutApi(
     const isExpected = interrupted.includes(name) || waits || state === 'active' || state === 'absent';
     return isExpected ? [] : [`k3s on ${name} is ${state}`];
   });
-  return down.length === 0
-    ? continues(interrupted)
-    : refuse(`not all nodes are ready: ${nameList(down, maxListedNodes)}`, repairFirst, 'NOT_UPGRADABLE');
+  return down.length === 0 ? continues(interrupted) : notReady(down);
+}
+
+function notReady(reasons: readonly string[]): Plan<Observed> {
+  const more = reasons.length > maxListedNodes ? `; and ${reasons.length - maxListedNodes} more` : '';
+  return refuse(
+    `not all nodes are ready: ${reasons.slice(0, maxListedNodes).join('; ')}${more}`,
+    'Repair them first (fleet status shows them). To upgrade without this check, set k3s_version and run fleet up.',
+    'NOT_UPGRADABLE',
+  );
 }
 
 function continues(hosts: readonly string[]): Plan<Observed> {
