@@ -58,6 +58,16 @@ const commentLabel: Flag = {
     'With --output markdown: a label in the first line of the comment, so that each pipeline can find and update its own comment.',
 };
 
+const upPermissions: readonly Flag[] = [
+  tolerateDown,
+  now,
+  prune,
+  allowRemovedApis,
+  acceptUnavailable,
+  forceBootstrap,
+  ...olderCommit,
+];
+
 export const clusterCommands: readonly CatalogueEntry[] = [
   {
     name: 'plan',
@@ -72,13 +82,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
         description: 'Also save the plan, for `fleet up FILE`. The file contains no secrets.',
         completes: 'file',
       },
-      tolerateDown,
-      now,
-      prune,
-      allowRemovedApis,
-      acceptUnavailable,
-      forceBootstrap,
-      ...olderCommit,
+      ...upPermissions,
       commentLabel,
       ...startAt,
     ],
@@ -101,16 +105,7 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       { name: '[plan]', description: 'A plan file from `fleet plan --out FILE`.', completes: 'file' },
     ],
     groups: [...waveGroups, 'queue'],
-    flags: [
-      tolerateDown,
-      now,
-      prune,
-      allowRemovedApis,
-      acceptUnavailable,
-      forceBootstrap,
-      ...olderCommit,
-      ...startAt,
-    ],
+    flags: [...upPermissions, ...startAt],
     usual: ['inventory', 'yes', 'limit', 'diff', 'extra-vars', 'ask-become-pass', 'all', 'verbose'],
     examples: [
       ['Show the plan for ./inventory.yml, ask, and apply it', 'fleet up'],
