@@ -41,7 +41,7 @@ export class HostLock {
     readonly isLeader: boolean,
   ) {}
 
-  /** @throws FleetError LOCK_FAILED, or that of the connection */
+  /** @throws FleetError LOCK_FAILED, or the connection's error */
   async take(validMs: number, dead = ''): Promise<Attempt> {
     const answer = await this.session.runScript(takeScript(this.terms, validMs, dead), takeDeadlineMs);
     if (answer.code === lockExits.notRoot) return { kind: 'not-root' };

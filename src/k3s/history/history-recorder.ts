@@ -187,7 +187,7 @@ async function byHost<Value>(
   return new Map(await Promise.all(hosts.map(async (host) => [host, await work(host)] as const)));
 }
 
-/** In one round trip per host. The version is that of the first host with k3s. */
+/** In one round trip per host. The version comes from the first host with k3s. */
 async function readAgain(
   run: RolloutRun,
   hosts: readonly string[],

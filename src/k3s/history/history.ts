@@ -26,7 +26,7 @@ export function mergeCopies(copies: HistoryCopies): readonly StoredEntry[] {
   );
 }
 
-/** Drops the oldest entries except that of the applied commit, and closes those whose run has lost the lock to a later one. */
+/** Drops the oldest entries except the applied commit's entry, and closes those whose run has lost the lock to a later one. */
 export function tidied(entries: readonly StoredEntry[]): readonly StoredEntry[] {
   const applied = entries.findLast(({ setsCommit }) => setsCommit);
   return entries
