@@ -51,6 +51,7 @@ export function fenceOf(owner: string): Fence {
   const isOwner = sh`read -r fleet_owner < ${lockDirectory}/owner && [ "$fleet_owner" = ${owner} ]`;
   const readClocks = sh`read -r fleet_until < ${leaseFile(runId)} && IFS='. ' read -r fleet_s fleet_cs _ < /proc/uptime`;
   const mayAct = sh`{ ${isOwner} && ${readClocks} && [ "$fleet_s$fleet_cs" -lt "$fleet_until" ]; } 2>/dev/null`;
+  // A task that hardens /run may shut out users other than root. The run's heartbeats still notice a takeover.
   const cannotCheck = sh`{ [ -d ${runtimeDirectory} ] && [ ! -x ${runtimeDirectory} ]; }`;
   const check = sh`${mayAct} || ${cannotCheck} || { echo ${refusedLine} >&2; exit ${refusedExit}; }`;
   const fileOf = (name: string | ShellScript): ShellScript =>
