@@ -10,7 +10,7 @@ import { asHostError, isUnreachable } from '../hosts/host-error.ts';
 import type { Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
 import type { AnyChange, Notice } from '../step.ts';
-import { TaskFailed } from './failed-task.ts';
+import { isRescuable, TaskFailed } from './failed-task.ts';
 import type { NamedTask, ReadyTask } from './prepare.ts';
 import type { Registered } from './register.ts';
 import { type Ending, hiddenText, type Presumption, type TaskReport } from './report.ts';
@@ -191,7 +191,7 @@ export class Conclusions {
     const isLost = isUnreachable(placed, this.host);
     const isInterrupted = error.code === 'INTERRUPTED';
     const ignored = isLost ? task.ignoreUnreachable === true : task.ignoreErrors && !isInterrupted;
-    const isRescued = this.callbacks.isGuarded() && !ignored && !isLost && !isInterrupted;
+    const isRescued = this.callbacks.isGuarded() && !ignored && isRescuable(placed, this.host);
     this.report.finished(named, ignored ? 'failed-ignored' : 'failed', placed.message, {
       ...ending,
       error: placed,

@@ -1,6 +1,8 @@
 import { FleetError } from '../../core/errors.ts';
 import { asData } from '../as-data.ts';
 import type { Variables } from '../fleet.ts';
+import { isUnreachable } from '../hosts/host-error.ts';
+import { isLocked } from '../locks/lock-errors.ts';
 import type { DynamicInclude, Task } from '../play.ts';
 import type { TaskResult } from '../run-context.ts';
 
@@ -20,6 +22,11 @@ export class TaskFailed extends Error {
   elsewhere(): TaskFailed {
     return new TaskFailed(this.error, this.task, this.result, 0);
   }
+}
+
+/** As in Ansible, an unreachable host is not rescued. Nor is a locked one: its `rescue` would try to undo the work of another run. */
+export function isRescuable(error: FleetError, host: string): boolean {
+  return error.code !== 'INTERRUPTED' && !isUnreachable(error, host) && !isLocked(error);
 }
 
 /** The variables that describe the failure to a `rescue`. @param scope the variables of the task that failed */

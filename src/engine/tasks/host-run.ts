@@ -6,7 +6,7 @@ import { type BatchShared, type HostState, type RunContext, variablesChanged } f
 import { actsElsewhere, mayBeFatal, meets, needsBarrier, type Position } from './barrier.ts';
 import { endsTheRun } from './batches.ts';
 import { withVars } from './entries.ts';
-import { failureVariables, TaskFailed } from './failed-task.ts';
+import { failureVariables, isRescuable, TaskFailed } from './failed-task.ts';
 import { Handlers } from './handlers.ts';
 import { HostTasks } from './host-tasks.ts';
 import { includedPasses } from './loop.ts';
@@ -174,10 +174,9 @@ export class HostRun {
     }
   }
 
-  /** As in Ansible, a host that cannot be reached is not rescued. */
   #isRescuable(thrown: unknown): boolean {
     if (!(thrown instanceof TaskFailed)) return thrown instanceof FailedElsewhere;
-    return thrown.error.code !== 'INTERRUPTED' && !isUnreachable(thrown.error, this.host.name);
+    return isRescuable(thrown.error, this.host.name);
   }
 
   /** Runs the tasks, the `rescue` or the `always` of a block to their end. */

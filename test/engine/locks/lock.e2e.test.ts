@@ -130,6 +130,16 @@ describe.runIf(isIsolated)('the lock of a host', () => {
     expect(only(events, 'play-started')).toHaveLength(1);
   });
 
+  it('is not rescued: a rollback would be planned from the work of the other run', async () => {
+    const where = await here();
+    someoneElse(where, `date +%s > ${lock}/beat`);
+    const { result, events } = await applied(where, play('- block: [shell: "true"]\n  rescue: [debug: {}]'));
+    expect([...result.failed.values()]).toMatchObject([{ code: 'LOCKED' }]);
+    expect(only(events, 'task-finished').map(({ step, rescued }) => [step, rescued])).toEqual([
+      ['shell', undefined],
+    ]);
+  });
+
   it('is shared by hosts of one run that name the same machine', async () => {
     const where = await here();
     expect((await applied(where, writes, { hosts: ['a', 'b', 'c'] })).result.status).toBe('changed');
