@@ -5,7 +5,6 @@ import { snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
-import { withoutHistory } from './history-file.ts';
 import { clusterNodes, kubectl, type Lab, on, serviceStarts, startLab } from './lab.ts';
 
 /** Two servers that keep their data in PostgreSQL, MariaDB or etcd on a separate machine. */
@@ -64,7 +63,7 @@ async function expectUntouched(act: () => Promise<void>): Promise<void> {
   const after = await look();
   for (const [index, { services, files }] of before.entries()) {
     expect(after[index]?.services).toEqual(services);
-    expect(withoutHistory(snapshotDifferences(files, after[index]?.files ?? new Map()))).toEqual([]);
+    expect(snapshotDifferences(files, after[index]?.files ?? new Map())).toEqual([]);
   }
 }
 

@@ -2,7 +2,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
 import type { FakeNode } from '../fleet/nodes.ts';
 import { type Ended, type EventOf, endedAs, ofKind } from './fleet-cli.ts';
-import { withoutHistory } from './history-file.ts';
 import {
   clusterNodes,
   doorOn,
@@ -45,7 +44,7 @@ async function expectUntouched(lab: Lab, before: Awaited<ReturnType<typeof state
   );
   for (const [index, { name, services, files }] of before.entries()) {
     expect(after[index]?.services, name).toEqual(services);
-    expect(withoutHistory(snapshotDifferences(files, after[index]?.files ?? new Map())), name).toEqual([]);
+    expect(snapshotDifferences(files, after[index]?.files ?? new Map()), name).toEqual([]);
   }
 }
 

@@ -4,7 +4,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
 import { channelOf, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
-import { withoutHistory } from './history-file.ts';
 import { clusterNodes, on, remains, serviceStarts } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 
@@ -71,7 +70,10 @@ describe('one server and an agent, root logged in, releases from a server', () =
       const after = await look();
       for (const [index, { services, files }] of before.entries()) {
         expect(after[index]?.services).toEqual(services);
-        const moved = withoutHistory(snapshotDifferences(files, after[index]?.files ?? new Map()));
+        // The history records the failed run.
+        const moved = snapshotDifferences(files, after[index]?.files ?? new Map()).filter(
+          (line) => !/^~ \/usr\/local\/lib\/fleet(\/k3s-history\.json)? \(/.test(line),
+        );
         // A temporary file next to the binary was created and removed.
         expect(
           moved.filter((line) => !/^[~+] \/usr\/local\/bin(\/\.k3s-staged-by-fleet)? \(/.test(line)),
