@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { dockerClient } from '../fleet/docker.ts';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
+import { git } from '../gitops/pipelines/repository.ts';
 import { QueueLab } from '../queue/queue-lab.ts';
 import type { Ended } from './fleet-cli.ts';
 import { clusterNodes, on } from './lab.ts';
@@ -112,34 +113,58 @@ describe('three clusters in one folder', () => {
     };
   }
 
-  test.skipIf(minor === '')('workers apply a saved plan, one of them in a closed network', async () => {
-    const { gateway } = lab.nodes.network;
-    await using queue = await QueueLab.start(await filesToCommit(), () => [`bind 127.0.0.1 ${gateway}`]);
-    const key = ['--private-key', lab.nodes.key];
-    await on(lab, 'west', 'iptables -I INPUT -i eth0 -p tcp --syn -j REJECT --reject-with tcp-reset');
-    await queue.worker(key);
-    const before = await queue.run(['status', '--all']);
-    expect(before.stdout).toMatch(/^west +failed.*HOST_UNREACHABLE.*\ncanary +drifted.*\neast +drifted/m);
+  test.skipIf(minor === '')(
+    'workers apply a saved plan, one of them in a closed network, and undo no newer commit',
+    async () => {
+      const { gateway } = lab.nodes.network;
+      await using queue = await QueueLab.start(await filesToCommit(), () => [`bind 127.0.0.1 ${gateway}`]);
+      const key = ['--private-key', lab.nodes.key];
+      await on(lab, 'west', 'iptables -I INPUT -i eth0 -p tcp --syn -j REJECT --reject-with tcp-reset');
+      await queue.worker(key);
+      const before = await queue.run(['status', '--all']);
+      expect(before.stdout).toMatch(/^west +failed.*HOST_UNREACHABLE.*\ncanary +drifted.*\neast +drifted/m);
 
-    const { State } = await (await dockerClient()).container
-      .getById(lab.nodes.node('west').containerId)
-      .inspect();
-    const site = await queue.worker([...key, '--cluster', 'west'], {
-      program: ['nsenter', `--net=/proc/${State.Pid}/ns/net`, process.execPath, inject('fleetCommand')],
-      env: { FLEET_QUEUE: queue.redis.url(gateway) },
-    });
-    const planned = await queue.run(['plan', '--all', '--out', 'upgrade.plan']);
-    expect(planned, planned.stdout + planned.stderr).toMatchObject({ code: 2 });
-    const applied = await queue.run(['up', 'upgrade.plan']);
-    expect(applied, applied.stdout + applied.stderr).toMatchObject({ code: 0 });
-    expect(begun(applied).slice(-3)[0]).toBe('canary');
-    expect(site.stderr).toMatch(/^west: up at \w+ changed/m);
-    for (const name of names) {
-      const running = await on(lab, name, 'k3s kubectl get nodes --output json');
-      expect(JSON.parse(running).items[0].status.nodeInfo.kubeletVersion).toBe(minor);
-    }
-    const after = await queue.run(['plan', '--all']);
-    expect(after, after.stdout + after.stderr).toMatchObject({ code: 0 });
-    expect(await queue.leftovers()).toEqual([]);
-  });
+      const { State } = await (await dockerClient()).container
+        .getById(lab.nodes.node('west').containerId)
+        .inspect();
+      const site = await queue.worker([...key, '--cluster', 'west'], {
+        program: ['nsenter', `--net=/proc/${State.Pid}/ns/net`, process.execPath, inject('fleetCommand')],
+        env: { FLEET_QUEUE: queue.redis.url(gateway) },
+      });
+      const planned = await queue.run(['plan', '--all', '--out', 'upgrade.plan']);
+      expect(planned, planned.stdout + planned.stderr).toMatchObject({ code: 2 });
+      const applied = await queue.run(['up', 'upgrade.plan']);
+      expect(applied, applied.stdout + applied.stderr).toMatchObject({ code: 0 });
+      expect(begun(applied).slice(-3)[0]).toBe('canary');
+      expect(site.stderr).toMatch(/^west: up at \w+ changed/m);
+      for (const name of names) {
+        const running = await on(lab, name, 'k3s kubectl get nodes --output json');
+        expect(JSON.parse(running).items[0].status.nodeInfo.kubeletVersion).toBe(minor);
+      }
+      const after = await queue.run(['plan', '--all']);
+      expect(after, after.stdout + after.stderr).toMatchObject({ code: 0 });
+
+      // A fix from a laptop that was never pushed: only the cluster knows that the branch is behind.
+      const cwd = await queue.newClone();
+      await writeFile(
+        path.join(cwd, 'shop.yaml'),
+        'apiVersion: v1\nkind: Namespace\nmetadata: {name: shop, labels: {fixed: a}}\n',
+      );
+      await git(cwd, 'commit', '--quiet', '--all', '--message', 'Fix the shop');
+      const canary = ['up', '--all', '--yes', '--cluster', 'canary'];
+      expect(await queue.run([...canary, ...key], { cwd, env: { FLEET_QUEUE: undefined } })).toMatchObject({
+        code: 0,
+      });
+      expect((await queue.run(canary)).stderr).toContain('error[CHECKOUT_BEHIND]');
+      const history = await queue.run(['history', '-i', 'clusters/canary.yml', ...key, '--output', 'json']);
+      expect(JSON.parse(history.stdout).entries.slice(-2)).toMatchObject(
+        await Promise.all(
+          ['HEAD~1', 'HEAD'].map(async (ref) => ({
+            git: { commit: (await git(cwd, 'rev-parse', ref)).trim(), modified: false },
+          })),
+        ),
+      );
+      expect(await queue.leftovers()).toEqual([]);
+    },
+  );
 });
