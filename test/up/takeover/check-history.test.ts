@@ -52,6 +52,8 @@ test.each<[string, Records[]]>([
     'a run that is cut off fails otherwise',
     [locks('a'), acts('a'), suffers('a', 'drop'), locks('b'), fails('a', 'CONNECTION_LOST')],
   ],
+  ['a run is refused', [locks('a'), fails('b', 'LOCKED')]],
+  ['a run is killed', [locks('a'), suffers('a', 'kill'), fails('a', 'killed')]],
   ['servers restart in turn, beside an agent', [stops('agent'), stops('s1'), starts('s1'), stops('s2')]],
   ['a run has nothing to change', [wants('a', 'old'), done('a')]],
   [
@@ -72,6 +74,14 @@ test.each<[string, Records[]]>([
   [
     '#7: b took over, but a failed with TIMED_OUT, not LOCK_LOST',
     [locks('a'), acts('a'), suffers('a', 'pause'), locks('b'), fails('a', 'TIMED_OUT')],
+  ],
+  [
+    '#4: nobody took over, but a failed with LOCK_LOST',
+    [locks('a'), suffers('a', 'pause'), fails('a', 'LOCK_LOST')],
+  ],
+  [
+    '#7: nobody took over, but b failed with TIMED_OUT',
+    [locks('a'), suffers('a', 'kill'), locks('b'), fails('b', 'TIMED_OUT')],
   ],
   ['#1: s1 and s3 are down together', [stops('s1'), stops('s3')]],
   ['#1: a succeeded, but s1 flag is old, not new', [wants('a', 'new'), done('a')]],

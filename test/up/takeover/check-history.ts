@@ -35,9 +35,14 @@ export function takeoversOf({ entries, servers }: History): readonly Takeover[] 
 
 /** A sentence for each broken promise; none for a correct history. */
 export function violationsOf(history: History): readonly string[] {
-  return [lateActions, interleavedRuns, unreportedTakeovers, serversDown, wrongSuccesses].flatMap((check) =>
-    check(history),
-  );
+  return [
+    lateActions,
+    interleavedRuns,
+    unreportedTakeovers,
+    needlessFailures,
+    serversDown,
+    wrongSuccesses,
+  ].flatMap((check) => check(history));
 }
 
 function lateActions(history: History): string[] {
@@ -68,10 +73,23 @@ function unreportedTakeovers(history: History): string[] {
     const end = own.find((entry) => entry.kind === 'failed');
     if (end === undefined || end.codes.includes('LOCK_LOST') || history.entries.indexOf(end) < index)
       return [];
-    if (own.some((entry) => entry.kind === 'fault' && entry.fault !== 'pause')) return [];
-    if (!own.some(({ kind }) => kind === 'command')) return [];
+    if (wasKilledOrCutOff(history, from) || !own.some(({ kind }) => kind === 'command')) return [];
     return [`#${index}: ${by} took over, but ${from} failed with ${end.codes.join(', ')}, not LOCK_LOST`];
   });
+}
+
+/** A run that was at most paused, and has kept its locks, must continue. */
+function needlessFailures(history: History): string[] {
+  const takenOver = takeoversOf(history).map(({ from }) => from);
+  return history.entries.flatMap((end, index) => {
+    if (end.kind !== 'failed' || end.codes.includes('LOCKED')) return [];
+    if (takenOver.includes(end.run) || wasKilledOrCutOff(history, end.run)) return [];
+    return [`#${index}: nobody took over, but ${end.run} failed with ${end.codes.join(', ') || 'no code'}`];
+  });
+}
+
+function wasKilledOrCutOff({ entries }: History, run: string): boolean {
+  return entries.some((entry) => entry.kind === 'fault' && entry.run === run && entry.fault !== 'pause');
 }
 
 function serversDown({ entries, servers }: History): string[] {
