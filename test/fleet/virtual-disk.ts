@@ -11,6 +11,8 @@ export interface VirtualDisk {
   readonly initrd: string;
   /** A raw ext4 file system without a partition table. Nodes write to overlays of it. */
   readonly disk: string;
+  /** What this system needs on the kernel's command line. */
+  readonly kernelParameters?: readonly string[];
 }
 
 const images = path.join(fleetTestDirectory, 'image');

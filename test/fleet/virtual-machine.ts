@@ -4,9 +4,10 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { untilSaid } from './awaited.ts';
 import { runCommand } from './docker.ts';
-import { type VirtualDisk, virtualDisk } from './virtual-disk.ts';
+import type { VirtualDisk } from './virtual-disk.ts';
 
 export interface MachineSettings {
+  readonly disk: VirtualDisk;
   /** For its overlay, its swap disk and the log of its console. */
   readonly directory: string;
   readonly processors: number;
@@ -38,7 +39,7 @@ const withoutDevices = ['-nodefaults', '-display', 'none'];
 
 /** Starts QEMU, which ends with this process at the latest. The guest reaches nothing: not this machine, and nothing behind it. */
 export async function startMachine(settings: MachineSettings): Promise<VirtualMachine> {
-  const disk = await virtualDisk();
+  const { disk } = settings;
   const inDirectory = (name: string): string => path.join(settings.directory, name);
   const [overlay, swap, consoleLog] = [inDirectory('disk'), inDirectory('swap'), inDirectory('console.log')];
   await createDisk(['-b', disk.disk, '-F', 'raw', overlay]);
@@ -48,7 +49,7 @@ export async function startMachine(settings: MachineSettings): Promise<VirtualMa
     [
       ...['--pdeathsig', 'KILL', qemuProgram, ...withoutDevices, ...(await accelerator(disk))],
       ...['-smp', String(settings.processors), '-m', '3G', '-kernel', disk.kernel, '-initrd', disk.initrd],
-      ...['-append', kernelParameters.join(' ')],
+      ...['-append', [...kernelParameters, ...(disk.kernelParameters ?? [])].join(' ')],
       ...[overlay, swap].flatMap((file) => [
         '-drive',
         `file=${option(file)},if=virtio,format=qcow2,cache=unsafe`,

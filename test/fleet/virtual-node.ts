@@ -14,11 +14,14 @@ import { type CommandResult, runCommand } from './docker.ts';
 import type { NodeUser } from './image.ts';
 import { defaultK3sVersion } from './k3s-artifacts.ts';
 import { createKeyPair, sshOptions } from './ssh-access.ts';
+import { type VirtualDisk, virtualDisk } from './virtual-disk.ts';
 import { guestAddress, startMachine, type VirtualMachine } from './virtual-machine.ts';
 
 type Variables = Readonly<Record<string, unknown>>;
 
 export interface VirtualNodeOptions {
+  /** Default: Debian 13 with AppArmor. */
+  readonly disk?: VirtualDisk;
   /** Variables of the group k3s_cluster, over the defaults. */
   readonly vars?: Variables;
   /** Directories of this machine that the node can read, by their path on the node. */
@@ -42,6 +45,7 @@ export async function startVirtualNode(options: VirtualNodeOptions = {}): Promis
       `f~ ${target} 0600 ${owner} ${owner} - ${Buffer.from(text).toString('base64')}\n`;
     const mounts = Object.entries(options.mounts ?? {});
     const machine = await startMachine({
+      disk: options.disk ?? (await virtualDisk()),
       directory,
       processors: options.processors ?? 1,
       shares: Object.fromEntries(mounts.map(([, source], index) => [`share${index}`, source])),
