@@ -63,6 +63,8 @@
     - net.bridge.bridge-nf-call-ip6tables
 - name: IPv6 for the cluster's networks
   k3s_ipv6:
+- name: Route to the service network
+  k3s_service_route:
 - name: Kernel parameters for protect-kernel-defaults
   k3s_kubelet_kernel:
 - name: AppArmor parser

@@ -18,6 +18,9 @@
 - name: Restore sudo's path
   k3s_sudo_path:
     state: absent
+- name: Remove the route to the service network
+  k3s_service_route:
+    state: absent
 - name: Remove the forwarding of IPv6
   k3s_ipv6_forwarding:
     state: absent

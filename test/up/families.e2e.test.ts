@@ -228,6 +228,25 @@ describe('one cluster of all', () => {
     expect((await clusterNodes(lab.cli))['agent-5']).toMatchObject({ ready: true });
   });
 
+  test('running nodes that lose their default route get a route to Services, with systemd and OpenRC', async () => {
+    const both = ['opensuse', 'alpine'] as const;
+    const onBoth = (script: string): Promise<string[]> =>
+      Promise.all(both.map((name) => onNode(name, script)));
+    const routed = both.map(() => expect.stringContaining('dev kube-fleet0'));
+    await onBoth('ip route show default > /run/route; ip route del default; ! ip route get 10.43.0.1');
+    const { events } = await lab.cli.up();
+    expect(endedAs(events, 'changed').sort()).toEqual(
+      both.map((name) => `${family[name]}: Route to the service network`),
+    );
+    expect(await onBoth('ip route get 10.43.0.1')).toEqual(routed);
+    // Docker gives a node its default route again. The reset below must remove fleet's route all the same.
+    await onNode('opensuse', 'ip route add $(cat /run/route)');
+    await lab.nodes.restart(node('alpine'));
+    expect(
+      await onBoth(`timeout 60 sh -c 'until ip route get 10.43.0.1 | grep kube-; do sleep 0.1; done'`),
+    ).toEqual(routed);
+  });
+
   test('newest packages and a reboot of one node', async () => {
     const boot = await lab.nodes.bootId(node('rocky'));
     const upgrade = ['play', 'system-upgrade.yml', '--limit', family.rocky, '--output', 'json'];
@@ -247,6 +266,8 @@ describe('one cluster of all', () => {
   test('a reset leaves no trace', async () => {
     const reset = await lab.cli.run(['reset', '--yes', '--confirm', 'k3s-ansible', '--output', 'json']);
     expect(reset.code, reset.stderr).toBe(0);
+    for (const name of ['opensuse', 'alpine'] as const)
+      expect(await onNode(name, 'ip route; ip link')).not.toContain('kube-fleet0');
     for (const [name, now] of await statesOfAll()) {
       const then = before.get(name);
       if (then === undefined) throw new Error(name);

@@ -267,7 +267,14 @@ const batches: readonly (readonly [
           on: 'agent-1',
           put: 'ip route show default >/run/route && ip route del default',
           takeAway: 'ip route add $(cat /run/route)',
-          finds: [['warning agent-1 default-route', 'it has no default route', 'node_ip and flannel_iface']],
+          finds: [
+            ['warning agent-1 default-route', 'it has no default route', 'node_ip and flannel_iface'],
+            [
+              'warning agent-1 service-route',
+              'no route to the service network 10.43.0.0/16',
+              'fleet up will fix this',
+            ],
+          ],
         },
         {
           on: 'agent-2',

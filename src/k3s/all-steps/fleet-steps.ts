@@ -55,6 +55,7 @@ export { k3sKubeletKernelStep } from '../host/kubelet-kernel.ts';
 export { k3sLonghornStep } from '../host/longhorn.ts';
 export { rebootNeededStep } from '../host/reboot-needed.ts';
 export { k3sSelinuxStep } from '../host/selinux.ts';
+export { k3sServiceRouteStep } from '../host/service-route.ts';
 export { k3sSudoPathStep } from '../host/sudo-path.ts';
 export { systemUpgradeStep } from '../host/system-upgrade.ts';
 export { k3sTimeSyncStep } from '../host/time-sync.ts';

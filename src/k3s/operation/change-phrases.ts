@@ -102,6 +102,10 @@ const hostPhrases: Readonly<Record<string, Entry>> = {
   k3s_longhorn: 'set up the prerequisites of Longhorn',
   k3s_policy_boot: 'reboot to activate the SELinux policy of k3s',
   k3s_selinux: 'install the SELinux policy of k3s',
+  k3s_service_route: reversible(
+    'add a route to the service network',
+    'remove the route to the service network',
+  ),
   k3s_sudo_path: reversible("add /usr/local/bin to sudo's path", "restore sudo's path"),
   k3s_time_sync: 'synchronize the clock',
   k3s_time_zone: ({ args }) => `set the time zone${named(args.name, 'to ')}`,

@@ -33,6 +33,7 @@ import { releaseFindings } from './release-findings.ts';
 import { requirementFindings } from './requirement-findings.ts';
 import { selinuxFindings } from './selinux-findings.ts';
 import { serviceFindings } from './service-findings.ts';
+import { serviceRouteFindings } from './service-route-findings.ts';
 
 const GIB = 1024 * 1024;
 
@@ -67,6 +68,7 @@ export function preflight(
     ]),
     ...addressFindings(hosts),
     ...networkFindings(hosts, sources),
+    ...serviceRouteFindings(hosts),
   ];
   return [
     ...found.map((finding) => {

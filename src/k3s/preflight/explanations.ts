@@ -188,6 +188,11 @@ export const explanations = {
     why: 'k3s uses the address of the default route as its own, and exits if there is none.',
     fix: 'Set `node_ip` and `flannel_iface` for the host. If it has only one address, fleet does this itself.',
   },
+  'service-route': {
+    seen: 'No route of the host covers a service network, usually because it has no default route of that IP family. A warning.',
+    why: 'The kernel looks for a route before kube-proxy rewrites the address of a Service. Without one, programs on the host and pods on its network get "Network is unreachable", and so does the API server when it calls a webhook.',
+    fix: '`fleet up` adds a route that outlasts reboots, and `fleet reset` removes it. The network must be in the inventory (`service_cidr`) unless it is the default.',
+  },
   dns: {
     seen: '/etc/resolv.conf names no DNS server, or one on a loopback or link-local address, and systemd-resolved has none that k3s could use instead. A warning.',
     why: 'CoreDNS forwards the names that it does not know to the DNS servers of its node. Pods cannot reach such a server, so k3s falls back to 8.8.8.8, which does not know internal names.',

@@ -12,6 +12,7 @@ import type { FreeSpaceKiB, HostProxy, Listener, OtherKubernetes } from '../fact
 import type { CgroupBoot } from '../host/facts/cgroup-boot.ts';
 import type { Ipv6Switches } from '../host/facts/ipv6-switches.ts';
 import type { SelinuxPolicy } from '../host/facts/selinux-policy.ts';
+import type { ServiceRoutes } from '../host/facts/service-routes.ts';
 import type { ResolvedOpening } from '../host/firewall-needs.ts';
 import type { Preparation } from '../host/preparation.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
@@ -153,6 +154,9 @@ export interface PreflightHost {
   readonly nodeIps?: readonly string[];
   /** Routes to the networks of pods and services. */
   readonly routes?: readonly RouteInto[] | undefined;
+  /** The service networks that host preparation routes if necessary. */
+  readonly serviceNetworks?: readonly string[];
+  readonly serviceRoutes?: ServiceRoutes | undefined;
   /** Where IPv6 is off; only if the cluster has IPv6 networks. */
   readonly ipv6?: Ipv6Switches | undefined;
   /** The desired charts of the cluster. */

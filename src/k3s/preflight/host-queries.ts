@@ -25,6 +25,7 @@ import { cgroupBoot } from '../host/facts/cgroup-boot.ts';
 import { ipv6Switches, ipv6Unneeded } from '../host/facts/ipv6-switches.ts';
 import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { preparationOf, preparedHostName } from '../host/preparation.ts';
+import { serviceNetworks, serviceRoutesOf } from '../host/service-route.ts';
 import { labelsAndTaints } from '../inventory/charts/known/scheduling.ts';
 import { writtenNode } from '../inventory/written-node.ts';
 import { endpointPort, virtualAddresses } from '../node/api-address.ts';
@@ -85,6 +86,7 @@ type QueriedField =
   | 'boot'
   | 'clock'
   | 'routes'
+  | 'serviceRoutes'
   | 'allowsCgroupV1'
   | 'moved'
   | 'ipv6'
@@ -184,6 +186,7 @@ export function preflightFacts(host: HostView): PreflightFacts {
     resolvedUpstreams,
     ...ownFacts(host.name, host.fleet),
     routes: routesInto(clusterCidrStrings(host)),
+    serviceRoutes: serviceRoutesOf(host),
     ipv6: needsIpv6(host) ? ipv6Switches : ipv6Unneeded,
     vipService: vips.length === 0 ? vipUnneeded : vipService,
     vipNetwork: vips.length === 0 ? vipUnneeded : vipNetwork,
@@ -247,6 +250,7 @@ export function preflightHost(
     command: installed && installedUnit(installed),
     overrides: installed && overridesOf(node, installed, parts ?? []),
     networks: clusterNetworks(node, fleet, config?.text, facts),
+    serviceNetworks: serviceNetworks(viewOf(host, fleet), facts),
     charts: clusterCharts(node),
     taints: labelsAndTaints(writtenNode(host, node.role)).taints,
     setup: hostSetup(node, files, installed),
