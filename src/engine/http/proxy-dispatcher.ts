@@ -1,10 +1,11 @@
+import type { SecureContext } from 'node:tls';
 import type { Dispatcher, ProxyAgent } from 'undici';
 import { kept } from '../../core/once-per.ts';
 import { proxyFor, type WebProxy } from './proxy.ts';
 
 interface Connecting {
   readonly timeout: number;
-  readonly ca?: string[];
+  readonly secureContext: SecureContext;
 }
 
 /** Sends each request, and each one that a redirect leads to, directly or through the proxy that the environment names for it. */

@@ -23,7 +23,12 @@ interface WebFailure {
   readonly isTransient: boolean;
   /** One of fleet's timeouts has expired. */
   readonly isTimeout?: boolean;
+  /** No trusted CA has signed the certificate of the server or proxy. */
+  readonly isUntrusted?: boolean;
 }
+
+/** OpenSSL's codes for a chain of certificates that ends at no trusted CA. */
+const untrusted = /SELF_SIGNED_CERT|^UNABLE_TO_(?:GET_ISSUER_CERT|VERIFY_LEAF_SIGNATURE)/;
 
 const timeouts = ['UND_ERR_BODY_TIMEOUT', 'UND_ERR_CONNECT_TIMEOUT', 'UND_ERR_HEADERS_TIMEOUT'];
 
@@ -60,6 +65,7 @@ export function webFailureOf(error: unknown): WebFailure {
   return {
     reason: inner instanceof TruncatedResponse ? inner.message : whyFailed(inner),
     isTransient: transientCodes.has(code),
+    isUntrusted: untrusted.test(code),
     isTimeout: timeouts.includes(code) || (inner instanceof Error && inner.name === 'TimeoutError'),
   };
 }

@@ -118,8 +118,13 @@ function failed(
     isPlain && /^https?:/i.test(url) ? ` By hand: curl -fLo /dev/null ${trust}${quote(url)}` : '';
   const misread = URL.canParse(url) && proxyFor(new URL(url)) ? misreadEntry(new URL(url)) : undefined;
   const hint = misread === undefined ? '' : ` In NO_PROXY write ${misread[1]} instead of ${misread[0]}.`;
-  const slow = webFailureOf(cause).isTimeout === true ? ` ${slowHostAdvice}` : '';
-  const advice = `${fix}${hint}${slow}${byHand}`;
+  const { isTimeout, isUntrusted } = webFailureOf(cause);
+  const slow = isTimeout === true ? ` ${slowHostAdvice}` : '';
+  const ca =
+    isUntrusted === true
+      ? " If a proxy or mirror has a private CA, add it to the system's CAs, or name it with NODE_EXTRA_CA_CERTS=FILE."
+      : '';
+  const advice = `${fix}${hint}${slow}${ca}${byHand}`;
   return new FleetError({
     code: 'DOWNLOAD_FAILED',
     message: `cannot fetch ${placeOf(url)}: ${reason}`,

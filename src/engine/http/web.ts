@@ -7,6 +7,7 @@ import { readNamedFile } from '../../core/readable.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { sha256Of } from '../transfer/local-file.ts';
 import { dispatcherByEnvironment } from './proxy-dispatcher.ts';
+import { trustingContext } from './trusted-cas.ts';
 import { HttpStatusError, TruncatedResponse } from './web-failure.ts';
 import { type Access, shownAddress, type WebOptions, withRetries } from './web-retry.ts';
 
@@ -172,8 +173,9 @@ export class Web {
 
   async #open(): Promise<Dispatcher> {
     const { caFiles = [] } = this.#options;
-    const tls = caFiles.length === 0 ? {} : { ca: await trusted(caFiles) };
-    return dispatcherByEnvironment(scaled(idleTimeoutMs), { timeout: scaled(15_000), ...tls });
+    const named = caFiles.map((file) => readNamedFile(file, 'Give a file with certificates in PEM.'));
+    const secureContext = await trustingContext(await Promise.all(named));
+    return dispatcherByEnvironment(scaled(idleTimeoutMs), { timeout: scaled(15_000), secureContext });
   }
 }
 
@@ -198,12 +200,6 @@ async function sizeOf(path: string): Promise<number> {
     ({ size }) => size,
     () => 0,
   );
-}
-
-async function trusted(caFiles: readonly string[]): Promise<string[]> {
-  const { rootCertificates } = await import('node:tls');
-  const own = caFiles.map((file) => readNamedFile(file, 'Give a file with certificates in PEM.'));
-  return [...rootCertificates, ...(await Promise.all(own))];
 }
 
 function bodyOf(response: Response): AsyncIterable<Uint8Array> {
