@@ -54,7 +54,7 @@ function digestOf(value: Pool | Source): string {
 
 /** BullMQ's own list of workers is that of the connections: it needs CLIENT LIST, and has workers whose link is dead. */
 export async function announce(redis: Redis, id: string, pool: Pool, presence: Presence): Promise<void> {
-  await committed(
+  await committed(() =>
     redis
       .multi()
       .hsetnx(poolsKey, presence.queue, JSON.stringify(pool))
@@ -64,14 +64,14 @@ export async function announce(redis: Redis, id: string, pool: Pool, presence: P
 }
 
 export async function withdraw(redis: Redis, id: string): Promise<void> {
-  await committed(redis.multi().srem(workersKey, id).del(`${workersKey}:${id}`));
+  await committed(() => redis.multi().srem(workersKey, id).del(`${workersKey}:${id}`));
 }
 
 export async function presentWorkers(redis: Redis): Promise<readonly Presence[]> {
   const ids = await redis.smembers(workersKey);
   const texts = ids.length === 0 ? [] : await redis.mget(ids.map((id) => `${workersKey}:${id}`));
   const absent = ids.filter((_, index) => texts[index] === null);
-  if (absent.length > 0) await redis.srem(workersKey, absent);
+  if (absent.length > 0) await committed(() => redis.multi().srem(workersKey, absent));
   return texts.flatMap((text) => parsed<Presence>(presenceSchema, text) ?? []);
 }
 

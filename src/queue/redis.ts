@@ -1,12 +1,14 @@
 import { Queue, type QueueBaseOptions } from 'bullmq';
-import { Redis } from 'ioredis';
+import { type ChainableCommander, Redis } from 'ioredis';
 import { coerce, lt } from 'semver';
 import { startDeadline } from '../core/deadline.ts';
 import { formatDeadline } from '../core/duration-text.ts';
 import { FleetError, type Problem } from '../core/errors.ts';
+import { retry } from '../core/retry.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import { oneLine } from '../core/wording.ts';
+import { trustingContext } from '../engine/http/trusted-cas.ts';
 import { type OperationContext, warn } from '../k3s/operation/context.ts';
 import type { QueueAddress } from './address.ts';
 
@@ -17,6 +19,9 @@ export const PREFIX = 'fleet';
 export const BEAT_MS = 2_000;
 
 const CONNECT_TIMEOUT_MS = 10_000;
+const RECONNECT_MS = 200;
+/** How long an address may still lead to the former primary. */
+const FAILOVER_MS = 30_000;
 const OLDEST_VERSION = '6.2.0';
 
 /** Connects, and checks the server. A connection that breaks later is made again without end. @throws FleetError */
@@ -31,14 +36,17 @@ export async function connect(
     db,
     username,
     password: password?.reveal(),
-    tls,
+    tls: tls && { ...tls, secureContext: await trustingContext() },
     // Before version 6 RESP3 is an error, and the version could not be named.
     protocol: 2,
     connectTimeout: scaled(CONNECT_TIMEOUT_MS),
     // A link that drops without a reset would hold every command. BullMQ blocks for at most 10 s.
     socketTimeout: scaled(30_000),
     maxRetriesPerRequest: null,
-    retryStrategy: (attempts) => Math.min(attempts * 200, BEAT_MS),
+    retryStrategy: (attempts) => Math.min(attempts * RECONNECT_MS, BEAT_MS),
+    // 2 also sends the command again, which suits BullMQ's scripts. A part of a transaction must not be sent alone: see `committed`.
+    reconnectOnError: (error: Error & { command?: { name: string } }) =>
+      isFromReplica(error) && (/^eval/.test(error.command?.name ?? '') ? 2 : 1),
   });
   // Each queue and worker listens.
   redis.setMaxListeners(0);
@@ -62,6 +70,11 @@ export async function connect(
   }
 }
 
+/** After a failover the former primary keeps its connections, and refuses writes. Only a new connection leads to the new primary. */
+function isFromReplica(error: unknown): boolean {
+  return error instanceof Error && error.name === 'ReplyError' && /\bREADONLY /.test(error.message);
+}
+
 function unreachable({ shown, tls }: QueueAddress, cause: unknown): FleetError {
   const isCertificate = /certificate|altnames/i.test(whyFailed(cause));
   return new FleetError({
@@ -83,6 +96,7 @@ export function asQueueError(error: unknown, { shown }: QueueAddress): FleetErro
       message: `Redis at ${shown} refuses the login: the user or password is missing or wrong`,
       fix: 'Put both into the URL: FLEET_QUEUE=redis://USER:PASSWORD@HOST.',
     });
+  if (isFromReplica(error)) return notPrimary(shown, 'a replica');
   return new FleetError({
     code: 'QUEUE_REFUSED',
     message: `Redis at ${shown} refuses a command: ${oneLine(error.message).replace(/, with args.*/, '')}`,
@@ -113,11 +127,7 @@ export function checkServer(info: string, shown: string): readonly Problem[] {
       fix: 'Set `maxmemory-policy noeviction` in redis.conf, and restart Redis.',
     });
   if (field('cluster_enabled') === '1' || field('role') === 'slave')
-    throw new FleetError({
-      code: 'QUEUE_SETTING',
-      message: `Redis at ${shown} is ${field('role') === 'slave' ? 'a replica' : 'part of a Redis Cluster'}`,
-      fix: 'Use the address of a primary with `cluster-enabled no`.',
-    });
+    throw notPrimary(shown, field('role') === 'slave' ? 'a replica' : 'part of a Redis Cluster');
   if (field('aof_enabled') !== '0') return [];
   return [
     {
@@ -126,6 +136,14 @@ export function checkServer(info: string, shown: string): readonly Problem[] {
       fix: 'Run `CONFIG SET appendonly yes`, and set `appendonly yes` in redis.conf.',
     },
   ];
+}
+
+function notPrimary(shown: string, role: string): FleetError {
+  return new FleetError({
+    code: 'QUEUE_SETTING',
+    message: `Redis at ${shown} is ${role}`,
+    fix: 'Use the address of a primary with `cluster-enabled no`.',
+  });
 }
 
 /** For every object of BullMQ. They share the connection. */
@@ -140,11 +158,20 @@ export function openQueue(redis: Redis, name: string): Queue {
   return queue.on('error', () => {});
 }
 
-/** Runs the commands of a transaction. ioredis returns their errors instead of throwing them. */
-export async function committed(transaction: ReturnType<Redis['multi']>): Promise<readonly unknown[]> {
-  const answers = await transaction.exec().catch((error: Error & { previousErrors?: Error[] }) => {
-    throw error.previousErrors?.[0] ?? error;
-  });
+/**
+ * Runs the commands of a transaction, and again if a replica has refused them, so all writes go through here. ioredis returns the
+ * errors of commands instead of throwing them.
+ */
+export async function committed(transaction: () => ChainableCommander): Promise<readonly unknown[]> {
+  const end = Date.now() + scaled(FAILOVER_MS);
+  const answers = await retry(
+    () => transaction().exec(),
+    (thrown) => {
+      const error = (thrown as { previousErrors?: Error[] }).previousErrors?.[0] ?? thrown;
+      if (!isFromReplica(error) || Date.now() > end) throw error;
+      return RECONNECT_MS;
+    },
+  );
   return (answers ?? []).map(([error, answer]) => {
     if (error !== null) throw error;
     return answer;

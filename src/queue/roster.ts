@@ -78,7 +78,7 @@ export class Roster {
   async close(): Promise<void> {
     clearInterval(this.#timer);
     await this.#reading;
-    await this.redis.del(this.#counterKey);
+    await committed(() => this.redis.multi().del(this.#counterKey));
   }
 
   #beat(): Promise<void> {
@@ -100,7 +100,7 @@ export class Roster {
   }
 
   async #read(): Promise<void> {
-    const [beats] = (await committed(
+    const [beats] = (await committed(() =>
       this.redis.multi().incr(this.#counterKey).pexpire(this.#counterKey, COUNTER_KEPT_MS),
     )) as [number];
     // The counter also falls back if Redis starts from an old snapshot.

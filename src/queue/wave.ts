@@ -62,7 +62,7 @@ export class Wave {
     for (const id of await redis.smembers(indexKey)) {
       const wave = new Wave(redis, id);
       const head = await wave.head();
-      if (head === undefined) await redis.srem(indexKey, id);
+      if (head === undefined) await committed(() => redis.multi().srem(indexKey, id));
       else found.push({ wave, head });
     }
     return found;
@@ -70,7 +70,7 @@ export class Wave {
 
   /** @param stopAfter no further cluster starts after this many failures */
   async release(head: WaveHead, work: WaveWork, stopAfter: number): Promise<void> {
-    await committed(
+    await committed(() =>
       this.redis
         .multi()
         .hset(this.#key, { head: JSON.stringify(head), work: JSON.stringify(work), stopAfter })
@@ -82,9 +82,12 @@ export class Wave {
   }
 
   async keepReleased(by: 'command' | 'worker'): Promise<void> {
-    const transaction = this.redis.multi().pexpire(`${this.#key}:released`, RELEASED_MS);
-    if (by === 'command') transaction.set(`${this.#key}:command`, 1, 'PX', COMMAND_ALIVE_MS);
-    await committed(transaction);
+    await committed(() => {
+      const transaction = this.redis.multi().pexpire(`${this.#key}:released`, RELEASED_MS);
+      return by === 'command'
+        ? transaction.set(`${this.#key}:command`, 1, 'PX', COMMAND_ALIVE_MS)
+        : transaction;
+    });
   }
 
   /** The time left until its command counts as dead, in ms; 0 if it does. */
@@ -102,7 +105,7 @@ export class Wave {
 
   /** Whether a worker may work on a cluster: one that was begun is finished, even after the stop rule applies. */
   async allows(cluster: string | undefined): Promise<boolean> {
-    const [[stopAfter, isInterrupted, progress], isReleased, failures] = (await committed(
+    const [[stopAfter, isInterrupted, progress], isReleased, failures] = (await committed(() =>
       this.redis
         .multi()
         .hmget(this.#key, 'stopAfter', 'interrupted', CLUSTER + (cluster ?? ''))
@@ -132,7 +135,7 @@ export class Wave {
   }
 
   async begin(cluster: string): Promise<void> {
-    await committed(
+    await committed(() =>
       this.redis
         .multi()
         .hsetnx(this.#key, CLUSTER + cluster, '{}')
@@ -153,21 +156,24 @@ export class Wave {
 
   async end(cluster: string, result: JobResult): Promise<void> {
     const failed = `${this.#key}:failed`;
-    const transaction = this.redis
-      .multi()
-      .hset(this.#key, CLUSTER + cluster, JSON.stringify({ result, at: Date.now() } satisfies Progress))
-      .pexpire(this.#key, KEPT_MS);
-    if (result.row.state === 'failed') transaction.sadd(failed, cluster).pexpire(failed, KEPT_MS);
-    await committed(transaction);
+    await committed(() => {
+      const transaction = this.redis
+        .multi()
+        .hset(this.#key, CLUSTER + cluster, JSON.stringify({ result, at: Date.now() } satisfies Progress))
+        .pexpire(this.#key, KEPT_MS);
+      return result.row.state === 'failed'
+        ? transaction.sadd(failed, cluster).pexpire(failed, KEPT_MS)
+        : transaction;
+    });
   }
 
   async remove(): Promise<void> {
     const keys = ['', ':released', ':command', ':failed'].map((suffix) => this.#key + suffix);
-    await committed(this.redis.multi().del(keys).srem(indexKey, this.id));
+    await committed(() => this.redis.multi().del(keys).srem(indexKey, this.id));
   }
 
   async #set(field: string, value: string): Promise<void> {
-    await committed(this.redis.multi().hset(this.#key, field, value).pexpire(this.#key, KEPT_MS));
+    await committed(() => this.redis.multi().hset(this.#key, field, value).pexpire(this.#key, KEPT_MS));
   }
 
   async #json<Value>(field: string): Promise<Value | undefined> {
