@@ -1,5 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import type { AnsibleConfig, ConfigValue } from '../ansible/config/config-file.ts';
+import { ignoredSettings } from '../ansible/config/ignored-settings.ts';
 import { isFile } from '../ansible/inventory/control-machine.ts';
 import { PROGRAM } from '../ansible/inventory/inventory-files.ts';
 import type { Problem } from '../core/errors.ts';
@@ -18,29 +19,11 @@ export interface ConfiguredSettings {
   readonly become: boolean;
   readonly becomeUser: string | undefined;
   readonly forceHandlers: boolean;
+  readonly anyErrorsFatal: boolean;
   readonly vaultPasswordFile: string | undefined;
   /** The warning about settings that would change a run, and that fleet does not take. */
   readonly unused: Problem | undefined;
 }
-
-/** Settings that are never taken: the key, its equivalent in fleet, and the values with which fleet behaves the same anyway. */
-const NEVER_TAKEN: readonly (readonly [key: string, equivalent: string, same?: RegExp])[] = [
-  ['defaults.host_key_checking', 'host_key_checking or --host-key-checking', /^(?:true|yes|on|1|y|t)$/i],
-  [
-    'ssh_connection.host_key_checking',
-    'host_key_checking or --host-key-checking',
-    /^(?:true|yes|on|1|y|t)$/i,
-  ],
-  ['defaults.playbook_dir', '--playbook-dir or ANSIBLE_PLAYBOOK_DIR'],
-  ['defaults.transport', 'ansible_connection or -c', /^(?:ssh|smart|paramiko(?:_ssh)?)$/],
-  ['defaults.vault_identity_list', '--vault-id or ANSIBLE_VAULT_IDENTITY_LIST'],
-  ['defaults.ask_vault_pass', '--ask-vault-pass', /^(?:false|no|off|0|n|f)$/i],
-  ['defaults.connection_password_file', 'ansible_password or -k'],
-  ['defaults.become_password_file', 'ansible_become_password or -K'],
-  ['defaults.hash_behaviour', 'the filter combine', /^replace$/],
-  ['tags.run', '--tags'],
-  ['tags.skip', '--skip-tags'],
-];
 
 /** A value that fleet cannot use is left out with a warning, so that the command does what it would do without it. */
 export function configuredSettings(config: AnsibleConfig): ConfiguredSettings {
@@ -93,6 +76,7 @@ export function configuredSettings(config: AnsibleConfig): ConfiguredSettings {
     become: isOn('privilege_escalation.become', 'ANSIBLE_BECOME'),
     becomeUser: setting('privilege_escalation.become_user', 'ANSIBLE_BECOME_USER')?.text,
     forceHandlers: isOn('defaults.force_handlers', 'ANSIBLE_FORCE_HANDLERS'),
+    anyErrorsFatal: isOn('defaults.any_errors_fatal', 'ANSIBLE_ANY_ERRORS_FATAL'),
     // The environment variable is a default of the flag, and may name a program.
     vaultPasswordFile: usable(
       config.env.ANSIBLE_VAULT_PASSWORD_FILE === undefined
@@ -102,11 +86,7 @@ export function configuredSettings(config: AnsibleConfig): ConfiguredSettings {
       fileThat(holdsPassword),
     ),
   };
-  for (const [key, equivalent, same] of NEVER_TAKEN) {
-    const value = config.value({ variables: [], keys: [key] });
-    if (value !== undefined && same?.test(value.text) !== true) unused.push([value, equivalent]);
-  }
-  return { ...settings, unused: unusedWarning(unused) };
+  return { ...settings, unused: unusedWarning([...unused, ...ignoredSettings(config)]) };
 }
 
 /**

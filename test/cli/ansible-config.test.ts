@@ -11,7 +11,7 @@ import type { Environment } from '../../src/core/local-system.ts';
 import { Redactor } from '../../src/core/secret.ts';
 import { readInventory } from '../../src/k3s/load/read-inventory.ts';
 import { connectionsTo } from '../../src/k3s/operation/connect.ts';
-import { type ProjectFiles, writeProject } from '../ansible/playbook/project.ts';
+import { compiled, type ProjectFiles, writeProject } from '../ansible/playbook/project.ts';
 import { fleet } from './run-fleet.ts';
 
 interface Read {
@@ -136,12 +136,21 @@ ssh_args = -o ControlMaster=auto -o ProxyJump=me@jump:2 -i "my key"`;
       asksBecomePassword: true,
       become: false,
       forceHandlers: false,
+      anyErrorsFatal: false,
       vaultPasswordFile: './password',
     });
   });
 
   test.each([
     ['defaults', 'host_key_checking = False'],
+    ['defaults', 'no_log = True'],
+    ['defaults', 'task_timeout = 60'],
+    ['defaults', 'strategy = free'],
+    ['defaults', 'executable = /bin/bash'],
+    ['defaults', 'ansible_managed = Do not edit'],
+    ['defaults', 'private_role_vars = yes'],
+    ['inventory', 'ignore_patterns = old'],
+    ['privilege_escalation', 'become_flags = -i'],
     ['defaults', 'private_key_file = none'],
     ['defaults', 'remote_port = ssh'],
     ['defaults', 'vault_password_file = program'],
@@ -179,6 +188,31 @@ ssh_args = -o ControlMaster=auto -o ProxyJump=me@jump:2 -i "my key"`;
       { user: 'web', method: 'sudo' },
     ]);
   });
+});
+
+test('ignored settings are named also as environment variables, but not with values that change nothing', () => {
+  const text = `[defaults]
+strategy = mitogen_linear
+gathering = smart
+no_log = False
+hash_behaviour = merge
+[privilege_escalation]
+become_flags = -H -S -n`;
+  const env = { ANSIBLE_SKIP_TAGS: 'wipe', ANSIBLE_HASH_BEHAVIOUR: 'replace' };
+  expect(configuredSettings(read(text, env).config).unused?.message).toMatch(/: ANSIBLE_SKIP_TAGS$/);
+});
+
+test.each<[string, Environment, boolean[]]>([
+  ['', {}, [false, false]],
+  ['any_errors_fatal = True', {}, [true, false]],
+  ['any_errors_fatal = True', { ANSIBLE_ANY_ERRORS_FATAL: '0' }, [false, false]],
+  ['', { ANSIBLE_ANY_ERRORS_FATAL: 'yes' }, [true, false]],
+])('%j with %j is the default of the keyword any_errors_fatal', async (line, env, expected) => {
+  const { anyErrorsFatal } = configuredSettings(read(`[defaults]\n${line}`, env).config);
+  const plays = await compiled('- { hosts: all }\n- { hosts: all, any_errors_fatal: false }', {
+    anyErrorsFatal,
+  });
+  expect(plays.map((play) => play.anyErrorsFatal)).toEqual(expected);
 });
 
 describe('the command line', () => {

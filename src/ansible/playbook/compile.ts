@@ -38,6 +38,8 @@ export interface CompileOptions extends PlayOptions {
   readonly steps: StepLibrary;
   /** The default for tasks that neither set nor inherit `become`: `-b`, `--become-user`. */
   readonly become?: TaskBecome;
+  /** The default for plays and tasks that neither set nor inherit `any_errors_fatal`. */
+  readonly anyErrorsFatal?: boolean;
   /** Name (or shell pattern) of the first task to run. */
   readonly startAt?: string;
   /** The value of `playbook_dir`, and where files are searched last. Default: the playbook directory. */
@@ -157,9 +159,11 @@ class Compiler {
   }
 
   #settings(): Settings {
-    const { become } = this.options;
-    if (become === undefined) return {};
-    return { become: become.enabled, becomeUser: become.user };
+    const { become, anyErrorsFatal } = this.options;
+    return {
+      ...(become === undefined ? {} : { become: become.enabled, becomeUser: become.user }),
+      ...(anyErrorsFatal === true ? { anyErrorsFatal } : {}),
+    };
   }
 
   #context(file: string, chain: readonly string[], inherited: Inherited): Context {
