@@ -1,10 +1,15 @@
 import { posix } from 'node:path';
+import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { touchesOfUnit } from '../../ansible/facts/service.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { lines, sh } from '../../core/shell.ts';
-import { ask, type Fact } from '../../engine/fact.ts';
+import { ask, askControl, askStable, type ControlFact, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import { airgapFolder, installScriptIn } from '../facts/airgap-folder.ts';
+import { installScript } from '../facts/install-script.ts';
+import { officialInstallUrl } from '../inventory/download-variables.ts';
+import { type K3sNodeView, k3sNode } from '../node/node.ts';
 
 const args = argumentsOf([], {
   state: choice(
@@ -23,6 +28,8 @@ interface CloudNetwork {
   readonly busy: readonly string[];
   /** The units in fleet's record. */
   readonly disabled: readonly string[];
+  /** The installed unit of k3s refuses to start beside nm-cloud-setup. */
+  readonly isCheckedByUnit?: boolean;
 }
 
 /** Source: systemctl and fleet's record. */
@@ -31,26 +38,79 @@ const cloudNetwork: Fact<CloudNetwork> = {
   // A file test is faster than systemctl if there is no such unit.
   sh: sh`if [ -d /run/systemd/system ]; then for u in ${[...units]}; do
   [ -e "/usr/lib/systemd/system/$u" ] || [ -e "/lib/systemd/system/$u" ] || [ -e "/etc/systemd/system/$u" ] || continue
-  if [ "$(systemctl is-enabled "$u" 2>/dev/null)" = enabled ] || systemctl is-active -q "$u"; then echo "busy $u"; fi
+  if [ "$(systemctl is-enabled "$u" 2>/dev/null)" = enabled ] || systemctl is-active -q "$u"; then
+    echo "busy $u"
+    if systemctl cat k3s.service k3s-agent.service 2>/dev/null | grep -q '^ExecStartPre=.*nm-cloud-setup'; then echo checked; fi
+  fi
 done; fi
 [ ! -e ${recordPath} ] || sed 's/^/disabled /' ${recordPath} 2>/dev/null; true`,
   parse: ({ stdout }) => ({
     busy: [...stdout.matchAll(/^busy (\S+)$/gm)].map(([, unit = '']) => unit),
     disabled: [...stdout.matchAll(/^disabled (\S+)$/gm)].map(([, unit = '']) => unit),
+    isCheckedByUnit: /^checked$/m.test(stdout),
   }),
 };
 
 /**
- * The network agent in RHEL's cloud images removes the routes of the pod network.
- * @see https://docs.k3s.io/installation/requirements#operating-systems
+ * Whether the install script may write a unit that refuses to start beside nm-cloud-setup, as scripts before September 2025 do. A
+ * mirror's script counts as one of these: only a run that installs k3s downloads it.
  */
-export const k3sCloudNetworkStep = defineStep<typeof args, { readonly network: CloudNetwork }>({
+function scriptChecks({
+  k3sInstallScript,
+  k3sInstallUrl,
+  airgapDir,
+  k3sVersion,
+}: K3sNodeView['settings']): ControlFact<boolean> {
+  const read = async (): Promise<boolean> => {
+    const from =
+      k3sInstallScript ??
+      (airgapDir === undefined
+        ? k3sInstallUrl
+        : installScriptIn(await airgapFolder(airgapDir).read(), k3sVersion)?.path);
+    if (from === undefined || /^https?:/.test(from)) return from !== officialInstallUrl;
+    return (await installScript({ from }).read()).includes('nm-cloud-setup');
+  };
+  return {
+    key: `k3s:script-checks-cloud-setup:${[k3sInstallScript, k3sInstallUrl, airgapDir, k3sVersion]}`,
+    lasts: 'until-local-action',
+    // The step k3s_install reports a script that cannot be used.
+    read: () => read().catch(() => true),
+  };
+}
+
+/** NetworkManager 1.32.12 has the fix, which RHEL got with 8.6. CentOS 8 does not name its minor version. */
+function breaksPodRoutes({ os }: HostFacts): boolean {
+  const [major = 0, minor = 0] = os.version.split('.').map(Number);
+  const isRhel = [os.id, ...os.like].some((name) => name === 'rhel' || name === 'ol');
+  return isRhel && major === 8 && minor < 6;
+}
+
+interface Observed {
+  readonly network: CloudNetwork;
+  /** Only for `stopped`. */
+  readonly facts?: HostFacts;
+  readonly isCheckedByScript?: boolean;
+}
+
+/**
+ * nm-cloud-setup configures the secondary addresses of a cloud's machines, so it stays on unless k3s cannot work beside it.
+ * @see https://docs.k3s.io/installation/requirements#operating-systems
+ * @see https://github.com/k3s-io/k3s/issues/12888
+ */
+export const k3sCloudNetworkStep = defineStep<typeof args, Observed>({
   name: 'k3s_cloud_network',
-  summary: 'nm-cloud-setup, which removes routes that k3s needs, is stopped and disabled.',
+  summary:
+    'nm-cloud-setup is stopped and disabled where it harms k3s: on RHEL before 8.6, and with an install script or unit of k3s that checks for it.',
   args,
   examples: ['- k3s_cloud_network:\n', '- k3s_cloud_network: state=restored\n'],
-  look: () => ({ network: ask(cloudNetwork) }),
-  plan({ network }, args): Plan<{ readonly network: CloudNetwork }> {
+  alters: ['network'],
+  look: (args, host) => ({
+    network: ask(cloudNetwork),
+    ...(args.state === 'restored'
+      ? {}
+      : { facts: askStable(hostFacts), isCheckedByScript: askControl(scriptChecks(k3sNode(host).settings)) }),
+  }),
+  plan({ network, facts, isCheckedByScript }, args): Plan<Observed> {
     const { busy, disabled } = network;
     if (args.state === 'restored') {
       if (disabled.length === 0) return unchanged('fleet has not disabled nm-cloud-setup');
@@ -69,9 +129,12 @@ export const k3sCloudNetworkStep = defineStep<typeof args, { readonly network: C
       );
     }
     if (busy.length === 0) return unchanged('nm-cloud-setup is not running');
+    const breaksRoutes = facts !== undefined && breaksPodRoutes(facts);
+    if (!breaksRoutes && isCheckedByScript !== true && network.isCheckedByUnit !== true)
+      return unchanged('this nm-cloud-setup does not disturb k3s');
     const all = [...new Set([...disabled, ...busy])];
     return change(
-      `${busy.join(', ')} would remove routes of the pod network`,
+      `${busy.join(', ')} ${breaksRoutes ? 'would cut the host off from its pods' : 'may keep the unit of k3s from starting'}`,
       [
         run(
           `disable ${busy.join(' ')}`,
@@ -85,6 +148,14 @@ export const k3sCloudNetworkStep = defineStep<typeof args, { readonly network: C
       {
         after: { network: { busy: [], disabled: all } },
         touches: busy.flatMap((unit) => touchesOfUnit(unit)),
+        warning: breaksRoutes
+          ? {
+              code: 'CLOUD_ROUTES_REMAIN',
+              message:
+                'the routing rules of nm-cloud-setup remain until the next boot, and cut the host off from its pods',
+              fix: 'Reboot the host: fleet reboot --limit HOST.',
+            }
+          : undefined,
       },
     );
   },
