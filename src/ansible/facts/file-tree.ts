@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { type Fact, ofMany } from '../../engine/fact.ts';
+import { isOnFat } from '../../engine/fat.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { type FileStat, octal, typeOfBits } from './file.ts';
 import { parseSums } from './file-digests.ts';
@@ -40,7 +41,10 @@ export function attributesBelow(path: string, follow: boolean): Fact<Tree | unde
 function treeFact(path: string, variant: string, script: ShellScript): Fact<Tree | undefined> {
   return ofMany({
     key: `tree:${path}${variant}`,
-    ofMany: { about: path, each: sh`if [ -d "$p" ]; then (cd "$p" && { ${script}; true; }); fi` },
+    ofMany: {
+      about: path,
+      each: sh`if [ -d "$p" ]; then (cd "$p" && { if ${isOnFat('.')}; then echo fat; fi; ${script}; true; }); fi`,
+    },
     parse: parseTree,
   });
 }
@@ -68,6 +72,7 @@ function parseTree(answer: Answer): Tree | undefined {
       sizeBytes: size === '-' ? undefined : Number(size),
       sha256: hashes.get(name),
       linkTarget: targets.get(name),
+      ...(stats.startsWith('fat\n') ? { isOnFat: true } : {}),
     });
   }
   return tree;

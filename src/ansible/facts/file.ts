@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import { lines, sh } from '../../core/shell.ts';
 import { bytesOf } from '../../core/user-text.ts';
 import { type Fact, ofMany, type Recheck } from '../../engine/fact.ts';
+import { isOnFat } from '../../engine/fat.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { subjectsOf } from './file-subjects.ts';
 
@@ -26,6 +27,8 @@ export interface FileStat {
   readonly links?: number;
   readonly inode?: number;
   readonly device?: number;
+  /** On FAT a mode cannot be changed. */
+  readonly isOnFat?: true;
 }
 
 export interface FileState {
@@ -68,27 +71,43 @@ back=$PWD; if [ -n "$above" ] && cd -P -- "$above" 2>/dev/null; then
   cd -- "$back" 2>/dev/null || :
 fi`;
 
-function withoutPhysicalPath(stdout: string): { readonly physical?: string; readonly rest: string } {
-  const [line = '', physical] = /^@(.*)\n/.exec(stdout) ?? [];
-  return { physical, rest: stdout.slice(line.length) };
+/** Prints `fat` for a file on FAT. That ignores a dot at the end of a name, so most other files cost no process. */
+const fatMark = sh`if [ "$p." -ef "$p" ] || [ -L "$p" ]; then if ${isOnFat(sh`"$p"`)}; then echo fat; fi; fi`;
+
+/** Splits off the lines of `physicalPath` and `fatMark`. */
+function splitHead(stdout: string): {
+  readonly physical?: string;
+  readonly isFat: boolean;
+  readonly rest: string;
+} {
+  const [head = '', physical, fat] = /^(?:@(.*)\n)?(fat\n)?/.exec(stdout) ?? [];
+  return { physical, isFat: fat !== undefined, rest: stdout.slice(head.length) };
+}
+
+function parseFileAt(answer: Answer): FileState {
+  const { isFat, rest } = splitHead(answer.stdout);
+  const state = parseFileState({ ...answer, stdout: rest });
+  if (!isFat || state.followed === undefined) return state;
+  const followed: FileStat = { ...state.followed, isOnFat: true };
+  return { ...state, followed, self: state.self?.type === 'link' ? state.self : followed };
 }
 
 /** The state of an absolute path. Source: `stat -c`, `readlink`. */
 export function fileAt(path: string): Fact<FileState> {
   return ofMany({
     key: `file:${path}`,
-    ofMany: { about: path, before: statsOfAll, each: lines(physicalPath, statOfEach) },
-    parse: (answer) => parseFileState({ ...answer, stdout: withoutPhysicalPath(answer.stdout).rest }),
+    ofMany: { about: path, before: statsOfAll, each: lines(physicalPath, fatMark, statOfEach) },
+    parse: parseFileAt,
     recheck: sameFile,
     subjects: (valuesOf) => subjectsOf(path, (at) => valuesOf(`file:${at}`) as readonly FileState[]),
-    physicalKey: ({ stdout }) => `file:${withoutPhysicalPath(stdout).physical ?? path}`,
+    physicalKey: ({ stdout }) => `file:${splitHead(stdout).physical ?? path}`,
   });
 }
 
 /** Ignores the fields that vary while the file is unchanged: atime, and for a directory also size, times and link count. */
 function sameFile({ stdout, stderr, code }: Answer): Recheck | undefined {
   if (stderr !== '' || stdout.includes('\0')) return undefined;
-  const { rest } = withoutPhysicalPath(stdout);
+  const { rest } = splitHead(stdout);
   // The mode of a symlink begins with a.
   const statLines = rest.startsWith('a') ? 2 : 1;
   const marked = rest.split('\n').map((line, index) => {

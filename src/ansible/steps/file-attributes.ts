@@ -51,8 +51,11 @@ export function attributeChange(
   if (owner !== undefined) because.push(`owner ${now.owner} → ${owner}`);
   if (group !== undefined) because.push(`group ${now.group} → ${group}`);
   const scripts = [...chown({ owner, group }, path, isLink ? ['-h'] : [])];
+  // As in Ansible, a mode that FAT cannot store is no difference.
   const resolved = (from: string): string =>
-    desired.mode === undefined || isLink ? from : resolveMode(desired.mode, from, isDirectory, umask);
+    desired.mode === undefined || isLink || now.isOnFat === true
+      ? from
+      : resolveMode(desired.mode, from, isDirectory, umask);
   const baseMode = scripts.length === 0 || isDirectory ? now.mode : modeAfterChown(now.mode);
   const mode = resolved(baseMode);
   if (mode !== baseMode) scripts.push(sh`chmod ${exactMode(mode, baseMode, isDirectory)} ${path}`);

@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Write } from '../../engine/action.ts';
 import { backupScript, keepAccessScript, replaceScript } from '../../engine/actions/action-script.ts';
+import { chownNewFile } from '../../engine/fat.ts';
 
 /** A file whose content is produced on the host, by a copy or a download. */
 export interface StagedFile extends Omit<Write, 'kind' | 'content' | 'validate'> {
@@ -21,7 +22,7 @@ export function stagedScript(file: StagedFile, ...fill: readonly ShellScript[]):
     sh`umask 077`,
     ...fill,
     ...(unless === undefined ? [] : [sh`if ${unless.test}; then :`, ...unless.instead, sh`else`]),
-    sh`chown ${file.inheritsGroup === true ? owner : `${owner}:${group}`} "$t"`,
+    chownNewFile(sh`"$t"`, owner, file.inheritsGroup === true ? undefined : group),
     sh`chmod ${mode} "$t"`,
     ...(validate === undefined ? [] : [sh`( ${validate}\n)`]),
     keepAccessScript(sh`"$t"`, file),

@@ -4,6 +4,7 @@ import { reveal } from '../../core/secret.ts';
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { bytesOf } from '../../core/user-text.ts';
 import type { Action, Remove, Run, Write } from '../action.ts';
+import { chownNewFile } from '../fat.ts';
 
 /** Where jobs that outlive a connection keep their script and output. Only root can read it, and a reboot empties it. */
 export const jobsDirectory = '/run/fleet/jobs';
@@ -69,7 +70,11 @@ function variableName(name: string): string {
  */
 function writeScript(action: Write): ShellScript {
   const temporary = temporaryBeside(action.path);
-  const chown = sh`chown ${action.inheritsGroup === true ? action.owner : `${action.owner}:${action.group}`} ${temporary}`;
+  const chown = chownNewFile(
+    temporary,
+    action.owner,
+    action.inheritsGroup === true ? undefined : action.group,
+  );
   return lines(
     sh`umask 077; set -e; temporary=${temporary}; ${cleanupTrap}`,
     sh`: > ${temporary}`,
@@ -113,13 +118,18 @@ export function replaceScript(temporary: ShellScript, path: string, unsafeWrites
 
 /**
  * Copies a file, if it exists, to a name of the form that Ansible gives backups, and prints `backup NAME`. The number is counted up
- * because one shell may make several backups in a second.
+ * because one shell may make several backups in a second. FAT refuses colons, so the second attempt has dashes. If that fails too,
+ * the script ends.
  */
 export function backupScript(path: string): ShellScript {
   return sh`if [ -e ${path} ]; then
   number=$$; stamp=$(date +%Y-%m-%d@%H:%M:%S~)
-  while [ -e ${path}."$number.$stamp" ]; do number=$((number + 1)); done
-  cp -p -- ${path} ${path}."$number.$stamp" && printf 'backup %s\\n' ${path}."$number.$stamp"
+  back_up() {
+    while backup=${path}.$number.$stamp; [ -e "$backup" ]; do number=$((number + 1)); done
+    cp -p -- ${path} "$backup" || { rm -f -- "$backup"; return 1; }
+  }
+  back_up 2>/dev/null || { stamp=$(echo "$stamp" | tr : -); back_up; } || exit 1
+  printf 'backup %s\\n' "$backup"
 fi`;
 }
 

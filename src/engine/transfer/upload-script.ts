@@ -1,5 +1,6 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Upload } from '../action.ts';
+import { chownNewFile } from '../fat.ts';
 import type { LocalFile } from './local-file.ts';
 
 /** Exit statuses of a script that failed to receive a file. */
@@ -114,7 +115,7 @@ function landPart(upload: Upload, file: LocalFile): ShellScript {
 [ "\${sum%% *}" = ${file.sha256} ] || { rm -f -- "$part"; echo "sha256 is \${sum%% *}"; exit ${exits.damaged}; }
 trap 'rm -f -- "$part"' EXIT; trap 'exit 1' HUP INT PIPE TERM
 set -e
-chown ${`${upload.owner}:${upload.group}`} "$part"
+${chownNewFile(sh`"$part"`, upload.owner, upload.group)}
 chmod ${upload.mode} "$part"`,
     ...(upload.validate === undefined
       ? []
