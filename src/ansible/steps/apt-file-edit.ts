@@ -1,4 +1,4 @@
-import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Remove, Write } from '../../engine/action.ts';
 import { type Refuse, refuse } from '../../engine/step.ts';
 import type { AptFile, AptVariant } from '../facts/apt-files.ts';
@@ -29,10 +29,7 @@ export function editAction({ path, old, bytes, mode }: AptFileEdit, me: Identity
 
 export function undoScript({ path, old }: AptFileEdit): ShellScript {
   if (old?.bytes === undefined) return sh`rm -f -- ${path}`;
-  return lines(
-    sh`(umask 077; printf %s ${old.bytes.toString('base64')} | base64 -d >${path})`,
-    sh`chmod ${old.stat.mode} ${path}`,
-  );
+  return sh`(umask 077; printf %s ${old.bytes.toString('base64')} | base64 -d >${path}) && chmod ${old.stat.mode} ${path}`;
 }
 
 /** The files after the edits, for check mode. */

@@ -177,8 +177,9 @@ until output=$( (
 ${refresh.script}
 ) 2>&1 ); do
   if [ "$attempt" -ge ${attempts} ]; then
-${lines(...edits.map(undoScript))}
-    printf '%s\\nThe sources were restored.\\n' "$output" >&2; exit 1
+    outcome='were restored'
+${lines(...edits.map((edit) => sh`${undoScript(edit)} || outcome='could not be restored'`))}
+    printf '%s\\nThe sources %s.\\n' "$output" "$outcome" >&2; exit 1
   fi
   [ "$pause" -le ${longestPauseS} ] || pause=${longestPauseS}
   sleep "$pause"; attempt=$((attempt + 1)); pause=$((pause * 2))

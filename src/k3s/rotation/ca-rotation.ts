@@ -151,7 +151,8 @@ for type in server-ca client-ca request-header-ca etcd/peer-ca etcd/server-ca; d
 done
 # It signs the tokens of service accounts, which this rotation does not change.
 if [ -r ${`${folder}/server/tls/service.key`} ]; then cp ${`${folder}/server/tls/service.key`} ../tls/service.key; fi
-openssl x509 -in server-ca-root.pem -outform DER | sha256sum | cut -d ' ' -f 1 > ../root.sha256
+openssl x509 -in server-ca-root.pem -outform DER > root.der
+sum=$(sha256sum < root.der); echo "\${sum%% *}" > ../root.sha256
 cd ..; rm -rf work; touch made; sync`;
 }
 
@@ -164,8 +165,9 @@ function loadCasScript(node: K3sNodeView): ShellScript {
   const staged = caRotationFolder(folder);
   const token = `${folder}/server/token`;
   return sh`umask 077; set -e
+sum=$(cat ${`${staged}/root.sha256`})
 ${ownServerCommand(ownServerOf(node), 'certificate', 'rotate-ca', `--path=${staged}`)}
-sed "s/^K10[0-9a-f]*::/K10$(cat ${`${staged}/root.sha256`})::/" ${token} > ${`${token}.fleet-new`}
+sed "s/^K10[0-9a-f]*::/K10$sum::/" ${token} > ${`${token}.fleet-new`}
 mv ${`${token}.fleet-new`} ${token}
 touch ${`${staged}/loaded`}; sync`;
 }
