@@ -58,8 +58,9 @@ export function ansibleFactsOf(facts: HostFacts): {
     os_family: family ?? facts.os.name,
     architecture: facts.architecture,
     machine: facts.architecture,
-    userspace_architecture: facts.architecture,
-    userspace_bits: /64|s390x/.test(facts.architecture) ? '64' : '32',
+    userspace_architecture:
+      facts.architecture === 'x86_64' && facts.userspaceBits === 32 ? 'i386' : facts.architecture,
+    userspace_bits: String(facts.userspaceBits),
     kernel: facts.kernel,
     kernel_version: facts.kernelVersion,
     system: 'Linux',

@@ -26,6 +26,8 @@ if [ -r "$f" ]; then while IFS= read -r a || [ -n "$a" ]; do printf '%s\\n' "$a"
 section debian; line /etc/debian_version
 section uname; uname -m
 for f in osrelease version hostname; do line /proc/sys/kernel/$f; done
+# Byte 4 of an ELF file is 1 for 32 bits, and 2 for 64.
+section elf; od -An -j4 -N1 -tu1 /bin/sh 2>/dev/null
 section hosts; if [ -r /etc/hosts ]; then cat /etc/hosts; fi
 section init; if [ -d /run/systemd/system ]; then echo systemd; elif [ -x /sbin/openrc-run ] || command -v rc-service >/dev/null 2>&1; then echo openrc; else echo other; fi
 section pkg; ( ${detectPackageManager}
@@ -109,6 +111,8 @@ export function parseHostFacts(answer: Answer) {
     },
     /** `uname -m`: x86_64, aarch64, armv7l. */
     architecture,
+    /** The 32-bit Raspberry Pi OS boots a 64-bit kernel on a Pi 4. */
+    userspaceBits: read('elf') !== '1' && /64|s390x/.test(architecture) ? 64 : 32,
     kernel,
     kernelVersion,
     hostname: nodeName,

@@ -623,3 +623,19 @@ IST
     });
   });
 });
+
+test.each([
+  ['aarch64', '1', '32', 'aarch64'],
+  ['aarch64', '2', '64', 'aarch64'],
+  ['armv7l', '1', '32', 'armv7l'],
+  ['x86_64', '1', '32', 'i386'],
+])(
+  'on a kernel for %s, a /bin/sh of ELF class %s is a userspace of %s bits',
+  (machine, elf, bits, architecture) => {
+    const facts = parseHostFacts(said(`===os\nID=raspbian\n===uname\n${machine}\n===elf\n   ${elf}\n`));
+    expect(ansibleFactsOf(facts).ansible_facts).toMatchObject({
+      userspace_bits: bits,
+      userspace_architecture: architecture,
+    });
+  },
+);
