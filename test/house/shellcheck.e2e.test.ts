@@ -98,12 +98,24 @@ async function lint(scripts: readonly NodeScript[]): Promise<{ problems: string[
 
 beforeAll(() => provideProgram('shellcheck', 'shellcheck', 'the lint of the scripts for nodes'));
 
+const { scripts, templateCount } = nodeScripts(resolve(import.meta.dirname, '../../src'));
+
 test('shellcheck accepts the scripts for nodes as POSIX sh, and sees nearly all sh templates', async () => {
-  const { scripts, templateCount } = nodeScripts(resolve(import.meta.dirname, '../../src'));
   const { problems, checked } = await lint(scripts);
   expect(problems).toEqual([]);
   expect(templateCount).toBeGreaterThan(600);
   expect(checked.size / templateCount).toBeGreaterThan(0.98);
+});
+
+test('no script relies on `set -e` for the left side of `&&` or of a pipe, where shells ignore it', () => {
+  const unchecked =
+    /^\s*(?:cp|mv|rm|ln|mkdir|chmod|chown|cat|tar|openssl|systemctl) [^;|&]*(?:&&|\| )(?!.*\|\|)/;
+  const relying = scripts.filter(({ text }) => /\bset -e/.test(text));
+  const found = relying.flatMap(({ text, origins }) =>
+    text.split('\n').flatMap((line, index) => (unchecked.test(line) ? `${origins[index]}: ${line}` : [])),
+  );
+  expect(relying.length).toBeGreaterThan(40);
+  expect([...new Set(found)]).toEqual([]);
 });
 
 test('a mistake is reported with its line, also in a branch of another file', async () => {
