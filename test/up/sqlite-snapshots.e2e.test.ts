@@ -1,10 +1,11 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { keepOnlyListedPrograms } from '../fleet/bare-node.ts';
 import { endedAs } from './fleet-cli.ts';
 import { clusterNodes, kubectl, type Lab, on, remains, startLab } from './lab.ts';
 
-/** Snapshots of one server on SQLite, which k3s does not make itself. */
+/** Snapshots of one server on SQLite, which k3s does not make itself. The nodes have no tar, nor any other program that the manual does not ask for. */
 
 const env = { FLEET_SNAPSHOT_PASSPHRASE: 'a passphrase of this test' };
 const confirmed = ['--yes', '--confirm', 'k3s-ansible'];
@@ -22,6 +23,7 @@ describe('one server on SQLite and an agent', () => {
       server_config_yaml: `etcd-snapshot-schedule-cron: ${cron}`,
     };
     lab = await startLab({ servers: 1, agents: 1, vars });
+    for (const node of lab.nodes.nodes) await on(lab, node, keepOnlyListedPrograms());
     await lab.cli.up();
   });
 

@@ -12,6 +12,7 @@ import {
   registriesPath,
   unitName,
 } from '../rules/paths.ts';
+import { sameContentFunction } from './same-content.ts';
 
 /** The last working version and configuration, saved on the node for a rollback. */
 export interface Kept {
@@ -58,8 +59,9 @@ for path in ${configPartsFolder}/*; do ! is_read "$path" || set -- "$@" "$path";
 for path in "$from/files"${configPartsFolder}/*; do
   ! is_read "$path" || [ -e "\${path#"$from/files"}" ] || set -- "$@" "\${path#"$from/files"}"
 done
+${sameContentFunction}
 for path; do
-  if [ -e "$path" ] && [ -e "$from/files$path" ]; then cmp -s "$path" "$from/files$path" || echo "Differs=$path"
+  if [ -e "$path" ] && [ -e "$from/files$path" ]; then same_content "$path" "$from/files$path" || echo "Differs=$path"
   elif [ -e "$path" ] || [ -e "$from/files$path" ]; then echo "Differs=$path"; fi
 done
 true`,

@@ -29,6 +29,7 @@ import { kubeletFindings } from './kubelet-findings.ts';
 import { movedFindings } from './moved-findings.ts';
 import { networkFindings } from './network-findings.ts';
 import { portFindings } from './port-findings.ts';
+import { programFindings } from './program-findings.ts';
 import { releaseFindings } from './release-findings.ts';
 import { requirementFindings } from './requirement-findings.ts';
 import { selinuxFindings } from './selinux-findings.ts';
@@ -79,6 +80,7 @@ export function preflight(
     ...hosts.flatMap((host) => [
       ...invalidNodeName(host),
       ...renamedNode(host, hosts),
+      ...programFindings(host),
       ...serviceFindings(host),
       ...requirementFindings(host),
       ...kubeletFindings(host),

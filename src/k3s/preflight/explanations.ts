@@ -188,6 +188,11 @@ export const explanations = {
     why: 'k3s uses the address of the default route as its own, and exits if there is none.',
     fix: 'Set `node_ip` and `flannel_iface` for the host. If it has only one address, fleet does this itself.',
   },
+  'basic-programs': {
+    seen: 'The host lacks a program that fleet runs on nodes. An error also on a running node; a warning for `ip`.',
+    why: 'fleet works with shell scripts. Without one of their programs, a query would miss a change, or a run would stop halfway.',
+    fix: 'Install the package that the finding names. docs/machines.md lists the programs.',
+  },
   'service-route': {
     seen: 'No route of the host covers a service network, usually because it has no default route of that IP family. A warning.',
     why: 'The kernel looks for a route before kube-proxy rewrites the address of a Service. Without one, programs on the host and pods on its network get "Network is unreachable", and so does the API server when it calls a webhook.',

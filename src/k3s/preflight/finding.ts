@@ -182,6 +182,9 @@ export interface PreflightHost {
   readonly opensPorts: boolean;
   /** The k3s settings, from the inventory and from the config files on the host. */
   readonly setup?: HostSetup;
+  readonly missingPrograms?: readonly string[] | undefined;
+  /** Whether the node itself must download k3s. */
+  readonly downloadsBinary?: boolean;
   readonly unmet?: UnmetRequirements | undefined;
   readonly kernelParameters?: readonly DifferingParameter[] | undefined;
   readonly inContainer?: KubeletInContainer | undefined;

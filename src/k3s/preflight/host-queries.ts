@@ -49,6 +49,7 @@ import { configPath } from '../rules/paths.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { allowsCgroupV1 } from './facts/cgroup-v1.ts';
 import { movedMember } from './facts/member-address.ts';
+import { missingPrograms } from './facts/missing-programs.ts';
 import { resolvedUpstreams } from './facts/pod-resolver.ts';
 import { reachOf } from './facts/reach.ts';
 import { unmetRequirements } from './facts/requirements.ts';
@@ -92,6 +93,7 @@ type QueriedField =
   | 'ipv6'
   | 'iscsi'
   | 'unmet'
+  | 'missingPrograms'
   | 'kernelParameters'
   | 'inContainer'
   | 'caChecksum'
@@ -184,6 +186,7 @@ export function preflightFacts(host: HostView): PreflightFacts {
     written: writtenFiles,
     kernelParameters: differingKernelParameters,
     resolvedUpstreams,
+    missingPrograms,
     ...ownFacts(host.name, host.fleet),
     routes: routesInto(clusterCidrStrings(host)),
     serviceRoutes: serviceRoutesOf(host),
@@ -256,6 +259,10 @@ export function preflightHost(
     setup: hostSetup(node, files, installed),
     release: desired,
     installed: binary?.version,
+    downloadsBinary:
+      node.settings.binarySource === 'node' &&
+      node.settings.airgapDir === undefined &&
+      (desired === undefined || binary?.version?.text !== desired.text),
     allowsCgroupV1:
       results.allowsCgroupV1 === true || k3sSetting(node, 'kubelet-arg')?.includes(cgroupV1Argument) === true,
     usesNftables: k3sSetting(node, 'kube-proxy-arg')?.includes('proxy-mode=nftables') === true,

@@ -135,8 +135,8 @@ for type in server-ca client-ca request-header-ca etcd/peer-ca etcd/server-ca; d
   if [ "$(grep -c 'BEGIN CERTIFICATE' "$was.crt")" -gt 1 ]; then
     second "$was.crt" > "$type-old.pem"; second "$was.key" > "$type-old.key"
   else first "$was.crt" > "$type-old.pem"; cat "$was.key" > "$type-old.key"; fi
-  openssl x509 -in "$type-old.pem" -noout -pubkey > old.pub
-  openssl pkey -in "$type-old.key" -pubout 2> /dev/null | cmp -s - old.pub ||
+  public=$(openssl x509 -in "$type-old.pem" -noout -pubkey)
+  [ "$(openssl pkey -in "$type-old.key" -pubout 2> /dev/null)" = "$public" ] ||
     { echo "the root of $was.crt has no key here: its authorities were not made by k3s, and are rotated by hand" >&2; exit 1; }
   name=k3s-$(echo "$type" | tr / -)
   openssl ecparam -name prime256v1 -genkey -noout -out "$type-root.key"

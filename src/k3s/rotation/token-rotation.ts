@@ -5,6 +5,7 @@ import { sh } from '../../core/shell.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
+import { sameContentFunction } from '../facts/same-content.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { rotationMarker, type TokenRotation, tokenRotation } from '../facts/token-rotation.ts';
 import { k3sNode } from '../node/node.ts';
@@ -56,15 +57,16 @@ export const k3sTokenRotationStep = nodeStep<Observed>({
           deadlineMs: 120_000,
           // After an interruption the marker may not show that k3s has finished, but then the token differs from the
           // kept one.
-          script: sh`umask 077; set -e
+          script: sh`${sameContentFunction}
+umask 077; set -e
 mkdir -p ${old}
 if [ -e ${marker} ]; then kept=$(head -n 1 ${marker}); else
   kept=${old}/$(date +%s); cp ${folder}/server/token "$kept"; echo "$kept" > ${marker}
 fi
-if cmp -s "$kept" ${folder}/server/token; then
+if same_content "$kept" ${folder}/server/token; then
   ${ownServerCommand(ownServerOf(node), 'token', 'rotate')} > /dev/null || { rm -f "$kept" ${marker}; exit 1; }
 fi
-if cmp -s "$kept" ${folder}/server/token; then echo 'k3s left the old token in place' >&2; exit 1; fi
+if same_content "$kept" ${folder}/server/token; then echo 'k3s left the old token in place' >&2; exit 1; fi
 echo rotated >> ${marker}`,
         },
       ],

@@ -22,6 +22,7 @@ import { passwordOf } from '../rules/membership.ts';
 import { laterChangesLost } from './restore-begin.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
+import { readTarFunction } from './tar-functions.ts';
 
 const snapshot = text('The name of the snapshot in the snapshot directory.');
 
@@ -75,14 +76,24 @@ export const k3sRestoreUnpackedStep = defineStep<
           danger: 'none',
           survives: true,
           deadlineMs: 900_000,
-          script: sh`umask 077
+          script: sh`${readTarFunction}
+umask 077
 work=${unpackedFolder(data)} file=${posix.join(snapshotFolderOf(node), args.snapshot)}
 trap 'exit 1' HUP INT PIPE TERM
 failed() { rm -rf "$work" ${isBegun ? [] : [restoreMarker(data)]}; echo "$1. "${isBegun ? 'Restore another snapshot, or go back with: fleet snapshot restore --back' : 'Nothing was changed.'} >&2; exit 1; }
-rm -rf "$work"; mkdir -p "$work" || failed 'There is no place for it'
-if gzip -t "$file" 2> /dev/null; then how=-xzf; else how=-xf; fi
-tar "$how" "$file" -C "$work" || failed "It is damaged, or the disk is full: $(df -Pk "$work" | awk 'NR == 2 { print $4 }') KiB are free"
-cd "$work" && [ -f state.db ] && sha256sum -c SHA256SUMS > /dev/null || failed 'It is damaged: its files do not match their checksums'
+[ -r "$file" ] || failed "$file cannot be read"
+rm -rf "$work"; mkdir -p "$work" && cd "$work" || failed 'There is no place for it'
+case $(od -An -tx1 -N 2 "$file") in
+  *1f*8b) command -v gzip > /dev/null || failed 'It is compressed, and gzip is not installed'
+    gzip -dc < "$file" | read_tar ;;
+  *) read_tar < "$file" ;;
+esac
+case $? in
+  0) ;;
+  2) failed 'It is damaged: it is not a complete tar archive' ;;
+  *) failed "It cannot be unpacked; $(df -Pk "$work" | awk 'NR == 2 { print $4 }') KiB are free" ;;
+esac
+[ -f state.db ] && sha256sum -c SHA256SUMS > /dev/null || failed 'It is damaged: its files do not match their checksums'
 # The pattern comes through a pipe, because every user can read arguments.
 for part in state.db*; do
   if printf '%s\n' ${bootstrapKey(reveal(token))} | LC_ALL=C grep -qFf - "$part"; then exit 0; fi

@@ -3,12 +3,17 @@ import type { K3sNodeView } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { sqliteSuffix } from './rules/sqlite-snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
+import { writeTarFunction } from './tar-functions.ts';
 
 /**
  * How often the copy is retried because SQLite restarted its WAL, which happens about once a minute with k3s idle. After that, k3s is
  * paused for the copy.
  */
 const attempts = 20;
+
+/** The file tells of a failure before the pipe. It is removed instead of created, which also works on a full disk. */
+const compressedTar: ShellScript = sh`touch incomplete || failed
+{ write_tar state.db* SHA256SUMS && rm incomplete; } | gzip > snapshot && [ ! -e incomplete ] || failed`;
 
 /**
  * Saves SQLite as one file while k3s runs. k3s has no command for it, and few hosts have `sqlite3`.
@@ -20,7 +25,10 @@ const attempts = 20;
  */
 export function saveSqlite(node: K3sNodeView, prefix: string): ShellScript {
   const isCompressed = k3sSetting(node, 'etcd-snapshot-compress') === 'true';
-  return sh`set -e; umask 077
+  const needsGzip = sh`command -v gzip > /dev/null || { echo 'gzip is not installed, and etcd-snapshot-compress needs it' >&2; exit 1; }`;
+  return sh`${writeTarFunction}
+set -e; umask 077
+${isCompressed ? needsGzip : []}
 db=${`${node.settings.k3sServerLocation}/server/db`} folder=${snapshotFolderOf(node)}
 mkdir -p "$folder"
 for old in "$folder"/.fleet-sqlite.*~; do
@@ -30,7 +38,8 @@ work=$folder/.fleet-sqlite.$$~
 paused=
 trap '[ -z "$paused" ] || kill -CONT "$paused"; rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT PIPE TERM
-failed() { echo "$(df -Pk "$folder" | awk 'NR == 2 { print $4 }') KiB are free in $folder" >&2; exit 1; }
+# 127 is the exit code for a missing program, which the shell has named.
+failed() { [ $? = 127 ] || echo "$(df -Pk "$folder" | awk 'NR == 2 { print $4 }') KiB are free in $folder" >&2; exit 1; }
 log() { if [ -s "$db/state.db-wal" ]; then head -c 32 "$db/state.db-wal" | sha256sum; else stat -c '%Y %s' "$db/state.db"; fi; }
 mkdir "$work" || failed
 left=${attempts}
@@ -49,7 +58,7 @@ done
 [ -z "$paused" ] || { kill -CONT "$paused"; paused=; }
 cd "$work"
 sha256sum state.db* > SHA256SUMS || failed
-tar ${isCompressed ? '-czf' : '-cf'} snapshot state.db* SHA256SUMS || failed
+${isCompressed ? compressedTar : sh`write_tar state.db* SHA256SUMS > snapshot || failed`}
 sync snapshot 2> /dev/null || sync
 mv snapshot "$folder/"${prefix}"-$(date +%s)"${sqliteSuffix(isCompressed)}`;
 }

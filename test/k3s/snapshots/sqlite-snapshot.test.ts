@@ -17,6 +17,7 @@ import { Secret } from '../../../src/core/secret.ts';
 import type { RestoreState } from '../../../src/k3s/facts/restore-state.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { nodePrograms } from '../../../src/k3s/preflight/rules/node-programs.ts';
 import { k3sRestoreSqliteStep, k3sRestoreUnpackedStep } from '../../../src/k3s/snapshots/restore-sqlite.ts';
 import { saveSqlite } from '../../../src/k3s/snapshots/save-sqlite.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
@@ -85,6 +86,18 @@ touch ${programs}/done; echo 'newer database' > ${folder}/db/state.db; echo 2222
     expect(unpacked(file, 'state.db-wal')).toContain('newer log');
   });
 
+  it.each([
+    ['gzip', /^gzip is not installed[^\n]*\n$/],
+    ['cp', /cp: (?:command )?not found\n$/],
+  ])('names a missing %s, and does not blame the disk', async (missing, expected) => {
+    const { save, snapshots } = await server('etcd-snapshot-compress: true');
+    mkdirSync(snapshots);
+    const programs = emptyFolder();
+    const present = ['sh', 'gzip', ...Object.values(nodePrograms).flat()].filter((name) => name !== missing);
+    for (const name of present) symlinkSync(`/usr/bin/${name}`, join(programs, name));
+    expect(save(programs)).toEqual({ status: 1, stderr: expect.stringMatching(expected), names: [] });
+  });
+
   it('fails without a database, and leaves no half snapshot', async () => {
     const { save, folder } = await server();
     renameSync(join(folder, 'db', 'state.db'), join(folder, 'db', 'state.db.migrated'));
@@ -103,8 +116,8 @@ describe('restoring SQLite', () => {
   const data: ServerData = { datastore: 'sqlite', token, running: false };
 
   /** A server with a snapshot, whose database has changed since. */
-  const changed = async () => {
-    const made = await server();
+  const changed = async (config?: string) => {
+    const made = await server(config);
     const [name = ''] = made.save().names;
     const { folder } = made;
     writeFileSync(join(folder, 'db', 'state.db'), 'later');
@@ -178,6 +191,14 @@ describe('restoring SQLite', () => {
       expect(readdirSync(snapshots)).toEqual([name]);
     },
   );
+
+  it('unpacks a compressed snapshot, and calls half of one damaged', async () => {
+    const { unpack, snapshots, name } = await changed('etcd-snapshot-compress: true');
+    expect(unpack()).toMatchObject({ status: 0, stderr: '' });
+    const file = join(snapshots, name);
+    writeFileSync(file, readFileSync(file).subarray(0, 100));
+    expect(unpack()).toMatchObject({ status: 1, stderr: expect.stringContaining('It is damaged') });
+  });
 
   it('stops nothing for a damaged snapshot or another token', async () => {
     const { unpack, snapshots, name, folder } = await changed();

@@ -72,10 +72,11 @@ printf '%s\\n' "$found" | awk -F '\\t' '${chartTable.awk('namespace')} == "kube-
   for one in ${desired}; do [ "$name" != "$one" ] || continue 2; done
   revision=$(printf '%s\\n' "$releases" | awk -v name="$name" -v space="$namespace" '$1 == space && $2 == name { print $3 }')
   [ -n "$revision" ] || continue
+  command -v gzip > /dev/null || { echo "gzip is not installed, and fleet needs it to find the data of the chart $name" >&2; exit 9; }
   ${releaseJson(sh`$namespace`, sh`$name`, sh`$revision`)} | grep -oE ${kept} | sort -u | sed "s/^/in $name /"
   ${kubectlGet('persistentvolumeclaims')} -n "$namespace" ${claims.output} < /dev/null |
     awk -F '\\t' -v name="$name" '${claims.awk('release')} == name || ${claims.awk('instance')} == name { print "holds", name, "PersistentVolumeClaim", ${claims.awk('name')} }'
-done; true`,
+done; [ $? != 9 ]`,
     parse: (answer) => ({
       found: parseHelmCharts(answer),
       holdings: holdingsIn(answer.stdout),

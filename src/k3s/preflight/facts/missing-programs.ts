@@ -1,0 +1,12 @@
+import { sh } from '../../../core/shell.ts';
+import type { Fact } from '../../../engine/fact.ts';
+import { nodePrograms, occasionalPrograms } from '../rules/node-programs.ts';
+
+/** The programs that fleet may need and that are not in root's PATH. Starts no program. */
+export const missingPrograms: Fact<readonly string[]> = {
+  key: 'host:missing-programs',
+  sh: sh`for program in ${[...Object.values(nodePrograms).flat(), ...occasionalPrograms]}; do
+  command -v "$program" > /dev/null || echo "$program"
+done`,
+  parse: ({ stdout }) => stdout.split('\n').filter((name) => name !== ''),
+};

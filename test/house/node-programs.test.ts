@@ -1,0 +1,57 @@
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { expect, test } from 'vitest';
+import { nodePrograms } from '../../src/k3s/preflight/rules/node-programs.ts';
+import { nodeScripts } from './node-scripts.ts';
+
+/** Programs that some minimal installation of RHEL, Fedora, SUSE, Debian, Arch or Alpine lacks. */
+const oftenMissing =
+  `tar gzip gunzip zcat xz zstd bzip2 unzip curl wget which hostname cmp diff ps pgrep pkill pidof killall fuser lsof
+openssl python python3 perl bash jq sqlite3 rsync nc ping ss netstat dig nslookup getent flock findmnt mountpoint lsblk lsmod sysctl
+less bc uuidgen xxd hexdump`.split(/\s+/);
+
+/** The files that may run such a program, because they do without it or report that it is missing. */
+const handled: Readonly<Record<string, string>> = {
+  bash: 'reach api-vip',
+  curl: 'api-get binary download-source file-server-script',
+  flock: 'lock-scripts',
+  getent: 'reach requirements leftovers user-kubectl',
+  gzip: 'helm-charts installed-charts save-sqlite restore-sqlite',
+  nc: 'reach api-vip',
+  nslookup: 'reach',
+  openssl: 'ca-rotation upload-script binary images',
+  perl: 'file-server-script',
+  ping: 'reach',
+  // Only with OpenRC, where BusyBox has it.
+  pgrep: 'save-sqlite',
+  // Only on macOS.
+  ps: 'kill-tree',
+  ss: 'preflight',
+  wget: 'binary download-source',
+};
+
+const command = new RegExp(
+  String.raw`(?:^|[;|&({!]|\b(?:then|do|else|if|elif|while|until|exec|xargs|timeout \S+))\s*(?:\w+=\S*\s+)*(${oftenMissing.join('|')})(?=[ ;)]|$)`,
+  'g',
+);
+
+test('the scripts of the operations run no program that a minimal installation lacks', () => {
+  const uses = nodeScripts(resolve(import.meta.dirname, '../../src')).scripts.flatMap(({ text, origins }) =>
+    text.split('\n').flatMap((line, index) => {
+      const [, file] = /^(?:k3s|engine|ssh)\/(?:.*\/)?(.+)\.ts:/.exec(origins[index] ?? '') ?? [];
+      if (file === undefined || /^\s*#/.test(line)) return [];
+      return [...line.matchAll(command)].map(([, program = '']) => ({ program, file, at: origins[index] }));
+    }),
+  );
+  const unhandled = uses.filter(({ program, file }) => !handled[program]?.split(' ').includes(file));
+  expect([...new Set(unhandled.map(({ program, at }) => `${at}: ${program}`))]).toEqual([]);
+  expect([...new Set(uses.map(({ program }) => program))].sort()).toEqual(Object.keys(handled).sort());
+});
+
+test('the manual lists the programs that the preflight checks look for', () => {
+  const page = readFileSync(resolve(import.meta.dirname, '../../docs/machines.md'), 'utf8');
+  const [table = ''] = /^\| package \| programs \|\n(?:\|.*\n)+/m.exec(page) ?? [];
+  expect([...table.matchAll(/`(\w+)`/g)].map(([, name]) => name).sort()).toEqual(
+    ['sh', 'ip', ...Object.values(nodePrograms).flat()].sort(),
+  );
+});
