@@ -104,15 +104,14 @@ describe.each(pages)('the help of $name', (page) => {
       }
   });
 
-  test('names no k3s version but the newest supported one', () => {
-    expect((text.match(/\bv1\.\d+/g) ?? []).filter((minor) => minor !== supportedReleases.newest)).toEqual(
-      [],
-    );
+  test('names no k3s version but that of the examples', () => {
+    expect((text.match(/\bv1\.\d+/g) ?? []).filter((minor) => minor !== exampleMinor)).toEqual([]);
   });
 });
 
-test('examples name the newest supported minor version', () => {
-  expect(exampleMinor).toBe(supportedReleases.newest);
+test('examples name one of the two newest supported minor versions', () => {
+  const minorOf = (text: string): number => Number(text.split('.')[1]);
+  expect([0, 1]).toContain(minorOf(supportedReleases.newest) - minorOf(exampleMinor));
 });
 
 test.each([

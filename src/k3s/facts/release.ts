@@ -2,6 +2,7 @@ import { FleetError } from '../../core/errors.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { fetchText } from '../../engine/http/download.ts';
 import { parseChannels, releaseOn } from '../rules/channels.ts';
+import { suitableReleases } from '../rules/etcd-path.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 import type { Stop } from '../rules/upgrade-path.ts';
 import { compareVersions, isChannel, type K3sVersion, mustParseVersion } from '../rules/version.ts';
@@ -53,7 +54,7 @@ async function newestIn(folder: string, channel: string, stop?: Stop): Promise<K
     const lacks = stop.release ?? stop.minor;
     throw new FleetError({
       code: 'CHANNEL_OFFLINE',
-      message: `airgap_dir ${folder} lacks ${stop.release === undefined ? `a release of ${lacks}` : lacks}, which is on the upgrade path: it has ${found}`,
+      message: `airgap_dir ${folder} lacks ${stop.etcd === undefined ? `a release of ${lacks}` : suitableReleases(stop.etcd)}, which is on the upgrade path: it has ${found}`,
       where: { file: folder },
       fix: `Add it on a machine with internet access: fleet airgap pull --version ${[...named, lacks].join(',')} --out ${folder}`,
       blame: 'usage',

@@ -10,7 +10,7 @@ import { answeringServer } from '../node/cluster-nodes.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease, askServersData } from '../node/queries.ts';
-import { lastReadyRelease, needsReadyEtcd } from '../rules/etcd-path.ts';
+import { suitableReleases, unpreparedEtcdUpgrades } from '../rules/etcd-path.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { compareVersions, isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
@@ -72,10 +72,11 @@ export const k3sUpgradePathStep = nodeStep({
     const running = members.flatMap(({ name }) => installed.get(name)?.version ?? []).sort(compareVersions);
     const [oldest] = running;
     if (oldest === undefined) return unchanged('there is no cluster yet');
-    if (members.some(({ datastore }) => datastore === 'etcd') && needsReadyEtcd(running, wanted)) {
+    const [etcd] = unpreparedEtcdUpgrades(running, wanted);
+    if (members.some(({ datastore }) => datastore === 'etcd') && etcd !== undefined) {
       return refuse(
-        `the servers run ${oldest.text}, and their etcd cannot be upgraded directly to the etcd in ${wanted.text}: servers that were removed from the cluster would come back as members, and it could lose its quorum`,
-        `Upgrade to a version with etcd 3.5.26 first: set k3s_version to ${lastReadyRelease} and run fleet up, then continue. Or let fleet do both: fleet upgrade --to ${wanted.text} --upgrade-path auto.`,
+        `the servers run ${oldest.text}, and their etcd cannot be upgraded directly to the etcd in ${wanted.text}: ${etcd.harm}`,
+        `Upgrade to a version with etcd ${etcd.needs} first: set k3s_version to ${suitableReleases(etcd)} and run fleet up, then continue. Or let fleet do both: fleet upgrade --to ${wanted.text} --upgrade-path auto.`,
         'ETCD_PATH',
       );
     }

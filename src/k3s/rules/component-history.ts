@@ -62,6 +62,13 @@ StrictCostEnforcementForWebhooks UserNamespacesPodSecurityStandards`,
   36: `CSIMigrationPortworx HonorPVReclaimPolicy InPlacePodVerticalScalingAllocatedStatus InTreePluginPortworxUnregister
 MemoryManager ServiceTrafficDistribution StructuredAuthorizationConfiguration TopologyAwareHints
 WatchFromStorageWithoutResourceVersion`,
+  37: `APIServerTracing AnonymousAuthConfigurableEndpoints AnyVolumeDataSource AuthorizeNodeWithSelectors
+AuthorizeWithSelectors BtreeWatchCache ConsistentListFromCache GangScheduling JobBackoffLimitPerIndex
+JobPodReplacementPolicy JobSuccessPolicy LogarithmicScaleDown OrderedNamespaceDeletion PodLifecycleSleepAction
+PodLifecycleSleepActionAllowZero PreventStaticPodAPIReferences RelaxedDNSSearchValidation
+ResilientWatchCacheInitialization RetryGenerateName SchedulerQueueingHints SidecarContainers
+StreamingCollectionEncodingToJSON StreamingCollectionEncodingToProtobuf StructuredAuthenticationConfiguration
+WorkloadAwarePreemption`,
 });
 
 /** By the only value that the gate accepts. */
@@ -102,6 +109,10 @@ ExternalServiceAccountTokenSigner ImageVolume InOrderInformers KubeletFineGraine
 KubeletPodResourcesDynamicResources KubeletPodResourcesGet MutableCSINodeAllocatableCount NodeLogQuery ProcMountType
 SELinuxChangePolicy SELinuxMountReadWriteOncePod TopologyManagerPolicyOptions UserNamespacesSupport
 VolumeAttributesClass`,
+    37: `DRAExtendedResource DRAPrioritizedList DRAResourceClaimDeviceStatus DisableCPUQuotaWithExclusiveCPUs
+HPAConfigurableTolerance HostnameOverride InPlacePodVerticalScalingInitContainers NodeDeclaredFeatures
+PLEGOnDemandRelist PodReadyToStartContainersCondition RelaxedServiceNameValidation
+WatchCacheInitializationPostStartHook`,
   }),
   false: byName({
     29: 'ExperimentalHostUserNamespaceDefaulting',
@@ -109,6 +120,7 @@ VolumeAttributesClass`,
     33: 'WatchFromStorageWithoutResourceVersion',
     35: 'AllowOverwriteTerminationGracePeriodSeconds',
     36: 'GitRepoVolumeDriver SeparateCacheWatchRPC',
+    37: 'DeclarativeValidationTakeover',
   }),
 };
 
@@ -116,6 +128,7 @@ export const removedAdmissionPlugins: FirstMinors = byName({
   29: 'PodSecurityPolicy',
   30: 'SecurityContextDeny',
   31: 'PersistentVolumeLabel',
+  37: 'JobValidation PodGroupWorkloadExists',
 });
 
 /** The flags of klog, which all components had. */
@@ -154,6 +167,10 @@ redirect-container-streaming seccomp-profile-root`,
     31: 'iptables-drop-bit iptables-masquerade-bit keep-terminated-pod-volumes',
     34: 'cloud-config register-schedulable',
     35: 'pod-infra-container-image',
+    37: `application-metrics-count-limit boot-id-file container-hints containerd containerd-namespace enable-load-reader
+event-storage-age-limit event-storage-event-limit global-housekeeping-interval log-cadvisor-usage
+machine-id-file storage-driver-buffer-duration storage-driver-db storage-driver-host storage-driver-password
+storage-driver-secure storage-driver-table storage-driver-user`,
   }),
   'kube-proxy': byName({
     29: 'udp-timeout',

@@ -10,12 +10,13 @@ import {
 } from './component-history.ts';
 import { type ComponentArgument, componentArguments } from './component-settings.ts';
 import { effectiveSetting, type SettingSources, switchValue } from './effective-setting.ts';
+import { etcdReplacement, withoutExperimentalEtcdFlags } from './etcd-removals.ts';
 import type { Role } from './paths.ts';
 import type { InvalidValue } from './setting-problem.ts';
 import { newerVersionWarning } from './supported-releases.ts';
 import type { K3sVersion } from './version.ts';
 
-/** An argument on which a Kubernetes component exits, and k3s with it. */
+/** An argument on which a Kubernetes component exits, and k3s with it, or that etcd ignores. */
 export interface RemovedArgument extends InvalidValue {
   /** `kubelet-arg` */
   readonly setting: string;
@@ -41,7 +42,7 @@ export function removedArguments(
 ): readonly RemovedArgument[] {
   const components =
     role === 'server' ? (Object.keys(disabledBy) as Component[]) : (['kubelet', 'kube-proxy'] as const);
-  return components.flatMap((component) => {
+  const ofKubernetes = components.flatMap((component) => {
     const args = componentArguments(`${component}-arg`, sources);
     if (args.length === 0 || !isStarted(component, sources)) return [];
     // The servers decide whether an agent runs kube-proxy.
@@ -64,6 +65,23 @@ export function removedArguments(
           isFatal,
         })),
     );
+  });
+  return role === 'server' ? [...ofKubernetes, ...ignoredByEtcd(sources, version)] : ofKubernetes;
+}
+
+/** etcd would exit on such a flag, but k3s passes its arguments in a config file, whose unknown keys etcd skips in silence. */
+function ignoredByEtcd(sources: SettingSources, version: K3sVersion): readonly RemovedArgument[] {
+  if (version.minor < withoutExperimentalEtcdFlags) return [];
+  return componentArguments('etcd-arg', sources).flatMap(({ setting, text, flag, value }) => {
+    const replacement = etcdReplacement(flag, value);
+    if (replacement === undefined) return [];
+    return {
+      setting,
+      value: text,
+      because: `has the flag ${flag}, which is removed from etcd 3.7 (k3s v1.${withoutExperimentalEtcdFlags} and later): etcd would ignore it`,
+      fix: `Replace ${flag} with ${replacement}, which etcd 3.6 knows too.`,
+      isFatal: false,
+    };
   });
 }
 

@@ -1,29 +1,65 @@
 import { isSince, type K3sVersion } from './version.ts';
 
-/** The first releases of k3s with etcd 3.6. Source: go.mod of k3s; later minor versions have it too. */
-const newEtcdSince = ['v1.33.11+k3s1'];
+/** A minor version of etcd that can only be reached from certain patches of the one before. Source of the releases: go.mod of k3s. */
+export interface EtcdUpgrade {
+  /** The first releases of k3s with the new etcd; later minor versions have it too. */
+  readonly since: readonly string[];
+  /** The etcd that must run before. */
+  readonly needs: string;
+  /** The first releases of k3s with that etcd. */
+  readonly readySince: readonly string[];
+  /** A release that every cluster can go through. */
+  readonly through: string;
+  /** Whether `through` is the last suitable patch of its minor version. Otherwise it is the first. */
+  readonly isLast: boolean;
+  /** What happens without it. */
+  readonly harm: string;
+}
 
-/** The first releases of k3s with etcd 3.5.26. */
-const readyEtcdSince = ['v1.32.11+k3s3', 'v1.33.7+k3s3'];
-
-/** The last release that has etcd 3.5.26: every cluster can go through it to etcd 3.6. */
-export const lastReadyRelease = 'v1.33.10+k3s1';
+const etcdUpgrades: readonly EtcdUpgrade[] = [
+  // etcd 3.6 reads the list of members from another place than 3.5, and only 3.5.26 copies it there.
+  // https://etcd.io/blog/2025/zombie_members_upgrade/
+  {
+    since: ['v1.33.11+k3s1'],
+    needs: '3.5.26',
+    readySince: ['v1.32.11+k3s3', 'v1.33.7+k3s3'],
+    through: 'v1.33.10+k3s1',
+    isLast: true,
+    harm: 'servers that were removed from the cluster would come back as members, and it could lose its quorum',
+  },
+  // https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/
+  {
+    since: ['v1.37.0-rc1+k3s1'],
+    needs: '3.6.11 or later',
+    readySince: ['v1.36.2+k3s1'],
+    through: 'v1.36.2+k3s1',
+    isLast: false,
+    harm: 'the older members might not work with etcd 3.7 during the upgrade',
+  },
+];
 
 /**
- * Whether etcd must run as 3.5.26 between two releases. etcd 3.6 reads the list of members from another place than 3.5, and only
- * 3.5.26 copies it there. Otherwise servers that were removed from the cluster come back as members, and it can lose its quorum.
- * @param running the releases of the servers. If one has etcd 3.6 already, there is no way back to 3.5.
- * @see https://etcd.io/blog/2025/zombie_members_upgrade/
+ * The upgrades of etcd between two releases for which the servers are not ready, oldest first.
+ * @param running the releases of the servers. If one has the new etcd already, there is no way back.
  */
-export function needsReadyEtcd(running: readonly K3sVersion[], to: K3sVersion): boolean {
-  return hasNewEtcd(to) && !running.some(hasNewEtcd) && !running.every(hasReadyEtcd);
+export function unpreparedEtcdUpgrades(
+  running: readonly K3sVersion[],
+  to: K3sVersion,
+): readonly EtcdUpgrade[] {
+  return etcdUpgrades.filter(
+    (upgrade) =>
+      isSince(to, upgrade.since) &&
+      !running.some((version) => isSince(version, upgrade.since)) &&
+      !running.every((version) => isReadyFor(upgrade, version)),
+  );
 }
 
-/** Whether a release has the etcd version that must precede 3.6. */
-export function hasReadyEtcd(version: K3sVersion): boolean {
-  return !hasNewEtcd(version) && isSince(version, readyEtcdSince);
+/** Whether a release has the etcd version that must precede an upgrade. */
+export function isReadyFor({ since, readySince }: EtcdUpgrade, version: K3sVersion): boolean {
+  return !isSince(version, since) && isSince(version, readySince);
 }
 
-function hasNewEtcd(version: K3sVersion): boolean {
-  return isSince(version, newEtcdSince);
+/** `v1.33.10+k3s1`, or `v1.36.2+k3s1 or a later patch`. */
+export function suitableReleases({ through, isLast }: EtcdUpgrade): string {
+  return isLast ? through : `${through} or a later patch`;
 }

@@ -1,3 +1,3 @@
-/** The version that help, messages and a new inventory give as an example. It belongs to the newest of `supportedReleases`. */
+/** The version that help, messages and a new inventory give as an example. It is a published release of one of the two newest minor versions in `supportedReleases`. */
 export const exampleMinor = 'v1.36';
 export const exampleVersion = `${exampleMinor}.4+k3s1`;

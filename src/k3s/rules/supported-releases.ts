@@ -13,7 +13,7 @@ export const supportedReleases = {
   /** For new clusters: every release of this minor version has the features in `needs`. Existing clusters can be older. */
   oldest: 'v1.30',
   /** `known-flags.ts` has all settings up to this one. */
-  newest: 'v1.36',
+  newest: 'v1.37',
 } as const;
 
 /**

@@ -1,12 +1,14 @@
-import { hasReadyEtcd, lastReadyRelease, needsReadyEtcd } from './etcd-path.ts';
+import { type EtcdUpgrade, isReadyFor, unpreparedEtcdUpgrades } from './etcd-path.ts';
 import { compareVersions, type K3sVersion, mustParseVersion } from './version.ts';
 
 /** An intermediate version on an upgrade path. */
 export interface Stop {
   /** `v1.34` */
   readonly minor: string;
-  /** The release to use, if not every release of the minor version is suitable: `v1.33.10+k3s1`. */
+  /** The release to use, if the newest of the minor version is not suitable: `v1.33.10+k3s1`. */
   readonly release?: string;
+  /** The upgrade of etcd that the stop prepares. */
+  readonly etcd?: EtcdUpgrade;
   /** Whether a release of the minor version is suitable. */
   readonly accepts: (release: K3sVersion) => boolean;
 }
@@ -34,10 +36,20 @@ export function upgradePath(running: readonly K3sVersion[], to: K3sVersion, hasE
     for (let minor = from.minor + 1; minor < to.minor; minor += 1)
       minors.push({ minor: `v${to.major}.${minor}`, accepts: () => true });
   }
-  if (!hasEtcd || !needsReadyEtcd(running, to)) return { from, between: minors, to };
-  const { major, minor } = mustParseVersion(lastReadyRelease);
-  const ready: Stop = { minor: `v${major}.${minor}`, release: lastReadyRelease, accepts: hasReadyEtcd };
-  const others = minors.filter((stop) => stop.minor !== ready.minor);
-  const before = others.filter((stop) => stop.minor < ready.minor);
-  return { from, between: [...before, ready, ...others.slice(before.length)], to };
+  const forEtcd = hasEtcd ? unpreparedEtcdUpgrades(running, to).map(stopBefore) : [];
+  const others = minors.filter((stop) => !forEtcd.some(({ minor }) => minor === stop.minor));
+  const between = [...others, ...forEtcd].sort((one, other) =>
+    one.minor.localeCompare(other.minor, 'en', { numeric: true }),
+  );
+  return { from, between, to };
+}
+
+function stopBefore(etcd: EtcdUpgrade): Stop {
+  const { major, minor } = mustParseVersion(etcd.through);
+  return {
+    minor: `v${major}.${minor}`,
+    ...(etcd.isLast ? { release: etcd.through } : {}),
+    etcd,
+    accepts: (release) => isReadyFor(etcd, release),
+  };
 }

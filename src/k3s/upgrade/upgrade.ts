@@ -24,6 +24,7 @@ import { queryHosts } from '../operation/query-hosts.ts';
 import { confirmAndApply, succeeded } from '../operation/run.ts';
 import { isUnfinished, progressFacts, type UpgradeProgress } from '../preflight/unfinished-upgrade.ts';
 import { isHealthy } from '../preflight/upgradable.ts';
+import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
 import { siteVars, type UpOptions } from '../up/up.ts';
 import { applyUntilUsable, type UpOutcome } from '../up/usable-cluster.ts';
 
@@ -128,31 +129,32 @@ async function versionsToInstall(
     const name = named.find((text) => text === stop.minor || text.startsWith(`${stop.minor}.`));
     if (name === undefined || name === stop.minor) return releaseAt(stop, channelsUrl, airgapDir);
     const release = mustParseVersion(name);
-    if (stop.accepts(release)) return release;
+    if (stop.etcd === undefined || stop.accepts(release)) return release;
     throw usageError({
       code: 'UPGRADE_PATH',
-      message: `the upgrade to ${to.text} cannot go through ${name}: ${etcdUpgradeReason}`,
-      fix: `Specify another version instead: ${stop.release}.`,
+      message: `the upgrade to ${to.text} cannot go through ${name}: ${etcdUpgradeReason(stop.etcd)}`,
+      fix: `Specify another version instead: ${suitableReleases(stop.etcd)}.`,
     });
   });
   return [...first, ...(await Promise.all(stops)), to].map(({ text }) => text);
 }
 
-const etcdUpgradeReason =
-  'only etcd 3.5.26 can be upgraded to 3.6. From other versions, servers that were removed from the cluster reappear as etcd members';
+function etcdUpgradeReason({ needs, harm }: EtcdUpgrade): string {
+  return `etcd must first run as ${needs}; otherwise ${harm}`;
+}
 
 function intermediateVersionsNeeded({ from, between, to }: UpgradePath): FleetError {
   const releases = [...between.map(({ minor, release }) => release ?? minor), to.text].join(', ');
   const ahead = to.minor - from.minor;
-  const ready = between.find(({ release }) => release !== undefined)?.release;
-  const why = ready === undefined ? '' : ` (${ready}: ${etcdUpgradeReason})`;
+  const upgrades = between.flatMap(({ etcd }) => etcd ?? []);
+  const why = upgrades.map((etcd) => ` (${suitableReleases(etcd)}: ${etcdUpgradeReason(etcd)})`).join('');
   return new FleetError({
     code: 'UPGRADE_PATH',
     message:
       ahead > 1
         ? `the servers run ${from.text}, and ${to.text} is ${ahead} minor versions ahead; a control plane is upgraded one minor version at a time: ${releases}${why}`
         : `the servers run ${from.text}, and the upgrade to ${to.text} needs an intermediate version${why}`,
-    fix: `Let fleet do them one after the other with --upgrade-path auto, or specify the versions: --upgrade-path ${ready ?? `${between[0]?.minor}.2+k3s1`}.`,
+    fix: `Let fleet do them one after the other with --upgrade-path auto, or specify the versions: --upgrade-path ${upgrades[0]?.through ?? `${between[0]?.minor}.2+k3s1`}.`,
   });
 }
 

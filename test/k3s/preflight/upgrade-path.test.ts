@@ -34,6 +34,13 @@ describe('the way to a release', () => {
     });
   });
 
+  it('of etcd 3.7 leads through etcd 3.6.11', async () => {
+    expect(await planned(['v1.36.3', 'v1.36.1', 'v1.36.3'], 'v1.37.0')).toMatchObject({
+      code: 'ETCD_PATH',
+      fix: expect.stringContaining('k3s_version to v1.36.2+k3s1 or a later patch'),
+    });
+  });
+
   it.each<[string, readonly string[], string, ServerData | undefined]>([
     ['from etcd 3.5.26', ['v1.33.8'], 'v1.34.1', undefined],
     ['of SQLite', ['v1.33.4'], 'v1.34.1', { ...member, datastore: 'sqlite' }],

@@ -12,7 +12,8 @@ it.each([
   ['v1.30.0+k3s1', { begins: true, isKnown: true }],
   ['v1.30.2+k3s1', { begins: true, isKnown: true }],
   ['v1.36.1+k3s1', { begins: true, isKnown: true }],
-  ['v1.37.0-rc1+k3s1', { begins: true, isKnown: false }],
+  ['v1.37.0-rc1+k3s1', { begins: true, isKnown: true }],
+  ['v1.38.0-rc1+k3s1', { begins: true, isKnown: false }],
   ['v1.100.0+k3s1', { begins: true, isKnown: false }],
   ['v2.0.0+k3s1', { begins: true, isKnown: false }],
 ])('%s: %o', (text, { begins, isKnown }) => {

@@ -31,8 +31,21 @@ describe('with embedded etcd', () => {
     ['if one server is not ready', ['v1.33.8', 'v1.33.4'], 'v1.34.1', [ready]],
     ['after an upgrade that has begun', ['v1.34.1', 'v1.33.4'], 'v1.34.1', []],
     ['later', ['v1.34.1'], 'v1.36.3', ['v1.35']],
+    ['to etcd 3.7 from 3.6.7', ['v1.36.1'], 'v1.37.0', ['v1.36']],
+    ['to etcd 3.7 from 3.6.12', ['v1.36.2'], 'v1.37.0', []],
+    ['to etcd 3.7 if one server is not ready', ['v1.36.3', 'v1.36.0'], 'v1.37.1', ['v1.36']],
+    ['over both versions of etcd', ['v1.33.4'], 'v1.38.1', [ready, 'v1.34', 'v1.35', 'v1.36', 'v1.37']],
   ])('%s', (_case, running, to, between) => {
     expect(shown(upgradePath(versions(...running), mustParseVersion(`${to}+k3s1`), true))).toEqual(between);
+  });
+
+  it('the way to etcd 3.7 leads through v1.36.2 or later, also from an older minor version', () => {
+    const [stop] = upgradePath(versions('v1.35.7'), mustParseVersion('v1.37.0+k3s1'), true).between;
+    expect(versions('v1.36.1', 'v1.36.2', 'v1.36.9').map((one) => stop?.accepts(one))).toEqual([
+      false,
+      true,
+      true,
+    ]);
   });
 
   it('other releases with etcd 3.5.26 will do too', () => {

@@ -14,6 +14,8 @@ export interface RemovedApi {
 
 /** The minor version that removed an API, the API, its replacement, and its kinds. */
 const removals = `
+37 networking.k8s.io/v1beta1            networking.k8s.io/v1                 IPAddress ServiceCIDR
+37 storage.k8s.io/v1beta1               storage.k8s.io/v1                    VolumeAttributesClass
 32 flowcontrol.apiserver.k8s.io/v1beta3 flowcontrol.apiserver.k8s.io/v1      FlowSchema PriorityLevelConfiguration
 29 flowcontrol.apiserver.k8s.io/v1beta2 flowcontrol.apiserver.k8s.io/v1      FlowSchema PriorityLevelConfiguration
 27 storage.k8s.io/v1beta1               storage.k8s.io/v1                    CSIStorageCapacity
@@ -45,7 +47,7 @@ const removals = `
 16 apps/v1beta2                         apps/v1                              DaemonSet Deployment ReplicaSet StatefulSet
 `;
 
-/** @see https://kubernetes.io/docs/reference/using-api/deprecation-guide/ */
+/** @see https://kubernetes.io/docs/reference/using-api/deprecation-guide/, and `APILifecycleRemoved` in k8s.io/api */
 const removedApis: readonly RemovedApi[] = removals
   .trim()
   .split('\n')
