@@ -88,6 +88,9 @@ export function reachOf(targets: ReachTargets): Fact<Reached> {
 /** The script lists all nodes, and most of them have the same. */
 const factsByRing = oncePer((_addresses: readonly string[]) => new Map<string, Fact<Reached>>());
 
+/** Resolvers wait 5 s for a DNS server before they ask the next, for each family of addresses. */
+export const lookupS = 12;
+
 function reachFact(targets: ReachTargets): Fact<Reached> {
   const ways = [
     ...targets.tcp.map(({ address, port }) => `tcp ${address} ${port}`),
@@ -104,7 +107,7 @@ if [ ${targets.names.length} -gt 0 ] && getent -s files passwd root >/dev/null 2
 for name in ${targets.names}; do
   ( if ! command -v getent >/dev/null 2>&1; then echo "name $name unknown"
     elif { [ -n "$own" ] && heard=$(getent -s hosts:files hosts "$name"); } ||
-      heard=$(eval "timeout ${scaled(2)} getent $own hosts \\"\\$name\\"" 2>/dev/null); then
+      heard=$(eval "timeout ${scaled(lookupS)} getent $own hosts \\"\\$name\\"" 2>/dev/null); then
       if printf '%s\\n' "$heard" | grep -Eqv '^(127\\.|::1[[:space:]])'; then echo "name $name open"
       else echo "name $name loopback"; echo "heard $name \${heard%%[[:space:]]*}"; fi
     elif [ -n "$own" ] && heard=$(timeout ${scaled(2)} getent ahostsv4 "$name" 2>/dev/null) && [ -n "$heard" ]; then
@@ -124,9 +127,10 @@ ended() {
 # Three times, because hosts limit their answers to unexpected packets.
 datagrams='exec 3<>"/dev/udp/$0/$1" || exit 1; for i in 1 2 3; do dd if=/dev/zero bs="$2" count=1 2>&1 >&3 || exit 1; sleep 0.3; done'
 try() {
+  case $2 in *:*) lookup=0 ;; *[!0-9.]*) lookup=${scaled(lookupS)} ;; *) lookup=0 ;; esac
   if [ -n "$bash" ] && [ "$1" = tcp ]; then
     # A busy host may need two seconds only to start the program: the second try has more time.
-    for seconds in 2 ${scaled(4)}; do
+    for seconds in 2 $((${scaled(4)} + lookup)); do
       said=$(timeout $seconds bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$2" "$3" 2>&1); end=$(ended $? "$said" open)
       [ "$end" = silent ] || break
     done
@@ -136,7 +140,7 @@ try() {
   elif [ "$1" = tcp ] && command -v nc >/dev/null 2>&1; then
     # The nc of BusyBox may lack -z. Without input the connection ends anyway.
     if nc -h 2>&1 | grep -q -e '-z'; then z=-z; else z=; fi
-    said=$(timeout ${scaled(3)} nc $z -w ${scaled(2)} "$2" "$3" 2>&1 </dev/null); end=$(ended $? "$said" open)
+    said=$(timeout $((${scaled(3)} + lookup)) nc $z -w ${scaled(2)} "$2" "$3" 2>&1 </dev/null); end=$(ended $? "$said" open)
   else end=unknown; fi
   echo "$1 $2 $3 $end"
 }

@@ -14,7 +14,8 @@ export interface SourceReached {
   readonly failure: string | undefined;
 }
 
-const timeoutMs = scaled(2000);
+/** As for the download itself. The resolver waits 5 s for each DNS server that does not answer. */
+const timeoutMs = scaled(15_000);
 
 /**
  * Tests whether this machine can connect to the hosts of some URLs, without a download.

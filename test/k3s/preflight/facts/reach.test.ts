@@ -31,13 +31,15 @@ exec /usr/bin/timeout "$@"
   expect(parseReached(stdout).ways?.get(`tcp 127.0.0.1 ${port}`)).toBe('open');
 });
 
-it('a name reaches getent as one word, and is not read as shell code', () => {
+it('a name reaches getent as one word, and its lookup may outlast the 5 s of a silent DNS server', () => {
   const folder = mkdtempSync(join(tmpdir(), 'getent-'));
   // Knows no name in /etc/hosts, and this one in DNS.
   const getent = `#!/bin/sh
 case $2,$4 in files,*) ;; *dns,'a b;c') echo 192.0.2.1 ;; *) exit 2 ;; esac
 `;
   writeFileSync(join(folder, 'getent'), getent, { mode: 0o755 });
+  const slowLookup = '#!/bin/sh\n[ "$1" -gt 10 ] || exit 124\nshift; exec "$@"\n';
+  writeFileSync(join(folder, 'timeout'), slowLookup, { mode: 0o755 });
   const { text } = reachOf({
     tcp: [],
     udp: [],

@@ -1,5 +1,6 @@
+import dns from 'node:dns';
 import { createServer } from 'node:net';
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { sourcesReached } from '../../../../src/k3s/preflight/facts/sources.ts';
 
 const server = createServer();
@@ -14,6 +15,22 @@ test('a connection is all that it takes', async () => {
   const [here, nowhere] = await sourcesReached([open, 'http://127.0.0.1:1/releases']).read();
   expect(here).toEqual({ url: open, proxy: undefined, failure: undefined });
   expect(nowhere?.failure).toBe('nothing listens there');
+});
+
+test('a lookup may take the 5 s for which the resolver waits for a dead DNS server', async () => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const { lookup } = dns;
+  const slow = vi.spyOn(dns, 'lookup').mockImplementation((...args: unknown[]) => {
+    setTimeout(() => Reflect.apply(lookup, dns, ['127.0.0.1', ...args.slice(1)]), 5000);
+  });
+  onTestFinished(() => {
+    slow.mockRestore();
+    vi.useRealTimers();
+  });
+  const reached = sourcesReached([`http://localhost:${isOpen()}/releases`]).read();
+  await vi.advanceTimersByTimeAsync(5000);
+  expect(await reached).toMatchObject([{ failure: undefined }]);
+  expect(slow).toHaveBeenCalled();
 });
 
 test('the proxy is tested if downloads go through one', async () => {
