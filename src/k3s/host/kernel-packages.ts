@@ -2,16 +2,19 @@ import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { type KernelModuleState, kernelModule } from '../../ansible/facts/kernel-module.ts';
 import { type PackageState, packages } from '../../ansible/facts/package.ts';
 import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
+import type { Action } from '../../engine/action.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
+import { type InstalledKernels, installedKernels } from './facts/installed-kernels.ts';
+import { kernelRemedy } from './kernel-remedy.ts';
 import { planRequiredPackages } from './required-packages.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag(
-    'Reboots a host without k3s if an upgrade has removed the modules of the running kernel. Default false.',
+    'Reboots a host without k3s if only another kernel can have the modules. Default false.',
   ),
   reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
 });
@@ -20,6 +23,7 @@ interface Observed {
   readonly facts: HostFacts;
   readonly bridge: KernelModuleState;
   readonly vxlan: KernelModuleState;
+  readonly kernels: InstalledKernels;
   readonly packages: PackageState;
   readonly service: InUse;
 }
@@ -32,69 +36,37 @@ interface Observed {
 export const k3sKernelPackagesStep = defineStep<typeof args, Observed>({
   name: 'k3s_kernel_packages',
   summary:
-    'If the system has the kernel modules for k3s in a separate package, that package is installed. If a reboot into a new kernel is pending, the host can be rebooted first.',
+    'If the system has the kernel modules for k3s in a separate package, that package is installed, also for the kernel of the next boot. If a reboot is pending, or the package of the running kernel is gone, the host can be rebooted into a newer kernel.',
   args,
   examples: ['- k3s_kernel_packages:\n', '- k3s_kernel_packages: allow_reboot=true\n'],
-  alters: ['bridge', 'vxlan'],
+  alters: ['bridge', 'vxlan', 'kernels'],
   look: (_args, host) => ({
     facts: askStable(hostFacts),
     bridge: ask(kernelModule('br_netfilter')),
     vxlan: ask(kernelModule('vxlan')),
+    kernels: ask(installedKernels(k3sNode(host).settings.airgapDir !== undefined)),
     packages: askStable(packages([], undefined, false)),
     service: askService(k3sNode(host)),
   }),
-  plan(observed, args): Plan<Observed> {
-    const missing = [
-      ...(observed.bridge === 'missing' ? ['br_netfilter'] : []),
-      ...(observed.vxlan === 'missing' ? ['vxlan'] : []),
-    ];
-    const isNode = observed.service !== undefined && observed.service.state !== 'absent';
-    if (missing.length > 0 && observed.facts.rebootPending && args.allow_reboot === true && !isNode)
-      return change(
-        `the kernel has no ${missing.join(', ')}, and a reboot is pending`,
-        [
-          {
-            kind: 'reboot',
-            because: 'the kernel that runs is no longer the installed one',
-            deadlineMs: (args.reboot_timeout ?? 600) * 1000,
-          },
-        ],
-        { touches: 'everything' },
-      );
-    const name = packageWith(observed.facts, missing);
-    if (name === undefined)
-      return unchanged(
-        missing.length === 0
-          ? 'the kernel has all modules'
-          : 'fleet knows no package with the missing modules',
-      );
-    const plan = planRequiredPackages(observed.packages, [name]);
-    if (plan.verdict !== 'change') {
-      return plan.verdict === 'refuse'
-        ? plan
-        : refuse(
-            `${name} is installed, but the running kernel has no ${missing.join(', ')}`,
-            'The package is for another kernel: reboot the host into the newest one.',
-          );
-    }
-    return {
-      ...plan,
-      because: `the kernel has no ${missing.join(', ')}: ${plan.because}`,
-      touches: ['kernel-module:*'],
+  plan(observed, args, host): Plan<Observed> {
+    const remedy = kernelRemedy(observed, {
+      allowReboot: args.allow_reboot === true,
+      isNode: observed.service !== undefined && observed.service.state !== 'absent',
+      isOffline: k3sNode(host).settings.airgapDir !== undefined,
+    });
+    if (remedy === undefined) return unchanged('the kernel needs no package');
+    const { because } = remedy;
+    if ('fix' in remedy) return remedy.isFatal ? refuse(because, remedy.fix) : unchanged(because);
+    const reboot: Action = {
+      kind: 'reboot',
+      because: 'the kernel that runs is no longer the installed one',
+      deadlineMs: (args.reboot_timeout ?? 600) * 1000,
     };
+    if (remedy.install.length === 0) return change(because, [reboot], { touches: 'everything' });
+    const plan = planRequiredPackages(observed.packages, remedy.install);
+    if (plan.verdict !== 'change') return plan;
+    return change(`${because}: ${plan.because}`, remedy.reboots ? [...plan.actions, reboot] : plan.actions, {
+      touches: remedy.reboots ? 'everything' : ['kernel-module:*'],
+    });
   },
 });
-
-/** The package with the missing modules for the running kernel, if there is one. */
-export function packageWith(facts: HostFacts, missing: readonly string[]): string | undefined {
-  const family = [facts.os.id, ...facts.os.like];
-  const is = (...names: readonly string[]) => names.some((name) => family.includes(name));
-  if (missing.includes('br_netfilter') && is('rhel', 'fedora', 'centos')) {
-    const kind = /uek/.test(facts.kernel) ? 'kernel-uek-modules-extra' : 'kernel-modules-extra';
-    return `${kind}-${facts.kernel}`;
-  }
-  const isPiKernel = facts.kernel.endsWith('-raspi');
-  return missing.includes('vxlan') && isPiKernel && is('ubuntu')
-    ? `linux-modules-extra-${facts.kernel}`
-    : undefined;
-}

@@ -11,6 +11,7 @@ export interface Preparation {
   readonly hostname: string | undefined;
   readonly timeSync: boolean;
   readonly allowReboot: boolean;
+  readonly systemUpgrade?: boolean;
 }
 
 export function preparationOf(host: Pick<Host, 'name' | 'vars'>): Preparation {
@@ -19,6 +20,7 @@ export function preparationOf(host: Pick<Host, 'name' | 'vars'>): Preparation {
     hostname: values.text('hostname')?.trim(),
     timeSync: values.flag('time_sync') === true,
     allowReboot: values.flag('allow_reboot') === true,
+    systemUpgrade: values.flag('system_upgrade') === true,
   };
 }
 

@@ -93,7 +93,11 @@ const hostPhrases: Readonly<Record<string, Entry>> = {
   k3s_ipv6_forwarding: reversible('enable IPv6 forwarding', 'remove the IPv6 forwarding settings'),
   k3s_keepalived: 'install keepalived',
   k3s_kernel_packages: (known) =>
-    hasAction(known, 'reboot') ? 'reboot into the new kernel' : 'install the kernel module packages',
+    !hasAction(known, 'reboot')
+      ? 'install the kernel module packages'
+      : hasAction(known, 'run')
+        ? 'install the kernel module packages and reboot'
+        : 'reboot into the new kernel',
   k3s_kubelet_kernel: reversible(
     'set the kernel parameters for protect-kernel-defaults',
     'remove the kernel parameters for protect-kernel-defaults',

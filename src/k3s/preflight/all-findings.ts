@@ -25,6 +25,7 @@ import {
 } from './finding.ts';
 import { identityFindings, invalidNodeName, renamedNode } from './identity-findings.ts';
 import { ipv6Findings } from './ipv6-findings.ts';
+import { kernelFindings } from './kernel-findings.ts';
 import { kubeletFindings } from './kubelet-findings.ts';
 import { movedFindings } from './moved-findings.ts';
 import { networkFindings } from './network-findings.ts';
@@ -58,6 +59,7 @@ export function preflight(
     ...hosts.flatMap((host) => [
       ...osFindings(host),
       ...cgroupFindings(host),
+      ...kernelFindings(host),
       ...resourceFindings(host),
       ...selinuxFindings(host),
       ...fapolicydFindings(host),

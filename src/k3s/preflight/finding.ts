@@ -10,6 +10,7 @@ import type { VipService } from '../facts/keepalived.ts';
 import type { DifferingParameter, KubeletInContainer } from '../facts/kubelet-host.ts';
 import type { FreeSpaceKiB, HostProxy, Listener, OtherKubernetes } from '../facts/preflight.ts';
 import type { CgroupBoot } from '../host/facts/cgroup-boot.ts';
+import type { InstalledKernels } from '../host/facts/installed-kernels.ts';
 import type { Ipv6Switches } from '../host/facts/ipv6-switches.ts';
 import type { SelinuxPolicy } from '../host/facts/selinux-policy.ts';
 import type { ServiceRoutes } from '../host/facts/service-routes.ts';
@@ -163,6 +164,10 @@ export interface PreflightHost {
   readonly charts?: readonly Chart[];
   /** The taints that the inventory sets on the node. */
   readonly taints?: readonly Taint[];
+  /** The module br_netfilter. */
+  readonly bridge?: KernelModuleState | undefined;
+  readonly vxlan?: KernelModuleState | undefined;
+  readonly kernels?: InstalledKernels | undefined;
   /** Whether the kernel supports iSCSI; only if Longhorn is among the charts. */
   readonly iscsi?: KernelModuleState | undefined;
   /** Variables of the k3s service in the inventory, as `NAME=value`. */

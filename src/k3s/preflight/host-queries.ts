@@ -1,6 +1,8 @@
+import { isIP } from 'node:net';
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { hostFacts } from '../../ansible/facts/host.ts';
 import { iptables } from '../../ansible/facts/iptables.ts';
+import { kernelModule } from '../../ansible/facts/kernel-module.ts';
 import { type PortState, tcpPort } from '../../ansible/facts/port.ts';
 import { timeService } from '../../ansible/facts/time-service.ts';
 import { oncePer } from '../../core/once-per.ts';
@@ -22,6 +24,7 @@ import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { freeSpace, hostProxy, listeners, otherKubernetes, readOnlySystem } from '../facts/preflight.ts';
 import { type WrittenFiles, writtenFiles } from '../facts/written-files.ts';
 import { cgroupBoot } from '../host/facts/cgroup-boot.ts';
+import { installedKernels } from '../host/facts/installed-kernels.ts';
 import { ipv6Switches, ipv6Unneeded } from '../host/facts/ipv6-switches.ts';
 import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { preparationOf, preparedHostName } from '../host/preparation.ts';
@@ -51,7 +54,7 @@ import { allowsCgroupV1 } from './facts/cgroup-v1.ts';
 import { movedMember } from './facts/member-address.ts';
 import { missingPrograms } from './facts/missing-programs.ts';
 import { resolvedUpstreams } from './facts/pod-resolver.ts';
-import { reachOf } from './facts/reach.ts';
+import { lookupS, reachOf } from './facts/reach.ts';
 import { unmetRequirements } from './facts/requirements.ts';
 import { routesInto } from './facts/routes-into.ts';
 import { securityRules } from './facts/security-rules.ts';
@@ -92,6 +95,9 @@ type QueriedField =
   | 'moved'
   | 'ipv6'
   | 'iscsi'
+  | 'bridge'
+  | 'vxlan'
+  | 'kernels'
   | 'unmet'
   | 'missingPrograms'
   | 'kernelParameters'
@@ -160,6 +166,7 @@ const connectTimeoutS = 2;
 export function preflightFacts(host: HostView): PreflightFacts {
   const node = k3sNode(host);
   const { settings } = node;
+  const api = apiOf(node).address;
   const vips = virtualAddresses(node.cluster).map(normalAddresses);
   return {
     facts: hostFacts,
@@ -177,9 +184,12 @@ export function preflightFacts(host: HostView): PreflightFacts {
     clock: clockReading,
     binary: installedBinary,
     iscsi: iscsiFor(node),
+    bridge: kernelModule('br_netfilter'),
+    vxlan: kernelModule('vxlan'),
+    kernels: installedKernels(settings.airgapDir !== undefined),
     allowsCgroupV1: allowsCgroupV1(settings.k3sServerLocation),
     moved: movedMember(settings.k3sServerLocation),
-    apiPort: tcpPort(apiOf(node).address, endpointPort(node), connectTimeoutS),
+    apiPort: tcpPort(api, endpointPort(node), connectTimeoutS + (isIP(api) === 0 ? lookupS : 0)),
     reached: reachOf(targetsOf(node, host.fleet)),
     config: contentOf(configPath),
     parts: configParts,

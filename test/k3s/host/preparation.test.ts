@@ -8,7 +8,7 @@ import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import type { Plan } from '../../../src/engine/step.ts';
 import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { withBlock } from '../../../src/k3s/host/hosts.ts';
-import { packageWith } from '../../../src/k3s/host/kernel-packages.ts';
+import { packageWith } from '../../../src/k3s/host/kernel-remedy.ts';
 import { kubeletSwapPath } from '../../../src/k3s/node/kubelet-swap.ts';
 import { policyRepository, selinuxTarget } from '../../../src/k3s/rules/selinux-source.ts';
 import { actionsIn, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
@@ -71,6 +71,13 @@ describe('packages with kernel modules', () => {
       'kernel-uek-modules-extra-6.12.0-100.el10uek.x86_64',
     ],
     ['Ubuntu on a Pi', ubuntu, '6.2.0-1004-raspi', ['vxlan'], 'linux-modules-extra-6.2.0-1004-raspi'],
+    [
+      '64 KiB pages',
+      rocky10,
+      '6.12.0-55.el10.aarch64+64k',
+      ['br_netfilter'],
+      'kernel-64k-modules-extra-6.12.0-55.el10.aarch64',
+    ],
     ['Ubuntu elsewhere', ubuntu, '6.2.0-generic', ['vxlan'], undefined],
     ['nothing missing', rocky10, '6.12.0', [], undefined],
   ])('%s', (_name, os, kernel, missing, desired) =>
@@ -105,9 +112,9 @@ describe('packages with kernel modules', () => {
       verdict: 'change',
       actions: [{ kind: 'reboot' }],
     });
-    expect((await decide('k3s_kernel_packages', observed('absent'))).verdict).toBe('unchanged');
+    expect((await decide('k3s_kernel_packages', observed('absent'))).verdict).toBe('refuse');
     // All nodes are prepared at the same time.
-    expect((await decide('k3s_kernel_packages', observed('inactive'), allowed)).verdict).toBe('unchanged');
+    expect((await decide('k3s_kernel_packages', observed('inactive'), allowed)).verdict).toBe('refuse');
   });
 });
 

@@ -12,4 +12,4 @@ export const nodePrograms: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Programs that only some nodes need, or without which fleet does less. */
-export const occasionalPrograms = ['ip', 'gzip', 'curl', 'wget'] as const;
+export const occasionalPrograms = ['ip', 'gzip', 'curl', 'wget', 'modprobe'] as const;
