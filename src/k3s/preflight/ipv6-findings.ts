@@ -2,7 +2,7 @@ import { isIPv6 } from 'node:net';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { interfacesNeedingIpv6 } from '../host/facts/ipv6-switches.ts';
 import { withoutIpv6 } from '../host/ipv6.ts';
-import { autoFixed, error, type Found, type PreflightHost } from './finding.ts';
+import { autoFixed, error, type Found, type PreflightHost, warning } from './finding.ts';
 
 /** Hosts that have IPv6 switched off although the cluster has IPv6 networks. */
 export function ipv6Findings(observed: PreflightHost): readonly Found[] {
@@ -19,9 +19,23 @@ export function ipv6Findings(observed: PreflightHost): readonly Found[] {
       ),
     ];
   const off = interfacesNeedingIpv6(ipv6);
-  if (off.length === 0) return [];
+  const ofProxy = ipv6.off.includes('all') ? [withoutIpv6Services(host)] : [];
+  if (off.length === 0) return ofProxy;
   const evidence = `IPv6 is off for ${off.includes('default') ? 'new interfaces' : off.join(', ')}, and the cluster has IPv6 networks`;
-  return [autoFixed('ipv6', host, evidence, 'it switches IPv6 on for the interfaces of k3s')];
+  return [autoFixed('ipv6', host, evidence, 'it switches IPv6 on for the interfaces of k3s'), ...ofProxy];
+}
+
+/**
+ * fleet leaves `all` alone, because writing it changes every interface.
+ * Source: `platformCheckSupported` in cmd/kube-proxy/app of Kubernetes.
+ */
+function withoutIpv6Services(host: string): Found {
+  return warning(
+    'ipv6',
+    host,
+    'net.ipv6.conf.all.disable_ipv6 is 1, so kube-proxy does not serve the IPv6 addresses of Services',
+    'Set it to 0, also in /etc/sysctl.conf and /etc/sysctl.d, and restart k3s. This switches IPv6 on for every interface: switch it off by name where it must stay off.',
+  );
 }
 
 /** Whether the host has no IPv6 address because IPv6 is off, in the kernel or on its interfaces. */

@@ -82,6 +82,12 @@ test.each([
   ['on', on, ['fd12::2'], []],
   ['off for new interfaces', newOff, ['fd12::2'], ['warning IPv6 is off for new interfaces']],
   ['off for all', allOff, [], ['error IPv6 is off on its interfaces (eth0)']],
+  [
+    'off for all, but on for each',
+    told('kernel\nall/disable_ipv6\n'),
+    ['fd12::2'],
+    [expect.stringMatching(/^warning .*kube-proxy/)],
+  ],
   ['not in the kernel', none, [], ['error its kernel runs without IPv6 (ipv6.disable=1)']],
 ])('fleet check: %s', (_name, ipv6, addresses, expected) => {
   const lines = [
