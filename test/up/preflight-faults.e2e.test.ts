@@ -277,6 +277,12 @@ const batches: readonly (readonly [
           ],
         },
         {
+          on: 'agent-1',
+          put: 'mv /usr/bin/xargs /opt/',
+          takeAway: 'mv /opt/xargs /usr/bin/',
+          finds: [['error agent-1 basic-programs', 'it has no xargs', 'the package findutils']],
+        },
+        {
           on: 'agent-2',
           ...shown('/etc/resolv.conf', ':'),
           finds: [
@@ -565,7 +571,7 @@ test('they are of every kind that containers can have', () => {
   const kinds = problems.flatMap(({ finds }) => finds.map(([what]) => what.split(' ').at(-1)));
   // Containers have the kernel, cgroups and firmware of this machine, and the init of their image; only a server of a running cluster can
   // have moved. IPv6 matters only to clusters with IPv6 networks: ipv6.e2e.test.ts has one.
-  const ofKernel = ['cgroup-v1', 'cgroups', 'fapolicyd', 'kernel', 'selinux'];
+  const ofKernel = ['cgroup-v1', 'cgroups', 'fapolicyd', 'kernel', 'kernel-modules', 'selinux'];
   const others = [...ofKernel, 'init', 'ipv6', 'moved-server', 'product-uuid'];
   // These are in host-requirements.e2e.test.ts and takes-effect.e2e.test.ts.
   const ofSettings = [
