@@ -2,9 +2,11 @@
  * A large file to 1, 4 and 8 nodes: fleet, directly and from node to node, beside Ansible's `copy`, scp, rsync and `ssh cat`, all with
  * the same cipher if it can be chosen.
  */
-import { randomFillSync } from 'node:crypto';
+import { createHash, randomFillSync } from 'node:crypto';
 import { cp, mkdir, open, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { tarHeader, tarPadding } from '../src/core/tar.ts';
+import { tarOfAll } from '../test/fleet/image-archives.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../test/fleet/k3s-artifacts.ts';
 import type { FakeFleet } from '../test/fleet/nodes.ts';
 import { digits, median, megabytes, seconds, table, times } from './figures.ts';
@@ -64,13 +66,31 @@ export async function pushing(workbench: Workbench, options: Pushing): Promise<s
   return `\n### ${options.megabytes} MB to nodes\n${sections.join('')}`;
 }
 
-/** A file that does not compress, like a bundle; written in pieces. */
+/** The bytes of an image archive besides its layer, rounded up. */
+const archiveOverhead = 8192;
+
+/** An image archive that does not compress, like a bundle; written in pieces. */
 async function folderOf(workbench: Workbench, size: number): Promise<string> {
   const folder = path.join(workbench.folder, `push-${size}`);
   await mkdir(folder, { recursive: true });
   const file = await open(path.join(folder, 'site.tar'), 'w');
   try {
-    for (let written = 0; written < size; written += 1) await file.write(randomFillSync(Buffer.alloc(1e6)));
+    const sizeBytes = size * 1e6 - archiveOverhead;
+    const hash = createHash('sha256');
+    await file.write(tarHeader({ name: 'layer.tar', sizeBytes }, 0o644, new Date(0)));
+    for (let left = sizeBytes; left > 0; left -= 1e6) {
+      const piece = randomFillSync(Buffer.alloc(Math.min(left, 1e6)));
+      hash.update(piece);
+      await file.write(piece);
+    }
+    const config = { rootfs: { type: 'layers', diff_ids: [`sha256:${hash.digest('hex')}`] } };
+    const manifest = [{ Config: 'config.json', RepoTags: ['example.org/site:1'], Layers: ['layer.tar'] }];
+    await file.write(tarPadding(sizeBytes));
+    await file.write(
+      tarOfAll({ 'config.json': JSON.stringify(config), 'manifest.json': JSON.stringify(manifest) }),
+    );
+    // A tar consists of whole blocks.
+    await file.truncate(size * 1e6 + tarPadding(size * 1e6).length);
   } finally {
     await file.close();
   }
@@ -202,7 +222,7 @@ class PushBench {
     private readonly carried: string,
   ) {
     this.count = nodes.nodes.length;
-    this.sizeBytes = options.megabytes * 1e6;
+    this.sizeBytes = options.megabytes * 1e6 + tarPadding(options.megabytes * 1e6).length;
     this.rounds = options.rounds;
   }
 

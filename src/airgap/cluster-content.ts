@@ -1,6 +1,6 @@
 import type { HostView } from '../engine/step.ts';
 import { type ClusterNeeds, clusterNeeds } from '../k3s/airgap/desired-images.ts';
-import { imagesInArchive, isAmong } from '../k3s/airgap/facts/archived-images.ts';
+import { archiveContent, isAmong, namesOf } from '../k3s/airgap/facts/archived-images.ts';
 import { localHelm, localK3sArch } from '../k3s/airgap/facts/local-helm.ts';
 import { chartFiles, fileOf } from '../k3s/charts/chart-files.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
@@ -96,9 +96,7 @@ export async function imagesOfClusters(
 
 /** The images that are in every one of these k3s image archives. */
 async function imagesInAll(archives: readonly string[]): Promise<ReadonlySet<string>> {
-  const lists = await Promise.all(
-    archives.map((path) => imagesInArchive(path).catch((): readonly string[] => [])),
-  );
-  const [first = [], ...others] = lists;
-  return new Set(first.filter((name) => others.every((list) => list.includes(name))));
+  const contents = await Promise.all(archives.map(archiveContent));
+  const [first = [], ...others] = contents.map(({ images }) => namesOf(images));
+  return new Set([...first].filter((name) => others.every((names) => names.has(name))));
 }

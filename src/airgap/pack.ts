@@ -4,7 +4,8 @@ import { basename, dirname, join } from 'node:path';
 import { writeAtomically } from '../core/atomic-write.ts';
 import { FleetError, usageError } from '../core/errors.ts';
 import { makeFolder } from '../core/make-folder.ts';
-import { filesInTar, invalidTar, tarEnd, tarHeader, tarPadding } from '../core/tar.ts';
+import { whyFailed } from '../core/system-failure.ts';
+import { type FileInTar, filesInTar, TarError, tarEnd, tarHeader, tarPadding } from '../core/tar.ts';
 import { partOf } from '../engine/http/web.ts';
 import { readSize } from '../engine/transfer/local-file.ts';
 import { bundleListName } from '../k3s/facts/airgap-bundle.ts';
@@ -60,12 +61,32 @@ export async function packBundle(
 export async function unpackBundle(path: string, folder: string): Promise<void> {
   makeFolder(folder);
   const parts = await partsOf(path);
-  for await (const { name, mode, content } of filesInTar(bytesOf(parts), true)) {
-    if (name.split('/').some((part) => ['', '.', '..'].includes(part)))
-      throw invalidTar(`it contains a path outside the target directory: ${JSON.stringify(name)}`);
-    const target = join(folder, name);
+  let hasList = false;
+  try {
+    for await (const file of filesInTar(bytesOf(parts), { isStrict: true })) {
+      await unpackFile(file, folder);
+      hasList ||= file.name === bundleListName;
+    }
+    // Without its list, the directory would pass for one that was made by hand.
+    if (!hasList) throw new TarError(`it has no ${bundleListName}`);
+  } catch (error) {
+    throw error instanceof TarError ? new TarError(error.reason, path) : error;
+  }
+}
+
+/** A name is too long, or is that of both a file and a directory. */
+const nameErrors: readonly unknown[] = ['ENAMETOOLONG', 'ENOTDIR', 'EISDIR', 'EEXIST'];
+
+async function unpackFile({ name, mode, content }: FileInTar, folder: string): Promise<void> {
+  if (name.split('/').some((part) => ['', '.', '..'].includes(part)))
+    throw new TarError(`it contains a path outside the target directory: ${JSON.stringify(name)}`);
+  const target = join(folder, name);
+  try {
     makeFolder(dirname(target));
     await writeAtomically(target, content, (mode & 0o111) === 0 ? 0o644 : 0o755, partOf(target));
+  } catch (error) {
+    if (!name.includes('\0') && !nameErrors.includes((error as NodeJS.ErrnoException).code)) throw error;
+    throw new TarError(`its file ${JSON.stringify(name)} cannot be written: ${whyFailed(error)}`);
   }
 }
 

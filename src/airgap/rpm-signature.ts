@@ -1,7 +1,7 @@
 import { createHash, createPublicKey, type KeyObject, verify } from 'node:crypto';
-import { createReadStream } from 'node:fs';
-import { open } from 'node:fs/promises';
 import { dearmored, isKeyPacket, issuerIn, keyIdentity, packetsOf } from '../core/openpgp.ts';
+import { orElse } from '../core/or-else.ts';
+import { hashes, hasPayload, partsOf } from '../core/rpm-package.ts';
 
 /**
  * The result of checking the signature of an RPM package. The formats of RPM and OpenPGP are read here, and Node does the cryptography:
@@ -33,15 +33,6 @@ interface Signature {
   readonly numbers: readonly Buffer[];
 }
 
-const hashes: Readonly<Record<number, string>> = { 8: 'sha256', 9: 'sha384', 10: 'sha512' };
-const headerMagic = Buffer.from('8eade801', 'hex');
-const leadBytes = 96;
-/** Larger than any real package header. */
-const maxHeaderBytes = 64 * 1024 * 1024;
-/** Tags of the signature header: RSAHEADER, DSAHEADER (EdDSA too), OPENPGP. */
-const signatureTags = { rsa: 268, dsa: 267, openpgp: 278 };
-const payloadDigestTags = { digest: 5092, algorithm: 5093 };
-
 /** The keys in an armored text, including subkeys. Unknown kinds are left out. */
 export function signingKeys(armored: string): readonly SigningKey[] {
   return packetsOf(dearmored(armored))
@@ -71,10 +62,7 @@ export async function rpmSignature(path: string, keys: readonly SigningKey[]): P
   const { payloadDigest } = parts;
   if (payloadDigest === undefined)
     return { verdict: 'unread', because: 'its signature does not cover its files' };
-  const digest = createHash(payloadDigest.hash);
-  for await (const chunk of createReadStream(path, { start: parts.payloadAt }))
-    digest.update(chunk as Buffer);
-  return digest.digest('hex') === payloadDigest.hex
+  return (await hasPayload(path, parts.payloadAt, payloadDigest))
     ? { verdict: 'right', keyId: known.keyId }
     : { verdict: 'wrong', because: 'its files do not match its signed header' };
 }
@@ -111,9 +99,8 @@ function keyOf(bytes: Buffer): SigningKey | [] {
   if (bytes.length < 6 || bytes[0] !== 4) return [];
   const body = bytes.subarray(6);
   const jwk = jwkOf(bytes[5] ?? 0, body);
-  return jwk === undefined
-    ? []
-    : { id: keyIdentity(bytes).id.toLowerCase(), key: createPublicKey({ key: jwk, format: 'jwk' }) };
+  const key = jwk && orElse(() => createPublicKey({ key: jwk, format: 'jwk' }), undefined);
+  return key === undefined ? [] : { id: keyIdentity(bytes).id.toLowerCase(), key };
 }
 
 function jwkOf(algorithm: number, body: Buffer) {
@@ -155,67 +142,4 @@ function signatureOf(bytes: Buffer): Signature | undefined {
     trailer: Buffer.concat([bytes.subarray(0, hashedEnd), Buffer.from([4, 0xff]), length]),
     numbers: numbersOf(bytes.subarray(end + 2)),
   };
-}
-
-interface Parts {
-  /** Signature packets for the header. */
-  readonly signatures: readonly Buffer[];
-  readonly header: Buffer;
-  readonly payloadDigest: { readonly hash: string; readonly hex: string } | undefined;
-  readonly payloadAt: number;
-}
-
-/** The parts of a package, or why the file is not one. */
-async function partsOf(path: string): Promise<Parts | string> {
-  const file = await open(path);
-  try {
-    const readAt = async (at: number, length: number): Promise<Buffer> => {
-      const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, at);
-      return buffer.subarray(0, bytesRead);
-    };
-    const headerAt = async (at: number): Promise<Buffer | undefined> => {
-      const start = await readAt(at, 16);
-      if (start.length < 16 || !start.subarray(0, 4).equals(headerMagic)) return undefined;
-      const length = 16 + 16 * start.readUInt32BE(8) + start.readUInt32BE(12);
-      if (length > maxHeaderBytes) return undefined;
-      const header = await readAt(at, length);
-      return header.length === length ? header : undefined;
-    };
-    const signed = await headerAt(leadBytes);
-    const at = signed === undefined ? 0 : leadBytes + Math.ceil(signed.length / 8) * 8;
-    const header = signed === undefined ? undefined : await headerAt(at);
-    if (signed === undefined || header === undefined) return 'it is not an RPM package';
-    const binary = [signatureTags.rsa, signatureTags.dsa].flatMap((tag) => entryOf(signed, tag) ?? []);
-    const texts = entryOf(signed, signatureTags.openpgp)?.toString('latin1').split('\0') ?? [];
-    const packets = [
-      ...binary,
-      ...texts.filter((text) => text !== '').map((text) => Buffer.from(text, 'base64')),
-    ];
-    const digest = entryOf(header, payloadDigestTags.digest)?.toString('latin1').split('\0')[0];
-    const hash = hashes[entryOf(header, payloadDigestTags.algorithm)?.readUInt32BE(0) ?? 0];
-    return {
-      signatures: packets.flatMap((bytes) =>
-        packetsOf(bytes).flatMap(({ tag, bytes: own }) => (tag === 2 ? own : [])),
-      ),
-      header,
-      payloadDigest: digest === undefined || hash === undefined ? undefined : { hash, hex: digest },
-      payloadAt: at + header.length,
-    };
-  } finally {
-    await file.close();
-  }
-}
-
-/** The bytes of an entry. Entries other than binary ones reach up to the end of the header. */
-function entryOf(header: Buffer, entryTag: number): Buffer | undefined {
-  const entries = header.readUInt32BE(8);
-  const store = 16 + 16 * entries;
-  for (let at = 16; at < store && at + 16 <= header.length; at += 16) {
-    if (header.readUInt32BE(at) !== entryTag) continue;
-    const isBinary = header.readUInt32BE(at + 4) === 7;
-    const start = store + header.readUInt32BE(at + 8);
-    const value = header.subarray(start, isBinary ? start + header.readUInt32BE(at + 12) : undefined);
-    return value.length < 4 ? undefined : value;
-  }
-  return undefined;
 }

@@ -65,14 +65,19 @@ export function tarPadding(sizeBytes: number): Buffer {
 
 export const tarEnd: Buffer = Buffer.alloc(2 * blockBytes);
 
+interface TarOptions {
+  /** Also refuses links, directories and a missing end-of-archive marker. */
+  readonly isStrict?: boolean;
+  readonly onSymlink?: (name: string, target: string) => void;
+}
+
 /**
  * The regular files in a tar, such as an image or a layer of one. Paths are not checked.
- * @param isStrict also refuses links, directories and a missing end-of-archive marker
  * @throws FleetError TAR_WRONG if the stream is not a tar, or ends too early
  */
 export async function* filesInTar(
   chunks: AsyncIterable<Uint8Array>,
-  isStrict = false,
+  { isStrict = false, onSymlink }: TarOptions = {},
 ): AsyncGenerator<FileInTar> {
   // In the bundle, a CommonJS package that is imported dynamically has only `default`.
   const entries = (await import('tar-stream')).default.extract({ allowUnknownFormat: true } as object);
@@ -86,20 +91,24 @@ export async function* filesInTar(
   const fail = (error: Error): never => {
     if (source.errored === error || error instanceof FleetError) throw error;
     const isShort = error.message === 'Unexpected end of data';
-    throw invalidTar(isShort ? truncated : 'it is not a tar, or it is damaged');
+    throw new TarError(isShort ? truncated : damaged);
   };
   try {
     source.pipe(entries as unknown as NodeJS.WritableStream);
     for await (const entry of entries) {
-      const { name, size, mode, type, byteOffset } = entry.header as typeof entry.header & {
+      const { name, size, mode, type, linkname, byteOffset } = entry.header as typeof entry.header & {
         byteOffset: number;
       };
+      // tar-stream would wait for ever for the content of a file with an invalid size, and for that of a directory.
+      if (!Number.isSafeInteger(size)) throw new TarError(damaged);
+      if (type === 'directory' && size > 0) entry.push(null);
+      if (type === 'symlink') onSymlink?.(name, linkname ?? '');
       filesEnd = byteOffset + size + tarPadding(size).length;
       const bytes = entry[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
       // Without `return`, which would destroy the whole archive if the caller reads only a part of this file.
       const content = { [Symbol.asyncIterator]: () => ({ next: () => bytes.next().catch(fail) }) };
       if (type === 'file') yield { name: name.replace(/^\.\//, ''), sizeBytes: size, mode, content };
-      else if (isStrict) throw invalidTar(`${JSON.stringify(name)} in it is not a plain file`);
+      else if (isStrict) throw new TarError(`${JSON.stringify(name)} in it is not a plain file`);
       for await (const _unread of content);
     }
   } catch (error) {
@@ -107,26 +116,33 @@ export async function* filesInTar(
   } finally {
     source.destroy();
   }
-  if (isStrict && readBytes <= filesEnd) throw invalidTar(truncated);
+  if (isStrict && readBytes <= filesEnd) throw new TarError(truncated);
 }
 
 /** The text of one file in a tar; `undefined` if it is not there. Reads no further than that file. */
 export async function textInTar(path: string, fileName: string): Promise<string | undefined> {
-  for await (const { name, content } of filesInTar(createReadStream(path)))
-    if (name === fileName) return textOf(content);
-  return undefined;
+  try {
+    for await (const { name, content } of filesInTar(createReadStream(path)))
+      if (name === fileName) return (await buffer(content)).toString('utf8');
+    return undefined;
+  } catch (error) {
+    throw error instanceof TarError ? new TarError(error.reason, path) : error;
+  }
 }
 
-export async function textOf(content: AsyncIterable<Buffer>): Promise<string> {
-  return (await buffer(content)).toString('utf8');
-}
-
+const damaged = 'it is not a tar, or it is damaged';
 const truncated = 'it ends too early; a part is missing or truncated';
 
-export function invalidTar(reason: string): FleetError {
-  return new FleetError({
-    code: 'TAR_WRONG',
-    message: `the archive cannot be unpacked: ${reason}`,
-    fix: 'Copy the archive from fleet airgap pack again, with all its parts.',
-  });
+export class TarError extends FleetError {
+  constructor(
+    readonly reason: string,
+    path?: string,
+  ) {
+    super({
+      code: 'TAR_WRONG',
+      message: `${path ?? 'the archive'} cannot be unpacked: ${reason}`,
+      where: path === undefined ? undefined : { file: path },
+      fix: 'Copy the archive from fleet airgap pack again, with all its parts.',
+    });
+  }
 }

@@ -24,6 +24,8 @@ import {
 } from '../k3s/manifests/facts/local-manifests.ts';
 import type { Decrypt } from '../k3s/operation/loaded-cluster.ts';
 import { readCustomCas } from '../k3s/rotation/facts/custom-cas.ts';
+import { parseVersion } from '../k3s/rules/version.ts';
+import { airgapErrors } from './airgap-files.ts';
 
 /** A file or directory on the control node that a variable names. */
 interface LocalFile {
@@ -31,6 +33,8 @@ interface LocalFile {
   readonly named: string;
   /** The paths that a run tries, in order. */
   readonly candidates: readonly string[];
+  /** Another value on which `check` depends. */
+  readonly variant?: string;
   /** Reads it as a run does. @throws FleetError */
   readonly check: () => Promise<readonly FleetError[]>;
   /** The fix for a file that is usually not committed. If set, a missing file is only a warning. */
@@ -58,7 +62,7 @@ export async function checkLocalFiles(
         ...(host === servers[0] ? filesOfCharts(host, view) : []),
       ];
       for (const file of files) {
-        const key = JSON.stringify([file.variable, file.candidates]);
+        const key = JSON.stringify([file.variable, file.candidates, file.variant]);
         if (checked.has(key)) continue;
         checked.add(key);
         const where = host.vars.where(file.variable);
@@ -118,12 +122,17 @@ function filesOfNode(host: Host, isConfined: boolean): readonly LocalFile[] {
     });
   }
   const airgap = textOf(host, 'airgap_dir');
+  const release = parseVersion(textOf(host, 'k3s_version') ?? '')?.text;
   if (airgap !== undefined)
     files.push({
       variable: 'airgap_dir',
+      variant: release,
       named: airgap,
       candidates: [resolve(airgap)],
-      check: async () => (await airgapManifests(airgap).read()).flatMap(manifestErrors),
+      check: async () => [
+        ...(await airgapManifests(airgap).read()).flatMap(manifestErrors),
+        ...(await airgapErrors(airgap, release, isConfined)),
+      ],
       ifAbsent: 'Correct the path, or download the bundle before a run: fleet airgap pull',
     });
   // With --no-programs, as in a pull request check, SSH keys are not available.

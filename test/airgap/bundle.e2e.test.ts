@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { packedChart } from '../fleet/image-archives.ts';
 import { defaultK3sVersion, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
 import { makeCertificate, type ReleaseServer, startReleaseServer } from '../fleet/release-server.ts';
 import { endedAs } from '../up/fleet-cli.ts';
@@ -12,7 +12,7 @@ import { type FaultFront, startFaultFront } from './fault-front.ts';
 
 /** From `fleet airgap pull` to what stands on servers: charts, manifests, and nodes that hand images on to each other. */
 
-const chart = gzipSync('a chart');
+const chart = packedChart('shop', '1.4.0');
 const manifest = `apiVersion: v1
 kind: ConfigMap
 metadata: {name: from-the-bundle, namespace: default}

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, inject, it } from 'v
 import { stringify } from 'yaml';
 import type { AirgapBundle } from '../../src/k3s/facts/airgap-bundle.ts';
 import { type CommandResult, runCommand } from '../fleet/docker.ts';
+import { imageArchive, tarOfAll } from '../fleet/image-archives.ts';
 import {
   type Certificate,
   makeCertificate,
@@ -15,7 +16,7 @@ import {
 } from '../fleet/release-server.ts';
 import { type FaultFront, startFaultFront } from './fault-front.ts';
 import { type FreshBundle, freshBundle } from './fresh-bundle.ts';
-import { type Registry, skopeo, startRegistry, tarOf, tarOfAll, writeImage } from './registry.ts';
+import { type Registry, skopeo, startRegistry, writeImage } from './registry.ts';
 import { releasesIn, sha256 } from './releases-folder.ts';
 
 /** `fleet airgap pull -i` fetches all that the clusters of an inventory need, from servers on this machine. */
@@ -96,9 +97,9 @@ beforeAll(async () => {
 
   const artifacts = releasesIn(join(place, 'releases'), [release, next]);
   // Larger than a layer that is not worth reading.
-  const layer = tarOfAll({ 'usr/bin/helm': helm, 'usr/share/filling': Buffer.alloc(1_500_000, 'x') });
+  const inLayer = { 'usr/bin/helm': helm, 'usr/share/filling': Buffer.alloc(1_500_000, 'x') };
   for (const arch of ['amd64', 'arm64']) {
-    const images = gzipSync(tarOf('abc/layer.tar', layer));
+    const images = gzipSync(imageArchive({ name: 'docker.io/rancher/klipper-helm:1', arch, files: inLayer }));
     const folder = join(place, 'releases', release);
     writeFileSync(join(folder, `k3s-airgap-images-${arch}.tar.gz`), images);
     const binary = arch === 'amd64' ? 'k3s' : 'k3s-arm64';

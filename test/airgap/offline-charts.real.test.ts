@@ -5,13 +5,14 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { imagesInArchive } from '../../src/k3s/airgap/facts/archived-images.ts';
+import { archiveContent, namesOf } from '../../src/k3s/airgap/facts/archived-images.ts';
+import { tarOfAll } from '../fleet/image-archives.ts';
 import { type K3sArtifacts, k3sArtifacts, realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { makeCertificate, startReleaseServer } from '../fleet/release-server.ts';
 import { endedAs, ofKind } from '../up/fleet-cli.ts';
 import { type Lab, on, startLab } from '../up/lab.ts';
 import { startFaultFront } from './fault-front.ts';
-import { skopeo, startRegistry, tarOfAll } from './registry.ts';
+import { skopeo, startRegistry } from './registry.ts';
 
 /**
  * From an inventory to running pods without a registry: one command makes the folder, another one installs the cluster from it. This needs
@@ -60,7 +61,9 @@ describe.skipIf(realReleases() === undefined)('a cluster without a registry', ()
       folder,
       readdirSync(folder).find((name) => name.startsWith('k3s-airgap-images-')) ?? '',
     );
-    const box = (await imagesInArchive(archive)).find((name) => /busybox:[^@]+$/.test(name));
+    const box = [...namesOf((await archiveContent(archive)).images)].find((name) =>
+      /busybox:[^@]+$/.test(name),
+    );
     await skopeo(certificate, 'copy', `docker-archive:${archive}:${box}`, `docker://${image}`);
     const chart = gzipSync(
       tarOfAll({

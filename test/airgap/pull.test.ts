@@ -25,12 +25,14 @@ import type { WebOptions } from '../../src/engine/http/web-retry.ts';
 import { airgapBundleJsonSchema } from '../../src/k3s/facts/airgap-bundle.ts';
 import { parseChannels } from '../../src/k3s/rules/channels.ts';
 import { mustParseVersion } from '../../src/k3s/rules/version.ts';
+import { imageArchive } from '../fleet/image-archives.ts';
 import { type ReleaseServer, startReleaseServer } from '../fleet/release-server.ts';
 import { freshBundle } from './fresh-bundle.ts';
 import { releasesIn, sha256 } from './releases-folder.ts';
 
 const old = 'v1.33.4+k3s1';
 const next = 'v1.34.1+k3s1';
+const ownImages = imageArchive({ name: 'example.org/own:1' });
 const images = 'k3s-airgap-images-amd64.tar.zst';
 
 /** Not every test leaves these as they are. */
@@ -147,7 +149,7 @@ describe('pull', () => {
     writeFileSync(part, released(old, images).subarray(0, 250_000));
     const before = bytesSent(images);
     await pull();
-    expect(bytesSent(images) - before).toBe(50_000);
+    expect(bytesSent(images) - before).toBe(released(old, images).length - 250_000);
     expect(existsSync(part)).toBe(false);
   });
 
@@ -248,7 +250,7 @@ describe('verify', () => {
     ['tampered with', (at) => writeFileSync(join(at, old, images), Buffer.alloc(300_000)), images, 'damaged'],
     ['cut short', (at) => writeFileSync(join(at, old, images), 'x'), images, 'damaged'],
     ['missing', (at) => rmSync(join(at, old, images)), images, 'missing'],
-    ['slipped in', (at) => writeFileSync(join(at, old, 'evil.tar'), 'x'), 'evil.tar', 'unlisted'],
+    ['slipped in', (at) => writeFileSync(join(at, old, 'evil.tar'), ownImages), 'evil.tar', 'unlisted'],
   ])('says what is %s', async (_what, spoil, name, state) => {
     await pull();
     spoil(folder);
@@ -261,7 +263,7 @@ describe('verify', () => {
 
   it('accepts additional images of the user', async () => {
     await pull();
-    writeFileSync(join(folder, 'own.tar'), 'x');
+    writeFileSync(join(folder, 'own.tar'), ownImages);
     expect(await verifyFolder(folder)).toMatchObject({ isRight: true });
   });
 

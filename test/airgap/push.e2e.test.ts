@@ -1,8 +1,9 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { appendFile, copyFile, cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { appendFile, copyFile, cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StampedEvent } from '../../src/engine/event.ts';
+import { imageArchive, k3sImages, lfsPointer, packedBy } from '../fleet/image-archives.ts';
 import { airgapFolder, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
 import { type ReleaseServer, startReleaseServer } from '../fleet/release-server.ts';
 import { type Ended, endedAs, ofKind } from '../up/fleet-cli.ts';
@@ -31,7 +32,7 @@ describe('a Debian server, a Rocky and an openSUSE agent, and a folder', () => {
   let folder: string;
   /** Where the policy's packages are that the Rocky node, which enforces SELinux as far as anybody can see, needs. */
   let packages: string;
-  const own = randomBytes(ownBytes);
+  const own = imageArchive({ name: 'example.org/own:1', content: randomBytes(ownBytes) });
 
   beforeAll(async () => {
     const artifacts = await k3sArtifacts([old, next]);
@@ -226,6 +227,22 @@ done; echo $made`,
     expect(await serviceStarts(lab, agent)).toEqual(before);
   });
 
+  test('a Git LFS pointer or a missing archive does not cost the nodes their images', async () => {
+    const state = (): Promise<string> => on(lab, 'agent-1', `cd ${images} && sha256sum *`);
+    const before = await state();
+    const archive = (at: string, ending: string): string =>
+      path.join(at, `k3s-airgap-images-amd64.tar.${ending}`);
+    const airgap_dir = await spoilt(async (at) => {
+      await rm(path.join(at, 'sha256sum-amd64.txt'));
+      await writeFile(archive(at, 'zst'), lfsPointer);
+    });
+    await isRefused({ airgap_dir }, /k3s-airgap-images-amd64\.tar\.zst: it is a Git LFS pointer/);
+    for (const name of await readdir(airgap_dir))
+      if (name.startsWith('k3s-airgap-images-')) await rm(path.join(airgap_dir, name));
+    await isRefused({ airgap_dir }, /amd64\.tar\.zst, their only source on the node, would be deleted/);
+    expect(await state()).toBe(before);
+  });
+
   describe('with a bundle of two releases that was pulled', () => {
     let bundle: string;
     let up: Ended;
@@ -313,10 +330,7 @@ exit 1
       const broken = await spoilt(async (at) => {
         await rm(path.join(at, 'sha256sum-amd64.txt'));
         await writeFile(path.join(at, 'k3s'), program);
-        await writeFile(
-          path.join(at, 'k3s-airgap-images-amd64.tar.zst'),
-          'of the release that does not start',
-        );
+        await writeFile(path.join(at, 'k3s-airgap-images-amd64.tar.zst'), packedBy('zstd', k3sImages(bad)));
       });
       await write({ airgap_dir: broken, k3s_version: bad });
       const failed = await lab.cli.up({ expect: 1 });

@@ -5,9 +5,9 @@ import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { tarEnd, tarHeader, tarPadding } from '../../src/core/tar.ts';
 import { untilEnded, untilSaid } from '../fleet/awaited.ts';
 import { runCommand } from '../fleet/docker.ts';
+import { tarOfAll } from '../fleet/image-archives.ts';
 import { provideProgram } from '../fleet/machine.ts';
 import type { Certificate } from '../fleet/release-server.ts';
 
@@ -138,19 +138,6 @@ interface Descriptor {
 /** An archive of one file. */
 export function tarOf(name: string, content: Buffer): Buffer {
   return tarOfAll({ [name]: content });
-}
-
-/** An archive of programs and other files. */
-export function tarOfAll(files: Readonly<Record<string, Buffer | string>>): Buffer {
-  const entries = Object.entries(files).flatMap(([name, content]) => {
-    const bytes = Buffer.from(content);
-    return [
-      tarHeader({ name, sizeBytes: bytes.length }, 0o755, new Date(0)),
-      bytes,
-      tarPadding(bytes.length),
-    ];
-  });
-  return Buffer.concat([...entries, tarEnd]);
 }
 
 /** Writes OCI's layout around what is made of blobs, with its manifest or index under a tag. */

@@ -1,6 +1,8 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { k3sImages, packedBy } from '../fleet/image-archives.ts';
 import type { K3sArtifacts } from '../fleet/k3s-artifacts.ts';
 
 /** The start of an ELF header for a processor: the part that fleet reads. */
@@ -8,6 +10,7 @@ export function program(machine: number, text: string, size = 2000): Buffer {
   // As the linker ends what -X gives it: a digit by chance would be one more of the version.
   const ended = `${text}\0`;
   const bytes = randomBytes(Math.max(size, 64 + ended.length));
+  bytes.fill(0, 0, 64);
   Buffer.from('\x7fELF\x02\x01\x01', 'latin1').copy(bytes);
   bytes.writeUInt16LE(machine, 18);
   bytes.write(ended, 64, 'latin1');
@@ -27,10 +30,11 @@ export function releasesIn(folder: string, versions: readonly string[], imageByt
     const place = join(folder, version);
     mkdirSync(place, { recursive: true });
     for (const arch of ['amd64', 'arm64', 'arm'] as const) {
+      const images = k3sImages(version, arch, randomBytes(imageBytes));
       const files = {
         [{ amd64: 'k3s', arm64: 'k3s-arm64', arm: 'k3s-armhf' }[arch]]: program(machines[arch], version),
-        [`k3s-airgap-images-${arch}.tar.zst`]: randomBytes(imageBytes),
-        [`k3s-airgap-images-${arch}.tar.gz`]: randomBytes(imageBytes),
+        [`k3s-airgap-images-${arch}.tar.zst`]: packedBy('zstd', images),
+        [`k3s-airgap-images-${arch}.tar.gz`]: gzipSync(images),
       };
       for (const [name, bytes] of Object.entries(files)) writeFileSync(join(place, name), bytes);
       const sums = Object.entries(files).map(([name, bytes]) => `${sha256(bytes)}  ${name}\n`);

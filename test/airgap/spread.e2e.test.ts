@@ -2,6 +2,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { cp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { imageArchive } from '../fleet/image-archives.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
 import { endedAs } from '../up/fleet-cli.ts';
 import { doorOn, type Lab, on, remains, startLab, waitAtDoor } from '../up/lab.ts';
@@ -13,7 +14,7 @@ const ownBytes = 64 * 1024 * 1024;
 
 describe('four nodes', () => {
   let lab: Lab;
-  const own = randomBytes(ownBytes);
+  const own = imageArchive({ name: 'example.org/own:1', content: randomBytes(ownBytes) });
 
   beforeAll(async () => {
     lab = await startLab({ servers: 1, agents: 3 });
@@ -118,7 +119,7 @@ describe('four nodes', () => {
     const up = await lab.cli.up();
     expect(endedAs(up.events, 'failed')).toEqual([]);
     for (const node of lab.nodes.nodes)
-      expect(await on(lab, node, `stat -c %s ${images}/own.tar`)).toBe(String(ownBytes));
+      expect(await on(lab, node, `stat -c %s ${images}/own.tar`)).toBe(String(own.length));
     expect(await servers()).toBe('');
   });
 });

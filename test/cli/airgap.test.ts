@@ -56,8 +56,8 @@ describe('fleet airgap verify', () => {
     const folder = emptyFolder();
     const key = join(emptyFolder(), 'bundle.pub');
     writeFileSync(key, generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }));
-    writeFileSync(join(folder, 'k3s'), 'k3s');
-    const sum = createHash('sha256').update('k3s').digest('hex');
+    writeFileSync(join(folder, 'k3s'), '#!/bin/sh\n');
+    const sum = createHash('sha256').update('#!/bin/sh\n').digest('hex');
     writeFileSync(join(folder, 'sha256sum-amd64.txt'), `${sum}  k3s\n`);
     const { code, err } = fleet(['airgap', 'verify', folder, '--verify-key', key]);
     expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('not signed by that key') });

@@ -12,8 +12,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { filesInTar, tarEnd, tarHeader, tarPadding, textInTar, textOf } from '../../src/core/tar.ts';
+import { filesInTar, tarEnd, tarHeader, tarPadding, textInTar } from '../../src/core/tar.ts';
 import { objectsArchive } from '../../src/k3s/charts/chart-archive.ts';
 
 const long = `${'folder/'.repeat(20)}${'x'.repeat(120)}.txt`;
@@ -41,7 +42,7 @@ describe('a tar of another program', () => {
     for await (const { name, sizeBytes, content } of filesInTar(createReadStream(path))) {
       found.set(name, sizeBytes);
       // The others are skipped.
-      if (name === 'usr/bin/helm') expect(await textOf(content)).toBe('program');
+      if (name === 'usr/bin/helm') expect(await text(content)).toBe('program');
     }
     expect(found.get('large')).toBe(300_001);
     expect(found.get('usr/bin/helm')).toBe(7);
@@ -77,7 +78,7 @@ function tarOf(...names: readonly string[]): Buffer {
 
 async function namesIn(chunks: AsyncIterable<Uint8Array>, isStrict?: boolean): Promise<readonly string[]> {
   const names: string[] = [];
-  for await (const { name } of filesInTar(chunks, isStrict)) names.push(name);
+  for await (const { name } of filesInTar(chunks, { isStrict })) names.push(name);
   return names;
 }
 

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { unpacked } from '../../src/core/unpacked.ts';
 
 const content = Buffer.from('<package>é</package>\n'.repeat(100_000));
@@ -50,4 +50,35 @@ it('names the program that is missing', async () => {
   const packed = packedBy('xz');
   vi.stubEnv('PATH', '/nowhere');
   await expect(all(packed)).rejects.toThrow('install xz');
+});
+
+describe('without the zstd program', () => {
+  const zstd = (input: Buffer, ...options: readonly string[]): Buffer =>
+    spawnSync('zstd', ['-c', ...options], { input }).stdout;
+
+  it('frames of all lengths match their checksums, also after a skippable frame', async () => {
+    const parts = [0, 1, 7, 13, 31, 32, 63, 300_001].map((length) => content.subarray(0, length));
+    const skippable = Buffer.from('502a4d1802000000abcd', 'hex');
+    const packed = Buffer.concat([skippable, ...parts.map((part) => zstd(part))]);
+    vi.stubEnv('PATH', '/nowhere');
+    expect((await all(packed)).equals(Buffer.concat(parts))).toBe(true);
+  });
+
+  it('a changed byte that still decodes is refused', async () => {
+    const packed = zstd(Buffer.from('too short to compress'));
+    packed.write('T', packed.indexOf('too'));
+    vi.stubEnv('PATH', '/nowhere');
+    await expect(all(packed)).rejects.toThrow('its zstd data is damaged');
+  });
+
+  it('a small file does not unpack into the memory at once', async () => {
+    const packed = zstd(Buffer.alloc(64 * 1024 * 1024), '-1');
+    vi.stubEnv('PATH', '/nowhere');
+    const before = process.memoryUsage().arrayBuffers;
+    for await (const _first of unpacked(packed)) {
+      expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(16 * 1024 * 1024);
+      break;
+    }
+    expect.assertions(1);
+  });
 });

@@ -5,9 +5,11 @@
  */
 import { createHash } from 'node:crypto';
 import { type Dirent, existsSync, readdirSync } from 'node:fs';
-import { link, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { fleetTestDirectory, repositoryRoot, runCommand } from './docker.ts';
+import { k3sImages, packedBy } from './image-archives.ts';
 import { exclusively, provideProgram } from './machine.ts';
 
 /** The folder of real releases that tests install in place of the stand-in; `undefined` without one. */
@@ -148,7 +150,7 @@ function versionsAmong(entries: readonly Dirent[]): string[] {
 async function build(versions: readonly string[]): Promise<void> {
   const sources = path.join(fleetTestDirectory, 'k3s');
   const stamp = path.join(builtDirectory, '.sources');
-  const hash = await hashOfTree(sources);
+  const hash = `${await hashOfTree(sources)} ${digestOf(k3sImages('').toString('latin1'))}`;
   const uptodate = async (): Promise<boolean> => {
     const present = await versionsIn(builtDirectory);
     const built = await readFile(stamp, 'utf8').catch(() => '');
@@ -170,9 +172,33 @@ async function build(versions: readonly string[]): Promise<void> {
       ...all,
     ]);
     if (code !== 0) throw new Error(`the k3s stand-in could not be built:\n${stdout}${stderr}`);
+    for (const version of all) await addImages(version);
     await writeFile(stamp, hash);
     process.stderr.write(`k3s: built after ${((performance.now() - begun) / 1000).toFixed(1)} s\n`);
   });
+}
+
+/** Gives a release of the stand-in archives that k3s could import, and their checksums. */
+async function addImages(version: string): Promise<void> {
+  const pathOf = (name: string): string => path.join(builtDirectory, version, name);
+  // Other tests may be reading the release, or a link to one of its files.
+  const put = async (name: string, bytes: Buffer): Promise<void> => {
+    if ((await readFile(pathOf(name)).catch(() => undefined))?.equals(bytes)) return;
+    await writeFile(pathOf(`.${name}`), bytes);
+    await rename(pathOf(`.${name}`), pathOf(name));
+  };
+  for (const [arch, binary] of Object.entries({ amd64: 'k3s', arm64: 'k3s-arm64', arm: 'k3s-armhf' })) {
+    const tar = k3sImages(version, arch);
+    const archives = {
+      [`k3s-airgap-images-${arch}.tar.gz`]: gzipSync(tar),
+      [`k3s-airgap-images-${arch}.tar.zst`]: packedBy('zstd', tar, `--stream-size=${tar.length}`),
+    };
+    for (const [name, bytes] of Object.entries(archives)) await put(name, bytes);
+    const sums = Object.entries({ [binary]: await readFile(pathOf(binary)), ...archives }).map(
+      ([name, bytes]) => `${createHash('sha256').update(bytes).digest('hex')}  ${name}\n`,
+    );
+    await put(`sha256sum-${arch}.txt`, Buffer.from(sums.join('')));
+  }
 }
 
 async function hashOfTree(directory: string): Promise<string> {

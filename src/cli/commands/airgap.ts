@@ -119,7 +119,9 @@ async function verify({
   console.note(
     areFilesRight
       ? `The files of ${path} are intact, but the file list is not signed by that key. Every pull removes the signature, so pass --sign-key to the last one.`
-      : `${path} failed verification. To repair it, repeat the same fleet airgap pull: it downloads only missing or damaged files.`,
+      : verdict.kind === 'made by hand'
+        ? `${path} failed verification. Replace the damaged files, or move them out of the directory.`
+        : `${path} failed verification. To repair it, repeat the same fleet airgap pull: it downloads only missing or damaged files.`,
   );
   return exit.failed;
 }

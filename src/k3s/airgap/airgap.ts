@@ -1,11 +1,14 @@
 import { basename } from 'node:path';
+import { fileDigests } from '../../ansible/facts/file-digests.ts';
 import { hostFacts } from '../../ansible/facts/host.ts';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { quote } from '../../core/shell.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
-import { defineStep, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { impactCheck } from '../../engine/impact.ts';
+import { defineStep, type Notice, refuse, unchanged } from '../../engine/step.ts';
 import { baseName, ignoredImagesIn, manifestsIn } from '../facts/airgap-folder.ts';
 import { installedBinary } from '../facts/binary.ts';
+import { archivesSinceBackup } from '../facts/images.ts';
 import { freeSpace } from '../facts/preflight.ts';
 import { playbookServices } from '../facts/techno-tim-services.ts';
 import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
@@ -14,7 +17,10 @@ import { whyNotManifests } from '../manifests/manifests.ts';
 import { k3sNode } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { archOf } from '../rules/version.ts';
+import { archiveWarnings, nodeArchives, whyNotArchives } from './archive-checks.ts';
+import { chartsFolderOf } from './charts.ts';
 import { airgapGaps, needsOfCluster, withoutServed } from './cluster-needs.ts';
+import { importedFormats } from './folder-problems.ts';
 import { airgapProblems, airgapQueries, imagesFolderOf } from './needs.ts';
 
 const args = argumentsOf([], {
@@ -33,6 +39,8 @@ export const k3sAirgapStep = defineStep({
     const node = k3sNode(host);
     return {
       ...airgapQueries(node),
+      sinceBackup: ask(archivesSinceBackup(imagesFolderOf(node))),
+      charts: ask(fileDigests(chartsFolderOf(host))),
       freeForImages: ask(freeSpace(imagesFolderOf(node))),
       freeForBinary: ask(freeSpace('/usr/local/bin')),
       selinux: ask(selinuxPolicy),
@@ -63,7 +71,7 @@ export const k3sAirgapStep = defineStep({
     const ignored = ignoredImagesIn(observed.folder, arch, observed.wanted.text);
     if (ignored.length > 0) {
       return refuse(
-        `k3s cannot import ${ignored.map(({ name }) => name).join(', ')} of airgap_dir: it reads .tar, and .tar compressed by zstd, gzip, bzip2 or lz4`,
+        `k3s cannot import ${ignored.map(({ name }) => name).join(', ')} of airgap_dir: ${importedFormats}`,
         ignored.every(({ name }) => name.endsWith('xz'))
           ? `Unpack on this machine: xz -d ${ignored.map(({ path }) => quote(path)).join(' ')}`
           : 'Unpack the archives on this machine to .tar files.',
@@ -72,6 +80,8 @@ export const k3sAirgapStep = defineStep({
     const problems = airgapProblems({
       folder: observed.folder,
       inspection: observed.inspection,
+      contents: observed.contents,
+      charts: observed.charts,
       release: observed.wanted,
       arch,
       installed: observed.installed.version,
@@ -89,14 +99,19 @@ export const k3sAirgapStep = defineStep({
         node.settings.registriesConfigYaml !== undefined ||
         k3sSetting(node, 'system-default-registry') !== undefined,
     });
+    const archives = nodeArchives(observed, node, arch);
+    // Before the images that charts need, which a damaged archive would explain.
+    const unusable = problems.length === 0 ? whyNotArchives(archives) : undefined;
+    if (unusable !== undefined) return unusable;
     const runs = [...observed.servers.values()].some((binary) => binary?.version !== undefined);
-    const { lacks, possiblyMissing, unread } = airgapGaps(
+    const { lacks, possiblyMissing, pulled, unread } = airgapGaps(
       withoutServed(
         observed.needs,
         [...observed.served.values()].flatMap((names) => names ?? []),
       ),
       {
         files: observed.folder,
+        contents: observed.contents,
         arch,
         release: observed.wanted.text,
         registries: node.settings.registriesConfigYaml,
@@ -114,12 +129,24 @@ export const k3sAirgapStep = defineStep({
       );
     }
     const because = `airgap_dir contains everything that ${host.name} needs${unread === undefined ? '' : `, but ${unread}`}`;
-    // The warning is the same for all nodes, so only the first server reports it.
-    if (possiblyMissing.length === 0 || host.name !== node.servers[0]) return unchanged(because);
-    return unchangedBut(because, {
+    const missing: Notice = {
       code: 'AIRGAP_IMAGES',
       message: `airgap_dir ${airgapDir} may lack images: ${possiblyMissing.join('; ')}`,
       fix: `If nodes cannot get them elsewhere, fetch them on a machine with internet access and Helm: ${pull}`,
-    });
+    };
+    const alwaysPulled: Notice = {
+      code: 'AIRGAP_PULL_POLICY',
+      message: `the kubelet asks the registry for images that airgap_dir ${airgapDir} has: ${pulled.join('; ')}`,
+      fix: 'Set imagePullPolicy: IfNotPresent. Otherwise these pods do not start without the registry.',
+    };
+    // These two are the same for all nodes, so only the first server reports them.
+    const isFirst = host.name === node.servers[0];
+    const [warning, ...warnings] = [
+      ...(isFirst && possiblyMissing.length > 0 ? [missing] : []),
+      ...(isFirst && pulled.length > 0 ? [alwaysPulled] : []),
+      ...archiveWarnings(archives, observed.sinceBackup.get(observed.installed.version?.text ?? '') ?? []),
+    ];
+    if (warning === undefined) return unchanged(because);
+    return { ...unchanged(because), warning, impact: [impactCheck({}, () => ({ warnings }))] };
   },
 });

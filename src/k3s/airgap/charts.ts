@@ -23,7 +23,7 @@ export const k3sChartsStep = nodeStep({
     return {
       folder: askAirgapFolder(node),
       inspection: askControl(airgapDir === undefined ? nothingInspected : airgapInspection(airgapDir)),
-      there: ask(fileDigests(placeOf(host))),
+      there: ask(fileDigests(chartsFolderOf(host))),
     };
   },
   plan(observed, node, host) {
@@ -32,7 +32,7 @@ export const k3sChartsStep = nodeStep({
     const names = charts.map(baseName);
     const wrong = charts.filter((file) => observed.there.get(baseName(file)) !== file.sha256);
     if (wrong.length === 0) return unchanged(`${names.join(', ')} are in place`);
-    const place = placeOf(host);
+    const place = chartsFolderOf(host);
     return change(
       `${wrong.map(baseName).join(', ')} missing or changed`,
       [makeFolder(place), ...wrong.map((file) => uploadAction(file, place, node, host))],
@@ -45,6 +45,6 @@ export const k3sChartsStep = nodeStep({
   },
 });
 
-function placeOf(host: HostView): string {
+export function chartsFolderOf(host: HostView): string {
   return `${k3sNode(host).settings.k3sServerLocation}/server/static/charts`;
 }

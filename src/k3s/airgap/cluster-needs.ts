@@ -1,4 +1,3 @@
-import { asDict, type Dict } from '../../core/dict.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
 import { type AirgapFile, airgapFolder, imagesIn } from '../facts/airgap-folder.ts';
@@ -8,21 +7,16 @@ import { isAlreadyProvided } from '../facts/techno-tim-services.ts';
 import { airgapManifests, localManifests } from '../manifests/facts/local-manifests.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { configOf } from '../rules/config-text.ts';
-import { type ImageName, parseImageName } from '../rules/image-name.ts';
+import { parseImageName } from '../rules/image-name.ts';
 import type { K3sArch } from '../rules/version.ts';
-import { k3sArchitectures } from '../rules/version.ts';
 import { type ClusterNeeds, chartLabel, clusterNeeds, type DesiredImage } from './desired-images.ts';
-import { imagesInArchive, isAmong } from './facts/archived-images.ts';
+import { type ArchiveContents, isAmong, namesOf } from './facts/archived-images.ts';
 import { localHelm, localK3sArch } from './facts/local-helm.ts';
-
-/** The dependencies of a cluster's charts and manifests, and the images in airgap_dir. */
-export interface FolderNeeds extends ClusterNeeds {
-  /** The images in each archive, by file name. Unreadable archives are omitted. */
-  readonly archives: ReadonlyMap<string, ReadonlySet<string>>;
-}
+import { isConfigured } from './registries.ts';
+import { runsOn } from './rules/image-platforms.ts';
 
 /** Reads the charts and manifests of the first server; all servers have the same ones. */
-export function needsOfCluster(node: K3sNodeView, host: HostView): ControlFact<FolderNeeds> {
+export function needsOfCluster(node: K3sNodeView, host: HostView): ControlFact<ClusterNeeds> {
   const [name = host.name] = node.servers;
   const { airgapDir } = node.settings;
   return {
@@ -38,10 +32,10 @@ export function needsOfCluster(node: K3sNodeView, host: HostView): ControlFact<F
         ...(await airgapManifests(airgapDir).read()),
       ];
       if (airgapDir === undefined || charts.length + manifests.length === 0)
-        return { images: [], missingCharts: [], unknown: [], online: [], archives: new Map() };
+        return { images: [], missingCharts: [], unknown: [], online: [] };
       const files = await airgapFolder(airgapDir).read();
       const release = (await desiredRelease(k3sVersion, channelsUrl, airgapDir).read()).text;
-      const needs = await clusterNeeds({
+      return clusterNeeds({
         charts,
         manifests,
         files,
@@ -49,14 +43,12 @@ export function needsOfCluster(node: K3sNodeView, host: HostView): ControlFact<F
         host: server,
         helm: async () => localHelm(helmArchive(files, await airgapInspection(airgapDir).read(), release)),
       });
-      const isAsked = needs.images.length + needs.unknown.length > 0;
-      return { ...needs, archives: isAsked ? await archivedImages(files, release) : new Map() };
     },
   };
 }
 
 /** Drops charts whose services techno-tim's playbook has already installed. @param served see `playbookServices` */
-export function withoutServed(needs: FolderNeeds, served: readonly string[]): FolderNeeds {
+export function withoutServed(needs: ClusterNeeds, served: readonly string[]): ClusterNeeds {
   const words = served.map(chartLabel);
   return {
     ...needs,
@@ -82,22 +74,9 @@ function helmArchive(
   })?.path;
 }
 
-async function archivedImages(
-  files: readonly AirgapFile[],
-  release: string,
-): Promise<ReadonlyMap<string, ReadonlySet<string>>> {
-  const archives = k3sArchitectures.flatMap((arch) => imagesIn(files, arch, release));
-  const found = await Promise.all(
-    [...new Map(archives.map((file) => [file.name, file])).values()].map(async ({ name, path }) => {
-      const images = await imagesInArchive(path).catch(() => undefined);
-      return images === undefined ? [] : [[name, new Set(images)] as const];
-    }),
-  );
-  return new Map(found.flat());
-}
-
 interface NodeImages {
   readonly files: readonly AirgapFile[];
+  readonly contents: ArchiveContents;
   readonly arch: K3sArch;
   readonly release: string;
   /** The text of registries.yaml. */
@@ -109,6 +88,8 @@ interface AirgapGaps {
   readonly lacks: readonly string[];
   /** Possibly missing, or possibly not needed. */
   readonly possiblyMissing: readonly string[];
+  /** In airgap_dir, but pulled at every start of a container. */
+  readonly pulled: readonly string[];
   /** Images that could not be checked. */
   readonly unread: string | undefined;
 }
@@ -118,20 +99,22 @@ interface AirgapGaps {
  * @param node.runs whether the cluster is already running; if so, unknown images cause no warning
  */
 export function airgapGaps(
-  needs: FolderNeeds,
+  needs: ClusterNeeds,
   node: NodeImages & { readonly runs: boolean; readonly isServer: boolean },
 ): AirgapGaps {
   const compared = missingImages(needs, node);
   // An image that airgap_dir has only for another architecture is not published for this one: its pods run on other nodes.
-  const isElsewhere = ({ name }: DesiredImage): boolean =>
-    [...needs.archives.values()].some((names) => isAmong(names, parseImageName(name)));
+  const anywhere = namesOf(
+    needs.images.length === 0 ? [] : [...node.contents.values()].flatMap(({ images }) => images),
+  );
+  const isElsewhere = ({ name }: DesiredImage): boolean => isAmong(anywhere, parseImageName(name));
   const elsewhere = (compared ?? []).filter(isElsewhere);
   const missing = (compared ?? []).filter((image) => !isElsewhere(image));
   // Only a warning for manifests: nodes may get their images in other ways, and did before fleet had this check.
   const isRequired = ({ isSure, from }: DesiredImage): boolean => isSure && from === 'chart';
   const unknown = needs.unknown.map(({ by, because }) => `the images of ${by} are unknown: ${because}`);
   // Where no archive can be read, nothing could be compared either.
-  const isNew = !node.runs && needs.archives.size > 0;
+  const isNew = !node.runs && [...node.contents.values()].some(({ problem }) => problem === undefined);
   const unread = [
     ...(compared === undefined ? ['fleet cannot read the names of its images'] : []),
     ...describeImages(elsewhere).map((words) => `${words}, which is missing for ${node.arch}`),
@@ -146,23 +129,36 @@ export function airgapGaps(
       ...describeImages(missing.filter((image) => !isRequired(image))),
       ...(isNew ? unknown : []),
     ],
+    pulled: alwaysPulled(needs.images.filter(isElsewhere), node),
     unread: unread.length === 0 ? undefined : unread.join('; '),
   };
 }
 
 /** `undefined` if an archive cannot be read, because it may have the images. */
 function missingImages(
-  needs: FolderNeeds,
-  { files, arch, release, registries }: NodeImages,
+  needs: ClusterNeeds,
+  { files, contents, arch, release, registries }: NodeImages,
 ): readonly DesiredImage[] | undefined {
   if (needs.images.length === 0) return [];
-  const own = imagesIn(files, arch, release).map(({ name }) => needs.archives.get(name));
-  if (own.includes(undefined)) return undefined;
-  const there = new Set(own.flatMap((names) => [...(names ?? [])]));
+  const own = imagesIn(files, arch, release).map(({ name }) => contents.get(name));
+  if (own.some((content) => content === undefined || content.problem !== undefined)) return undefined;
+  const there = namesOf(
+    own.flatMap((content) => content?.images ?? []).filter((image) => runsOn(image, arch)),
+  );
   const configured = configOf(registries);
   return needs.images.filter(({ name }) => {
     const image = parseImageName(name);
-    return !isAmong(there, image) && !isConfigured(configured, image);
+    return !isAmong(there, image) && !isConfigured(configured, image.registry);
+  });
+}
+
+/** `app.yaml uses docker.io/shop/web:2 with imagePullPolicy: Always`, unless nodes reach its registry. */
+function alwaysPulled(images: readonly DesiredImage[], { registries }: NodeImages): readonly string[] {
+  return images.flatMap(({ name, by, pullsAlways }) => {
+    if (pullsAlways === undefined || isConfigured(configOf(registries), parseImageName(name).registry))
+      return [];
+    const why = pullsAlways === 'by-default' ? ', the default for latest or no tag' : '';
+    return [`${by} uses ${name} with imagePullPolicy: Always${why}`];
   });
 }
 
@@ -172,16 +168,4 @@ function describeImages(images: readonly DesiredImage[]): readonly string[] {
     const names = new Set(images.flatMap((image) => (image.by === by ? [image.name] : [])));
     return `${by} needs the ${names.size === 1 ? 'image' : 'images'} ${[...names].join(', ')}`;
   });
-}
-
-/**
- * Whether registries.yaml has a mirror, credentials or TLS settings for the image's registry.
- * @param registries the parsed file
- * @see https://docs.k3s.io/installation/private-registry
- */
-function isConfigured(registries: Dict, { registry }: ImageName): boolean {
-  const { mirrors, configs } = registries;
-  const mirror = asDict(mirrors)[registry] ?? asDict(mirrors)['*'];
-  const endpoints = asDict(mirror).endpoint;
-  return (Array.isArray(endpoints) && endpoints.length > 0) || Object.hasOwn(asDict(configs), registry);
 }

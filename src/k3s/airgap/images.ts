@@ -8,18 +8,22 @@ import { isRelease } from '../node/binary.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { makeFolder } from '../node/root-files.ts';
 import { archOf } from '../rules/version.ts';
+import { hasK3sImages, nodeArchives, whyNotArchives } from './archive-checks.ts';
 import { airgapQueries, desiredImages, imagesFolderOf, type ObservedAirgap, uploadAction } from './needs.ts';
 
 export const k3sImagesStep = nodeStep<ObservedAirgap>({
   name: 'k3s_images',
   summary:
-    'The image archives of airgap_dir for the version and architecture of the host are in the directory from which k3s imports them. Archives that fleet copied earlier and that are no longer in airgap_dir are removed; unmanaged archives stay. fleet backs up the archives of the running version until the new version is healthy.',
+    'The image archives of airgap_dir for the version and architecture of the host are in the directory from which k3s imports them. Archives that fleet copied earlier and that are no longer in airgap_dir are removed, except the only one with the images of k3s; unmanaged archives stay. fleet backs up the archives of the running version until the new version is healthy.',
   look: (node) => airgapQueries(node),
   plan(observed, node, host): Plan<ObservedAirgap> {
     if (node.settings.airgapDir === undefined) return unchanged('airgap_dir is not set');
     const arch = archOf(observed.installed.machine);
     if (arch === undefined)
       return refuse(`k3s publishes no images for ${observed.installed.machine}`, 'Use another host.');
+    const situation = nodeArchives(observed, node, arch);
+    const refused = whyNotArchives(situation);
+    if (refused !== undefined) return refused;
     const images = desiredImages(observed.folder, observed.inspection, arch, observed.wanted.text);
     const names = new Set(images.map(baseName));
     const missing = images.filter((file) => observed.archives.get(baseName(file))?.sha256 !== file.sha256);
@@ -29,12 +33,19 @@ export const k3sImagesStep = nodeStep<ObservedAirgap>({
     if (missing.length === 0 && outdated.length === 0)
       return unchanged(`${count(images.length, 'image archive')} in place`);
     const target = imagesFolderOf(node);
-    const sent = missing.map((file): [string, ImageArchive] => [
-      baseName(file),
-      { sizeBytes: file.sizeBytes, sha256: file.sha256, ours: true },
-    ]);
+    const sent = images
+      .filter((file) => missing.includes(file) || observed.archives.get(baseName(file))?.ours === true)
+      .map((file): [string, ImageArchive] => {
+        const { sizeBytes, sha256 } = file;
+        return [
+          baseName(file),
+          { sizeBytes, sha256, ours: true, hasK3sImages: hasK3sImages(situation, file) || undefined },
+        ];
+      });
     const after = new Map([...observed.archives, ...sent].filter(([name]) => !outdated.includes(name)));
-    const ours = [...after].flatMap(([name, { sha256, ours }]) => (ours === true ? [{ name, sha256 }] : []));
+    const ours = [...after].flatMap(([name, archive]) =>
+      archive.ours === true ? [{ name, ...archive }] : [],
+    );
     const runs = observed.installed.version?.text;
     const isUpgrade = runs !== undefined && !isRelease(observed.installed, observed.wanted);
     const given = [...observed.archives].flatMap(([name, { ours }]) =>

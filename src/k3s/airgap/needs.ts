@@ -11,6 +11,7 @@ import {
   hasReleaseImages,
   imagesIn,
   installScriptIn,
+  isReleaseArchive,
   manifestsIn,
 } from '../facts/airgap-folder.ts';
 import { type AirgapInspection, airgapInspection, nothingInspected } from '../facts/airgap-inspection.ts';
@@ -22,7 +23,8 @@ import { hasPolicyPackage, installerOf } from '../host/selinux-obstacles.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { askAirgapFolder, askRelease } from '../node/queries.ts';
 import { transferOptions } from '../node/upload-options.ts';
-import { binaryName, type K3sArch, type K3sVersion } from '../rules/version.ts';
+import { binaryName, type K3sArch, type K3sVersion, parseVersion } from '../rules/version.ts';
+import { type ArchiveContents, archiveContents } from './facts/archived-images.ts';
 import { packagesFor, transactionalProblem } from './selinux.ts';
 
 export interface ChecksummedFile extends AirgapFile {
@@ -35,16 +37,18 @@ export interface ObservedAirgap {
   readonly wanted: K3sVersion;
   readonly folder: readonly AirgapFile[];
   readonly inspection: AirgapInspection;
+  readonly contents: ArchiveContents;
   readonly archives: ImageArchives;
 }
 
 export function airgapQueries(node: K3sNodeView): Queries<ObservedAirgap> {
-  const { airgapDir } = node.settings;
+  const { airgapDir, k3sVersion } = node.settings;
   return {
     installed: ask(installedBinary),
     wanted: askRelease(node),
     folder: askAirgapFolder(node),
     inspection: askControl(airgapDir === undefined ? nothingInspected : airgapInspection(airgapDir)),
+    contents: askControl(archiveContents(airgapDir, parseVersion(k3sVersion)?.text)),
     archives: ask(imageArchives(imagesFolderOf(node))),
   };
 }
@@ -88,11 +92,14 @@ export function desiredImages(
 export interface AirgapSituation {
   readonly folder: readonly AirgapFile[];
   readonly inspection: AirgapInspection;
+  readonly contents: ArchiveContents;
   readonly release: K3sVersion;
   readonly arch: K3sArch;
   /** A node that already has the desired version needs no binary. */
   readonly installed: K3sVersion | undefined;
   readonly archives: ImageArchives;
+  /** The checksums of the charts that the node has, by name. */
+  readonly charts: ReadonlyMap<string, string>;
   /** Where the archives are uploaded. */
   readonly imagesFolder: string;
   readonly freeForImages: FreeSpaceKiB;
@@ -129,17 +136,28 @@ export function airgapProblems(situation: AirgapSituation): readonly string[] {
     ...(situation.isServer ? [...chartsIn(folder), ...manifestsIn(folder)] : []),
     ...(needsPolicy(situation) ? policyFilesIn(folder) : []),
   ];
-  const damaged = used.flatMap((file) => checksumProblems(file, inspection));
+  // Packages for other systems are not installed, and a chart that the node already has is not sent.
+  const installed = packagesFor(folder, situation.os);
+  const isSent = (file: AirgapFile): boolean =>
+    policyFilesIn([file]).length > 0
+      ? installed.includes(file)
+      : situation.charts.get(baseName(file)) !== inspection.files.get(file.name)?.sha256;
+  const damaged = used.flatMap((file) => {
+    const damage = isSent(file) ? inspection.files.get(file.name)?.damage : undefined;
+    const mismatches = checksumProblems(file, inspection);
+    const reason = damage ?? (mismatches.length > 0 ? situation.contents.get(file.name)?.problem : undefined);
+    return reason === undefined ? mismatches : [...mismatches, `${file.name}: ${reason}`];
+  });
   return [
     ...(needsBinary && binary === undefined
       ? [`${binaryName(arch)}, the binary for ${arch}, is missing`]
       : []),
     ...(needsBinary && binary !== undefined && damaged.length === 0
-      ? binaryProblems(binary, inspection, arch, release)
+      ? binaryProblems(binary, inspection, arch, release.text)
       : []),
     ...(!situation.hasRegistry &&
     hasReleaseImages(folder, release.text) &&
-    !images.some((file) => baseName(file).startsWith('k3s-airgap-images-'))
+    !images.some((file) => isReleaseArchive(file.name))
       ? [`k3s-airgap-images-${arch}.tar.zst, the images for ${arch}, is missing`]
       : []),
     ...(isNew && script === undefined && !situation.hasCustomScript
@@ -151,11 +169,12 @@ export function airgapProblems(situation: AirgapSituation): readonly string[] {
   ];
 }
 
-function binaryProblems(
+/** @param release `undefined` for any version */
+export function binaryProblems(
   file: AirgapFile,
   inspection: AirgapInspection,
   arch: K3sArch,
-  release: K3sVersion,
+  release: string | undefined,
 ): readonly string[] {
   const found = inspection.files.get(file.name);
   if (found === undefined) return [];
@@ -165,11 +184,11 @@ function binaryProblems(
     return [`${file.name} is an executable for ${machine}, not for ${arch}`];
   }
   const named = found.releases ?? [];
-  if (named.length === 0 || named.includes(release.text)) return [];
-  return [`${file.name} is ${named.join(' or ')}, not ${release.text}`];
+  if (release === undefined || named.length === 0 || named.includes(release)) return [];
+  return [`${file.name} is ${named.join(' or ')}, not ${release}`];
 }
 
-function checksumProblems(file: AirgapFile, { files, bundle }: AirgapInspection): readonly string[] {
+export function checksumProblems(file: AirgapFile, { files, bundle }: AirgapInspection): readonly string[] {
   const found = files.get(file.name);
   if (found?.published !== undefined && found.published.sha256 !== found.sha256) {
     return [
@@ -206,11 +225,11 @@ function spaceProblems(
   binary: AirgapFile | undefined,
   images: readonly ChecksummedFile[],
 ): readonly string[] {
-  const { archives, inspection, freeForImages, freeForBinary, imagesFolder } = situation;
+  const { archives, contents, freeForImages, freeForBinary, imagesFolder } = situation;
   const missing = images.filter((file) => archives.get(baseName(file))?.sha256 !== file.sha256);
   const packed = missing.reduce((sum, file) => sum + file.sizeBytes, 0);
   const unpacked = missing.reduce(
-    (sum, file) => sum + (inspection.files.get(file.name)?.unpackedBytes ?? file.sizeBytes),
+    (sum, file) => sum + (contents.get(file.name)?.unpackedBytes ?? file.sizeBytes),
     0,
   );
   return [

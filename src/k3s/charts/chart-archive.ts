@@ -3,6 +3,7 @@ import { crc32 } from 'node:zlib';
 import type { ControlFile } from '../../ansible/facts/control-file.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { tarEnd, tarHeader, tarPadding } from '../../core/tar.ts';
+import { packedChartProblem } from '../facts/packed-chart.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
 import { yamlTextOf } from '../rules/local-text.ts';
@@ -44,6 +45,14 @@ export function archiveOf(path: string, chart: Chart, files: ChartFiles): ChartA
   if (found?.kind !== 'file') throw unreadable(path, chart, found);
   if (found.bytes === undefined || found.bytes.length > maxArchiveBytes)
     throw tooLarge(chart, found.path, found.sizeBytes);
+  const problem = packedChartProblem(found.bytes);
+  if (problem !== undefined) {
+    throw usageError({
+      code: 'CHART_INVALID',
+      message: `Helm could not load the chart ${chart.name}: ${path} ${problem}`,
+      fix: 'Specify an archive created by helm package, or the chart directory.',
+    });
+  }
   return {
     base64: found.bytes.toString('base64'),
     version: /-v?(\d[^/]*)\.tgz$/.exec(found.path)?.[1],

@@ -1,9 +1,6 @@
-import { Readable } from 'node:stream';
-import { createGunzip } from 'node:zlib';
 import type { ControlFile } from '../../ansible/facts/control-file.ts';
 import { isDict } from '../../core/dict.ts';
 import { type FleetError, type Place, usageError } from '../../core/errors.ts';
-import { whyFailed } from '../../core/system-failure.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
@@ -12,9 +9,6 @@ import { archiveOf } from './chart-archive.ts';
 import { chartFile } from './chart-files.ts';
 import { valuesIn } from './chart-values.ts';
 import { caTextOf } from './desired-chart.ts';
-
-/** Helm's own limit for an unpacked chart. */
-const maxUnpackedBytes = 100 * 1024 * 1024;
 
 /**
  * Reads one of a chart's files as a run would, and reports the errors that Helm would raise when loading a local chart. Templates are
@@ -33,9 +27,8 @@ export async function checkChartFile(named: string, chart: Chart, host: HostView
         'Specify a file with PEM certificates.',
       );
   } else {
-    const { base64 } = archiveOf(named, chart, files);
+    archiveOf(named, chart, files);
     if (file.kind === 'directory') checkDirectory(file, chart);
-    else await checkArchive(Buffer.from(base64, 'base64'), named, chart);
   }
 }
 
@@ -68,23 +61,6 @@ function checkDirectory({ entries }: Extract<ControlFile, { kind: 'directory' }>
       'Run helm dependency build.',
       where,
     );
-}
-
-async function checkArchive(bytes: Buffer, named: string, chart: Chart): Promise<void> {
-  const fix = 'Specify an archive created by helm package, or the chart directory.';
-  const name = '/Chart.yaml\0';
-  let [size, tail, hasMetadata] = [0, '', false];
-  try {
-    for await (const piece of Readable.from([bytes]).pipe(createGunzip()) as AsyncIterable<Buffer>) {
-      size += piece.length;
-      if (size > maxUnpackedBytes) throw new Error('it unpacks to more than 100 MiB');
-      tail = tail.slice(-name.length) + piece.toString('latin1');
-      hasMetadata ||= tail.includes(name);
-    }
-  } catch (error) {
-    throw invalid(chart, `${named} is not a valid .tgz archive: ${whyFailed(error)}`, fix);
-  }
-  if (!hasMetadata) throw invalid(chart, `${named} contains no Chart.yaml`, fix);
 }
 
 function invalid({ name }: Chart, because: string, fix: string, where?: Place): FleetError {

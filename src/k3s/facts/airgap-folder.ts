@@ -1,10 +1,11 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
+import type { Compression } from '../../core/unpacked.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { isManifest } from '../rules/addons.ts';
 import type { SelinuxTarget } from '../rules/selinux-source.ts';
-import { type K3sArch, parseVersion } from '../rules/version.ts';
+import { type K3sArch, k3sArchitectures, parseVersion } from '../rules/version.ts';
 
 export interface AirgapFile {
   /** Relative to the folder: `k3s`, `v1.33.4+k3s1/k3s`. */
@@ -127,6 +128,15 @@ export function binaryNames(arch: K3sArch): readonly string[] {
   return { amd64: ['k3s-amd64', 'k3s'], arm64: ['k3s-arm64'], arm: ['k3s-armhf', 'k3s-arm'] }[arch];
 }
 
+export function isBinary(file: AirgapFile): boolean {
+  return k3sArchitectures.some((arch) => hasBinaryFor([file], arch));
+}
+
+/** Whether the folder has the binary of any version for an architecture. */
+export function hasBinaryFor(files: readonly AirgapFile[], arch: K3sArch): boolean {
+  return files.some((file) => binaryNames(arch).includes(baseName(file)));
+}
+
 export function installScriptIn(files: readonly AirgapFile[], release: string): AirgapFile | undefined {
   return filesFor(files, release).find(isInstallScript);
 }
@@ -136,17 +146,75 @@ export function isInstallScript(file: AirgapFile): boolean {
 }
 
 /** Whole words in file names, because `alarm` and `charm` also contain `arm`. */
-const otherArchitectures = {
-  amd64: /(?<![a-z0-9])(arm|armhf|armv\d|arm64|aarch64)(?![a-z0-9])/,
-  arm64: /(?<![a-z0-9])(amd64|x86_64|arm|armhf|armv\d)(?![a-z0-9])/,
-  arm: /(?<![a-z0-9])(amd64|x86_64|arm64|aarch64)(?![a-z0-9])/,
+const architectureWords = {
+  amd64: /(?<![a-z0-9])(amd64|x86_64)(?![a-z0-9])/,
+  arm64: /(?<![a-z0-9])(arm64|aarch64)(?![a-z0-9])/,
+  arm: /(?<![a-z0-9])(arm|armhf|armv\d)(?![a-z0-9])/,
 } as const;
 
+export function isNamedFor(file: AirgapFile, arch: K3sArch): boolean {
+  return architectureWords[arch].test(baseName(file));
+}
+
+/** Whether the name of a file has another architecture. */
+export function isForOthers(file: AirgapFile, arch: K3sArch): boolean {
+  return k3sArchitectures.some((other) => other !== arch && isNamedFor(file, other));
+}
+
 /** The archives that k3s imports. Best first: by size, then by the time for unpacking. */
-const archiveEndings = ['.tar.zst', '.tzst', '.tar.bz2', '.tbz', '.tar.gz', '.tgz', '.tar.lz4', '.tar'];
+const compressions: Readonly<Record<string, Compression | undefined>> = {
+  '.tar.zst': 'zstd',
+  '.tzst': 'zstd',
+  '.tar.bz2': 'bzip2',
+  '.tbz': 'bzip2',
+  '.tar.gz': 'gzip',
+  '.tgz': 'gzip',
+  '.tar.lz4': 'lz4',
+  '.tar': undefined,
+};
+const archiveEndings = Object.keys(compressions);
 
 /** Archives that k3s silently ignores. */
 const ignoredEnding = /\.(?:tar\.(?:xz|lzma|lz|lzo|br|Z)|txz|tlz)$/;
+/** Other spellings of the endings that k3s knows, and their upper case. */
+const misspelledEnding = /\.(?:tar(?:\.(?:zstd?|gz|gzip|bz2?|bzip2|lz4|zip|7z))?|tzst|tbz2?|tgz)$/i;
+
+/** The compression that k3s expects of an archive. */
+export function compressionByName(name: string): Compression | undefined {
+  return compressions[endingOf({ name }) ?? ''];
+}
+
+/** The name of an archive without the ending of its format. */
+export function archiveStem(name: string): string {
+  return name.slice(0, name.length - (endingOf({ name }) ?? '').length);
+}
+
+/** Whether a file has the name under which k3s publishes its images. */
+export function isReleaseArchive(name: string): boolean {
+  return baseName({ name }).startsWith('k3s-airgap-images-');
+}
+
+/** Whether k3s would import a file of the folder as an image archive. */
+export function isImageArchive({ name }: Pick<AirgapFile, 'name'>): boolean {
+  const [folder = '', below] = name.split('/');
+  const isSent = below === undefined || folder === imagesFolder || !sharedFolders.includes(folder);
+  return isSent && endingOf({ name }) !== undefined;
+}
+
+/** The image archives that a node of any architecture gets. @param release `undefined` for all versions */
+export function archivesFor(files: readonly AirgapFile[], release?: string): readonly AirgapFile[] {
+  const releases = release === undefined ? ['', ...releaseFolders(files)] : [release];
+  return [
+    ...new Set(releases.flatMap((each) => k3sArchitectures.flatMap((arch) => imagesIn(files, arch, each)))),
+  ];
+}
+
+/** Files that look like image archives, but whose ending k3s does not know. */
+export function misnamedImagesIn(files: readonly AirgapFile[], release: string): readonly AirgapFile[] {
+  return filesFor(files, release).filter(
+    (file) => endingOf(file) === undefined && misspelledEnding.test(file.name),
+  );
+}
 
 /**
  * The image archives of a release for an architecture. Files named after another architecture are left out, and of an archive in
@@ -157,12 +225,10 @@ export function imagesIn(
   arch: K3sArch,
   release: string,
 ): readonly AirgapFile[] {
-  const others = otherArchitectures[arch];
   const best = new Map<string, AirgapFile>();
   for (const file of filesFor(files, release)) {
-    const ending = endingOf(file);
-    if (ending === undefined || others.test(baseName(file))) continue;
-    const stem = baseName(file).slice(0, -ending.length);
+    if (endingOf(file) === undefined || isForOthers(file, arch)) continue;
+    const stem = archiveStem(baseName(file));
     const other = best.get(stem);
     if (other === undefined || rank(file) < rank(other)) best.set(stem, file);
   }
@@ -175,21 +241,19 @@ export function ignoredImagesIn(
   arch: K3sArch,
   release: string,
 ): readonly AirgapFile[] {
-  const stems = new Set(
-    imagesIn(files, arch, release).map((file) => baseName(file).slice(0, -(endingOf(file) ?? '').length)),
-  );
+  const stems = new Set(imagesIn(files, arch, release).map((file) => archiveStem(baseName(file))));
   return filesFor(files, release).filter((file) => {
     const stem = baseName(file).replace(ignoredEnding, '');
-    return stem !== baseName(file) && !otherArchitectures[arch].test(baseName(file)) && !stems.has(stem);
+    return stem !== baseName(file) && !isForOthers(file, arch) && !stems.has(stem);
   });
 }
 
 /** Whether the folder has the images of k3s for any architecture. If so, a missing architecture is an oversight. */
 export function hasReleaseImages(files: readonly AirgapFile[], release: string): boolean {
-  return filesFor(files, release).some((file) => /^k3s-airgap-images-/.test(baseName(file)));
+  return filesFor(files, release).some(({ name }) => isReleaseArchive(name));
 }
 
-function endingOf(file: AirgapFile): string | undefined {
+function endingOf(file: Pick<AirgapFile, 'name'>): string | undefined {
   return archiveEndings.find((ending) => file.name.endsWith(ending));
 }
 

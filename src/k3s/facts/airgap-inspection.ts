@@ -1,12 +1,20 @@
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
+import { headOf } from '../../core/placeholder-file.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { cachedStringsIn, localFile } from '../../engine/transfer/local-file.ts';
 import type { K3sArch } from '../rules/version.ts';
-import { k3sArchitectures } from '../rules/version.ts';
 import { type AirgapBundle, bundleListName, parseBundle } from './airgap-bundle.ts';
-import { type AirgapFile, airgapFolder, baseName, binaryNames, isInstallScript } from './airgap-folder.ts';
+import { damageOf } from './airgap-damage.ts';
+import {
+  type AirgapFile,
+  airgapFolder,
+  baseName,
+  isBinary,
+  isInstallScript,
+  releaseFolders,
+} from './airgap-folder.ts';
 
 /** The content of one file in an airgap folder. */
 export interface InspectedFile {
@@ -15,10 +23,13 @@ export interface InspectedFile {
   readonly published?: { readonly sha256: string; readonly by: string };
   /** For binaries: the processor, `any` for a script, `undefined` if the file is not a program. */
   readonly machine?: K3sArch | 'other' | 'any';
-  /** For binaries: the k3s version strings in the file, one of which is the binary's version. Empty for scripts. */
+  /**
+   * For binaries: the k3s version strings in the file, one of which is the binary's version; empty for scripts. For archives: the
+   * versions whose checksums list the content.
+   */
   readonly releases?: readonly string[];
-  /** For archives: the unpacked size, or three times the packed size if the archive does not record it. */
-  readonly unpackedBytes?: number;
+  /** For files other than image archives: why the content is not what the name says. */
+  readonly damage?: string;
 }
 
 export interface AirgapInspection {
@@ -41,15 +52,25 @@ export function airgapInspection(folder: string): ControlFact<AirgapInspection> 
     read: async () => {
       const files = await airgapFolder(folder).read();
       const bundle = await bundleOf(folder);
-      const published = await publishedSums(files, bundle);
-      const inspected = await Promise.all(
-        files
-          .filter((file) => kindOf(file) !== undefined)
-          .map(async (file) => {
-            const found = { ...(await inspect(file)), published: published.get(file.name) };
-            return [file.name, found] as const;
-          }),
+      const lists = await checksumLists(files, bundle);
+      const found = new Map(
+        await Promise.all(
+          files
+            .filter((file) => kindOf(file) !== undefined)
+            .map(async (file) => [file, await inspect(file)] as const),
+        ),
       );
+      const inspected = [...found].map(([file, content]): [string, InspectedFile] => {
+        const published = lists.flatMap(({ by, sums }) => {
+          const sha256 = sums.get(file.name);
+          return sha256 === undefined ? [] : [{ sha256, by }];
+        });
+        const releases =
+          kindOf(file) === 'archive'
+            ? releasesListing(content.sha256, lists, [...found.values()])
+            : content.releases;
+        return [file.name, { ...content, releases, published: published.at(-1) }];
+      });
       return { bundle, files: new Map(inspected) };
     },
   };
@@ -75,9 +96,8 @@ function kindOf(file: AirgapFile): 'binary' | 'archive' | 'script' | 'other' | u
   const base = baseName(file);
   if (file.name.startsWith('fleet/')) return undefined;
   if (/^(charts|manifests|selinux)\//.test(file.name) || base.endsWith('.rpm')) return 'other';
-  const binaries = k3sArchitectures.flatMap((arch) => binaryNames(arch));
-  if (binaries.includes(base)) return 'binary';
-  if (/\.tar(\.\w+)?$|\.(tgz|tbz|tzst)$/.test(base)) return 'archive';
+  if (isBinary(file)) return 'binary';
+  if (/\.tar(\.\w+)?$|\.(tgz|tbz|tzst|txz|tlz)$/.test(base)) return 'archive';
   return isInstallScript(file) ? 'script' : undefined;
 }
 
@@ -89,6 +109,7 @@ async function inspect(file: AirgapFile): Promise<InspectedFile> {
       return {
         sha256,
         machine,
+        damage: await damageOf(file),
         releases:
           machine === 'any'
             ? []
@@ -96,62 +117,73 @@ async function inspect(file: AirgapFile): Promise<InspectedFile> {
       };
     }
     case 'archive':
-      return { sha256, unpackedBytes: await unpackedSize(file) };
-    default:
       return { sha256 };
+    default:
+      return { sha256, damage: await damageOf(file) };
   }
 }
 
-/** The checksums in the bundle index, or else in the releases' `sha256sum-<arch>.txt` files. */
-async function publishedSums(
+/** Checksums that were published together. */
+interface ChecksumList {
+  /** The file that has them. */
+  readonly by: string;
+  /** `undefined` if only the listed binary can tell. */
+  readonly release: string | undefined;
+  /** By the name of the file in the folder. */
+  readonly sums: ReadonlyMap<string, string>;
+}
+
+/** The checksums in the bundle index, or else in the checksum files of the releases. */
+async function checksumLists(
   files: readonly AirgapFile[],
   bundle: AirgapBundle | undefined,
-): Promise<ReadonlyMap<string, { readonly sha256: string; readonly by: string }>> {
+): Promise<readonly ChecksumList[]> {
   if (bundle !== undefined) {
-    return new Map(bundle.files.map(({ path, sha256 }) => [path, { sha256, by: bundleListName }]));
+    return bundle.files.map(({ path, sha256, version }) => ({
+      by: bundleListName,
+      release: version,
+      sums: new Map([[path, sha256]]),
+    }));
   }
   const lists = files.filter((file) => /^sha256sum-(amd64|arm64|arm)\.txt$/.test(baseName(file)));
-  const sums = new Map<string, { readonly sha256: string; readonly by: string }>();
-  for (const list of lists) {
-    const folder = list.name.slice(0, -baseName(list).length);
-    for (const line of (await readFile(list.path, 'utf8')).split('\n')) {
-      const [, sha256, name] = /^([0-9a-f]{64})\s+\*?(\S+)$/.exec(line.trim()) ?? [];
-      if (sha256 === undefined || name === undefined) continue;
-      sums.set(`${folder}${name}`, { sha256, by: list.name });
-      // Other names for the same files, from k3s-ansible.
-      if (name === 'k3s') sums.set(`${folder}k3s-amd64`, { sha256, by: list.name });
-      if (name === 'k3s-armhf') sums.set(`${folder}k3s-arm`, { sha256, by: list.name });
-    }
-  }
-  return sums;
+  return Promise.all(
+    lists.map(async (list): Promise<ChecksumList> => {
+      const folder = list.name.slice(0, -baseName(list).length);
+      const sums = new Map<string, string>();
+      for (const line of (await readFile(list.path, 'utf8')).split('\n')) {
+        const [, sha256, name] = /^([0-9a-f]{64})\s+\*?(\S+)$/.exec(line.trim()) ?? [];
+        if (sha256 === undefined || name === undefined) continue;
+        sums.set(`${folder}${name}`, sha256);
+        // Other names for the same files, from k3s-ansible.
+        if (name === 'k3s') sums.set(`${folder}k3s-amd64`, sha256);
+        if (name === 'k3s-armhf') sums.set(`${folder}k3s-arm`, sha256);
+      }
+      return { by: list.name, release: releaseFolders([list])[0], sums };
+    }),
+  );
+}
+
+/** The versions that published a file with this checksum, under any name. */
+function releasesListing(
+  sha256: string,
+  lists: readonly ChecksumList[],
+  files: readonly InspectedFile[],
+): readonly string[] {
+  const releases = lists.flatMap(({ release, sums }) => {
+    const listed = [...sums.values()];
+    if (!listed.includes(sha256)) return [];
+    return release ?? files.flatMap((file) => (listed.includes(file.sha256) ? (file.releases ?? []) : []));
+  });
+  return [...new Set(releases)];
 }
 
 /** Reads e_machine of the ELF header. @see https://refspecs.linuxfoundation.org/elf/gabi4+/ch4.eheader.html */
 async function machineOf(path: string): Promise<InspectedFile['machine']> {
-  const [head] = await readHeadAndTail(path, 20, 0);
+  const head = await headOf(path);
   if (head.toString('latin1', 0, 2) === '#!') return 'any';
   if (head.length < 20 || head.toString('latin1', 0, 4) !== '\x7fELF') return undefined;
   const machine = head[5] === 2 ? head.readUInt16BE(18) : head.readUInt16LE(18);
   return ({ 62: 'amd64', 183: 'arm64', 40: 'arm' } as const)[machine] ?? 'other';
-}
-
-/** The first and last bytes of a file, or fewer if the file is shorter. */
-async function readHeadAndTail(
-  path: string,
-  first: number,
-  last: number,
-): Promise<readonly [Buffer, Buffer]> {
-  const handle = await open(path, 'r');
-  try {
-    const { size } = await handle.stat();
-    const read = async (at: number, length: number): Promise<Buffer> => {
-      const { buffer, bytesRead } = await handle.read(Buffer.alloc(length), 0, length, at);
-      return buffer.subarray(0, bytesRead);
-    };
-    return [await read(0, first), await read(Math.max(0, size - last), last)];
-  } finally {
-    await handle.close();
-  }
 }
 
 /** Finds the version strings that Go links into a binary. The chunks overlap by more than the length of a version. */
@@ -175,36 +207,5 @@ async function releasesNamedIn(path: string): Promise<readonly string[]> {
     }
   } finally {
     await handle.close();
-  }
-}
-
-/**
- * gzip files end with the unpacked size modulo 4 GiB (RFC 1952, 2.3.1), and zstd frames can begin with it. Otherwise three times
- * the packed size.
- */
-async function unpackedSize(file: AirgapFile): Promise<number> {
-  if (file.name.endsWith('.tar')) return file.sizeBytes;
-  const [head, tail] = await readHeadAndTail(file.path, 18, 4);
-  const guess = 3 * file.sizeBytes;
-  if (head.length < 18) return guess;
-  if (head.readUInt16BE(0) === 0x1f8b) return Math.max(tail.readUInt32LE(0), file.sizeBytes);
-  return head.readUInt32LE(0) === 0xfd2fb528 ? (zstdContentSize(head) ?? guess) : guess;
-}
-
-/** @see https://www.rfc-editor.org/rfc/rfc8878#section-3.1.1.1 */
-function zstdContentSize(frame: Buffer): number | undefined {
-  const descriptor = frame.readUInt8(4);
-  const isSingleSegment = (descriptor & 0x20) !== 0;
-  const dictionaryIdBytes = [0, 1, 2, 4][descriptor & 3] ?? 0;
-  const at = 5 + (isSingleSegment ? 0 : 1) + dictionaryIdBytes;
-  switch (descriptor >> 6) {
-    case 0:
-      return isSingleSegment ? frame.readUInt8(at) : undefined;
-    case 1:
-      return frame.readUInt16LE(at) + 256;
-    case 2:
-      return frame.readUInt32LE(at);
-    default:
-      return Number(frame.readBigUInt64LE(at));
   }
 }

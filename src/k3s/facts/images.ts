@@ -6,15 +6,17 @@ export interface ImageArchive {
   readonly sha256: string;
   /** fleet wrote it, and it has not changed since. */
   readonly ours?: true;
+  /** fleet found the images of k3s in it when it wrote it. */
+  readonly hasK3sImages?: true;
 }
 
 /** Archives in the directory from which k3s imports images at every start, by name. */
 export type ImageArchives = ReadonlyMap<string, ImageArchive>;
 
 /**
- * fleet's record of the archives that it has written, one per line: sha256, size, times of change, inode, name. If size, time and inode
- * are unchanged, the node does not read the archive again. The change time of the inode (`%Z`) is not compared, because it changes
- * when the file gets a second hard link. The record is deleted with the data of k3s.
+ * fleet's record of the archives that it has written, one per line: sha256, size, modification time, kind, inode, name. If size, time
+ * and inode are unchanged, the node does not read the archive again. The kind is `k3s` for the images of k3s; earlier releases write
+ * a time there, and never read it. The record is deleted with the data of k3s.
  */
 export function imagesRecordPath(folder: string): string {
   return `${folder.slice(0, folder.lastIndexOf('/'))}/fleet-image-archives`;
@@ -32,8 +34,10 @@ for file in *.tar *.tar.* *.tgz *.tbz *.tzst; do
   [ -f "$file" ] || continue
   state=$(stat -L -c ${stateFormat} "./$file"); sum=; by=other
   if [ -f ${imagesRecordPath(folder)} ]; then
-    while read -r s a b _ d name; do
-      if [ "$name" = "$file" ] && [ "$a $b $d" = "$state" ]; then sum=$s; by=ours; fi
+    while read -r s a b kind d name; do
+      if [ "$name" = "$file" ] && [ "$a $b $d" = "$state" ]; then
+        sum=$s; by=ours; [ "$kind" != k3s ] || by=k3s
+      fi
     done < ${imagesRecordPath(folder)}
   fi
   if [ -z "$sum" ]; then
@@ -44,10 +48,11 @@ done`,
     parse: ({ stdout }) =>
       new Map(
         stdout.split('\n').flatMap((line) => {
-          const match = /^([0-9a-f]{64}) (\d+) (ours|other) (.+)$/.exec(line);
+          const match = /^([0-9a-f]{64}) (\d+) (ours|k3s|other) (.+)$/.exec(line);
           if (match === null) return [];
           const [, sha256 = '', size, by, name = ''] = match;
-          return [[name, { sha256, sizeBytes: Number(size), ours: by === 'ours' ? true : undefined }]];
+          const [ours, hasK3sImages] = [by !== 'other' || undefined, by === 'k3s' || undefined];
+          return [[name, { sha256, sizeBytes: Number(size), ours, hasK3sImages }]];
         }),
       ),
   };
@@ -56,12 +61,12 @@ done`,
 /** Replaces the record with these archives in their present state. */
 export function recordImages(
   folder: string,
-  archives: readonly { readonly name: string; readonly sha256: string }[],
+  archives: readonly ({ readonly name: string } & Pick<ImageArchive, 'sha256' | 'hasK3sImages'>)[],
 ): ShellScript {
   const record = imagesRecordPath(folder);
   return sh`umask 077; cd ${folder} || exit 1
-set -- ${archives.flatMap(({ name, sha256 }) => [sha256, name])}
-while [ $# -gt 0 ]; do echo "$1 $(stat -L -c '%s %Y %Z %i' "./$2") $2"; shift 2; done > ${`${record}.fleet-new~`}
+set -- ${archives.flatMap(({ name, sha256, hasK3sImages }) => [sha256, hasK3sImages ? 'k3s' : '-', name])}
+while [ $# -gt 0 ]; do echo "$1 $(stat -L -c "%s %Y $2 %i" "./$3") $3"; shift 3; done > ${`${record}.fleet-new~`}
 mv -f ${`${record}.fleet-new~`} ${record}`;
 }
 
@@ -76,6 +81,24 @@ rm -rf "$kept~"; mkdir "$kept~"; cd ${folder}
 for name in ${names}; do ln "./$name" "$kept~/$name" 2> /dev/null || cp -p "./$name" "$kept~/$name"; done
 [ ! -f ${imagesRecordPath(folder)} ] || cp -p ${imagesRecordPath(folder)} "$kept~/.record"
 mv "$kept~" "$kept"`;
+}
+
+/** By version with a backup: the archives that are not in the backup, because they were sent after it. */
+export function archivesSinceBackup(folder: string): Fact<ReadonlyMap<string, readonly string[]>> {
+  return {
+    key: `k3s:images-since-backup:${folder}`,
+    sh: sh`cd ${folder} 2> /dev/null || exit 0
+for kept in ${keptImages(folder, '')}*; do
+  [ -d "$kept" ] || continue
+  for file in *; do [ "./$file" -ef "$kept/$file" ] || echo "\${kept##*-of-} $file"; done
+done`,
+    parse: ({ stdout }) => {
+      const names = new Map<string, readonly string[]>();
+      for (const [, version = '', name = ''] of stdout.matchAll(/^(\S+) (.+)$/gm))
+        names.set(version, [...(names.get(version) ?? []), name]);
+      return names;
+    },
+  };
 }
 
 /** Restores the archives that `keepImages` kept. Unmanaged archives that were added since are left alone. */

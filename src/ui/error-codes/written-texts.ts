@@ -10,6 +10,14 @@ export const writtenTexts: Readonly<Record<string, { readonly message?: string; 
     fix: 'Inspect the pods that the warning names: kubectl describe pods -n kube-system POD.',
   },
   ADDRESS_TWICE: { message: 'Two hosts of the inventory have the same address.' },
+  AIRGAP_ARCHIVE: {
+    message:
+      'k3s cannot use an image archive of airgap_dir: it is damaged, not an image archive, misnamed, or for another architecture. It is only a warning for a node that already has the same file.',
+    fix: 'Download or save the archive again, or move the file out of airgap_dir. fleet airgap verify checks all files.',
+  },
+  AIRGAP_IMAGES_VERSION: {
+    message: 'The archive with the images of k3s is that of another version than k3s_version.',
+  },
   API_VIP: {
     message: 'The virtual IP is not a valid address, or belongs to a node or to a cluster network.',
     fix: 'Set api_vip to a free address in the network of the servers.',

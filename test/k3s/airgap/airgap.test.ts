@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { k3sAirgapStep } from '../../../src/k3s/airgap/airgap.ts';
-import type { FolderNeeds } from '../../../src/k3s/airgap/cluster-needs.ts';
-import type { DesiredImage } from '../../../src/k3s/airgap/desired-images.ts';
+import type { ClusterNeeds, DesiredImage } from '../../../src/k3s/airgap/desired-images.ts';
+import type { ArchiveContent } from '../../../src/k3s/airgap/facts/archived-images.ts';
 import { k3sImagesStep } from '../../../src/k3s/airgap/images.ts';
 import { k3sPolicyBootStep } from '../../../src/k3s/airgap/policy-boot.ts';
 import { k3sAirgapSelinuxStep } from '../../../src/k3s/airgap/selinux.ts';
@@ -31,6 +31,24 @@ function inspected(
   return { bundle, files: new Map(files) };
 }
 
+/** Archives with the pause image, or the given ones, for the architecture in their name or for all. */
+function contentsIn(
+  folder: readonly AirgapFile[],
+  images: ReadonlyMap<string, ReadonlySet<string>> = new Map(),
+): Map<string, ArchiveContent> {
+  return new Map(
+    folder.map(({ name, sizeBytes }) => {
+      const arch = /-(amd64|arm64|arm)\./.exec(name)?.[1];
+      const platforms = [arch === undefined ? 'any' : `linux/${arch}`];
+      const names = [...(images.get(name) ?? ['docker.io/rancher/mirrored-pause:3.6'])];
+      return [
+        name,
+        { images: names.map((each) => ({ names: [each], platforms })), unpackedBytes: 3 * sizeBytes },
+      ];
+    }),
+  );
+}
+
 describe('the images of an airgap folder', () => {
   const nodes = { vars: { airgap_dir: '/srv/airgap' } };
   const folder = [
@@ -57,6 +75,7 @@ describe('the images of an airgap folder', () => {
     wanted: mustParseVersion(desired),
     folder,
     inspection: inspected(folder),
+    contents: contentsIn(folder),
     archives,
   });
   const amd64 = ['k3s-airgap-images-amd64.tar.zst', 'own.tar.gz', 'images/site.tar.zst'];
@@ -174,7 +193,8 @@ describe('the check of an airgap folder before anything is sent', () => {
     readonly os?: object;
     readonly vars?: Readonly<Record<string, unknown>>;
     readonly bytes?: number;
-    readonly needs?: Partial<FolderNeeds>;
+    readonly needs?: Partial<ClusterNeeds> & { readonly archives?: ReadonlyMap<string, ReadonlySet<string>> };
+    readonly contents?: Readonly<Record<string, ArchiveContent>>;
     /** Whether the servers have k3s. */
     readonly runs?: true;
     /** Charts in whose place the cluster has something else. */
@@ -191,12 +211,18 @@ describe('the check of an airgap folder before anything is sent', () => {
       wanted: mustParseVersion(given.wanted ?? release),
       folder,
       inspection: inspected(folder, given.more, given.bundle),
+      contents: new Map([
+        ...contentsIn(folder, given.needs?.archives),
+        ...Object.entries(given.contents ?? {}),
+      ]),
       archives: given.archives ?? new Map(),
+      sinceBackup: new Map(),
+      charts: new Map(),
       freeForImages: given.freeKiB,
       freeForBinary: given.freeKiB,
       selinux: given.selinux ?? { mode: 'disabled', installed: [] },
       facts: { os: { ...rocky, ...given.os } },
-      needs: { images: [], missingCharts: [], unknown: [], online: [], archives: new Map(), ...given.needs },
+      needs: { images: [], missingCharts: [], unknown: [], online: [], ...given.needs },
       servers: new Map([['s1', { machine: 'x86_64', version: given.runs && parseVersion(release) }]]),
       served: new Map([['s1', given.served]]),
     };
@@ -355,7 +381,7 @@ describe('the check of an airgap folder before anything is sent', () => {
     ],
     [
       'does not fit',
-      { bytes: 1e9, freeKiB: 500_000, more: { 'k3s-airgap-images-amd64.tar.zst': { unpackedBytes: 3e9 } } },
+      { bytes: 1e9, freeKiB: 500_000 },
       /images in them need 3815 MiB in \/var\/lib\/rancher\/k3s\/agent\/images, and 488 MiB are free; k3s needs 954 MiB/,
     ],
     ['is for no such machine', { machine: 'riscv64' }, /not published for riscv64/],
@@ -381,8 +407,6 @@ describe('the check of an airgap folder before anything is sent', () => {
     const archives = new Map([
       ['images/web-amd64.tar', new Set(['docker.io/shop/web:2'])],
       ['images/web-arm64.tar', new Set(['docker.io/shop/web:2', 'quay.io/shop/arm:1'])],
-      ['k3s-airgap-images-amd64.tar.zst', new Set<string>()],
-      ['k3s-airgap-images-arm64.tar.zst', new Set<string>()],
     ]);
     const all = [
       ...names,
@@ -462,10 +486,14 @@ describe('the check of an airgap folder before anything is sent', () => {
       expect(await checked({ ...wants, served: ['shop'] })).toMatchObject({ verdict: 'unchanged' });
     });
 
-    it('refuses nothing for an archive that cannot be read, and says which charts are not known', async () => {
-      const readable = new Map([...archives].filter(([name]) => name !== 'images/web-amd64.tar'));
-      const unread = await checked({ names: all, needs: { ...needs, archives: readable } });
-      expect(unread).toEqual({
+    it('refuses nothing for an archive that the node has and fleet cannot read, and says which charts are not known', async () => {
+      const unread = await checked({
+        names: all,
+        needs,
+        contents: { 'images/web-amd64.tar': { images: [], unpackedBytes: 0, problem: 'it is empty' } },
+        archives: new Map([['web-amd64.tar', { sha256: sumOf('images/web-amd64.tar') }]]),
+      });
+      expect(unread).toMatchObject({
         verdict: 'unchanged',
         because: expect.stringContaining('cannot read the names'),
       });

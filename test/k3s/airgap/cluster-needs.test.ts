@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { needsOfCluster } from '../../../src/k3s/airgap/cluster-needs.ts';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
-import { tarOfAll } from '../../airgap/registry.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 /** Prints a pod with the image that the values name, in place of a chart. */
@@ -24,10 +23,6 @@ beforeEach(() => {
   mkdirSync(join(place, 'airgap', 'charts'), { recursive: true });
   mkdirSync(join(place, 'airgap', 'manifests'));
   writeFileSync(join(place, 'airgap', 'charts', 'shop-1.4.1.tgz'), '');
-  const names = [{ RepoTags: ['rancher/mirrored-pause:3.6'] }];
-  const archive = tarOfAll({ 'manifest.json': JSON.stringify(names) });
-  writeFileSync(join(place, 'airgap', 'k3s-airgap-images-amd64.tar'), archive);
-  writeFileSync(join(place, 'airgap', 'k3s-airgap-images-arm64.tar'), 'no archive');
 });
 afterEach(() => {
   vi.unstubAllEnvs();
@@ -80,12 +75,8 @@ spec: {repo: "${repository}", chart: wiki}
     { by: 'the chart bare', because: `${join(place, 'airgap/charts/shop-1.4.1.tgz')} needs an image` },
   ]);
   expect(found.online).toEqual([{ by: 'blog.yaml', chart: `${repository} wiki` }]);
-  // The archive that cannot be read is left out.
-  expect([...found.archives]).toEqual([
-    ['k3s-airgap-images-amd64.tar', new Set(['docker.io/rancher/mirrored-pause:3.6'])],
-  ]);
 });
 
-it('are nothing without charts and manifests, and then no archive is read', async () => {
-  expect(await needs({})).toMatchObject({ images: [], unknown: [], archives: new Map() });
+it('are nothing without charts and manifests', async () => {
+  expect(await needs({})).toMatchObject({ images: [], unknown: [] });
 });

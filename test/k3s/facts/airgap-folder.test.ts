@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   airgapFolder,
@@ -119,27 +118,6 @@ describe('an airgap folder', () => {
     const { files } = await airgapInspection(folder).read();
     expect(files.get('k3s-amd64')?.published).toEqual({ sha256: sha256(binary), by: 'sha256sum-amd64.txt' });
     expect(files.get('own.tar')?.published).toBeUndefined();
-  });
-
-  it('reads the unpacked size of archives', async () => {
-    put('a.tar.gz', gzipSync(Buffer.alloc(500_000)));
-    put('b.tar', Buffer.alloc(1000));
-    // A zstd frame of a single segment with its size in 8 bytes.
-    const frame = Buffer.concat([
-      Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 0xe0]),
-      Buffer.alloc(8),
-      randomBytes(50),
-    ]);
-    frame.writeBigUInt64LE(123_456n, 5);
-    put('c.tar.zst', frame);
-    put('d.tar.xz', randomBytes(100));
-    const { files } = await airgapInspection(folder).read();
-    expect([...files].map(([name, { unpackedBytes }]) => [name, unpackedBytes])).toEqual([
-      ['a.tar.gz', 500_000],
-      ['b.tar', 1000],
-      ['c.tar.zst', 123_456],
-      ['d.tar.xz', 300],
-    ]);
   });
 
   it('reads a large file again if it changed while its size and time did not', async () => {

@@ -14,7 +14,9 @@ import { afterAll, describe, expect, it } from 'vitest';
 import type { ShellScript } from '../../../src/core/shell.ts';
 import { sh } from '../../../src/core/shell.ts';
 import {
+  archivesSinceBackup,
   imageArchives,
+  imagesRecordPath,
   keepImages,
   recordImages,
   removeOtherImageBackups,
@@ -52,6 +54,27 @@ describe.each(available)('the archives that a release runs with, in %s', (shell)
   };
   const contents = () =>
     Object.fromEntries(readdirSync(images).map((name) => [name, readFileSync(join(images, name), 'utf8')]));
+
+  it('are known as the images of k3s by the record, and as fleet’s by that of earlier releases', () => {
+    mkdirSync(images, { recursive: true });
+    land('all.tar', 'old');
+    const sha256 = observed().get('all.tar')?.sha256 ?? '';
+    run(recordImages(images, [{ name: 'all.tar', sha256, hasK3sImages: true }]));
+    expect(observed().get('all.tar')).toMatchObject({ ours: true, hasK3sImages: true });
+    run(
+      sh`echo ${sha256} $(stat -c '%s %Y %Z %i' ${join(images, 'all.tar')}) all.tar > ${imagesRecordPath(images)}`,
+    );
+    expect(observed().get('all.tar')).toEqual({ sha256, sizeBytes: 3, ours: true });
+
+    const sinceBackup = () => [
+      ...archivesSinceBackup(images).parse(runIn(shell, archivesSinceBackup(images).sh)),
+    ];
+    run(keepImages(images, old, ['all.tar']));
+    expect(sinceBackup()).toEqual([]);
+    land('all.tar', 'next');
+    expect(sinceBackup()).toEqual([[old, ['all.tar']]]);
+    rmSync(agent, { recursive: true });
+  });
 
   it('are kept until another release works, and restored if none does', () => {
     mkdirSync(images, { recursive: true });

@@ -11,6 +11,8 @@ export interface NamedImage {
   readonly name: string;
   /** False if the string may not be an image reference, or pods may never need the image. */
   readonly isSure: boolean;
+  /** Set if a container has the pull policy `Always` for it. */
+  readonly pullsAlways?: 'as-written' | 'by-default';
 }
 
 export type KubernetesObject = Readonly<Record<string, unknown>>;
@@ -37,7 +39,11 @@ export function imagesOf(objects: readonly KubernetesObject[]): readonly NamedIm
     return imagesBelow(object.kind === 'HelmChartConfig' ? valuesIn(object) : object);
   });
   const sure = new Set(found.flatMap(({ name, isSure }) => (isSure ? [name] : [])));
-  return [...new Set(found.map(({ name }) => name))].sort().map((name) => ({ name, isSure: sure.has(name) }));
+  const pulled = new Map(
+    found.flatMap(({ name, pullsAlways }) => (pullsAlways ? [[name, { pullsAlways }]] : [])),
+  );
+  const names = [...new Set(found.map(({ name }) => name))].sort();
+  return names.map((name) => ({ name, isSure: sure.has(name), ...pulled.get(name) }));
 }
 
 /** The values in a HelmChart or HelmChartConfig: `valuesContent`, then `values`, which takes precedence. */
@@ -50,19 +56,36 @@ export function valuesIn({ spec }: KubernetesObject): readonly KubernetesObject[
   return [written, values].filter(isDict);
 }
 
-function imagesBelow(value: unknown): readonly NamedImage[] {
-  if (Array.isArray(value)) return value.flatMap(imagesBelow);
+/** @param field the key that the value, or its list, has in its parent */
+function imagesBelow(value: unknown, field = ''): readonly NamedImage[] {
+  if (Array.isArray(value)) return value.flatMap((item) => imagesBelow(item, field));
   if (!isDict(value)) return [];
   const { image, command, args, env } = value;
   const named = isDict(image) ? (image.reference ?? joinImageParts(image)) : image;
   return [
-    ...(typeof named === 'string' ? imageNamed(named, true) : []),
+    ...(typeof named === 'string' ? imageNamed(named, true) : []).map((found) => ({
+      ...found,
+      pullsAlways: pullsAlways(found.name, value, field),
+    })),
     ...inArguments([command, args].flat()),
     ...(Array.isArray(env) ? env : []).flatMap((variable) =>
       isDict(variable) ? imageInValue(String(variable.name), variable.value) : [],
     ),
-    ...Object.values(value).flatMap(imagesBelow),
+    ...Object.entries(value).flatMap(([key, child]) => imagesBelow(child, key)),
   ];
+}
+
+/** The lists of a pod spec whose items have a pull policy. */
+const podLists = ['containers', 'initContainers', 'ephemeralContainers', 'volumes'];
+
+/**
+ * Only in a pod spec is the default known: an operator may set another one.
+ * @see https://kubernetes.io/docs/concepts/containers/images/#imagepullpolicy-defaulting
+ */
+function pullsAlways(name: string, owner: KubernetesObject, field: string): NamedImage['pullsAlways'] {
+  const policy = owner.imagePullPolicy || asDict(owner.image).pullPolicy;
+  if (policy) return policy === 'Always' ? 'as-written' : undefined;
+  return podLists.includes(field) && parseImageName(name).tag === 'latest' ? 'by-default' : undefined;
 }
 
 /** Chart values and some custom resources split an image into registry, repository and tag. Without a tag, the chart version decides. */

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Secret } from '../../../../src/core/secret.ts';
 import { localHelm } from '../../../../src/k3s/airgap/facts/local-helm.ts';
 import { renderedChart } from '../../../../src/k3s/airgap/facts/rendered-chart.ts';
-import { tarOfAll } from '../../../airgap/registry.ts';
+import { tarOfAll } from '../../../fleet/image-archives.ts';
 
 let place: string;
 
