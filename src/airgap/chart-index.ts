@@ -1,4 +1,5 @@
 import { parse } from 'yaml';
+import { asDict, isDict } from '../core/dict.ts';
 
 /** One version of a chart in an index.yaml. */
 export interface ChartEntry {
@@ -49,8 +50,8 @@ export function chartEntries(
       ? items
       : items.filter(({ from, to }) => index.subarray(from, to).includes(version));
   return (named.length > 0 ? named : items.slice(0, 5)).flatMap(({ from, to }) => {
-    const [entry] = read(index.subarray(from, to).toString('utf8')) as (ChartEntry | undefined)[];
-    return entry ?? [];
+    const [entry] = read(index.subarray(from, to).toString('utf8')) as unknown[];
+    return isDict(entry) ? [entry] : [];
   });
 }
 
@@ -62,8 +63,8 @@ function read(text: string): unknown {
 function ofChart(index: unknown, name: string): readonly ChartEntry[] {
   // An HTTP error page may be valid YAML too.
   if (typeof index !== 'object' || index === null || !('entries' in index)) throw new Error('no entries');
-  const entries = (index.entries || {}) as Readonly<Record<string, readonly ChartEntry[] | undefined>>;
-  return entries[name] ?? [];
+  const entries = asDict(index.entries)[name];
+  return Array.isArray(entries) ? entries.filter(isDict) : [];
 }
 
 /** The lines below a key, which has the indentation of the first line in the range. `undefined` if no such line ends with the key. */

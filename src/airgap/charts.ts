@@ -243,9 +243,9 @@ function entryIn(
   // Some repositories write a `v` that the requested version does not have.
   const version = isVersion(requested) ? requested : chosen;
   const [first] = Array.isArray(found.urls) ? (found.urls as unknown[]) : [];
-  if (typeof first !== 'string') {
+  if (typeof first !== 'string' || !URL.canParse(first, 'https://host')) {
     throw chartNotFound(
-      `${url} has no URL for ${name} ${version}`,
+      `${url} has no valid URL for ${name} ${version}`,
       'Report it to the owner of the repository.',
     );
   }

@@ -1,7 +1,10 @@
 import { basename, join } from 'node:path';
 import { FleetError } from '../core/errors.ts';
+import { dearmored, publicKeysOf } from '../core/openpgp.ts';
+import { orElse } from '../core/or-else.ts';
 import type { Web } from '../engine/http/web.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
+import { addressedFileName } from '../k3s/facts/airgap-charts.ts';
 import { policyKeyUrl, policyRepository, type SelinuxTarget } from '../k3s/rules/selinux-source.ts';
 import { type PullContext, pullFile, saveText, settled, textFrom } from './pull-context.ts';
 import { newestOf, packagesOf, type RpmPackage, satisfies } from './rpm-repository.ts';
@@ -115,8 +118,8 @@ async function pullPackages(
 
 /** The file name of a package. The repository chooses it, so it must not be a path. */
 function fileNameIn(target: SelinuxTarget, url: string): string {
-  const name = decodeURIComponent(new URL(url).pathname.split('/').at(-1) ?? '');
-  if (/^\w[\w.+~^-]*\.rpm$/.test(name)) return name;
+  const name = orElse(() => addressedFileName(url), '');
+  if (/^\w[\w.+~^-]{0,200}\.rpm$/.test(name)) return name;
   throw unusable(target, `${url} does not end in a valid RPM file name`, 'Check the repository.');
 }
 
@@ -160,10 +163,10 @@ async function pullKeys(
   return settled(
     keys.map(async (from, index): Promise<PulledKey> => {
       const text = await textFrom(from, web, pull);
-      if (!text.includes('-----BEGIN PGP PUBLIC KEY BLOCK-----'))
+      if (publicKeysOf(dearmored(text)).length === 0)
         throw unusable(
           target,
-          `${from} is not an OpenPGP public key`,
+          `${from} is not an OpenPGP public key, or it is damaged`,
           'Use the output of gpg --export --armor.',
         );
       const path = `selinux/${target}/RPM-GPG-KEY-${index + 1}.asc`;

@@ -24,7 +24,7 @@ export function mirrorsIn(text: string): readonly Mirror[] | undefined {
   return written
     .filter(isHttpUrl)
     .slice(0, maxMirrors)
-    .map((line) => ({ base: `${line.replace(/\/+$/, '')}/` }));
+    .map((line) => ({ base: `${new URL(line).href.replace(/\/+$/, '')}/` }));
 }
 
 /** @see https://www.rfc-editor.org/rfc/rfc5854 */
@@ -70,7 +70,7 @@ function inMetalink(text: string): readonly Mirror[] | undefined {
 }
 
 function isHttpUrl(address: string): boolean {
-  return /^https?:\/\//i.test(address);
+  return /^https?:\/\//i.test(address) && URL.canParse(address);
 }
 
 /** Node's name for a checksum algorithm; `undefined` if fleet does not accept it. */

@@ -74,7 +74,7 @@ async function packagesAt(
   if (repomd !== undefined && !repomd.some((sum) => isSumOf(sum, index)))
     throw metadataError(repomdUrl, 'it is not the file that the metalink describes');
   const { location, checksum, isDatabase } = listIn(index.toString('utf8'), repomdUrl);
-  const url = addressOf(location, base);
+  const url = addressOf(location, base, repomdUrl);
   const { bytes } = await web.answer(url, { largestBytes: largestMetadataBytes });
   if (!isSumOf(checksum, bytes))
     throw metadataError(url, `its ${checksum.type} is not ${checksum.hex}, as repomd.xml says`);
@@ -86,7 +86,9 @@ async function packagesAt(
   }
   const newest = newestOf(listed.map((each) => ({ ...each, name: `${each.name}.${each.arch}` })));
   const packages = listed.map(async ({ location: at, checksum: sum, ...each }) => {
-    const address = addressOf(at, base);
+    const address = addressOf(at, base, url);
+    if (sum.type === 'sha256' && !/^[0-9a-f]{64}$/.test(sum.hex))
+      throw metadataError(url, `its sha256 of ${each.name} is not valid`);
     if (sum.type === 'sha256') return { ...each, url: address, sha256: sum.hex };
     // A bundle needs the sha256, so compute it, but only for the newest package: older ones are never used.
     const { version, release } = newest.get(`${each.name}.${each.arch}`) ?? {};
@@ -106,9 +108,17 @@ async function packagesInXml(bytes: Buffer, names: ReadonlySet<string>): Promise
   return reader.end();
 }
 
-function addressOf({ href, base }: Location, repository: string): string {
-  const folder = base === undefined ? repository : new URL(`${base.replace(/\/+$/, '')}/`, repository);
-  return new URL(href, folder).href;
+/** @param list the URL of the metadata that has the location */
+function addressOf({ href, base }: Location, repository: string, list: string): string {
+  try {
+    const folder = base === undefined ? repository : new URL(`${base.replace(/\/+$/, '')}/`, repository);
+    return new URL(href, folder).href;
+  } catch {
+    throw metadataError(
+      list,
+      `it has the invalid location ${JSON.stringify([base, href].filter(Boolean).join(' '))}`,
+    );
+  }
 }
 
 /** The newest package of each name. */

@@ -79,25 +79,36 @@ export function isArmored(data: Buffer): boolean {
   return data.includes(BEGIN);
 }
 
-/** The bytes of all public key blocks in a text. Headers have a colon, and the checksum begins with `=`. */
+/**
+ * The bytes of all public key blocks in a text. Headers have a colon, and the checksum begins with `=`. A block without its end or
+ * with a wrong checksum is left out: gpg and rpm refuse it.
+ */
 export function dearmored(text: string): Buffer {
   const blocks = text.split(BEGIN).slice(1);
   return Buffer.concat(
     blocks.map((block) => {
-      const [body = ''] = block.split(END);
+      const [body = '', after] = block.split(END);
       const lines = body.split('\n').filter((line) => !/:|^\s*=\S{4}/.test(line));
-      return Buffer.from(lines.join(''), 'base64');
+      const bytes = Buffer.from(lines.join(''), 'base64');
+      const checksum = /^\s*=(\S{4})/m.exec(body)?.[1];
+      const isIntact = after !== undefined && (checksum === undefined || checksum === checksumOf(bytes));
+      return isIntact ? bytes : Buffer.alloc(0);
     }),
   );
 }
 
-export function armored(bytes: Buffer): string {
+/** CRC-24, in base64. */
+function checksumOf(bytes: Buffer): string {
   let crc = 0xb704ce;
   for (const byte of bytes) {
     crc ^= byte << 16;
     for (let bit = 0; bit < 8; bit += 1) crc = (crc << 1) ^ (crc & 0x800000 ? 0x1864cfb : 0);
   }
-  const checksum = Buffer.from([crc >> 16, crc >> 8, crc]).toString('base64');
+  return Buffer.from([crc >> 16, crc >> 8, crc]).toString('base64');
+}
+
+export function armored(bytes: Buffer): string {
+  const checksum = checksumOf(bytes);
   return [BEGIN, '', ...(bytes.toString('base64').match(/.{1,64}/g) ?? []), `=${checksum}`, END, ''].join(
     '\n',
   );
@@ -136,10 +147,15 @@ export interface PublicKey extends KeyIdentity {
 /** The keys in a keyring or an armored text. Empty for any other data. */
 export function publicKeysOf(data: Buffer): readonly PublicKey[] {
   const groups: [Packet, ...Packet[]][] = [];
-  for (const packet of packetsOf(isArmored(data) ? dearmored(data.toString('latin1')) : data)) {
+  const keyring = isArmored(data) ? dearmored(data.toString('latin1')) : data;
+  let readBytes = 0;
+  for (const packet of packetsOf(keyring)) {
+    readBytes += packet.whole.length;
     if (packet.tag === tags.key) groups.push([packet]);
     else groups.at(-1)?.push(packet);
   }
+  // The last key is truncated or damaged, unless the rest is a line end.
+  if (/\S/.test(keyring.toString('latin1', readBytes))) groups.pop();
   return groups.map((packets) => {
     const identity = keyIdentity(packets[0].bytes);
     return {

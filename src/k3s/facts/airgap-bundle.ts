@@ -1,8 +1,11 @@
 import { type Static, Type } from '@sinclair/typebox';
 import { FleetError } from '../../core/errors.ts';
 import { fleetPlatforms } from '../../core/fleet-file.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import { whyFailed } from '../../core/system-failure.ts';
+import { parseImageName } from '../rules/image-name.ts';
 import { selinuxTargets } from '../rules/selinux-source.ts';
+import { parseVersion } from '../rules/version.ts';
 import { schemaProblem } from './schema-problem.ts';
 
 /** The bundle index. It is written last, so a directory that has one is complete. */
@@ -116,5 +119,23 @@ export function parseBundle(text: string, path: string): AirgapBundle {
   }
   const problem = schemaProblem(bundleSchema, value);
   if (problem !== undefined) throw invalid(problem);
-  return value as AirgapBundle;
+  const bundle = value as AirgapBundle;
+  const [wrong] = invalidValues(bundle);
+  if (wrong !== undefined) throw invalid(wrong);
+  return bundle;
+}
+
+/** The problems that the schema does not describe. */
+function invalidValues({ madeAt, versions, files }: AirgapBundle): readonly string[] {
+  const named = [...versions, ...files.flatMap(({ version }) => version ?? [])];
+  const images = files.flatMap(({ image }) => image ?? []);
+  return [
+    ...(Date.parse(madeAt) >= 0 ? [] : [`madeAt ${JSON.stringify(madeAt)} is not a time`]),
+    ...named
+      .filter((text) => parseVersion(text) === undefined)
+      .map((text) => `${text} is not a version of k3s`),
+    ...images
+      .filter((text) => ifReadable(() => parseImageName(text)) === undefined)
+      .map((text) => `${JSON.stringify(text)} is not the name of an image`),
+  ];
 }
