@@ -102,7 +102,7 @@ test('stop, start, restart, reboot and repair', async () => {
 });
 
 test('snapshots of etcd', async () => {
-  await write({ server_config_yaml: `${config}cluster-init: true\nsecrets-encryption: true\n` });
+  await write({ server_config_yaml: `${config}cluster-init: true\n` });
   await fleet('up', '--yes');
   const saved = (await fleet('snapshot', 'save', 'kept')).trim().split('\n').at(-1) ?? '';
   await fleet('snapshot', 'restore', saved, ...confirmed);
@@ -117,10 +117,10 @@ test('rotations', async () => {
   const after = await on(lab, 'server-1', token);
   expect(after).not.toBe(before);
   await write({ token: after.split(':').at(-1) });
-  const refused = await lab.cli.run(['rotate', 'ca', ...confirmed], { expect: 1 });
+  const refused = await lab.cli.run(['rotate', 'ca', '--yes'], { expect: 1 });
   expect(refused.stdout + refused.stderr).toContain('openssl is not installed');
   await on(lab, 'server-1', 'mv /opt/openssl /usr/bin/');
-  await fleet('rotate', 'ca', ...confirmed);
+  await fleet('rotate', 'ca', '--yes');
   await expectSettled();
 });
 
