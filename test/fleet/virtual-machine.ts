@@ -1,13 +1,16 @@
 /** QEMU: how the virtual node is started, and with which accelerator. */
 import { type ChildProcess, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { untilSaid } from './awaited.ts';
 import { runCommand } from './docker.ts';
-import type { VirtualDisk } from './virtual-disk.ts';
+import type { PiDisk, VirtualDisk } from './virtual-disk.ts';
 
 export interface MachineSettings {
-  readonly disk: VirtualDisk;
+  readonly disk: VirtualDisk | PiDisk;
+  /** A bridge of this machine to connect the guest to, and the address that the guest takes there. */
+  readonly bridge?: { readonly name: string; readonly address: string } | undefined;
   /** For its overlay, its swap disk and the log of its console. */
   readonly directory: string;
   readonly processors: number;
@@ -19,8 +22,11 @@ export interface MachineSettings {
 
 export interface VirtualMachine {
   readonly qemu: ChildProcess;
-  /** On 127.0.0.1; leads to the guest's sshd. */
+  /** Where this machine reaches the guest's sshd. */
+  readonly host: string;
   readonly port: number;
+  /** The guest's own address. */
+  readonly address: string;
   readonly consoleLog: string;
 }
 
@@ -35,36 +41,36 @@ const kernelParameters = [
   // These only cost an emulated processor time.
   'mitigations=off nowatchdog cryptomgr.notests init_on_alloc=0 transparent_hugepage=never',
 ];
+const emulation = ['-accel', 'tcg,tb-size=1024'];
 const withoutDevices = ['-nodefaults', '-display', 'none'];
 
-/** Starts QEMU, which ends with this process at the latest. The guest reaches nothing: not this machine, and nothing behind it. */
+/**
+ * Starts QEMU, which ends with this process at the latest. Without a bridge the guest reaches nothing: not this machine, and nothing
+ * behind it.
+ */
 export async function startMachine(settings: MachineSettings): Promise<VirtualMachine> {
-  const { disk } = settings;
+  const { disk, bridge } = settings;
   const inDirectory = (name: string): string => path.join(settings.directory, name);
   const [overlay, swap, consoleLog] = [inDirectory('disk'), inDirectory('swap'), inDirectory('console.log')];
   await createDisk(['-b', disk.disk, '-F', 'raw', overlay]);
   await createDisk([swap, '512M']);
+  const tap = `fleet-v${randomBytes(4).toString('hex')}`;
+  const network =
+    bridge === undefined
+      ? 'user,restrict=on,hostfwd=tcp:127.0.0.1:0-:22'
+      : `tap,ifname=${tap},script=no,downscript=no`;
   const qemu = spawn(
     'setpriv',
     [
-      ...['--pdeathsig', 'KILL', qemuProgram, ...withoutDevices, ...(await accelerator(disk))],
-      ...['-smp', String(settings.processors), '-m', '3G', '-kernel', disk.kernel, '-initrd', disk.initrd],
-      ...['-append', [...kernelParameters, ...(disk.kernelParameters ?? [])].join(' ')],
+      ...['--pdeathsig', 'KILL'],
+      ...('firmware' in disk ? piCommand(disk, settings) : await pcCommand(disk, settings)),
+      ...[...withoutDevices, '-smp', String(settings.processors), '-m', '3G'],
       ...[overlay, swap].flatMap((file) => [
         '-drive',
         `file=${option(file)},if=virtio,format=qcow2,cache=unsafe`,
       ]),
-      ...[
-        '-netdev',
-        'user,id=net,restrict=on,hostfwd=tcp:127.0.0.1:0-:22',
-        '-device',
-        'virtio-net-pci,netdev=net,romfile=',
-      ],
+      ...['-netdev', `${network},id=net`, '-device', 'virtio-net-pci,netdev=net,romfile='],
       ...['-device', 'virtio-rng-pci', '-serial', `file:${consoleLog}`, '-monitor', 'stdio'],
-      ...Object.entries(settings.credentials).flatMap(([name, text]) => [
-        '-smbios',
-        `type=11,value=io.systemd.credential.binary:${name}=${Buffer.from(text).toString('base64')}`,
-      ]),
       ...Object.entries(settings.shares).flatMap(([tag, source]) => [
         '-virtfs',
         `local,path=${option(source)},mount_tag=${tag},security_model=none,readonly=on`,
@@ -72,9 +78,47 @@ export async function startMachine(settings: MachineSettings): Promise<VirtualMa
     ],
     { stdio: ['pipe', 'pipe', 'inherit'] },
   );
-  const forward = untilSaid(qemu, qemu.stdout, /HOST_FORWARD\]\s+\d+\s+127\.0\.0\.1\s+(\d+)\s/);
-  qemu.stdin.on('error', () => undefined).write('info usernet\n');
-  return { qemu, port: Number((await forward)[1]), consoleLog };
+  const ask = (command: string, answer: RegExp): Promise<RegExpExecArray> => {
+    const answered = untilSaid(qemu, qemu.stdout, answer);
+    qemu.stdin.on('error', () => undefined).write(`${command}\n`);
+    return answered;
+  };
+  if (bridge === undefined) {
+    const [, port] = await ask('info usernet', /HOST_FORWARD\]\s+\d+\s+127\.0\.0\.1\s+(\d+)\s/);
+    return { qemu, host: '127.0.0.1', port: Number(port), address: guestAddress, consoleLog };
+  }
+  await ask('info network', /type=tap/);
+  const { code, stderr } = await runCommand('ip', ['link', 'set', tap, 'master', bridge.name, 'up']);
+  if (code !== 0) {
+    qemu.kill('SIGKILL');
+    throw new Error(`the virtual node could not be connected to ${bridge.name}: ${stderr}`);
+  }
+  return { qemu, host: bridge.address, port: 22, address: bridge.address, consoleLog };
+}
+
+async function pcCommand(disk: VirtualDisk, { credentials }: MachineSettings): Promise<readonly string[]> {
+  return [
+    ...[qemuProgram, ...(await accelerator(disk)), '-kernel', disk.kernel, '-initrd', disk.initrd],
+    ...['-append', [...kernelParameters, ...(disk.kernelParameters ?? [])].join(' ')],
+    ...Object.entries(credentials).flatMap(([name, text]) => [
+      '-smbios',
+      `type=11,value=io.systemd.credential.binary:${name}=${Buffer.from(text).toString('base64')}`,
+    ]),
+  ];
+}
+
+/** The processors are those of a Pi 4 and a Pi 2. Like a Pi, the machine has no SMBIOS. */
+function piCommand({ architecture, firmware }: PiDisk, { credentials }: MachineSettings): readonly string[] {
+  return [
+    ...(architecture === 'arm64'
+      ? ['qemu-system-aarch64', '-cpu', 'cortex-a72', '-machine', 'virt']
+      : ['qemu-system-arm', '-cpu', 'cortex-a7', '-machine', 'virt,highmem=off']),
+    ...[...emulation, '-bios', firmware],
+    ...Object.entries(credentials).flatMap(([name, text]) => [
+      '-fw_cfg',
+      `name=opt/io.systemd.credentials/${name},string=${option(text)}`,
+    ]),
+  ];
 }
 
 /** QEMU separates the parts of an option by commas. */
@@ -93,7 +137,6 @@ async function createDisk(args: readonly string[]): Promise<void> {
  */
 async function accelerator({ kernel }: VirtualDisk): Promise<readonly string[]> {
   const kvm = ['-accel', 'kvm', '-cpu', 'host'];
-  const emulation = ['-accel', 'tcg,tb-size=1024'];
   if (!existsSync('/dev/kvm')) return emulation;
   // Without a root file system the kernel panics, which ends QEMU.
   const { stdout } = await runCommand('timeout', [

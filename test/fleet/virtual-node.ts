@@ -9,19 +9,23 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { stringify } from 'yaml';
+import { addressIn } from '../../src/try/machine-container.ts';
 import { untilEnded } from './awaited.ts';
-import { type CommandResult, runCommand } from './docker.ts';
+import { type CommandResult, dockerClient, runCommand } from './docker.ts';
 import type { NodeUser } from './image.ts';
 import { defaultK3sVersion } from './k3s-artifacts.ts';
+import type { FakeFleet } from './nodes.ts';
 import { createKeyPair, sshOptions } from './ssh-access.ts';
-import { type VirtualDisk, virtualDisk } from './virtual-disk.ts';
-import { guestAddress, startMachine, type VirtualMachine } from './virtual-machine.ts';
+import { type PiDisk, type VirtualDisk, virtualDisk } from './virtual-disk.ts';
+import { startMachine, type VirtualMachine } from './virtual-machine.ts';
 
 type Variables = Readonly<Record<string, unknown>>;
 
 export interface VirtualNodeOptions {
   /** Default: Debian 13 with AppArmor. */
-  readonly disk?: VirtualDisk;
+  readonly disk?: VirtualDisk | PiDisk;
+  /** Containers whose network the node joins. Needs systemd 256 on the node. Default: it is alone in a network of QEMU. */
+  readonly beside?: FakeFleet;
   /** Variables of the group k3s_cluster, over the defaults. */
   readonly vars?: Variables;
   /** Directories of this machine that the node can read, by their path on the node. */
@@ -44,12 +48,15 @@ export async function startVirtualNode(options: VirtualNodeOptions = {}): Promis
     const file = (target: string, owner: string, text: string): string =>
       `f~ ${target} 0600 ${owner} ${owner} - ${Buffer.from(text).toString('base64')}\n`;
     const mounts = Object.entries(options.mounts ?? {});
+    const bridge = options.beside === undefined ? undefined : await bridgeOf(options.beside);
     const machine = await startMachine({
+      bridge,
       disk: options.disk ?? (await virtualDisk()),
       directory,
       processors: options.processors ?? 1,
       shares: Object.fromEntries(mounts.map(([, source], index) => [`share${index}`, source])),
       credentials: {
+        ...(bridge === undefined ? {} : { 'network.network.10-bridge': bridge.networkFile }),
         'tmpfiles.extra': [
           file('/etc/ssh/ssh_host_ed25519_key', 'root', await readFile(hostKeyFile, 'utf8')),
           file('/root/.ssh/authorized_keys', 'root', authorizedKey),
@@ -64,7 +71,8 @@ export async function startVirtualNode(options: VirtualNodeOptions = {}): Promis
       },
     });
     node = new VirtualNode(directory, machine, options.vars ?? {});
-    await writeFile(node.knownHostsFile, `[127.0.0.1]:${machine.port} ${hostKey}`);
+    const knownAs = machine.port === 22 ? machine.host : `[${machine.host}]:${machine.port}`;
+    await writeFile(node.knownHostsFile, `${knownAs} ${hostKey}`);
     await node.writeInventory();
     await node.untilReady();
     return node;
@@ -73,6 +81,21 @@ export async function startVirtualNode(options: VirtualNodeOptions = {}): Promis
     await rm(directory, { recursive: true, force: true });
     throw error;
   }
+}
+
+/** The bridge of the containers, the next free address on it, and the settings for systemd-networkd. */
+async function bridgeOf({
+  network,
+  nodes,
+}: FakeFleet): Promise<{ name: string; address: string; networkFile: string }> {
+  const { Options } = await (await dockerClient()).container.dockerode.getNetwork(network.name).inspect();
+  const address = addressIn(network.subnet, nodes.length + 2);
+  const prefixLength = network.subnet.split('/')[1];
+  return {
+    name: Options?.['com.docker.network.bridge.name'] ?? '',
+    address,
+    networkFile: `[Match]\nDriver=virtio_net\n[Network]\nAddress=${address}/${prefixLength}\nGateway=${network.gateway}\n`,
+  };
 }
 
 export class VirtualNode implements AsyncDisposable {
@@ -95,8 +118,8 @@ export class VirtualNode implements AsyncDisposable {
     this.#vars = vars;
   }
 
-  /** Writes the inventory again, with other variables over those of the start. */
-  async writeInventory(vars: Variables = {}): Promise<void> {
+  /** Writes the inventory again, with other variables over those of the start, and with agents and their variables. */
+  async writeInventory(vars: Variables = {}, agents?: Readonly<Record<string, Variables>>): Promise<void> {
     const all = {
       ansible_port: this.#machine.port,
       ansible_user: 'debian',
@@ -104,13 +127,16 @@ export class VirtualNode implements AsyncDisposable {
       ansible_ssh_common_args: `-o UserKnownHostsFile=${this.knownHostsFile} -o StrictHostKeyChecking=yes`,
       k3s_version: defaultK3sVersion,
       token: 'changeme!',
-      api_endpoint: guestAddress,
-      // That address exists only inside QEMU: this machine must get no kubeconfig that leads to it.
+      api_endpoint: this.#machine.address,
+      // That address may exist only inside QEMU: this machine must get no kubeconfig that leads to it.
       kubeconfig_server: 'https://127.0.0.1:6443',
       ...this.#vars,
       ...vars,
     };
-    const children = { server: { hosts: { [this.name]: { ansible_host: '127.0.0.1' } } } };
+    const children = {
+      server: { hosts: { [this.name]: { ansible_host: this.#machine.host } } },
+      ...(agents === undefined ? {} : { agent: { hosts: agents } }),
+    };
     await writeFile(
       this.inventoryPath,
       stringify({ k3s_cluster: { children, vars: all } }, { lineWidth: 0 }),
@@ -119,7 +145,7 @@ export class VirtualNode implements AsyncDisposable {
 
   /** The arguments with which the system's ssh reaches the node. */
   sshArguments(user: NodeUser = 'root'): string[] {
-    return [...sshOptions(this), '-p', String(this.#machine.port), `${user}@127.0.0.1`];
+    return [...sshOptions(this), '-p', String(this.#machine.port), `${user}@${this.#machine.host}`];
   }
 
   /** Runs a shell script with the system's ssh. Calls share one connection, because a login takes seconds under emulation. */
