@@ -1,8 +1,9 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { rpmTransaction } from '../../src/k3s/airgap/selinux.ts';
 import type { CommandResult } from '../fleet/docker.ts';
 import { type FakeFleet, startNodes } from '../fleet/nodes.ts';
 import { buildPolicyPackages, builtAt } from './policy-packages.ts';
+import { signedRepository } from './signed-repository.ts';
 
 /** Real packages, built on the node, and the real rpm. The kernel's part of SELinux has no place in it. */
 
@@ -58,6 +59,20 @@ describe.each([
     expect(code).not.toBe(0);
     expect(stderr).toMatch(/container-selinux >= 2\.2 is needed by k3s-selinux/);
     expect(await installed()).toBe('');
+  });
+
+  test('are installed by an rpm that demands signatures, as rpm 6 does, only if fleet has checked them', async () => {
+    await on(`cd ${builtAt} && rpm -U selinux-policy-38-*.rpm container-selinux-2.2-*.rpm
+mkdir -p /etc/rpm; echo '%_pkgverify_level all' > /etc/rpm/macros.verify`);
+    onTestFinished(async () => void (await on('rm /etc/rpm/macros.verify')));
+    const signed = await signedRepository(folder);
+    await on(`${signed} && rm ${folder}/public.key`);
+    expect((await transaction()).stderr).toMatch(/does not verify/);
+    await on(signed);
+    const { code, stderr } = await transaction();
+    expect(code, stderr).toBe(0);
+    expect(await installed()).toBe('selinux-policy-38 container-selinux-2.2 k3s-selinux-1.7');
+    expect(await says('rpm -qa gpg-pubkey')).toBe('');
   });
 
   test('are refused where there is a key and they are not signed by it', async () => {

@@ -1,7 +1,7 @@
 import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
-import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
+import { selinuxPolicy, withLoaded } from '../host/facts/selinux-policy.ts';
 import { policyReboot, transactionalProblem } from './selinux.ts';
 
 const args = argumentsOf([], {
@@ -23,7 +23,7 @@ export const k3sPolicyBootStep = defineStep({
       return refuse(transactionalProblem, 'Set allow_reboot: true, or reboot the host.');
     const { isInNextBoot: _, ...rest } = policy;
     return change("k3s' SELinux policy is installed for the next boot", [policyReboot(args.reboot_timeout)], {
-      after: { policy: { ...rest, installed: [...policy.installed, 'k3s-selinux'] } },
+      after: { policy: withLoaded(rest) },
       touches: 'everything',
     });
   },

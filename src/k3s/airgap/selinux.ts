@@ -10,8 +10,15 @@ import { ask, askStable } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type AirgapFile, baseName, selinuxFilesIn } from '../facts/airgap-folder.ts';
 import { hasBinary } from '../facts/traces.ts';
-import { nextBootMark, type SelinuxPolicy, selinuxPolicy } from '../host/facts/selinux-policy.ts';
-import { hasPolicyPackage, readOnlyNotice, withoutPolicy } from '../host/selinux-obstacles.ts';
+import {
+  isLoaded,
+  nextBootMark,
+  type SelinuxPolicy,
+  selinuxPolicy,
+  withLoaded,
+} from '../host/facts/selinux-policy.ts';
+import { loadActions, planLoading, touchedByPolicy } from '../host/selinux-modules.ts';
+import { hasPolicyPackage, installerOf, readOnlyNotice, withoutPolicy } from '../host/selinux-obstacles.ts';
 import { k3sNode } from '../node/node.ts';
 import { askAirgapFolder } from '../node/queries.ts';
 import { type SystemNames, selinuxTarget } from '../rules/selinux-source.ts';
@@ -48,7 +55,7 @@ const snapshotPackagesFolder = '/var/cache/fleet-airgap-rpms';
 export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
   name: 'k3s_airgap_selinux',
   summary:
-    "If SELinux is on, k3s' policy and its dependencies are installed from the RPM packages in airgap_dir, in one transaction that is tested first. Installed packages with a newer version stay. If the root file system is read-only, the packages are installed for the next boot: a host without k3s is rebooted at once, one with k3s by k3s_policy_boot when it is its turn.",
+    "If SELinux is on, k3s' policy and its dependencies are installed from the RPM packages in airgap_dir, in one transaction that is tested first, and loaded. Installed packages with a newer version stay. If the root file system is read-only, the packages are installed for the next boot: a host without k3s is rebooted at once, one with k3s by k3s_policy_boot when it is its turn.",
   args,
   examples: ['- k3s_airgap_selinux:\n', '- k3s_airgap_selinux: allow_reboot=true\n'],
   look(_args, host) {
@@ -64,11 +71,17 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
     const { policy, runsK3s, facts, folder } = observed;
     if (k3sNode(host).settings.airgapDir === undefined) return unchanged('airgap_dir is not set');
     if (policy.mode === 'disabled') return unchanged('SELinux is off');
-    if (policy.installed.includes('k3s-selinux')) return unchanged("k3s' policy is installed");
+    if (isLoaded(policy)) return unchanged("k3s' policy is installed");
+    const packages = packagesFor(folder, facts.os);
+    const transaction = installation(folder, packages, facts, packagesFolder, rpmTransaction(packagesFolder));
+    if (policy.installed.includes('k3s-selinux')) {
+      // The package that the modules lacked may be in airgap_dir by now.
+      const canInstall = packages.length > 0 && installerOf(policy, facts) === undefined;
+      return planLoading(policy, canInstall ? transaction : [], true);
+    }
     if (!hasPolicyPackage(facts)) return unchanged('k3s has no SELinux policy for this system');
     const obstacle = readOnlyNotice(policy, facts, { isOffline: true });
     if (obstacle !== undefined) return withoutPolicy(policy, obstacle);
-    const packages = packagesFor(folder, facts.os);
     if (!packages.some(isPolicy)) {
       return policy.mode === 'permissive'
         ? unchanged('SELinux is permissive, and airgap_dir has no k3s-selinux for this system')
@@ -80,10 +93,11 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
     if (policy.isTransactional !== true) {
       return change(
         `SELinux is ${policy.mode}, and k3s-selinux is not installed`,
-        installation(folder, packages, facts, packagesFolder, rpmTransaction(packagesFolder)),
+        [...transaction, ...loadActions(policy, true)],
         {
           diff: [{ subject: 'package k3s-selinux', before: undefined, after: 'installed' }],
-          after: { policy: { ...policy, installed: [...policy.installed, 'k3s-selinux'] } },
+          after: { policy: withLoaded(policy) },
+          touches: touchedByPolicy,
         },
       );
     }
@@ -119,9 +133,7 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
           },
         ],
         after: {
-          policy: runsK3s
-            ? { ...policy, isInNextBoot: true }
-            : { ...policy, installed: [...policy.installed, 'k3s-selinux'] },
+          policy: runsK3s ? { ...policy, isInNextBoot: true } : withLoaded(policy),
         },
         touches: runsK3s ? [] : 'everything',
       },
@@ -227,7 +239,7 @@ export const isSigned: ShellScript = raw(`is_signed() {
 /**
  * Installs the packages in a directory that are missing or older on the host, in one transaction that is tested first. If there are
  * keys (`*.key`), each package must be signed by one of them or by a key of the distribution. The keys go to a separate keyring, so
- * that the host's keyring does not change.
+ * that the host's keyring does not change. rpm 6 would refuse them for that reason, so it checks only their digests after fleet's check.
  */
 export function rpmTransaction(folder: string): ShellScript {
   return sh`folder=${folder}; cd "$folder" || exit 1
@@ -236,6 +248,7 @@ ${inEnglish}
 ${isSigned}
 # The macros for policies on SUSE need this folder, which no package creates.
 mkdir -p /var/lib/rpm-state
+install_rpms() { rpm -U "$@"; }
 set -- *.key
 if [ -e "$1" ]; then
   ring=$PWD/ring; mkdir -p "$ring" && rpmkeys --dbpath "$ring" --import "$@" || exit 1
@@ -244,16 +257,17 @@ if [ -e "$1" ]; then
   for file in *.rpm; do
     is_signed "$ring" "$file" || { echo "not signed by a key of airgap_dir: $said" >&2; exit 1; }
   done
+  install_rpms() { rpm -U --define '_pkgverify_level digest' "$@"; }
 fi
 wanted=
 for file in *.rpm; do
-  if rpm -U --test --nodeps "$file" 2>&1 | grep -q 'already installed'; then echo "$file is there, or a newer one"
+  if install_rpms --test --nodeps "$file" 2>&1 | grep -q 'already installed'; then echo "$file is there, or a newer one"
   else wanted="$wanted ./$file"; fi
 done
 [ -n "$wanted" ] || exit 0
 ${waitForPackageLockScript}
 set -f; set -- $wanted
-rpm -U --test "$@" && rpm -U "$@"`;
+install_rpms --test "$@" && install_rpms "$@"`;
 }
 
 /**

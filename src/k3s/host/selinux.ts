@@ -8,8 +8,9 @@ import { ask, askStable } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
 import { policyKeyUrl, policyRepository, selinuxTarget } from '../rules/selinux-source.ts';
-import { type SelinuxPolicy, selinuxPolicy } from './facts/selinux-policy.ts';
+import { isLoaded, type SelinuxPolicy, selinuxPolicy, withLoaded } from './facts/selinux-policy.ts';
 import { planRequiredPackages } from './required-packages.ts';
+import { loadActions, planLoading, touchedByPolicy } from './selinux-modules.ts';
 import { hasPolicyPackage, noPolicyNotice, readOnlyNotice, withoutPolicy } from './selinux-obstacles.ts';
 
 const args = argumentsOf([], {
@@ -29,7 +30,7 @@ interface Observed {
  */
 export const k3sSelinuxStep = defineStep<typeof args, Observed>({
   name: 'k3s_selinux',
-  summary: "If SELinux is on, k3s' policy and its dependencies are installed.",
+  summary: "If SELinux is on, k3s' policy and its dependencies are installed and loaded.",
   args,
   examples: [
     '- k3s_selinux:\n',
@@ -45,8 +46,9 @@ export const k3sSelinuxStep = defineStep<typeof args, Observed>({
   plan(observed, args, host): Plan<Observed> {
     const { policy, facts, packages: state } = observed;
     if (policy.mode === 'disabled') return unchanged('SELinux is off');
-    if (policy.installed.includes('k3s-selinux')) return unchanged("k3s' policy is installed");
+    if (isLoaded(policy)) return unchanged("k3s' policy is installed");
     const isOffline = k3sNode(host).settings.airgapDir !== undefined;
+    if (policy.installed.includes('k3s-selinux') && !isOffline) return planLoading(policy, [], isOffline);
     const system = { os: facts.os, packageManager: state.manager };
     if (!hasPolicyPackage(system)) {
       // k3s' install script labels files with restorecon, if the host has it.
@@ -70,13 +72,19 @@ export const k3sSelinuxStep = defineStep<typeof args, Observed>({
         'Install container-selinux and k3s-selinux by hand.',
       );
     }
-    return change(`SELinux is ${policy.mode}, and k3s-selinux is not installed`, [script], {
-      diff: [{ subject: 'package k3s-selinux', before: undefined, after: 'installed' }],
-      after: { policy: { ...policy, installed: [...policy.installed, 'k3s-selinux'] } },
-    });
+    return change(
+      `SELinux is ${policy.mode}, and k3s-selinux is not installed`,
+      [script, ...loadActions(policy, isOffline)],
+      {
+        diff: [{ subject: 'package k3s-selinux', before: undefined, after: 'installed' }],
+        after: { policy: withLoaded(policy) },
+        touches: touchedByPolicy,
+      },
+    );
   },
 });
 
+/** Rancher signs its packages, but not the metadata of its repositories, which zypper checks by default and dnf on request. */
 function installScript(observed: Observed, url: string, key: string): Action | undefined {
   const { manager } = observed.packages;
   const isSigned = key !== 'none';
@@ -95,6 +103,7 @@ function installScript(observed: Observed, url: string, key: string): Action | u
         dnf('dnf', 'install', [
           `--repofrompath=fleet-k3s,${url}`,
           `--setopt=fleet-k3s.gpgcheck=${isSigned ? 1 : 0}`,
+          '--setopt=fleet-k3s.repo_gpgcheck=0',
           'k3s-selinux',
         ]),
       ),
@@ -103,7 +112,7 @@ function installScript(observed: Observed, url: string, key: string): Action | u
   if (manager === 'yum' || manager === 'zypper') {
     const folder = manager === 'yum' ? '/etc/yum.repos.d' : '/etc/zypp/repos.d';
     const file = `${folder}/fleet-k3s.repo`;
-    const text = `[fleet-k3s]\nname=fleet-k3s\nbaseurl=${url}\nenabled=1\ngpgcheck=${isSigned ? 1 : 0}\n`;
+    const text = `[fleet-k3s]\nname=fleet-k3s\nbaseurl=${url}\nenabled=1\ngpgcheck=${isSigned ? 1 : 0}\nrepo_gpgcheck=0\n`;
     const install =
       manager === 'yum'
         ? dnf('yum', 'install', ['k3s-selinux'])

@@ -4,6 +4,7 @@ import { systemUpgrades } from '../../../src/ansible/facts/system-upgrades.ts';
 import { k3sSelinuxStep } from '../../../src/k3s/host/selinux.ts';
 import { systemUpgradeStep } from '../../../src/k3s/host/system-upgrade.ts';
 import { k3sTimeSyncStep } from '../../../src/k3s/host/time-sync.ts';
+import { signedRepository } from '../../airgap/signed-repository.ts';
 import { nodesOf } from '../../k3s/rules/inventory-of.ts';
 import { StepNode } from './on-node.ts';
 
@@ -129,32 +130,40 @@ test('a version that is named, and the newest', async () => {
 test.each([
   ['rocky', 'dnf'],
   ['opensuse', 'zypper'],
-] as const)('%s: installs the SELinux policy and removes its repository again', async (family, manager) => {
-  const node = on(family);
-  // The kernel of the tests has no SELinux, so its answer is given.
-  const policy = { mode: 'enforcing' as const, installed: [] };
-  const packages = {
-    manager,
-    installed: new Map<string, string>(),
-    upgrades: new Map<string, string>(),
-    listsAgeS: undefined,
-  };
-  const repositories = 'ls /etc/yum.repos.d /etc/zypp/repos.d 2>/dev/null; true';
-  const before = await node.says(repositories);
-  // A copy, because the repository of the node itself stays configured.
-  await node.run('cp -r /opt/fake-node/repositories/rpm /tmp/mirror');
-  const plan = k3sSelinuxStep.plan(
-    { policy, facts: await factsOf(node), packages },
-    { repo_url: 'file:///tmp/mirror', repo_key: 'none' },
-    (await nodesOf({ servers: ['s1'] }))('s1'),
-  );
-  expect(plan.verdict).toBe('change');
-  if (plan.verdict === 'change') await node.perform(plan.actions);
-  expect(await node.says("rpm -qa --qf '%{NAME}\\n' '*selinux*' | sort")).toBe(
-    'container-selinux\nk3s-selinux\nselinux-policy',
-  );
-  expect(await node.says(repositories)).toBe(before);
-});
+] as const)(
+  '%s: installs the signed SELinux policy from an unsigned repository, and removes that again',
+  async (family, manager) => {
+    const node = on(family);
+    // The kernel of the tests has no SELinux, so its answer is given.
+    const policy = { mode: 'enforcing' as const, installed: [] };
+    const packages = {
+      manager,
+      installed: new Map<string, string>(),
+      upgrades: new Map<string, string>(),
+      listsAgeS: undefined,
+    };
+    const repositories = 'ls /etc/yum.repos.d /etc/zypp/repos.d 2>/dev/null; true';
+    const before = await node.says(repositories);
+    await node.run(await signedRepository('/tmp/mirror'));
+    // Hardened hosts make dnf check the metadata of all repositories but their own.
+    if (manager === 'dnf')
+      await node.run(
+        "echo repo_gpgcheck=1 >> /etc/dnf/dnf.conf; sed -i '/^baseurl/a repo_gpgcheck=0' /etc/yum.repos.d/*.repo",
+      );
+    const plan = k3sSelinuxStep.plan(
+      { policy, facts: await factsOf(node), packages },
+      { repo_url: 'file:///tmp/mirror', repo_key: '/tmp/mirror/public.key' },
+      (await nodesOf({ servers: ['s1'] }))('s1'),
+    );
+    expect(plan.verdict).toBe('change');
+    if (plan.verdict === 'change') await node.perform(plan.actions);
+    expect(await node.says("rpm -qa --qf '%{NAME}\\n' '*selinux*' | sort")).toBe(
+      'container-selinux\nk3s-selinux\nselinux-policy',
+    );
+    expect(await node.says('rpm -q k3s-selinux')).toBe('k3s-selinux-1.7-1.noarch');
+    expect(await node.says(repositories)).toBe(before);
+  },
+);
 
 test("services run by OpenRC, under Alpine's init", async () => {
   const node = on('alpine');

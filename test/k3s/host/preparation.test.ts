@@ -189,7 +189,7 @@ describe("SELinux' policy", () => {
     const plan = await decide('k3s_selinux', observed('enforcing', rocky10, has('dnf')));
     expect(scriptsIn(plan)).toContain('rpm --import https://rpm.rancher.io/public.key');
     expect(scriptsIn(plan)).toContain(
-      'dnf -y -q install --setopt=exit_on_lock=True --repofrompath=fleet-k3s,https://rpm.rancher.io/k3s/stable/common/centos/9/noarch --setopt=fleet-k3s.gpgcheck=1 k3s-selinux',
+      'dnf -y -q install --setopt=exit_on_lock=True --repofrompath=fleet-k3s,https://rpm.rancher.io/k3s/stable/common/centos/9/noarch --setopt=fleet-k3s.gpgcheck=1 --setopt=fleet-k3s.repo_gpgcheck=0 k3s-selinux',
     );
     const own = await decide('k3s_selinux', observed('permissive', leap, has('zypper')), {
       repo_url: 'https://mirror/k3s',

@@ -1,0 +1,68 @@
+import { sh } from '../../core/shell.ts';
+import { listed } from '../../core/words.ts';
+import type { Action } from '../../engine/action.ts';
+import { change, type Plan, unchangedBut } from '../../engine/step.ts';
+import { missingModulesScript, type SelinuxPolicy, withLoaded } from './facts/selinux-policy.ts';
+
+/** The facts that are known only after k3s' policy is loaded. */
+export const touchedByPolicy: readonly string[] = ['selinux:labels:*', 'selinux:domain:*'];
+
+export function notLoadedMessage({ mode, installed, missingModules = [] }: SelinuxPolicy): string {
+  if (!installed.includes('k3s-selinux')) return `SELinux is ${mode}, and k3s-selinux is not installed`;
+  const modules = `module${missingModules.length === 1 ? '' : 's'} ${listed(missingModules)}`;
+  return `SELinux is ${mode} and k3s-selinux is installed, but the loaded policy lacks the ${modules}`;
+}
+
+/**
+ * The plan for a host that has the package k3s-selinux without its modules. k3s runs without them if SELinux is permissive.
+ * @param installation installs the packages that the modules may need
+ */
+export function planLoading(
+  policy: SelinuxPolicy,
+  installation: readonly Action[],
+  isOffline: boolean,
+): Plan<{ readonly policy: SelinuxPolicy }> {
+  const [first, ...rest] =
+    policy.mode === 'enforcing' ? [...installation, ...loadActions(policy, isOffline)] : [];
+  if (first !== undefined)
+    return change(notLoadedMessage(policy), [first, ...rest], {
+      does: ['load the SELinux policy of k3s'],
+      after: { policy: withLoaded(policy) },
+      touches: touchedByPolicy,
+    });
+  return unchangedBut("k3s' policy is installed", {
+    code: 'SELINUX_POLICY_NOT_LOADED',
+    message: notLoadedMessage(policy),
+    fix: 'Before you set SELinux to enforcing, reinstall container-selinux and k3s-selinux, and read the errors of their scripts.',
+  });
+}
+
+/**
+ * Loads the modules if the scripts of their packages have not, and fails with the error that those scripts ignore. 200 is the priority
+ * at which they install them. None unless SELinux is enforcing and the kernel reports its modules.
+ */
+export function loadActions({ mode, missingModules }: SelinuxPolicy, isOffline: boolean): readonly Action[] {
+  if (mode !== 'enforcing' || missingModules === undefined) return [];
+  const source = isOffline ? 'Add newer versions of both to airgap_dir' : 'Upgrade both on the host';
+  return [
+    {
+      kind: 'run',
+      what: "load the SELinux modules of k3s' policy",
+      danger: 'none',
+      survives: true,
+      deadlineMs: 30 * 60_000,
+      script: sh`PATH=$PATH:/usr/sbin:/sbin
+missing() {
+${missingModulesScript}
+}
+[ "$(missing)" != modules ] || exit 0
+set --
+for file in $(rpm -ql container-selinux k3s-selinux | grep -E '/(container|k3s)\\.pp(\\.bz2)?$'); do set -- "$@" -i "$file"; done
+semodule -X 200 "$@" -e container -e k3s >&2 && [ "$(missing)" = modules ] && exit 0
+base=selinux-policy-$(sed -n 's/^SELINUXTYPE=//p' /etc/selinux/config | tr -d '" ')
+echo "The host has: $(rpm -q container-selinux k3s-selinux selinux-policy "$base" | tr '\\n' ' ')" >&2
+echo "If a name cannot be resolved, the modules need a newer selinux-policy and $base." ${source}. >&2
+exit 1`,
+    },
+  ];
+}
