@@ -37,6 +37,8 @@
       k3s_binary:
     - name: Unit, environment and scripts
       k3s_install:
+    - name: SELinux labels
+      k3s_selinux_labels:
     - name: Delete the old Node of a reinstalled host
       k3s_stale_node:
     - name: Start or restart k3s

@@ -10,6 +10,8 @@
     - name: Keep the node name
       k3s_host_name:
         before: reboot
+    - name: SELinux labels
+      k3s_selinux_labels:
     - name: Drain the node
       k3s_drain:
         reboot: true

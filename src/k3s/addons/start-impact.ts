@@ -24,9 +24,12 @@ export const k3sServiceStep: typeof serviceStep = {
   plan(observed, args, host) {
     const plan = serviceStep.plan(observed, args, host);
     if (plan.verdict !== 'change') return plan;
-    const { service, data, nodes } = observed;
+    const { service, data, nodes, domain } = observed;
     const isOnlyEnabled =
-      !service.enabled && service.state === 'active' && service.newerThanStart.length === 0;
+      !service.enabled &&
+      service.state === 'active' &&
+      service.newerThanStart.length === 0 &&
+      domain?.needsRestart !== true;
     const isNewCluster = data.datastore === 'none' && answeringServer(nodes) === undefined;
     return isOnlyEnabled || isNewCluster ? plan : { ...plan, impact: startImpact(host, 'inventory') };
   },

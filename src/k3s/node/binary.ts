@@ -26,6 +26,7 @@ import { versionFilter } from '../rules/version-line.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { askAirgapFolder, askRelease, askServerData, askService } from './queries.ts';
+import { restoreLabels } from './selinux-labels.ts';
 import { transferOptions, uploadLimits } from './upload-options.ts';
 
 /** The installed and desired versions, and the sources of the binary. */
@@ -44,13 +45,13 @@ export const k3sBinaryStep = nodeStep({
   summary:
     '/usr/local/bin/k3s is the version in k3s_version for the architecture of the host. It is verified with the published sha256, or comes from airgap_dir.',
   look: (node, _host) => ({ ...binaryQueries(node), inUse: askService(node) }),
-  plan(observed, _node, host) {
+  plan(observed, node, host) {
     const { installed, wanted } = observed;
     if (isRelease(installed, wanted)) return unchanged(`${wanted.text} is installed`);
     const fetch = binaryAction(host, observed, binaryPath);
     if ('verdict' in fetch) return fetch;
     const stagedFile = stagedPath(fetch, observed);
-    const action = isStaged(stagedFile, observed) ? swap(stagedFile) : fetch;
+    const action = isStaged(stagedFile, observed) ? swap(stagedFile, node) : fetch;
     return change(becauseOf(installed, wanted), [action], {
       diff: [{ subject: binaryPath, before: installed.version?.text, after: wanted.text }],
       ...(installed.version !== undefined && compareVersions(installed.version, wanted) > 0
@@ -75,15 +76,14 @@ export const k3sBinaryStep = nodeStep({
 /**
  * Uses a rename, and a new timestamp that shows that k3s must restart. A rename keeps the SELinux label of the old
  * path, with which k3s would run in the wrong domain.
- * @see https://github.com/k3s-io/k3s-selinux (k3s.fc: container_runtime_exec_t)
  */
-function swap(stagedFile: string): Action {
+function swap(stagedFile: string, node: K3sNodeView): Action {
   return {
     kind: 'run',
     what: `replace ${binaryPath} with the staged binary`,
     danger: 'none',
     script: sh`touch ${stagedFile} && mv -f ${stagedFile} ${binaryPath} && rm -rf ${stagedFolder} || exit 1
-if [ -e /sys/fs/selinux/enforce ] && command -v restorecon > /dev/null 2>&1; then restorecon ${binaryPath}; fi`,
+${restoreLabels(node.settings)}`,
   };
 }
 

@@ -54,7 +54,7 @@ export const k3sRemovedMemberStep = nodeStep<Observed>({
     });
     return change(
       'its Node was deleted, and k3s does not know whether its etcd member was removed',
-      starts || restarts ? [startAction(unit, restarts), waitForStart] : [waitForStart],
+      starts || restarts ? [startAction(node, restarts), waitForStart] : [waitForStart],
       {
         touches: ['k3s:server-data:*'],
         after: {

@@ -2,7 +2,7 @@ import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { askStable } from '../../engine/fact.ts';
+import { ask, askStable } from '../../engine/fact.ts';
 import {
   change,
   type HostView,
@@ -17,6 +17,7 @@ import { etcdUse } from '../facts/etcd-history.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { K3sNode } from '../facts/nodes.ts';
+import { k3sDomain, type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { lastLogLines, type StartState, startState } from '../facts/start.ts';
 import { membersAmong, whyNotRestart } from '../planner/may-server-stop.ts';
@@ -32,6 +33,7 @@ import { type ObservedNodes, ownNode } from './own-node.ts';
 import { askInstallation, askNodes, askServerData, askService } from './queries.ts';
 import { holdsEtcd, nodeWait, serverToAsk, withReadyNode } from './readiness.ts';
 import { runsOtherVersion, staleFlagsNotice } from './running-process.ts';
+import { restoreLabels } from './selinux-labels.ts';
 import { startFailureReason, startProgress } from './start-failure.ts';
 import { startFault } from './start-fault.ts';
 
@@ -40,6 +42,7 @@ interface Observed extends ObservedNodes, ConfigFiles {
   readonly binary: InstalledBinary;
   readonly service: InUse;
   readonly data: ServerData;
+  readonly domain?: WrongDomain | undefined;
 }
 
 /**
@@ -49,7 +52,7 @@ interface Observed extends ObservedNodes, ConfigFiles {
 export const k3sServiceStep = nodeStep<Observed>({
   name: 'k3s_service',
   summary:
-    'k3s is enabled and runs with the binary, config, arguments and variables on disk. After a start the step waits until the node is Ready and, on a server with etcd, until it is a voting member.',
+    'k3s is enabled and runs with the binary, config, arguments and variables on disk, and in its SELinux domain. After a start the step waits until the node is Ready and, on a server with etcd, until it is a voting member.',
   alters: ['service', 'data', 'nodes'],
   outcome: ({ nodes, hostName: called }, _args, host) => {
     if (nodes === undefined || called === undefined) return {};
@@ -59,6 +62,7 @@ export const k3sServiceStep = nodeStep<Observed>({
   look: (node) => ({
     service: askService(node),
     data: askServerData(node),
+    domain: ask(wrongDomain(node.role)),
     ...askNodes(node),
     there: askStable(askInstallation(node).fact),
     binary: askStable(installedBinary),
@@ -78,7 +82,9 @@ export const k3sServiceStep = nodeStep<Observed>({
     const stale = service.newerThanStart.length === 0 && isReplaced ? [binaryPath] : service.newerThanStart;
     const runs = service.state === 'active';
     const nodeDeleted = runs && (observed.data.left === true || isNodeDeleted(node, host, name, observed));
-    if (runs && stale.length === 0 && service.enabled && !nodeDeleted) {
+    const domain = observed.domain?.needsRestart === true ? observed.domain.domain : undefined;
+    const isOutdated = stale.length > 0 || domain !== undefined;
+    if (runs && !isOutdated && service.enabled && !nodeDeleted) {
       // A wrapper script may add flags.
       const isComparable = reported !== undefined && installedUnit(observed.there).program === binaryPath;
       const warning =
@@ -88,23 +94,24 @@ export const k3sServiceStep = nodeStep<Observed>({
         : unchanged(`${unit} runs with the files on disk`);
     }
     const actions: Action[] = service.enabled ? [] : [enableAction(unit)];
-    const starts = !runs || stale.length > 0 || nodeDeleted;
+    const starts = !runs || isOutdated || nodeDeleted;
     if (runs && starts) {
       const answer = nodeListWithVotes(host, observed.nodes, [host.name]);
       const refused = restartRefusal(node, name, answer?.nodes);
       if (refused !== undefined) return refused;
     }
-    const needsRestart = stale.length > 0 || observed.data.left === true;
+    const needsRestart = isOutdated || observed.data.left === true;
     if (starts)
       actions.push(
         ...(observed.data.left === true ? [writeTombstone(node)] : []),
-        startAction(unit, runs || (isActivating(service) && needsRestart)),
+        startAction(node, runs || (isActivating(service) && needsRestart)),
         startWait(node, service, isActivating(service) && !needsRestart),
         nodeWait(node, name),
       );
     const [first, ...rest] = actions;
     if (first === undefined) return unchanged(`${unit} runs`);
-    return change(becauseOf({ ...service, newerThanStart: stale }, unit, nodeDeleted), [first, ...rest], {
+    const because = becauseOf({ ...service, newerThanStart: stale }, unit, nodeDeleted, domain);
+    return change(because, [first, ...rest], {
       ...(node.role === 'server' ? { touches: alteredByServer(node, observed.data) } : {}),
       after: {
         service: {
@@ -114,6 +121,7 @@ export const k3sServiceStep = nodeStep<Observed>({
           newerThanStart: [],
         },
         nodes: withReadyNode(node, name, observed.nodes),
+        ...(domain === undefined ? {} : { domain: undefined }),
         ...(observed.data.left === true ? { data: joinedAgain(observed.data) } : {}),
       },
     });
@@ -169,8 +177,9 @@ function isNodeDeleted(node: K3sNodeView, host: HostView, name: string, { data, 
   return isWhole && !result.nodes.some((one) => one.name === name);
 }
 
-function becauseOf(service: InUse, unit: string, nodeDeleted: boolean): string {
+function becauseOf(service: InUse, unit: string, nodeDeleted: boolean, domain: string | undefined): string {
   const reasons = [
+    ...(domain === undefined ? [] : [`it runs in the SELinux domain ${domain} instead of ${k3sDomain}`]),
     ...(nodeDeleted ? ['its Node was deleted, and k3s registers only when it starts'] : []),
     ...(service.enabled ? [] : ['it is not enabled at boot']),
     ...(service.state === 'active' ? [] : [`it is ${service.state}`]),
@@ -200,13 +209,16 @@ if [ -d /run/systemd/system ]; then systemctl daemon-reload && systemctl enable 
  * Starts or restarts without waiting. `daemon-reload` makes systemd use the unit on disk; it reloads all units, which is slow on
  * a busy host. `reset-failed` clears a start limit.
  */
-export function startAction(unit: string, running: boolean): Action {
+export function startAction({ role, settings }: K3sNodeView, running: boolean): Action {
+  const unit = unitName(role);
   const { found, name } = runningUnit(unit);
   const verb = running ? 'restart' : 'start';
   return {
     kind: 'run',
     what: `${verb} ${unit}`,
-    script: sh`${found}
+    danger: 'none',
+    script: sh`${restoreLabels(settings)}
+${found}
 if [ -d /run/systemd/system ]; then
   [ "$(systemctl show -p NeedDaemonReload --value ${name})" = no ] || systemctl daemon-reload
   systemctl reset-failed ${name} 2> /dev/null; systemctl ${verb} --no-block ${name}

@@ -60,8 +60,8 @@ export const k3sRunningStep = defineStep<typeof args, Observed>({
     };
   },
   plan(observed, args, host): Plan<Observed> {
-    const { role } = k3sNode(host);
-    const unit = unitName(role);
+    const node = k3sNode(host);
+    const unit = unitName(node.role);
     if (observed.service.state === 'absent') {
       return args.state === 'stopped'
         ? unchanged('k3s is not installed')
@@ -69,7 +69,7 @@ export const k3sRunningStep = defineStep<typeof args, Observed>({
     }
     switch (args.state) {
       case 'started':
-        return started(observed, unit);
+        return started(observed, node, unit);
       case 'stopped':
         return stopped(observed, args, host, unit);
       case 'restarted':
@@ -78,11 +78,11 @@ export const k3sRunningStep = defineStep<typeof args, Observed>({
   },
 });
 
-function started({ service }: Observed, unit: string): Plan<Observed> {
+function started({ service }: Observed, node: K3sNodeView, unit: string): Plan<Observed> {
   if (service.state === 'active' || service.state === 'activating') {
     return unchanged(`${unit} is ${service.state}`);
   }
-  return change(`${unit} is ${service.state}`, [startAction(unit, false)], {
+  return change(`${unit} is ${service.state}`, [startAction(node, false)], {
     after: { service: { ...service, state: 'activating' } },
   });
 }
@@ -154,7 +154,7 @@ function restarted(observed: Observed, host: HostView, unit: string): Plan<Obser
   if (refused !== undefined) return refused;
   return change(
     runs ? 'a restart was requested' : `${unit} is ${service.state}`,
-    [startAction(unit, runs), startWait(node, service), nodeWait(node, name)],
+    [startAction(node, runs), startWait(node, service), nodeWait(node, name)],
     {
       imperative: true,
       dangers: runs && isOnlyApi(node) ? [apiInterrupted(host.name)] : [],

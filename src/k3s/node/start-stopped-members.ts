@@ -20,7 +20,7 @@ export const k3sQuorumStep = nodeStep({
     service: askService(node),
     servers: askServersData(node),
   }),
-  plan(observed, { role }, host) {
+  plan(observed, node, host) {
     const members = [...observed.servers.values()].filter((server) => server?.datastore === 'etcd');
     const running = members.filter((server) => server?.running === true).length;
     const quorum = quorumOf(members.length);
@@ -28,11 +28,11 @@ export const k3sQuorumStep = nodeStep({
     if (observed.servers.get(host.name)?.datastore !== 'etcd')
       return unchanged('the host is not an etcd member yet');
     if (!isStopped(observed.service)) {
-      return unchanged(`${unitName(role)} is ${observed.service.state}`);
+      return unchanged(`${unitName(node.role)} is ${observed.service.state}`);
     }
     return change(
       `${running} of ${members.length} etcd members run, ${quorum} are needed`,
-      [startAction(unitName(role), false)],
+      [startAction(node, false)],
       {
         after: {
           service: { ...observed.service, state: 'activating' },

@@ -154,6 +154,7 @@ const nodePhrases: Readonly<Record<string, Entry>> = {
   k3s_rollback: (known) => `roll back k3s${named(versionOf(known), 'to ')}`,
   k3s_running: ({ args }) =>
     `${args.state === 'stopped' ? 'stop' : args.state === 'started' ? 'start' : 'restart'} k3s`,
+  k3s_selinux_labels: 'restore the SELinux labels',
   k3s_service: servicePhrase,
   k3s_stage: (known) =>
     hasAction(known, 'remove') ? 'remove an unused k3s download' : `download k3s${named(versionOf(known))}`,

@@ -84,9 +84,9 @@ export const explanations = {
     fix: '`fleet up` starts and enables the service of Alpine. Remove the controller from `cgroup_disable` on the kernel command line, or boot a kernel that has it. For a container, delegate it on the host.',
   },
   selinux: {
-    seen: 'SELinux is enforcing, and k3s has no policy for the system (a warning), or the policy is missing and /usr is read-only (an error), or the data directory, `root-dir` of the kubelet or `default-local-storage-path` is moved by a setting or a symlink (a warning).',
-    why: 'The policy exists only as an RPM package, and labels only the default directories. SELinux denies containers access to files with other labels.',
-    fix: 'Install k3s-selinux with the command in the finding. For another disk, mount it at /var/lib/rancher, or run `semanage fcontext -a -e /var/lib/rancher/k3s DIRECTORY` and `restorecon -R DIRECTORY`.',
+    seen: 'SELinux is enforcing, and k3s has no policy for the system (a warning), or the policy is missing and /usr is read-only (an error), or the data directory, `root-dir` of the kubelet or `default-local-storage-path` is moved by a setting or a symlink (a warning). Also warnings: the policy is installed but not loaded, a file of fleet or k3s has a wrong label, or k3s runs in another domain than container_runtime_t.',
+    why: 'The policy exists only as an RPM package, and labels only the default directories. SELinux denies containers access to files with other labels. The package installs even if its module fails to load. With a wrong label on its binary, k3s fails at its next start.',
+    fix: '`fleet up` loads the policy, restores the labels and restarts k3s. On a read-only system, install k3s-selinux with the command in the finding. For another disk, mount it at /var/lib/rancher, or run `semanage fcontext -a -e /var/lib/rancher/k3s DIRECTORY` and `restorecon -R DIRECTORY`.',
   },
   fapolicyd: {
     seen: 'fapolicyd runs or is enabled, and its rules deny untrusted programs in the data directory (an error), or in the directory of the kubelet, /run/k3s or /opt/cni (a warning). Also a warning if a rule that fleet cannot evaluate may allow them.',

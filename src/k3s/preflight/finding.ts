@@ -9,6 +9,8 @@ import type { InUse } from '../facts/in-use.ts';
 import type { VipService } from '../facts/keepalived.ts';
 import type { DifferingParameter, KubeletInContainer } from '../facts/kubelet-host.ts';
 import type { FreeSpaceKiB, HostProxy, Listener, OtherKubernetes } from '../facts/preflight.ts';
+import type { WrongDomain } from '../facts/selinux-domain.ts';
+import type { WrongLabel } from '../facts/selinux-labels.ts';
 import type { CgroupBoot } from '../host/facts/cgroup-boot.ts';
 import type { InstalledKernels } from '../host/facts/installed-kernels.ts';
 import type { Ipv6Switches } from '../host/facts/ipv6-switches.ts';
@@ -140,6 +142,8 @@ export interface PreflightHost {
   readonly proxy: HostProxy | undefined;
   readonly isReadOnly: boolean | undefined;
   readonly policy?: SelinuxPolicy | undefined;
+  readonly labels?: readonly WrongLabel[] | undefined;
+  readonly domain?: WrongDomain | undefined;
   readonly security?: SecurityRules | undefined;
   /** The results of the connectivity tests. */
   readonly reached: Reached | undefined;

@@ -22,6 +22,8 @@ import { vipService, vipUnneeded } from '../facts/keepalived.ts';
 import { differingKernelParameters, kubeletInContainer } from '../facts/kubelet-host.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { freeSpace, hostProxy, listeners, otherKubernetes, readOnlySystem } from '../facts/preflight.ts';
+import { wrongDomain } from '../facts/selinux-domain.ts';
+import { wrongLabels } from '../facts/selinux-labels.ts';
 import { type WrittenFiles, writtenFiles } from '../facts/written-files.ts';
 import { cgroupBoot } from '../host/facts/cgroup-boot.ts';
 import { installedKernels } from '../host/facts/installed-kernels.ts';
@@ -85,6 +87,8 @@ type QueriedField =
   | 'proxy'
   | 'isReadOnly'
   | 'policy'
+  | 'labels'
+  | 'domain'
   | 'security'
   | 'reached'
   | 'boot'
@@ -130,7 +134,7 @@ export type PreflightFacts = {
 /** The queries that depend on the settings of the queried node. */
 export type OwnFacts = Pick<
   PreflightFacts,
-  'installation' | 'identity' | 'unmet' | 'inContainer' | 'caChecksum' | 'security'
+  'installation' | 'identity' | 'unmet' | 'inContainer' | 'caChecksum' | 'security' | 'labels' | 'domain'
 >;
 
 /** Calculated once, because every node needs the queries of all nodes. */
@@ -155,6 +159,8 @@ const ownFactsOf = oncePer((host: Host, fleet: Fleet): OwnFacts => {
         .flatMap((flag) => kubelet.get(flag) ?? [])
         .filter((path) => path.startsWith('/')),
     ]),
+    labels: wrongLabels(settings),
+    domain: wrongDomain(role),
     security: securityRules(nodeDirectories(desired, settings.k3sServerLocation)),
     caChecksum: agentCaChecksum(settings.k3sServerLocation),
   };

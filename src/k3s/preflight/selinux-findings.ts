@@ -1,19 +1,23 @@
 import { quote } from '../../core/shell.ts';
+import { isLoaded } from '../host/facts/selinux-policy.ts';
 import { hasPolicyPackage, noPolicyNotice, readOnlyNotice } from '../host/selinux-obstacles.ts';
+import { domainFix, selinuxProblems } from '../host/selinux-problems.ts';
 import type { SecurityRules } from './facts/security-rules.ts';
-import { error, type Found, type PreflightHost, warning } from './finding.ts';
+import { autoFixed, error, type Found, type PreflightHost, warning } from './finding.ts';
 import type { NodeDirectory } from './rules/node-directories.ts';
 
-/** Whether a host that enforces SELinux can install k3s' policy, and whether that policy labels its directories. */
+/** Whether a host that enforces SELinux can install k3s' policy, whether it is in force, and whether it labels the host's directories. */
 export function selinuxFindings({
   host,
   facts,
   policy,
   isOffline = false,
   security,
+  labels,
+  domain,
 }: PreflightHost): readonly Found[] {
   if (facts.selinux !== 'enforcing') return [];
-  const isInstalled = policy?.installed.includes('k3s-selinux') === true;
+  const isInstalled = policy !== undefined && (isLoaded(policy) || policy.installed.includes('k3s-selinux'));
   if (!isInstalled && !hasPolicyPackage(facts)) {
     const { message, fix = '' } = noPolicyNotice({ mode: facts.selinux }, facts);
     return [warning('selinux', host, message, fix)];
@@ -23,6 +27,11 @@ export function selinuxFindings({
   const unlabelled = security?.directories.filter((one) => !isLabelled(one, security)) ?? [];
   return [
     ...(obstacle === undefined ? [] : [error('selinux', host, obstacle.message, obstacle.fix ?? '')]),
+    ...selinuxProblems({ policy, labels, domain }).map(({ message, repair }) =>
+      repair === undefined
+        ? warning('selinux', host, message, domainFix)
+        : autoFixed('selinux', host, message, repair),
+    ),
     ...unlabelled.map(({ path, defaultPath }) =>
       warning(
         'selinux',

@@ -4,6 +4,7 @@ import { dataFolderOption, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askService } from '../node/queries.ts';
 import { askServers, currentNodes, nodeWait, withReadyNode } from '../node/readiness.ts';
+import { restoreLabels } from '../node/selinux-labels.ts';
 import { restartRefusal, startWait } from '../node/service.ts';
 import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
 
@@ -41,6 +42,7 @@ export const k3sCertificatesStep = nodeStep({
           script: sh`${there.found}
 if [ -d /run/systemd/system ]; then systemctl stop ${there.name}; else rc-service ${unit} stop; fi
 ${binaryPath} certificate rotate ${dataFolderOption(node)}; code=$?
+${restoreLabels(node.settings)}
 if [ -d /run/systemd/system ]; then systemctl reset-failed ${there.name} 2> /dev/null; systemctl start --no-block ${there.name}; else rc-service ${unit} start; fi
 exit "$code"`,
         },

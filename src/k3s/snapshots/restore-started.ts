@@ -69,7 +69,7 @@ until names=$(${kubectl} get secrets -n kube-system --request-timeout=${scaled(1
 done
 printf '%s\n' "$names" | grep '\\.node-password\\.k3s$' | xargs -r -n 100 env ${kubectl} delete -n kube-system --ignore-not-found`,
     };
-    const start = state === 'activating' ? [] : [startAction(unit, false)];
+    const start = state === 'activating' ? [] : [startAction(node, false)];
     const [first = wait, ...rest] = [...start, wait, forget, forgetOthers];
     return change(`${unit} is ${state}`, [first, ...rest], {
       imperative: true,

@@ -4,7 +4,10 @@ import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
+import { type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
+import { type WrongLabel, wrongLabels } from '../facts/selinux-labels.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
+import { type SelinuxPolicy, selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
 import { whyNotReady } from '../node/facts/ready.ts';
 import { type K3sNodeView, observedNodeName } from '../node/node.ts';
@@ -55,6 +58,9 @@ export interface StatusFacts {
   readonly snapshotFailure: Fact<FailedSnapshot | undefined> | undefined;
   readonly moved: ReturnType<typeof movedMember> | undefined;
   readonly data: Fact<ServerData> | undefined;
+  readonly policy: Fact<SelinuxPolicy>;
+  readonly labels: Fact<readonly WrongLabel[]>;
+  readonly domain: Fact<WrongDomain | undefined>;
 }
 
 export function statusFacts(loaded: LoadedCluster, host: Host, role: Role): StatusFacts {
@@ -68,6 +74,9 @@ export function statusFacts(loaded: LoadedCluster, host: Host, role: Role): Stat
     snapshotFailure: scheduleFailureOf(node),
     moved: role === 'server' ? movedMember(node.settings.k3sServerLocation) : undefined,
     data: role === 'server' ? serverData(node.settings.k3sServerLocation) : undefined,
+    policy: selinuxPolicy,
+    labels: wrongLabels(node.settings),
+    domain: wrongDomain(role),
   };
 }
 

@@ -4,6 +4,7 @@ import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { type HelmChart, helmCharts } from '../charts/facts/helm-charts.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
+import { domainFix, selinuxProblems } from '../host/selinux-problems.ts';
 import { firstNodeOf } from '../inventory/cluster.ts';
 import {
   type ManifestState,
@@ -35,6 +36,7 @@ export interface ObservedCluster {
   readonly failures: readonly FleetError[];
   /** One error for each server whose last scheduled snapshot failed. */
   readonly snapshotErrors?: readonly FleetError[];
+  readonly selinuxWarnings?: readonly Problem[];
   readonly quorum?: Problem | undefined;
   readonly api: ApiAddress;
   /** `undefined` if no API has listed them. */
@@ -136,6 +138,9 @@ export class ClusterObserver {
         const failed = resultOf.get(name)?.of(snapshotFailure);
         return failed === undefined ? [] : [scheduleError(name, failed)];
       }),
+      selinuxWarnings: this.#targets.flatMap(({ host, facts }) =>
+        selinuxWarnings(resultOf.get(host.name), facts),
+      ),
       quorum: found && quorumWarning(found, nodes),
       api: apiAddress(this.loaded, this.#vip, ofCluster, this.#isLimited),
       ...servicesIn(listed, listed && this.#manifestsOf(listed.host), unreadyNodes(found, nodes)),
@@ -156,6 +161,20 @@ export class ClusterObserver {
     const host = fleet.hosts.get(server) ?? firstNodeOf(this.loaded.cluster());
     return manifestStates(manifestsFolder(viewOf(host, fleet)));
   }
+}
+
+function selinuxWarnings(
+  result: QueryResult | undefined,
+  { policy, labels, domain }: StatusFacts,
+): readonly Problem[] {
+  if (result === undefined) return [];
+  const observed = { policy: result.of(policy), labels: result.of(labels), domain: result.of(domain) };
+  return selinuxProblems(observed).map(({ message, repair }) => ({
+    code: 'SELINUX_MISMATCH',
+    host: result.host,
+    message,
+    fix: repair === undefined ? domainFix : `Run fleet up: ${repair}.`,
+  }));
 }
 
 function listedNodes(result: QueryResult): readonly K3sNode[] | undefined {

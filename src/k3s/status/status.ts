@@ -111,7 +111,7 @@ export async function clusterStatus(
 }
 
 function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift): StatusReport {
-  const { apiAnswers, several, quorum, services, snapshotErrors = [] } = observed;
+  const { apiAnswers, several, quorum, services, snapshotErrors = [], selinuxWarnings = [] } = observed;
   const isStarting = ({ service }: NodeStatus): boolean => service === 'activating';
   const isApiStarting = !apiAnswers && observed.nodes.some((one) => one.role === 'server' && isStarting(one));
   const errors = [...snapshotErrors, ...(services === undefined ? [] : serviceErrors(services))];
@@ -130,6 +130,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
         ? []
         : [{ code: 'TWO_CLUSTERS', message: several.because, fix: several.fix }]),
       ...(quorum === undefined ? [] : [quorum]),
+      ...selinuxWarnings,
       ...drift.warnings,
     ],
     errors: errors.map((error) => maskProblem(error.toFault(), loaded.options.redactor)),

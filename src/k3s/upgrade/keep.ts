@@ -1,4 +1,4 @@
-import { sh } from '../../core/shell.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { imagesFolderOf } from '../airgap/needs.ts';
@@ -55,9 +55,16 @@ export const k3sKeepStep = nodeStep({
 });
 
 /**
+ * A hard link if the file system allows it: this needs no space, and keeps the old file when a new one is renamed over it. A copy on
+ * hosts that have SELinux, even if it is off: a relabel would give both names one label, and k3s cannot start with that of /usr/local/lib.
+ */
+export function linkBinary(from: ShellScript, to: ShellScript): ShellScript {
+  return sh`{ [ ! -e /sys/fs/selinux/enforce ] && [ ! -e /etc/selinux/config ] && ln ${from} ${to} 2> /dev/null; } || cp -p ${from} ${to}`;
+}
+
+/**
  * Alternates between two directories and atomically replaces a file that names the valid one, so that there is always one complete
- * set. The binary is a hard link if the file system allows it: this needs no space, and keeps the old file when a new one is renamed
- * over it. The image archives of earlier versions are then removed.
+ * set. The image archives of earlier versions are then removed.
  */
 function keepScript(role: Role, systemdFolder: string, invocation: string, imagesFolder: string) {
   return sh`set -e; umask 077
@@ -66,7 +73,7 @@ kept=${keptFolder}
 mkdir -p "$kept"; chown 0:0 "$kept"; chmod 0700 "$kept"
 old=$(cat "$kept/current" 2> /dev/null || true); slot=a; [ "$old" != a ] || slot=b
 to="$kept/$slot"; rm -rf "$to"; mkdir -p "$to/files"
-ln "$(readlink -f ${binaryPath})" "$to/k3s" 2> /dev/null || cp -p ${binaryPath} "$to/k3s"
+${linkBinary(sh`"$(readlink -f ${binaryPath})"`, sh`"$to/k3s"`)}
 for path in ${keptPaths(role, systemdFolder)} ${configPartsFolder}/*; do
   if [ -f "$path" ]; then mkdir -p "$to/files\${path%/*}"; cp -p "$path" "$to/files$path"; fi
 done

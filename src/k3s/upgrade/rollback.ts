@@ -12,8 +12,10 @@ import { k3sNode, observedNodeName } from '../node/node.ts';
 import type { ObservedNodes } from '../node/own-node.ts';
 import { askNodes, askService } from '../node/queries.ts';
 import { nodeIsReady, nodeWait, serverToAsk, withReadyNode } from '../node/readiness.ts';
+import { restoreLabels } from '../node/selinux-labels.ts';
 import { startAction, startWait } from '../node/service.ts';
-import { binaryPath, configFolder, formerAgentUnit, keptFolder, unitName } from '../rules/paths.ts';
+import { binaryPath, configFolder, formerAgentUnit, keptFolder } from '../rules/paths.ts';
+import { linkBinary } from './keep.ts';
 
 interface Observed extends ObservedNodes {
   readonly service: InUse;
@@ -64,14 +66,15 @@ export const k3sRollbackStep = defineStep<typeof args, Observed>({
       danger: 'none',
       script: sh`${putBackScript(differs, restarts)}
 [ ! -e ${formerAgentUnit} ] || systemctl enable --quiet k3s-node.service
-${restoreImages(imagesFolderOf(node), version)}`,
+${restoreImages(imagesFolderOf(node), version)}
+${restoreLabels(node.settings)} || :`,
     };
     return change(
       `${name} was healthy before ${differs.join(', ')} changed`,
       restarts
         ? [
             putBack,
-            startAction(unitName(node.role), true),
+            startAction(node, true),
             afterFailure(startWait(node, service), failure),
             afterFailure(nodeWait(node, name), failure),
           ]
@@ -136,8 +139,8 @@ if [ -d "$from/files"${configPartsFolder} ]; then touch -r "$from/files"${config
 ${
   paths.includes(binaryPath)
     ? sh`temporary=${`${binaryPath.slice(0, binaryPath.lastIndexOf('/'))}/.fleet-kept~`}; rm -f "$temporary"
-ln "$from/k3s" "$temporary" 2> /dev/null || cp -p "$from/k3s" "$temporary"
-${refreshMtime ? sh`touch "$temporary"` : sh`:`}
+${linkBinary(sh`"$from/k3s"`, sh`"$temporary"`)}
+${refreshMtime ? sh`touch "$temporary"; touch -r "$temporary" "$from/k3s"` : sh`:`}
 sync "$temporary" 2> /dev/null || sync
 mv -f "$temporary" ${binaryPath}`
     : sh`:`

@@ -7,6 +7,8 @@ import type { InstalledBinary } from '../../../src/k3s/facts/binary.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sBinaryStep } from '../../../src/k3s/node/binary.ts';
+import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { restoreLabels } from '../../../src/k3s/node/selinux-labels.ts';
 import { mustParseVersion, parseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sStageStep } from '../../../src/k3s/upgrade/stage.ts';
 import { runIn } from '../../ansible/steps/here.ts';
@@ -221,14 +223,18 @@ describe('a staged binary', () => {
   });
 
   it('is installed by a rename with a new timestamp, without a transfer', async () => {
-    const { plan, stage } = await planned({ version: 'v1.33.1+k3s1', staged: 'v1.33.4+k3s1', data: member });
+    const { plan, stage, view } = await planned({
+      version: 'v1.33.1+k3s1',
+      staged: 'v1.33.4+k3s1',
+      data: member,
+    });
     expect(stage.verdict).toBe('unchanged');
     const [moved, ...labelled] = scriptsIn(plan).split('\n');
     expect(moved).toBe(
       `touch ${waiting} && mv -f ${waiting} /usr/local/bin/k3s && rm -rf /usr/local/bin/.k3s-staged-by-fleet || exit 1`,
     );
     // A rename keeps the SELinux label, and the folder of staged binaries has another one.
-    expect(labelled.join('\n')).toMatch(/selinux\/enforce .*restorecon \/usr\/local\/bin\/k3s; fi$/);
+    expect(labelled.join('\n')).toBe(restoreLabels(k3sNode(view).settings).text);
   });
 
   it('is removed after a cancelled upgrade', async () => {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type InUse, withNewer } from '../../../src/k3s/facts/in-use.ts';
 import type { K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
+import type { WrongDomain } from '../../../src/k3s/facts/selinux-domain.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import type { StartState } from '../../../src/k3s/facts/start.ts';
 import { k3sReadyStep } from '../../../src/k3s/node/ready.ts';
@@ -33,6 +34,7 @@ interface Case {
   readonly nodes?: Nodes;
   readonly service: InUse;
   readonly data?: ServerData;
+  readonly domain?: WrongDomain;
   readonly seen?: ReadonlyMap<string, K3sNodes | undefined>;
 }
 
@@ -41,6 +43,7 @@ async function planned({
   nodes = {},
   service,
   data = member,
+  domain,
   seen = new Map([['s1', api(node('s1'))]]),
 }: Case) {
   const view = (await nodesOf(nodes))(on);
@@ -48,6 +51,7 @@ async function planned({
   const all = {
     service,
     data,
+    domain,
     hostName,
     nodes: seen,
     there: plainInstallation,
@@ -70,6 +74,16 @@ describe('the service', () => {
   it('is left alone if it runs with the files on disk', async () => {
     const { plan } = await planned({ service: running });
     expect(plan).toMatchObject({ verdict: 'unchanged', because: 'k3s runs with the files on disk' });
+  });
+
+  it('is restarted in a wrong SELinux domain, if that would give it the right one', async () => {
+    const domain = { domain: 'spc_t', needsRestart: true };
+    const { plan, all, view } = await planned({ service: running, domain });
+    expect(plan.because).toBe('k3s: it runs in the SELinux domain spc_t instead of container_runtime_t');
+    expect(actionsIn(plan)[0]).toBe('restart k3s');
+    expect(settled(k3sServiceStep, all, view).verdict).toBe('unchanged');
+    const hopeless = await planned({ service: running, domain: { ...domain, needsRestart: false } });
+    expect(hopeless.plan.verdict).toBe('unchanged');
   });
 
   it('a plan predicts the files to save after the start: those that it writes, not those with a new timestamp', async () => {
