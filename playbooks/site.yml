@@ -138,6 +138,8 @@
     - name: One server has the virtual address
       k3s_api_vip_held:
       run_once: true
+    - name: The virtual IP is deprecated
+      k3s_api_vip_deprecated:
 
 - name: kubectl on this machine
   hosts: "{{ server_group | default('server') }}"

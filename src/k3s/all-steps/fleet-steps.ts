@@ -37,6 +37,7 @@ export { k3sImagesStep } from '../airgap/images.ts';
 export { k3sPolicyBootStep } from '../airgap/policy-boot.ts';
 export { k3sAirgapSelinuxStep } from '../airgap/selinux.ts';
 export { k3sApiVipStep } from '../api-vip/api-vip.ts';
+export { k3sApiVipDeprecatedStep } from '../api-vip/deprecation.ts';
 export { k3sKeepalivedStep } from '../api-vip/keepalived.ts';
 export { k3sApiVipHeldStep } from '../api-vip/vip-owner.ts';
 export { k3sHelmChartsStep } from '../charts/helm-charts.ts';

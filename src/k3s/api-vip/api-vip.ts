@@ -1,4 +1,5 @@
 import { isIP, isIPv6 } from 'node:net';
+import { dirname } from 'node:path/posix';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { lines, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
@@ -16,6 +17,7 @@ import {
 } from '../../engine/step.ts';
 import {
   leftoverVipService,
+  notifyScriptPath,
   servingUnit,
   spareUnit,
   unitFolder,
@@ -26,11 +28,13 @@ import {
 } from '../facts/keepalived.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
+import { restoreLabels } from '../node/selinux-labels.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import { type VipNetwork, vipNetwork } from './facts/vip-network.ts';
 import {
   addressesIn,
   haveSameAddresses,
+  notifyScript,
   peersIn,
   type VipInstance,
   vipConfig,
@@ -94,7 +98,7 @@ export const k3sApiVipStep = defineStep<typeof args, Observed>({
         peers: peersOf(node, host, virtual, networks, own.config),
       });
     }
-    return planPresent(own, vipConfig(instances), addresses);
+    return planPresent(node, own, vipConfig(instances, own.notifyScript !== undefined), addresses);
   },
 });
 
@@ -143,9 +147,16 @@ function peersOf(
   ].sort();
 }
 
-function planPresent(own: VipService, config: string, addresses: readonly string[]): Plan<Observed> {
+function planPresent(
+  node: K3sNodeView,
+  own: VipService,
+  config: string,
+  addresses: readonly string[],
+): Plan<Observed> {
   const units = vipUnits(own.program);
-  const isSame = own.config === config && own.serving === units.serving && own.spare === units.spare;
+  const lacksScript = own.notifyScript !== undefined && own.notifyScript !== notifyScript;
+  const isSame =
+    own.config === config && own.serving === units.serving && own.spare === units.spare && !lacksScript;
   if (isSame && own.enabled && own.running && !own.isStale)
     return unchanged(`keepalived manages ${addresses.join(' and ')}`);
   const reasons = [
@@ -155,6 +166,7 @@ function planPresent(own: VipService, config: string, addresses: readonly string
     ...(own.serving === units.serving && own.spare === units.spare
       ? []
       : ['the keepalived units are missing or out of date']),
+    ...(lacksScript ? [`${notifyScriptPath} is missing or out of date`] : []),
     ...(isSame && !own.enabled ? ['keepalived does not start at boot'] : []),
     ...(isSame && !own.running ? ['keepalived is not running'] : []),
     ...(isSame && own.isStale ? ['keepalived has not reloaded its configuration'] : []),
@@ -170,16 +182,35 @@ function planPresent(own: VipService, config: string, addresses: readonly string
     [
       makeFolder('/etc/keepalived'),
       ...files.map(({ path, after }): Action => rootFile(path, after, '0644')),
+      ...(lacksScript ? writeNotifyScript(node) : []),
       keepsAddress ? reload : start,
     ],
     {
       diff: files.map(
         ({ path, before, after }): Diff => ({ subject: path, before: before || undefined, after }),
       ),
-      after: { own: { ...own, config, ...units, enabled: true, running: true, isStale: false } },
+      after: {
+        own: {
+          ...own,
+          config,
+          ...units,
+          ...(lacksScript ? { notifyScript } : {}),
+          enabled: true,
+          running: true,
+          isStale: false,
+        },
+      },
       touches: ['address:*', 'service:*'],
     },
   );
+}
+
+function writeNotifyScript({ settings }: K3sNodeView): readonly Action[] {
+  return [
+    makeFolder(dirname(notifyScriptPath)),
+    rootFile(notifyScriptPath, notifyScript, '0755'),
+    { kind: 'run', what: `label ${notifyScriptPath}`, danger: 'none', script: restoreLabels(settings) },
+  ];
 }
 
 const start: Action = {
@@ -208,6 +239,7 @@ function planAbsent(own: VipService): Plan<Observed> {
     { path: vipConfigPath, before: own.config },
     { path: `${unitFolder}/${servingUnit}`, before: own.serving },
     { path: `${unitFolder}/${spareUnit}`, before: own.spare },
+    { path: notifyScriptPath, before: own.notifyScript ?? '' },
   ].filter(({ before }) => before !== '');
   if (files.length === 0) return unchanged('the host needs no virtual IP');
   const removeAddresses = lines(
@@ -230,7 +262,7 @@ rm -f ${`${unitFolder}/${spareUnit}`}
 systemctl daemon-reload
 systemctl stop ${servingUnit} ${spareUnit} 2> /dev/null
 ${removeAddresses}
-rm -f ${[vipConfigPath, `${unitFolder}/${servingUnit}`, vipLoadedMarker]}
+rm -f ${[vipConfigPath, `${unitFolder}/${servingUnit}`, vipLoadedMarker, notifyScriptPath]}
 rmdir ${`${unitFolder}/k3s.service.wants`} 2> /dev/null
 systemctl daemon-reload
 systemctl reset-failed ${servingUnit} ${spareUnit} 2> /dev/null; true`,
@@ -239,7 +271,16 @@ systemctl reset-failed ${servingUnit} ${spareUnit} 2> /dev/null; true`,
     {
       diff: files.map(({ path, before }): Diff => ({ subject: path, before, after: undefined })),
       after: {
-        own: { ...own, config: '', serving: '', spare: '', enabled: false, running: false, isStale: false },
+        own: {
+          ...own,
+          config: '',
+          serving: '',
+          spare: '',
+          notifyScript: own.notifyScript && '',
+          enabled: false,
+          running: false,
+          isStale: false,
+        },
       },
       touches: ['address:*', 'service:*'],
     },

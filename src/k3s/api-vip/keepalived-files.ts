@@ -1,6 +1,6 @@
 import { isIPv6 } from 'node:net';
 import { parseNetwork } from '../../core/ip.ts';
-import { spareUnit, vipConfigPath } from '../facts/keepalived.ts';
+import { notifyScriptPath, spareUnit, vipConfigPath } from '../facts/keepalived.ts';
 
 /** One virtual IP on one server. */
 export interface VipInstance {
@@ -18,10 +18,14 @@ const serving = 'fleet_serving';
 /**
  * All servers with a working API have the same priority, so the virtual IP moves only on failure and does not fail back. VRRP is
  * unicast, because networks often drop multicast and other routers may use the same router id.
+ * @param hasScript whether the host has `notifyScript`
  */
-export function vipConfig(instances: readonly VipInstance[]): string {
+export function vipConfig(instances: readonly VipInstance[], hasScript = false): string {
   const blocks = instances.map(({ virtual, source, peers, interface: name }) => {
     const is6 = isIPv6(virtual);
+    const notify = hasScript
+      ? `${notifyScriptPath} ${virtual} ${name}`
+      : `/bin/sh -c '${deprecation(virtual, name)}'`;
     return `
 vrrp_instance fleet_api_${is6 ? 'ipv6' : 'ipv4'} {
     state BACKUP
@@ -36,7 +40,7 @@ ${peers.map((peer) => `        ${peer}\n`).join('')}    }
     virtual_ipaddress {
         ${virtual}/${is6 ? 128 : 32}
     }
-${is6 ? '' : `    notify_master "/bin/sh -c '${deprecation(virtual, name)}'"\n`}}
+${is6 ? '' : `    notify_master "${notify}"\n`}}
 `;
   });
   return `# Written by fleet: the virtual address of the Kubernetes API (api_vip).
@@ -59,9 +63,14 @@ ${blocks.join('')}`;
  * removes exactly that case.
  * @see compareAddrs in pkg/ip/iface.go of https://github.com/flannel-io/flannel
  */
-function deprecation(virtual: string, device: string): string {
+export function deprecation(virtual: string, device: string): string {
   return `ip address change ${virtual}/32 dev ${device} scope host preferred_lft 0; ip address flush dev ${device} to ${virtual}/32 scope host`;
 }
+
+export const notifyScript: string = `#!/bin/sh
+# Written by fleet. keepalived runs it with the virtual IP and its device.
+${deprecation('"$1"', '"$2"')}
+`;
 
 /** From 1 to 255. */
 function routerId(virtual: string): number {

@@ -8,6 +8,8 @@ export const vipConfigPath = '/etc/keepalived/fleet-api-vip.conf';
 export const servingUnit = 'fleet-api-vip.service';
 /** Runs keepalived at all other times, so that the virtual IP stays on a live server if none serves the API. */
 export const spareUnit = 'fleet-api-vip-spare.service';
+/** The policy of SELinux lets keepalived run `ip` only through a script in this directory. */
+export const notifyScriptPath = '/usr/libexec/keepalived/fleet-deprecate-vip';
 export const unitFolder = '/etc/systemd/system';
 /** Touched whenever keepalived loads its configuration; cleared by a reboot. */
 export const vipLoadedMarker = '/run/fleet-api-vip.loaded';
@@ -21,6 +23,8 @@ export interface VipService {
   readonly config: string;
   readonly serving: string;
   readonly spare: string;
+  /** The content of `notifyScriptPath`. Absent if the host has no SELinux, or its /usr is read-only. */
+  readonly notifyScript?: string;
   readonly enabled: boolean;
   /** The serving unit is running, or the spare unit while k3s is not active. */
   readonly running: boolean;
@@ -41,7 +45,8 @@ export const vipService: Fact<VipService> = {
   key: 'service:fleet-api-vip',
   sh: sh`PATH=$PATH:/usr/sbin:/sbin
 show() { [ ! -e "$1" ] || cat "$1"; echo ${mark}; }
-show ${vipConfigPath}; show ${`${unitFolder}/${servingUnit}`}; show ${`${unitFolder}/${spareUnit}`}
+show ${vipConfigPath}; show ${`${unitFolder}/${servingUnit}`}; show ${`${unitFolder}/${spareUnit}`}; show ${notifyScriptPath}
+if [ -e /sys/fs/selinux/enforce ] && [ -w /usr ]; then echo 'selinux yes'; fi
 echo "program $(command -v keepalived)"
 [ -d /run/systemd/system ] || exit 0
 echo 'init systemd'
@@ -52,7 +57,7 @@ if [ -e ${`${unitFolder}/${servingUnit}`} ]; then
 fi
 true`,
   parse: ({ stdout }) => {
-    const [config = '', serving = '', spare = '', rest = ''] = stdout.split(`${mark}\n`);
+    const [config = '', serving = '', spare = '', script = '', rest = ''] = stdout.split(`${mark}\n`);
     const enabled = linesOf(rest, 'enabled');
     const [k3s, ...units] = linesOf(rest, 'active');
     // One unit starts while the other stops.
@@ -63,6 +68,7 @@ true`,
       config,
       serving,
       spare,
+      ...(script !== '' || linesOf(rest, 'selinux').length > 0 ? { notifyScript: script } : {}),
       enabled: enabled.length === 2 && enabled.every((state) => state === 'enabled'),
       running: serves || (isSpare && k3s !== 'active'),
       isStale: linesOf(rest, 'stale').length > 0,

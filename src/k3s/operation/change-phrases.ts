@@ -167,6 +167,7 @@ const nodePhrases: Readonly<Record<string, Entry>> = {
 const clusterPhrases: Readonly<Record<string, Entry>> = {
   k3s_addons: hostless('wait for the add-ons'),
   k3s_api_vip: reversible('set up the virtual IP', 'remove the virtual IP'),
+  k3s_api_vip_deprecated: 'mark the virtual IP as deprecated',
   k3s_api_vip_held: hostless('wait for the virtual IP'),
   k3s_applied_manifests: hostless('apply the manifests'),
   k3s_charts: 'upload the Helm charts from airgap_dir',

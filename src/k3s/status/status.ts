@@ -29,6 +29,7 @@ const driftWarnings: ReadonlySet<string> = new Set([
   'MANIFEST_LEFT',
   'MANIFEST_NAME',
   'ADDON_NOT_RUNNING',
+  'API_VIP_NOT_DEPRECATED',
   ...hostDriftCodes,
 ]);
 

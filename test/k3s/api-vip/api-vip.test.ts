@@ -159,7 +159,7 @@ describe('the address of the API', () => {
 
 test('reads what a host has', () => {
   const mark = '--- fleet: next file ---\n';
-  const stdout = `conf\n${mark}one\n${mark}two\n${mark}program /usr/sbin/keepalived\ninit systemd\nenabled enabled\nenabled enabled\nactive activating\nactive inactive\nactive active\n`;
+  const stdout = `conf\n${mark}one\n${mark}two\n${mark}${mark}program /usr/sbin/keepalived\ninit systemd\nenabled enabled\nenabled enabled\nactive activating\nactive inactive\nactive active\n`;
   expect(vipService.parse({ stdout, stderr: '', code: 0 })).toEqual({
     ...{
       init: 'systemd',

@@ -1,0 +1,46 @@
+import { isIPv4 } from 'node:net';
+import { lines, quote, raw, sh } from '../../core/shell.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
+import { change, type Plan, unchanged } from '../../engine/step.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { type PreferredVip, preferredVips } from './facts/preferred-vips.ts';
+import { deprecation } from './keepalived-files.ts';
+
+interface Observed {
+  readonly preferred?: readonly PreferredVip[];
+}
+
+/** keepalived ignores a notify script that fails, for example because SELinux denies it. */
+export const k3sApiVipDeprecatedStep = nodeStep<Observed>({
+  name: 'k3s_api_vip_deprecated',
+  summary:
+    'An IPv4 address of api_vip that this server holds is marked as deprecated, so that flannel does not use it for its tunnel. If keepalived has not set the mark, fleet sets it and warns.',
+  look({ role, settings }): Queries<Observed> {
+    const addresses = role === 'server' ? settings.apiVip.filter((address) => isIPv4(address)) : [];
+    return addresses.length === 0 ? {} : { preferred: ask(preferredVips(addresses)) };
+  },
+  plan({ preferred = [] }): Plan<Observed> {
+    if (preferred.length === 0) return unchanged('the host has no virtual IP without the mark');
+    const addresses = preferred.map(({ address }) => address).join(' and ');
+    const because = `keepalived has not marked ${addresses} as deprecated`;
+    const commands = preferred.map(({ address, device }) => raw(deprecation(address, quote(device))));
+    return change(
+      because,
+      [
+        {
+          kind: 'run',
+          what: `mark ${addresses} as deprecated`,
+          script: lines(sh`PATH=$PATH:/usr/sbin:/sbin`, ...commands),
+        },
+      ],
+      {
+        after: { preferred: [] },
+        warning: {
+          code: 'API_VIP_NOT_DEPRECATED',
+          message: `${because}: after its next move, flannel may use it, and cut off the pods of a server`,
+          fix: 'Find out why notify_master fails: journalctl -u "fleet-api-vip*", and with SELinux ausearch -m avc -c sh. With a read-only /usr, run: semanage permissive -a keepalived_t',
+        },
+      },
+    );
+  },
+});
