@@ -49,7 +49,7 @@ for kept in ${keptFolder}/?/k3s; do
 done
 if [ -n "$(on_stores -n -v)" ]; then
   for path in "$data"/* "$data"/agent/*; do
-    case $path in "$data/agent" | "$data/agent/kubelet") ;; *) restorecon -i -R "$path" ;; esac
+    case $path in "$data/agent" | "$data/agent/kubelet") ;; *) relabel -R "$path" ;; esac
   done
   on_stores
 fi

@@ -28,6 +28,7 @@ const hostFiles = raw(
  *
  * - `has_k3s_labels` fails without SELinux or k3s' file contexts: `restorecon` would then undo the labels that an administrator has set
  *   with `chcon`. For the same reason `$data` and `$kubelet` are set only if the policy knows that directory, with symlinks resolved.
+ * - `relabel ARGS` is restorecon for the paths that exist. Its own `-i` fails for a path in a missing directory.
  * - `on_stores ARGS` runs restorecon on the directories from which images and volumes inherit their labels.
  * - `on_files ARGS` runs it on all other paths. k3s' own files are mostly left out: the policy gives some of them another label at
  *   their creation than `restorecon` would. It never enters the kubelet's directory, where the volumes of pods are mounted.
@@ -42,15 +43,24 @@ has_k3s_labels() {
   data=$(readlink -m ${k3sServerLocation}); is_known "$data" || data=
   kubelet=$(readlink -m ${kubeletFolder}); is_known "$kubelet" || kubelet=
 }
+relabel() {
+  found=
+  for word; do
+    shift
+    case $word in -*) ;; *) [ -e "$word" ] || continue; found=yes ;; esac
+    set -- "$@" "$word"
+  done
+  [ -z "$found" ] || restorecon -i "$@"
+}
 on_stores() {
-  [ -z "$data" ] || restorecon -i "$@" "$data" "$data/data" "$data/server" "$data/agent" "$data/agent/containerd" \\
+  [ -z "$data" ] || relabel "$@" "$data" "$data/data" "$data/server" "$data/agent" "$data/agent/containerd" \\
     "$data"/agent/containerd/*/snapshots "$data/storage" "$data"/storage/pvc-*
 }
 on_files() {
-  [ -z "$data" ] || restorecon -i -R "$@" "$data"/data/*/bin "$data/agent/images" "$data/server/db" "$data/server/manifests" \\
+  [ -z "$data" ] || relabel -R "$@" "$data"/data/*/bin "$data/agent/images" "$data/server/db" "$data/server/manifests" \\
     "$data/server/static" "$data/server/tls" "$data/server/cred"
-  restorecon -i -R "$@" ${[fleetFolder, '/var/lib/fleet', `${configFolder}/config.yaml.d`]}
-  restorecon -i "$@" \${kubelet:+"$kubelet" "$kubelet/pods"} /var/lib/cni /run/k3s /run/flannel ${hostFiles} \\
+  relabel -R "$@" ${[fleetFolder, '/var/lib/fleet', `${configFolder}/config.yaml.d`]}
+  relabel "$@" \${kubelet:+"$kubelet" "$kubelet/pods"} /var/lib/cni /run/k3s /run/flannel ${hostFiles} \\
     ${configFolder} ${configFolder}/config.yaml ${configFolder}/registries.yaml ${configFolder}/fleet-* \\
     ${systemdDir}/k3s*.service ${systemdDir}/k3s*.service.env ${systemdDir}/fleet-* ${binaryPath}
 }`;

@@ -27,6 +27,7 @@ done`,
   // Children first, so that they do not inherit the new label.
   '/bin/restorecon': `depth='-maxdepth 0'; dry=
 while :; do case $1 in -R) depth=-depth ;; -n) dry=yes ;; -*) ;; *) break ;; esac; shift; done
+for path; do [ -d "\${path%/*}" ] || exit 255; done
 find "$@" $depth 2> /dev/null | while read -r path; do
   has=$(getfilecon "$path"); wants=$(matchpathcon -n "$path")
   [ "$has" != "$wants" ] || continue
