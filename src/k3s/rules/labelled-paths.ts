@@ -29,9 +29,9 @@ const hostFiles = raw(
  * - `has_k3s_labels` fails without SELinux or k3s' file contexts: `restorecon` would then undo the labels that an administrator has set
  *   with `chcon`. For the same reason `$data` and `$kubelet` are set only if the policy knows that directory, with symlinks resolved.
  * - `relabel ARGS` is restorecon for the paths that exist. Its own `-i` fails for a path in a missing directory.
- * - `on_stores ARGS` runs restorecon on the directories from which images and volumes inherit their labels.
- * - `on_files ARGS` runs it on all other paths. k3s' own files are mostly left out: the policy gives some of them another label at
- *   their creation than `restorecon` would. It never enters the kubelet's directory, where the volumes of pods are mounted.
+ * - `on_stores ARGS` runs restorecon on k3s' unpacked binary, and the directories from which its files inherit their labels.
+ * - `on_files ARGS` runs it on all other paths. k3s' own files are left out: on a healthy node, `restorecon` would change
+ *   the labels of `runc` and `dynamic-cert.json`. It never enters the kubelet's directory, where the volumes of pods are mounted.
  *
  * @see https://github.com/k3s-io/k3s-selinux (k3s.fc, k3s.te)
  */
@@ -53,13 +53,12 @@ relabel() {
   [ -z "$found" ] || restorecon -i "$@"
 }
 on_stores() {
-  [ -z "$data" ] || relabel "$@" "$data" "$data/data" "$data/server" "$data/agent" "$data/agent/containerd" \\
-    "$data"/agent/containerd/*/snapshots "$data/storage" "$data"/storage/pvc-*
+  [ -z "$data" ] || relabel "$@" "$data" "$data/data" "$data"/data/*/bin "$data"/data/*/bin/k3s "$data/server" "$data/server/db" \\
+    "$data/agent" "$data/agent/containerd" "$data"/agent/containerd/*/snapshots "$data/storage" "$data"/storage/pvc-*
 }
 on_files() {
-  [ -z "$data" ] || relabel -R "$@" "$data"/data/*/bin "$data/agent/images" "$data/server/db" "$data/server/manifests" \\
-    "$data/server/static" "$data/server/tls" "$data/server/cred"
-  relabel -R "$@" ${[fleetFolder, '/var/lib/fleet', `${configFolder}/config.yaml.d`]}
+  relabel -R "$@" ${[fleetFolder, '/var/lib/fleet', `${configFolder}/config.yaml.d`]} \\
+    \${data:+"$data/agent/images" "$data/server/manifests" "$data/server/static"}
   relabel "$@" \${kubelet:+"$kubelet" "$kubelet/pods"} /var/lib/cni /run/k3s /run/flannel ${hostFiles} \\
     ${configFolder} ${configFolder}/config.yaml ${configFolder}/registries.yaml ${configFolder}/fleet-* \\
     ${systemdDir}/k3s*.service ${systemdDir}/k3s*.service.env ${systemdDir}/fleet-* ${binaryPath}

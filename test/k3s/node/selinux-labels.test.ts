@@ -92,6 +92,14 @@ describe('directories that were made after the policy was installed', () => {
     expect(host.ask(wrongLabels(places))).toEqual([]);
   });
 
+  test('are not relabelled for the files that k3s itself labels otherwise', () => {
+    const own = [`${data}/data/1/bin/runc`, `${data}/server/tls/dynamic-cert.json`];
+    const host = installed(Object.fromEntries(own.map((path) => [path, ''])));
+    host.run(restoreLabels(places));
+    for (const path of own) host.says(`chcon -t container_runtime_exec_t ${path}`);
+    expect(host.ask(wrongLabels(places))).toEqual([]);
+  });
+
   test('exist with their labels before every start of k3s', () => {
     const host = installed();
     host.says(`chcon -t lib_t ${binary}`);
