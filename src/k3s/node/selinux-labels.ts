@@ -47,7 +47,8 @@ mkdir -p /var/lib/cni /run/k3s /run/flannel \${kubelet:+"$kubelet/pods"} \\
 for kept in ${keptFolder}/?/k3s; do
   if [ "$kept" -ef ${binaryPath} ]; then cp -p ${binaryPath} "$kept.new" && mv -f "$kept.new" "$kept" || rm -f "$kept.new"; fi
 done
-if [ -n "$(on_stores -n -v)" ]; then
+# restorecon also lists the volumes that have the categories of their pod, and leaves them alone.
+if on_stores -n -v | grep -qv 'not reset as customized'; then
   for path in "$data"/* "$data"/agent/*; do
     case $path in "$data/agent" | "$data/agent/kubelet") ;; *) relabel -R "$path" ;; esac
   done

@@ -3,7 +3,7 @@ import { MovedRoot } from './moved-root.ts';
 
 /**
  * The tools of SELinux, imitated as the virtual node shows them: a label belongs to an inode, setting one changes the ctime, and a file
- * without one has that of its directory. `/sys/modules` lists the types that the kernel knows.
+ * without one has that of its directory. `container_file_t` is customizable. `/sys/modules` lists the types that the kernel knows.
  */
 const tools = {
   '/bin/matchpathcon': `case $2 in
@@ -31,6 +31,7 @@ for path; do [ -d "\${path%/*}" ] || exit 255; done
 find "$@" $depth 2> /dev/null | while read -r path; do
   has=$(getfilecon "$path"); wants=$(matchpathcon -n "$path")
   [ "$has" != "$wants" ] || continue
+  case $has in *:container_file_t:*) echo "$path not reset as customized by admin to $has"; continue ;; esac
   type=\${wants#*object_r:}
   if [ -n "$dry" ]; then echo "Would relabel $path from $has to $wants"; else chcon -t "\${type%:*}" "$path"; fi
 done`,

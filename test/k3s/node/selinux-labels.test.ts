@@ -92,12 +92,15 @@ describe('directories that were made after the policy was installed', () => {
     expect(host.ask(wrongLabels(places))).toEqual([]);
   });
 
-  test('are not relabelled for the files that k3s itself labels otherwise', () => {
+  test('are not relabelled for the files and volumes that k3s itself labels otherwise', () => {
     const own = [`${data}/data/1/bin/runc`, `${data}/server/tls/dynamic-cert.json`];
-    const host = installed(Object.fromEntries(own.map((path) => [path, ''])));
+    const host = installed(Object.fromEntries([...own, volume].map((path) => [path, ''])));
     host.run(restoreLabels(places));
     for (const path of own) host.says(`chcon -t container_runtime_exec_t ${path}`);
+    host.says(`chcon -t container_file_t:s0:c1,c2 ${data}/storage/pvc-1`);
     expect(host.ask(wrongLabels(places))).toEqual([]);
+    host.run(restoreLabels(places));
+    expect(host.typeOf(`${data}/data/1/bin/runc`)).toBe('container_runtime_exec_t');
   });
 
   test('exist with their labels before every start of k3s', () => {
