@@ -14,7 +14,7 @@ export function inventoryOptions(
   sources = existingSources(invocation),
 ): InventoryOptions {
   const { settings, console } = invocation;
-  const { config, login, vaultPasswordFile, searchPaths, become, becomeUser, forceHandlers } =
+  const { config, login, vaultPasswordFile, searchPaths, become, becomeUser, forceHandlers, anyErrorsFatal } =
     configurationOf(invocation);
   const hasVaultFlag = settings.askVaultPass || settings.vaultPasswordFiles.length > 0;
   const promptVaultPassword = async (id: string): Promise<string> =>
@@ -41,7 +41,7 @@ export function inventoryOptions(
       passwords: () => typedPasswords(invocation),
       promptPassphrase: canAsk() ? console.askPassphrase : undefined,
     },
-    playDefaults: { configFile: config.file, searchPaths, become, becomeUser, forceHandlers },
+    playDefaults: { configFile: config.file, searchPaths, become, becomeUser, forceHandlers, anyErrorsFatal },
     redactor: console.redactor,
   };
 }

@@ -233,6 +233,19 @@ describe('the command line', () => {
     expect(code).not.toBe(0);
   });
 
+  test('stops all hosts after a failure with any_errors_fatal in ansible.cfg', () => {
+    const cwd = writeProject({
+      'ansible.cfg': '[defaults]\ninventory = hosts\nany_errors_fatal = True\n',
+      hosts: 'a ansible_connection=local\nb ansible_connection=local\n',
+      'site.yml': `- hosts: all
+  gather_facts: no
+  tasks: [{ fail: , when: inventory_hostname == 'a' }, { debug: { msg: went on } }]`,
+    });
+    expect(fleet(['play', 'site.yml'], { cwd }).err).not.toContain('went on');
+    const env = { ANSIBLE_ANY_ERRORS_FATAL: 'false' };
+    expect(fleet(['play', 'site.yml'], { cwd, env }).err).toContain('went on');
+  });
+
   test('ignores ansible.cfg with --no-programs', () => {
     const { err } = fleet(['validate', '--no-programs'], { cwd: writeProject(files) });
     expect(err).toContain('inventory.yml was not found');

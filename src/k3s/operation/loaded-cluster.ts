@@ -50,6 +50,7 @@ export interface PlayDefaults {
   readonly become: boolean;
   readonly becomeUser: string | undefined;
   readonly forceHandlers: boolean;
+  readonly anyErrorsFatal: boolean;
 }
 
 /** What ansible.cfg and its environment variables set for the login. */

@@ -94,6 +94,7 @@ export async function preparePlaybook(
     startAt: (isForCluster ? earlierTaskNames.get(startAt ?? '') : undefined) ?? startAt,
     become: options.become ?? (defaults?.become ? { enabled: true } : undefined),
     forceHandlers: options.forceHandlers || defaults?.forceHandlers || undefined,
+    anyErrorsFatal: defaults?.anyErrorsFatal,
     // Without a limit a play may name a localhost that is not in the inventory.
     limit: isForCluster || isLimited ? new Set(hostNames()) : undefined,
     decrypt: loaded.decrypt,
