@@ -77,7 +77,7 @@ export function planWithoutNftables(nftables: K3sNftables): FirewallPart {
       ? [
           configWith(
             config.path,
-            sh`grep -v -x -F -e ${include} -e ${includeBlock.split('\n')[0] ?? ''} "$c" >"$c.fleet~" || true`,
+            sh`grep -v -x -F -e ${include} -e ${includeBlock.split('\n')[0] ?? ''} "$c" >"$c.fleet~" || [ $? = 1 ]`,
             `remove it from ${config.path}`,
           ),
         ]

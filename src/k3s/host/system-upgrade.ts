@@ -76,7 +76,7 @@ export const systemUpgradeStep = defineStep<typeof args, Observed>({
     const upgrade: Action = {
       kind: 'run',
       what: `upgrade ${many}`,
-      script: sh`mkdir -p ${dirname(packagesUpgradedMarker)} && : > ${packagesUpgradedMarker}
+      script: sh`mkdir -p ${dirname(packagesUpgradedMarker)} && : > ${packagesUpgradedMarker} || exit 1
 ${upgradeAllScripts[manager]}`,
       survives: true,
       deadlineMs: 2 * 60 * 60_000,
