@@ -172,15 +172,15 @@ async function build(versions: readonly string[]): Promise<void> {
       ...all,
     ]);
     if (code !== 0) throw new Error(`the k3s stand-in could not be built:\n${stdout}${stderr}`);
-    for (const version of all) await addImages(version);
+    for (const version of all) await addImages(builtDirectory, version);
     await writeFile(stamp, hash);
     process.stderr.write(`k3s: built after ${((performance.now() - begun) / 1000).toFixed(1)} s\n`);
   });
 }
 
 /** Gives a release of the stand-in archives that k3s could import, and their checksums. */
-async function addImages(version: string): Promise<void> {
-  const pathOf = (name: string): string => path.join(builtDirectory, version, name);
+export async function addImages(directory: string, version: string): Promise<void> {
+  const pathOf = (name: string): string => path.join(directory, version, name);
   // Other tests may be reading the release, or a link to one of its files.
   const put = async (name: string, bytes: Buffer): Promise<void> => {
     if ((await readFile(pathOf(name)).catch(() => undefined))?.equals(bytes)) return;

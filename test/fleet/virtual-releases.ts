@@ -1,7 +1,7 @@
 /** Releases for virtual nodes of other architectures. */
 import path from 'node:path';
 import { fleetTestDirectory, repositoryRoot, runCommand } from './docker.ts';
-import type { K3sArtifacts } from './k3s-artifacts.ts';
+import { addImages, type K3sArtifacts } from './k3s-artifacts.ts';
 import { provideProgram } from './machine.ts';
 
 /** The stand-in for k3s with binaries that run on ARM too, whatever FLEET_TEST_K3S_DIR names. */
@@ -18,5 +18,6 @@ export async function crossCompiledStandIn(versions: readonly string[]): Promise
     ...versions,
   ]);
   if (code !== 0) throw new Error(`the k3s stand-in could not be cross-compiled:\n${stderr}`);
+  for (const version of versions) await addImages(directory, version);
   return { directory, versions, installScript: path.join(sources, 'install.sh') };
 }

@@ -67,17 +67,8 @@ for v in $todo; do
     if [ "$arch" != "$native" ]; then
       if [ -n "${K3S_STANDIN_CROSS:-}" ]; then compile "$arch" "$v" "$tmp/$name"; else relabel "$tmp/$file" "$tmp/$name" "$code"; fi
     fi
-    # A small archive in the place of the images.
-    mkdir -p "$tmp/images"
-    printf '[{"Config":"%s","RepoTags":["docker.io/rancher/mirrored-pause:3.6","docker.io/rancher/mirrored-pause:3.10.2"],"Layers":[]}]\n' "$arch" >"$tmp/images/manifest.json"
-    printf 'docker.io/rancher/mirrored-pause:3.6\ndocker.io/rancher/mirrored-pause:3.10.2\n' >"$tmp/k3s-images.txt"
-    tar -C "$tmp/images" --sort=name --owner=0 --group=0 --mtime=@0 -cf "$tmp/images.tar" manifest.json
-    images=k3s-airgap-images-$arch.tar
-    gzip -nc "$tmp/images.tar" >"$tmp/$images.gz"
-    zstd -q -f "$tmp/images.tar" -o "$tmp/$images.zst"
-    (cd "$tmp" && sha256sum "$name" "$images".* >"sha256sum-$arch.txt")
-    rm -rf "$tmp/images" "$tmp/images.tar"
   done
+  printf 'docker.io/rancher/mirrored-pause:3.6\ndocker.io/rancher/mirrored-pause:3.10.2\n' >"$tmp/k3s-images.txt"
   cp "$here/install.sh" "$tmp/install.sh"
   chmod 755 "$tmp/install.sh"
   echo "$sources" >"$tmp/.sources"
