@@ -2,16 +2,18 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { untilSaid } from './awaited.ts';
 import { runCommand } from './docker.ts';
+import { tarOfAll } from './image-archives.ts';
 import type { PiDisk, VirtualDisk } from './virtual-disk.ts';
 
 export interface MachineSettings {
   readonly disk: VirtualDisk | PiDisk;
   /** A bridge of this machine to connect the guest to, and the address that the guest takes there. */
   readonly bridge?: { readonly name: string; readonly address: string } | undefined;
-  /** For its overlay, its swap disk and the log of its console. */
+  /** For its overlay, its second disk (swap, or a Pi's credentials) and the log of its console. */
   readonly directory: string;
   readonly processors: number;
   /** systemd's credentials by name: how the machine gets files before its first boot. */
@@ -51,9 +53,17 @@ const withoutDevices = ['-nodefaults', '-display', 'none'];
 export async function startMachine(settings: MachineSettings): Promise<VirtualMachine> {
   const { disk, bridge } = settings;
   const inDirectory = (name: string): string => path.join(settings.directory, name);
-  const [overlay, swap, consoleLog] = [inDirectory('disk'), inDirectory('swap'), inDirectory('console.log')];
+  const [overlay, second, consoleLog] = [
+    inDirectory('disk'),
+    inDirectory('second'),
+    inDirectory('console.log'),
+  ];
   await createDisk(['-b', disk.disk, '-F', 'raw', overlay]);
-  await createDisk([swap, '512M']);
+  if ('firmware' in disk) {
+    // Like a Pi, the machine has no SMBIOS, and Debian's armhf kernel cannot read QEMU's fw_cfg. So its initrd unpacks the credentials.
+    await writeFile(inDirectory('credentials.tar'), tarOfAll(settings.credentials));
+    await createDisk(['-b', inDirectory('credentials.tar'), '-F', 'raw', second]);
+  } else await createDisk([second, '512M']);
   const tap = `fleet-v${randomBytes(4).toString('hex')}`;
   const network =
     bridge === undefined
@@ -63,9 +73,9 @@ export async function startMachine(settings: MachineSettings): Promise<VirtualMa
     'setpriv',
     [
       ...['--pdeathsig', 'KILL'],
-      ...('firmware' in disk ? piCommand(disk, settings) : await pcCommand(disk, settings)),
+      ...('firmware' in disk ? piCommand(disk) : await pcCommand(disk, settings)),
       ...[...withoutDevices, '-smp', String(settings.processors), '-m', '3G'],
-      ...[overlay, swap].flatMap((file) => [
+      ...[overlay, second].flatMap((file) => [
         '-drive',
         `file=${option(file)},if=virtio,format=qcow2,cache=unsafe`,
       ]),
@@ -107,17 +117,13 @@ async function pcCommand(disk: VirtualDisk, { credentials }: MachineSettings): P
   ];
 }
 
-/** The processors are those of a Pi 4 and a Pi 2. Like a Pi, the machine has no SMBIOS. */
-function piCommand({ architecture, firmware }: PiDisk, { credentials }: MachineSettings): readonly string[] {
+/** The processors are those of a Pi 4 and a Pi 2. */
+function piCommand({ architecture, firmware }: PiDisk): readonly string[] {
   return [
     ...(architecture === 'arm64'
       ? ['qemu-system-aarch64', '-cpu', 'cortex-a72', '-machine', 'virt']
       : ['qemu-system-arm', '-cpu', 'cortex-a7', '-machine', 'virt,highmem=off']),
     ...[...emulation, '-bios', firmware],
-    ...Object.entries(credentials).flatMap(([name, text]) => [
-      '-fw_cfg',
-      `name=opt/io.systemd.credentials/${name},string=${option(text)}`,
-    ]),
   ];
 }
 

@@ -24,7 +24,7 @@ type Variables = Readonly<Record<string, unknown>>;
 export interface VirtualNodeOptions {
   /** Default: Debian 13 with AppArmor. */
   readonly disk?: VirtualDisk | PiDisk;
-  /** Containers whose network the node joins. Needs systemd 256 on the node. Default: it is alone in a network of QEMU. */
+  /** Containers whose network the node joins. Default: it is alone in a network of QEMU. */
   readonly beside?: FakeFleet;
   /** Variables of the group k3s_cluster, over the defaults. */
   readonly vars?: Variables;
@@ -182,8 +182,9 @@ export class VirtualNode implements AsyncDisposable {
     const { qemu, consoleLog } = this.#machine;
     const script = `[ "$(cat /proc/sys/kernel/random/boot_id)" != '${afterBoot}' ] && systemctl is-system-running --wait`;
     const end = Date.now() + bootDeadlineMs;
-    // A connection that is opened before sshd listens may never get an answer from QEMU.
-    const ssh = ['-o', 'ConnectTimeout=20', ...this.sshArguments(), script];
+    // A connection that is opened before sshd listens, or during the shutdown, may never get an answer from QEMU.
+    const deadlines = ['-o', 'ConnectTimeout=20', '-o', 'ServerAliveInterval=20'];
+    const ssh = [...deadlines, ...this.sshArguments(), script];
     while (!/^(running|degraded)$/m.test((await runCommand('ssh', ssh)).stdout)) {
       if (Date.now() > end || qemu.exitCode !== null || qemu.signalCode !== null) {
         const log = await readFile(consoleLog, 'utf8');

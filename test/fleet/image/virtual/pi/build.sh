@@ -49,7 +49,7 @@ dpkg-deb --fsys-tarfile "$root"/tmp/kernel/linux-image-[0-9]*.deb |
 release=$(ls "$root/usr/lib/modules")
 depmod -b "$root" "$release"
 
-# The initrd only loads drivers and mounts the root file system.
+# The initrd only loads drivers, mounts the root file system and gives systemd its credentials.
 mkdir "$initrd/dev" "$initrd/root" "$initrd/modules"
 dpkg-deb --fsys-tarfile "$root"/tmp/kernel/busybox-static_*.deb | tar -xO ./usr/bin/busybox >"$initrd/busybox"
 modprobe -d "$root" -S "$release" --show-depends -a virtio_pci virtio_blk virtio_net virtio_rng crc32c_generic ext4 |
@@ -62,6 +62,8 @@ cat >"$initrd/init" <<'END'
 for module in /modules/*; do /busybox insmod "$module"; done
 until [ -b /dev/vda2 ]; do /busybox sleep 0.1; done
 /busybox mount -t ext4 /dev/vda2 /root
+/busybox mkdir -p /root/etc/credstore
+/busybox tar -xf /dev/vdb -C /root/etc/credstore
 exec /busybox switch_root /root /sbin/init
 END
 chmod 755 "$initrd/init" "$initrd/busybox"
