@@ -28,7 +28,7 @@ export async function denialsSince(node: VirtualNode, mark: AuditMark): Promise<
 /** Takes the default route away, also for later boots. sshd stays reachable, because QEMU forwards from the node's own network. */
 export async function removeDefaultRoute(node: VirtualNode): Promise<void> {
   await node.run(
-    `rm /etc/systemd/network/50-dhcp.network.d/gateway.conf && networkctl reload &&
+    `rm /etc/systemd/network/50-dhcp.network.d/gateway.conf && systemctl restart systemd-networkd &&
 timeout 120 sh -c 'while ip route show default | grep -q .; do sleep 0.2; done' &&
 /usr/lib/systemd/systemd-networkd-wait-online --ipv4`,
   );

@@ -32,6 +32,11 @@ echo 'LABEL=root / ext4 defaults 0 0' >/etc/fstab
 mkdir /etc/systemd/network/50-dhcp.network.d
 printf '[Match]\nDriver=virtio_net\n[Network]\nDHCP=ipv4\nIPv6AcceptRA=no\n' >/etc/systemd/network/50-dhcp.network
 printf '[Network]\nGateway=10.0.2.2\n' >/etc/systemd/network/50-dhcp.network.d/gateway.conf
+# The settings for a node beside containers come as a credential, which systemd reads by itself only from version 256 on.
+mkdir /etc/systemd/system/systemd-tmpfiles-setup.service.d /etc/systemd/system/systemd-networkd.service.d
+echo 'f^ /etc/systemd/network/10-bridge.network 0644 - - - network.network.10-bridge' >/etc/tmpfiles.d/bridge.conf
+printf '[Service]\nLoadCredential=network.network.10-bridge\n' >/etc/systemd/system/systemd-tmpfiles-setup.service.d/bridge.conf
+printf '[Unit]\nAfter=systemd-tmpfiles-setup.service\n' >/etc/systemd/system/systemd-networkd.service.d/bridge.conf
 # Under software emulation a busy machine misses systemd's own deadlines.
 mkdir -p /etc/systemd/system.conf.d
 printf '[Manager]\nDefaultDeviceTimeoutSec=10min\nDefaultTimeoutStartSec=10min\n' >/etc/systemd/system.conf.d/emulation.conf
