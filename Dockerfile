@@ -16,7 +16,7 @@ FROM ${DEBIAN}
 RUN export DEBIAN_FRONTEND=noninteractive \
  && apt-get update -q \
  && apt-get install -y -q --no-install-recommends \
-      bzip2 ca-certificates curl git jq libatomic1 libnss-extrausers libstdc++6 openssh-client sqlite3 tini xz-utils \
+      bzip2 ca-certificates curl git jq libatomic1 libnss-extrausers libstdc++6 lz4 openssh-client sqlite3 tini xz-utils zstd \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/*-old /var/log/*.log /var/log/apt
 
 # Any user may be chosen with `docker run --user`, and all have the same home. Those whom Debian does not know get an entry in
