@@ -62,7 +62,7 @@ test.runIf(realReleases() !== undefined)('k3s and fleet agree on image archives'
       (
         await lab.nodes.exec(
           lab.nodes.node('server-1'),
-          `mkdir -p /mnt/image; k3s crictl inspecti ${name} && ${unpack}`,
+          `mkdir -p /mnt/image; k3s ctr images ls -q | grep -qxF ${name} && ${unpack}`,
         )
       ).code === 0
     );
