@@ -236,9 +236,17 @@ export const writtenTexts: Readonly<Record<string, { readonly message?: string; 
   },
   RPM_METADATA: { message: 'The metadata of an RPM repository cannot be used.' },
   SCRIPT_UNSENDABLE: { fix: 'Report it: this is a bug in fleet.' },
+  SELINUX_MISMATCH: {
+    message:
+      "On a node that enforces SELinux, k3s' policy is not loaded, a file has a wrong label, or k3s runs in a wrong domain.",
+    fix: 'Run fleet up, which loads the policy, restores the labels and restarts k3s if that helps.',
+  },
   SELINUX_PACKAGES: {
     message: 'The k3s SELinux policy or one of its dependencies is not in the RPM repositories.',
     fix: 'Name repositories that have the packages with --rpm-repo, or check --selinux-url.',
+  },
+  SELINUX_POLICY_NOT_LOADED: {
+    message: 'SELinux is permissive and k3s-selinux is installed, but the kernel lacks one of its modules.',
   },
   SELINUX_POLICY_READ_ONLY: {
     fix: 'Install k3s-selinux with rpm-ostree or transactional-update, and reboot. The error has the command.',
