@@ -109,7 +109,8 @@ chcon -R -t var_lib_t ${data}/storage; systemctl restart k3s-agent`);
       await lab.node.run(`mkdir /etc/systemd/system/k3s-agent.service.d; cat > ${dropIn} <<'END'
 [Service]
 ExecStartPre=/bin/sh -c '/usr/local/bin/k3s --version | grep -qF ${first}'
-END`);
+END
+restorecon ${dropIn}`);
       await giveRole('agent', { k3s_version: next, extra_agent_args: '--kubelet-arg=max-pods=50' });
       await expect(lab.fleet('up', '--yes')).rejects.toThrow(/ROLLED_BACK/);
       expect(await lab.node.run('systemctl cat k3s-agent')).not.toContain('max-pods');

@@ -86,7 +86,7 @@ describe('a wrong setting of k3s is found with its place', () => {
   it('for a channel too, as far as no release can have it', async () => {
     const vars = '    extra_server_args: --disble traefik --some-new-flag=1 --flannel-backend=ipsec\n';
     expect(await said(vars, 'stable')).toEqual([
-      expect.stringMatching(/^7:24 .*not a setting of a k3s server v1\.36 .*Did you mean `disable`/),
+      expect.stringMatching(/^7:24 .*not a setting of a k3s server v1\.37 .*Did you mean `disable`/),
       expect.stringMatching(/^7:59 .*ipsec/),
     ]);
   });
