@@ -37,7 +37,7 @@ const accepted: readonly (readonly [codes: readonly number[], text: RegExp, reas
   [[2043], /for f in \/boot\/boot\.txt/, 'a list with one item'],
   [[2164], /^cd -- "\$p" 2>/, 'the step refuses to skip a command whose chdir is missing'],
   [[2209], /found=link|kind=file/, 'a word, not the program'],
-  [[2119, 2120], /^read_mounts/, 'its argument is optional'],
+  [[2119, 2120], /^(?:read_mounts|on_files)/, 'its arguments are optional'],
   [[2317], /^on_own\(\)/, 'defaults that some scripts replace'],
   [[1010], /ping -M do/, 'an argument of ping'],
   [[2217], /while sleep 1/, 'sleep must not keep the channel open'],
