@@ -57,12 +57,14 @@ test.runIf(realReleases() !== undefined)('k3s and fleet agree on image archives'
 
   const isUsable = async (file: string): Promise<boolean> => {
     const name = nameOf(file);
-    const unpack = `k3s ctr images mount --snapshotter native ${name} /mnt/image && umount /mnt/image`;
+    // containerd names the snapshot after the mount point, so each image needs its own.
+    const target = `/mnt/image-${file}`;
+    const unpack = `k3s ctr images mount --snapshotter native ${name} ${target} && umount ${target}`;
     return (
       (
         await lab.nodes.exec(
           lab.nodes.node('server-1'),
-          `mkdir -p /mnt/image; k3s ctr images ls -q | grep -qxF ${name} && ${unpack}`,
+          `mkdir -p ${target}; k3s ctr images ls -q | grep -qxF ${name} && ${unpack}`,
         )
       ).code === 0
     );
