@@ -74,7 +74,7 @@ export async function unpackBundle(path: string, folder: string): Promise<void> 
   }
 }
 
-/** A name is too long, or is that of both a file and a directory. */
+/** A name is too long, or is used for both a file and a directory. */
 const nameErrors: readonly unknown[] = ['ENAMETOOLONG', 'ENOTDIR', 'EISDIR', 'EEXIST'];
 
 async function unpackFile({ name, mode, content }: FileInTar, folder: string): Promise<void> {

@@ -99,7 +99,7 @@ export async function* filesInTar(
       const { name, size, mode, type, linkname, byteOffset } = entry.header as typeof entry.header & {
         byteOffset: number;
       };
-      // tar-stream would wait for ever for the content of a file with an invalid size, and for that of a directory.
+      // tar-stream would wait for ever for the content of a directory, or of a file with an invalid size.
       if (!Number.isSafeInteger(size)) throw new TarError(damaged);
       if (type === 'directory' && size > 0) entry.push(null);
       if (type === 'symlink') onSymlink?.(name, linkname ?? '');

@@ -21,7 +21,7 @@ export type KernelRemedy =
   | { readonly because: string; readonly install: readonly string[]; readonly reboots: boolean }
   | { readonly because: string; readonly fix: string; readonly isFatal: boolean };
 
-/** `undefined` if neither the running kernel nor that of the next boot needs anything. */
+/** `undefined` if neither the running kernel nor the next boot's kernel needs anything. */
 export function kernelRemedy(observed: KernelFacts, options: KernelOptions): KernelRemedy | undefined {
   const { facts, kernels: { next, available } = {} } = observed;
   const missing = [

@@ -189,7 +189,7 @@ export const explanations = {
     fix: 'Set `node_ip` and `flannel_iface` for the host. If it has only one address, fleet does this itself.',
   },
   'kernel-modules': {
-    seen: 'The running kernel, or that of the next boot, lacks br_netfilter, or on a Raspberry Pi with Ubuntu vxlan. An error if fleet cannot get the module for the running kernel.',
+    seen: 'The running kernel or the kernel of the next boot lacks br_netfilter (on a Raspberry Pi with Ubuntu: vxlan). An error if fleet cannot get the module for the running kernel.',
     why: 'Without br_netfilter, pods cannot reach Services on their own node. RHEL 10 has it in kernel-modules-extra, which cloud images lack, and a new minor release takes older kernels out of the repositories of Rocky and Alma.',
     fix: '`fleet up` installs the package, except with `airgap_dir`. If it is gone for the running kernel, set `allow_reboot: true`: a host without k3s then gets the newest kernel.',
   },

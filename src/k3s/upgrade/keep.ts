@@ -56,7 +56,7 @@ export const k3sKeepStep = nodeStep({
 
 /**
  * A hard link if the file system allows it: this needs no space, and keeps the old file when a new one is renamed over it. A copy on
- * hosts that have SELinux, even if it is off: a relabel would give both names one label, and k3s cannot start with that of /usr/local/lib.
+ * hosts that have SELinux, even if it is off: a relabel would give both names one label, and k3s cannot start as lib_t.
  */
 export function linkBinary(from: ShellScript, to: ShellScript): ShellScript {
   return sh`{ [ ! -e /sys/fs/selinux/enforce ] && [ ! -e /etc/selinux/config ] && ln ${from} ${to} 2> /dev/null; } || cp -p ${from} ${to}`;

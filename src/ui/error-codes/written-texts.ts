@@ -16,7 +16,7 @@ export const writtenTexts: Readonly<Record<string, { readonly message?: string; 
     fix: 'Download or save the archive again, or move the file out of airgap_dir. fleet airgap verify checks all files.',
   },
   AIRGAP_IMAGES_VERSION: {
-    message: 'The archive with the images of k3s is that of another version than k3s_version.',
+    message: 'The k3s image archive is for a different version than k3s_version.',
   },
   API_VIP: {
     message: 'The virtual IP is not a valid address, or belongs to a node or to a cluster network.',
