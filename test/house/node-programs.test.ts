@@ -1,6 +1,9 @@
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { withSbin } from '../../src/ansible/facts/sbin.ts';
+import { missingPrograms } from '../../src/k3s/preflight/facts/missing-programs.ts';
 import { nodePrograms } from '../../src/k3s/preflight/rules/node-programs.ts';
 import { nodeScripts } from './node-scripts.ts';
 
@@ -35,8 +38,10 @@ const command = new RegExp(
   'g',
 );
 
+const { scripts } = nodeScripts(resolve(import.meta.dirname, '../../src'));
+
 test('the scripts of the operations run no program that a minimal installation lacks', () => {
-  const uses = nodeScripts(resolve(import.meta.dirname, '../../src')).scripts.flatMap(({ text, origins }) =>
+  const uses = scripts.flatMap(({ text, origins }) =>
     text.split('\n').flatMap((line, index) => {
       const [, file] = /^(?:k3s|engine|ssh)\/(?:.*\/)?(.+)\.ts:/.exec(origins[index] ?? '') ?? [];
       if (file === undefined || /^\s*#/.test(line)) return [];
@@ -46,6 +51,22 @@ test('the scripts of the operations run no program that a minimal installation l
   const unhandled = uses.filter(({ program, file }) => !handled[program]?.split(' ').includes(file));
   expect([...new Set(unhandled.map(({ program, at }) => `${at}: ${program}`))]).toEqual([]);
   expect([...new Set(uses.map(({ program }) => program))].sort()).toEqual(Object.keys(handled).sort());
+});
+
+test('programs in sbin are found with the PATH of a login user', () => {
+  const env = { PATH: '/usr/bin:/bin' };
+  expect(execFileSync('sh', ['-c', missingPrograms.sh.text], { env, encoding: 'utf8' })).not.toContain(
+    'swapoff',
+  );
+  const inSbin = scripts.filter(
+    // The machines of `fleet try` have the PATH of their image.
+    ({ text, origins }) =>
+      /\b(?:swapon|swapoff|mkswap|modprobe) [-"]/.test(text) && !origins[0]?.startsWith('try/'),
+  );
+  expect(inSbin.length).toBeGreaterThan(5);
+  expect(inSbin.filter(({ text }) => !text.includes(withSbin.text)).map(({ origins }) => origins[0])).toEqual(
+    [],
+  );
 });
 
 test('the manual lists the programs that the preflight checks look for', () => {

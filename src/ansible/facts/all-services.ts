@@ -2,6 +2,7 @@ import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { linesOf } from './answer-lines.ts';
 import { inEnglish } from './english.ts';
+import { withSbin } from './sbin.ts';
 
 /** An entry of `ansible_facts.services`. */
 export interface ListedService {
@@ -23,7 +24,7 @@ export type ListedServices = Readonly<Record<string, ListedService>>;
 export const allServices: Fact<ListedServices> = {
   key: 'services:all',
   sh: sh`${inEnglish}
-PATH=$PATH:/sbin:/usr/sbin:/usr/local/sbin
+${withSbin}
 set -f
 has() { command -v "$1" >/dev/null 2>&1; }
 if has chkconfig; then

@@ -1,5 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
+import { withSbin } from './sbin.ts';
 
 export interface AppArmor {
   /** The kernel enforces profiles and the host can load profiles, which a container cannot. */
@@ -17,7 +18,7 @@ export const lacksAppArmorParser = sh`${isOn} && [ ! -x /usr/sbin/apparmor_parse
 export const appArmor: Fact<AppArmor> = {
   key: 'package:apparmor-parser',
   sh: sh`if ${isOn}; then echo on; else echo off; fi
-PATH=$PATH:/sbin:/usr/sbin
+${withSbin}
 if command -v apparmor_parser >/dev/null 2>&1; then echo parser; fi; true`,
   parse: ({ stdout }) => ({ enabled: stdout.startsWith('on'), parser: /^parser$/m.test(stdout) }),
 };

@@ -2,6 +2,7 @@ import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { assignmentsOf } from './answer-lines.ts';
 import { inEnglish } from './english.ts';
+import { withSbin } from './sbin.ts';
 
 export type DeviceContent =
   | { readonly kind: 'missing' | 'empty' }
@@ -14,7 +15,7 @@ export function deviceContent(device: string): Fact<DeviceContent> {
   return {
     key: `device:${device}`,
     sh: sh`${inEnglish}
-PATH=$PATH:/sbin:/usr/sbin
+${withSbin}
 if [ -e ${device} ]; then blkid -p -o export -- ${device}; else echo missing; fi`,
     parse({ code, stdout, stderr }) {
       if (stdout === 'missing\n') return { kind: 'missing' };

@@ -1,6 +1,7 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { inEnglish } from './english.ts';
+import { withSbin } from './sbin.ts';
 
 export interface IptablesTable {
   readonly program: 'iptables' | 'ip6tables';
@@ -20,7 +21,7 @@ export interface IptablesEntry {
 
 /** Defines the shell function `table`, which runs iptables on the table. */
 export function tableFunction({ program, table, waitS }: IptablesTable): ShellScript {
-  return sh`PATH=$PATH:/sbin:/usr/sbin:/usr/local/sbin
+  return sh`${withSbin}
 table() { ${program} -w ${waitS} -t ${table} "$@"; }`;
 }
 

@@ -1,5 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
+import { withSbin } from './sbin.ts';
 
 /** The iptables of the host; `undefined` if it has none. */
 export type Iptables = { readonly version: string; readonly flavour: 'nf_tables' | 'legacy' } | undefined;
@@ -7,7 +8,7 @@ export type Iptables = { readonly version: string; readonly flavour: 'nf_tables'
 /** Source: `iptables --version`. */
 export const iptables: Fact<Iptables> = {
   key: 'package:iptables-version',
-  sh: sh`PATH=$PATH:/sbin:/usr/sbin; iptables --version 2>/dev/null; true`,
+  sh: sh`${withSbin}; iptables --version 2>/dev/null; true`,
   // iptables v1.8.9 (nf_tables)
   parse: ({ stdout }) => {
     const match = /v(\d+(?:\.\d+)+)(?: \((\w+)\))?/.exec(stdout);

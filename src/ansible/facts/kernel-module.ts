@@ -1,5 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import { type Fact, ofMany } from '../../engine/fact.ts';
+import { withSbin } from './sbin.ts';
 
 /** `missing`: not loaded, not built in, and not installed. */
 export type KernelModuleState = 'loaded' | 'built-in' | 'available' | 'missing';
@@ -26,5 +27,5 @@ const stateOfEach = sh`m=$p
 if [ -e "/sys/module/$m/initstate" ]; then echo loaded
 elif [ -d "/sys/module/$m" ] || { [ "$m" = br_netfilter ] && [ -d /proc/sys/net/bridge ]; } || { [ "$m" = overlay ] && grep -q overlay /proc/filesystems 2>/dev/null; } || { [ "$m" = nf_conntrack ] && [ -d /proc/sys/net/netfilter ] && [ -e /proc/sys/net/netfilter/nf_conntrack_max ]; }; then echo built-in
 elif cat "/lib/modules/$(uname -r)/modules.builtin" 2>/dev/null | tr - _ | grep -q "/$m\\.ko"; then echo built-in
-elif modprobe -n -q "$m" 2>/dev/null; then echo available
+elif ${withSbin} modprobe -n -q "$m" 2>/dev/null; then echo available
 else echo missing; fi`;

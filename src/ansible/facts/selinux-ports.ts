@@ -2,6 +2,7 @@ import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { linesOf } from './answer-lines.ts';
 import { inEnglish } from './english.ts';
+import { withSbin } from './sbin.ts';
 
 /** A port or a range, with its SELinux type. */
 export interface PortLabel {
@@ -19,7 +20,7 @@ export type SelinuxPorts =
 export const selinuxPorts: Fact<SelinuxPorts> = {
   key: 'selinux:ports',
   sh: sh`${inEnglish}
-PATH=$PATH:/sbin:/usr/sbin
+${withSbin}
 all=$(semanage port -l -n) && own=$(semanage port -l -n -C) || exit
 printf '%s\\n' "$all" | sed 's/^/all /'
 printf '%s\\n' "$own" | sed 's/^/local /'`,

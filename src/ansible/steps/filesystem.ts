@@ -3,6 +3,7 @@ import { changedMeanwhile, type Run } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type DeviceContent, deviceContent } from '../facts/block-device.ts';
+import { withSbin } from '../facts/sbin.ts';
 import { argumentsOf, choice, flag, path, text } from './arguments.ts';
 import { run } from './run-action.ts';
 
@@ -79,7 +80,7 @@ export const filesystemStep = defineStep<typeof args, Observed>({
 /** Runs a command only if the device still holds what the step has seen. */
 function destructive(what: string, device: string, content: DeviceContent, command: ShellScript): Run {
   const tag = content.kind === 'partition table' ? ['-s', 'PTTYPE'] : ['-s', 'TYPE'];
-  const script = sh`PATH=$PATH:/sbin:/usr/sbin
+  const script = sh`${withSbin}
 [ "$(blkid -p -o value ${tag} -- ${device})" = ${'type' in content ? content.type : ''} ] || exit ${changedMeanwhile}
 ${command}`;
   return { ...run(what, script), checksFirst: true, danger: 'removes' };

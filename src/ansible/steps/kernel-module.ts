@@ -3,6 +3,7 @@ import { ask, askStable, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type Content, type FileState, noContent, noFile } from '../facts/file.ts';
 import { type KernelModuleState, kernelModule } from '../facts/kernel-module.ts';
+import { withSbin } from '../facts/sbin.ts';
 import { sysctlInUse } from '../facts/sysctl.ts';
 import { argumentsOf, choice, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
@@ -68,12 +69,12 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
       }
       if (state === 'present' && observed.module === 'available') {
         const parameters = (args.params ?? '').split(/\s+/).filter((word) => word !== '');
-        parts.add('not loaded', run(`load ${module}`, sh`modprobe -- ${module} ${parameters}`));
+        parts.add('not loaded', run(`load ${module}`, sh`${withSbin}; modprobe -- ${module} ${parameters}`));
         // The default of the parameter. Source: Documentation/networking/ip-sysctl.rst of Linux.
         parts.after = { module: 'loaded', ...(module === 'br_netfilter' ? { bridgeFilter: '1' } : {}) };
       }
       if (state === 'absent' && observed.module === 'loaded') {
-        parts.add('currently loaded', run(`unload ${module}`, sh`modprobe -r -- ${module}`));
+        parts.add('currently loaded', run(`unload ${module}`, sh`${withSbin}; modprobe -r -- ${module}`));
         parts.after = { module: 'available' };
       }
       if (persistent === 'present' && observed.module !== 'built-in') {

@@ -1,6 +1,7 @@
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { withSbin } from '../facts/sbin.ts';
 import { selinuxState } from '../facts/selinux.ts';
 import { type PortLabel, selinuxPorts } from '../facts/selinux-ports.ts';
 import { argumentsOf, choice, flag, list, text } from './arguments.ts';
@@ -54,7 +55,7 @@ export const seportStep = defineStep({
       const words = ['port', ...verb, '-p', protocol, ...(args.reload === false ? ['-N'] : []), ports];
       const what = `${isLabelled ? 'remove' : 'set'} the type ${type} of the port ${ports}/${protocol}`;
       parts.add(`${ports}/${protocol} ${isLabelled ? 'has' : 'lacks'} the type ${type}`, {
-        ...run(what, sh`PATH=$PATH:/sbin:/usr/sbin; semanage ${words}`),
+        ...run(what, sh`${withSbin}; semanage ${words}`),
         danger: isLabelled ? 'removes' : 'none',
       });
       const added = isLabelled ? [] : [{ type, protocol, ports }];

@@ -5,6 +5,7 @@ import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type FileState, fileAt } from '../facts/file.ts';
+import { withSbin } from '../facts/sbin.ts';
 import { touchesOfUnit } from '../facts/service.ts';
 import {
   isSwapLine,
@@ -73,6 +74,7 @@ function planOff(observed: Observed, isPersistent: boolean): Plan<Observed> {
   if (inUse.length > 0) {
     const script = lines(
       sh`set -e`,
+      withSbin,
       sh`cat /proc/swaps >>${stoppedSwapsFile}`,
       ...inUse.map((one) => sh`swapoff -- ${one.path}`),
     );
@@ -174,6 +176,7 @@ function enableSwap({ masked, stopped }: SwapState): Action {
       const verb = unit.endsWith('.service') ? 'restart' : 'start';
       return sh`systemctl is-enabled -q -- ${unit} && systemctl ${verb} -- ${unit}`;
     }),
+    withSbin,
     sh`swapon -a`,
     ...stopped.map(
       ({ path, priority }) => sh`swapon ${priority < 0 ? [] : ['-p', String(priority)]} ${path}`,
@@ -204,6 +207,7 @@ function planOn(observed: Observed, args: SwapArgs): Plan<Observed> {
     const isNew = swapFile.self === undefined;
     const script = lines(
       sh`set -e`,
+      withSbin,
       sh`p=${target}`,
       // With dd, because a file from fallocate has holes on some filesystems, which swapon refuses.
       ...(isNew

@@ -1,5 +1,6 @@
 import { isIP, isIPv6 } from 'node:net';
 import { dirname } from 'node:path/posix';
+import { withSbin } from '../../ansible/facts/sbin.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { lines, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
@@ -256,7 +257,7 @@ function planAbsent(own: VipService): Plan<Observed> {
         danger: 'none',
         // The spare unit is removed first, because the serving unit starts it on exit. A keepalived that has just started
         // misses SIGTERM, is killed after five seconds, and leaves the virtual IP on the host.
-        script: sh`PATH=$PATH:/usr/sbin:/sbin
+        script: sh`${withSbin}
 systemctl disable --quiet ${servingUnit} ${spareUnit} 2> /dev/null
 rm -f ${`${unitFolder}/${spareUnit}`}
 systemctl daemon-reload

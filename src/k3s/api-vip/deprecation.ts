@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net';
-import { lines, quote, raw, sh } from '../../core/shell.ts';
+import { withSbin } from '../../ansible/facts/sbin.ts';
+import { lines, quote, raw } from '../../core/shell.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -30,7 +31,7 @@ export const k3sApiVipDeprecatedStep = nodeStep<Observed>({
         {
           kind: 'run',
           what: `mark ${addresses} as deprecated`,
-          script: lines(sh`PATH=$PATH:/usr/sbin:/sbin`, ...commands),
+          script: lines(withSbin, ...commands),
         },
       ],
       {

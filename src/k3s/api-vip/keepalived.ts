@@ -1,4 +1,5 @@
 import { type PackageState, packages, packagesWhere } from '../../ansible/facts/package.ts';
+import { withSbin } from '../../ansible/facts/sbin.ts';
 import { sh } from '../../core/shell.ts';
 import { ask, askStable, type Queries } from '../../engine/fact.ts';
 import { type Plan, refuse, unchanged } from '../../engine/step.ts';
@@ -14,7 +15,7 @@ interface Observed {
   readonly packages?: PackageState;
 }
 
-const lacksKeepalived = sh`! PATH=$PATH:/usr/sbin:/sbin command -v keepalived > /dev/null`;
+const lacksKeepalived = sh`! ${withSbin} command -v keepalived > /dev/null`;
 
 /** Runs before k3s is changed, so that a missing package stops the run early. */
 export const k3sKeepalivedStep = nodeStep<Observed>({

@@ -1,4 +1,5 @@
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
+import { withSbin } from '../../ansible/facts/sbin.ts';
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 
@@ -43,7 +44,7 @@ const mark = '--- fleet: next file ---';
 
 export const vipService: Fact<VipService> = {
   key: 'service:fleet-api-vip',
-  sh: sh`PATH=$PATH:/usr/sbin:/sbin
+  sh: sh`${withSbin}
 show() { [ ! -e "$1" ] || cat "$1"; echo ${mark}; }
 show ${vipConfigPath}; show ${`${unitFolder}/${servingUnit}`}; show ${`${unitFolder}/${spareUnit}`}; show ${notifyScriptPath}
 if [ -e /sys/fs/selinux/enforce ] && [ -w /usr ]; then echo 'selinux yes'; fi

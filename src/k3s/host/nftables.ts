@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { posix } from 'node:path';
+import { withSbin } from '../../ansible/facts/sbin.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
@@ -13,9 +14,6 @@ import { type FirewallNeeds, type FirewallPart, openingText, vrrpText } from './
 
 const include = `include "${fragmentPath}"`;
 const includeBlock = `# The ports that k3s needs, by fleet.\n${include}\n`;
-
-/** On systems like Arch sudo keeps the path of the login user. */
-const withSbin = sh`PATH=$PATH:/sbin:/usr/sbin`;
 
 /** Whether the user's nftables ruleset filters incoming traffic. */
 export function nftablesFilters(nftables: K3sNftables): boolean {

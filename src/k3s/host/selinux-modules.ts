@@ -1,3 +1,4 @@
+import { withSbin } from '../../ansible/facts/sbin.ts';
 import { sh } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
@@ -51,7 +52,7 @@ export function loadActions({ mode, missingModules }: SelinuxPolicy, isOffline: 
       danger: 'none',
       survives: true,
       deadlineMs: 30 * 60_000,
-      script: sh`PATH=$PATH:/usr/sbin:/sbin
+      script: sh`${withSbin}
 missing() {
 ${missingModulesScript}
 }

@@ -1,3 +1,4 @@
+import { withSbin } from '../../ansible/facts/sbin.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import { binaryPath, configFolder, fleetFolder, kubeletFolder } from './paths.ts';
 
@@ -38,7 +39,7 @@ const hostFiles = raw(
 export function labelFunctions({ k3sServerLocation, systemdDir }: LabelledPlaces): ShellScript {
   return sh`is_known() { case $(matchpathcon -n "$1" 2> /dev/null) in '' | *:container_*) ;; *) false ;; esac; }
 has_k3s_labels() {
-  PATH=$PATH:/usr/sbin:/sbin
+  ${withSbin}
   [ -e /sys/fs/selinux/enforce ] && command -v restorecon > /dev/null && is_known /usr/bin/k3s || return 1
   data=$(readlink -m ${k3sServerLocation}); is_known "$data" || data=
   kubelet=$(readlink -m ${kubeletFolder}); is_known "$kubelet" || kubelet=

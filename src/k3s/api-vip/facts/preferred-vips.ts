@@ -1,3 +1,4 @@
+import { withSbin } from '../../../ansible/facts/sbin.ts';
 import { sh } from '../../../core/shell.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
@@ -13,7 +14,7 @@ export interface PreferredVip {
 export function preferredVips(addresses: readonly string[]): Fact<readonly PreferredVip[]> {
   return {
     key: `address:preferred-vips ${addresses.join(' ')}`,
-    sh: sh`PATH=$PATH:/usr/sbin:/sbin
+    sh: sh`${withSbin}
 [ -e ${vipConfigPath} ] || exit 0
 for address in ${addresses}; do
   turn=0

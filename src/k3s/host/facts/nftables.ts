@@ -1,3 +1,4 @@
+import { withSbin } from '../../../ansible/facts/sbin.ts';
 import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { managedPrefix } from '../../facts/firewall.ts';
@@ -28,7 +29,7 @@ export interface K3sNftables {
 /** Source: `nft list chains`, `nft -a list ruleset`, the files that nftables.service loads. */
 export const k3sNftables: Fact<K3sNftables> = {
   key: 'firewall:k3s-nftables',
-  sh: sh`PATH=$PATH:/sbin:/usr/sbin
+  sh: sh`${withSbin}
 if [ -f ${fragmentPath} ]; then echo =fragment; cat ${fragmentPath}; fi
 for f in /etc/nftables.conf /etc/sysconfig/nftables.conf /etc/nftables.nft; do if [ -f "$f" ]; then echo "=config $f"; cat "$f"; break; fi; done
 if command -v nft >/dev/null 2>&1; then

@@ -1,3 +1,4 @@
+import { withSbin } from '../../../ansible/facts/sbin.ts';
 import { type ShellScript, sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { isPath, type Requirement, type RequirementKind } from '../rules/host-requirements.ts';
@@ -84,7 +85,7 @@ probe_program() {
   found=missing
 }
 probe_group() { getent group -- "$1" > /dev/null 2>&1 || cut -d : -f 1 /etc/group | grep -qxF -e "$1" || found=missing; }
-probe_module() { [ -d "/sys/module/$1" ] || modprobe -n -q "$1" 2> /dev/null || found=missing; }
+probe_module() { [ -d "/sys/module/$1" ] || ${withSbin} modprobe -n -q "$1" 2> /dev/null || found=missing; }
 mount_with() {
   p=$2; while [ ! -d "$p" ]; do p=\${p%/*}; [ -n "$p" ] || p=/; done
   id=; { while read -r key value; do [ "$key" != mnt_id: ] || id=$value; done < /proc/self/fdinfo/3; } 2> /dev/null 3< "$p"
