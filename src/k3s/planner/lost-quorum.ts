@@ -40,6 +40,8 @@ function whyNotEnough(view: ClusterView, joined: readonly NodeView[]): RefusedCl
   const demoted = view.agents.filter((one) => needsDemotion(one) && one.observed?.data === 'etcd');
   const running = demoted.filter((one) => !isStopped(one));
   const known = withData.length + demoted.length;
+  // A server that still has SQLite has no quorum to lose.
+  if (known === 0) return undefined;
   if (withData.length + running.length < quorumOf(known)) {
     return refused(
       'QUORUM_LOST',

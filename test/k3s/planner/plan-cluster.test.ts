@@ -400,6 +400,15 @@ describe('servers', () => {
       ['start s1', 'join s2', 'join s3'],
     ],
     [
+      'have no quorum to lose while the only database is SQLite',
+      {
+        servers: { s1: { data: 'sqlite', service: 'activating', pending: 'live' } },
+        datastore: 'etcd',
+        silent: true,
+      },
+      ['start s1'],
+    ],
+    [
       'are missed if they ever voted, although they have no data',
       {
         servers: {
