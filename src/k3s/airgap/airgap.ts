@@ -16,12 +16,14 @@ import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
 import { whyNotManifests } from '../manifests/manifests.ts';
 import { k3sNode } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
-import { archOf } from '../rules/version.ts';
+import { laterReleases } from '../preflight/final-release.ts';
+import { archOf, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { archiveWarnings, nodeArchives, whyNotArchives } from './archive-checks.ts';
 import { chartsFolderOf } from './charts.ts';
 import { airgapGaps, needsOfCluster, withoutServed } from './cluster-needs.ts';
+import { archiveContents } from './facts/archived-images.ts';
 import { importedFormats } from './folder-problems.ts';
-import { airgapProblems, airgapQueries, imagesFolderOf } from './needs.ts';
+import { type AirgapSituation, airgapProblems, airgapQueries, imagesFolderOf } from './needs.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag('Whether a node may be rebooted if it needs that. Default false.'),
@@ -37,8 +39,11 @@ export const k3sAirgapStep = defineStep({
   examples: ['- k3s_airgap:\n'],
   look(_args, host) {
     const node = k3sNode(host);
+    const { airgapDir, k3sVersion } = node.settings;
+    const hasLater = laterReleases(host, parseVersion(k3sVersion)).length > 0;
     return {
       ...airgapQueries(node),
+      ...(hasLater ? { contents: askControl(archiveContents(airgapDir)) } : {}),
       sinceBackup: ask(archivesSinceBackup(imagesFolderOf(node))),
       charts: ask(fileDigests(chartsFolderOf(host))),
       freeForImages: ask(freeSpace(imagesFolderOf(node))),
@@ -68,7 +73,12 @@ export const k3sAirgapStep = defineStep({
     ];
     const refused = node.role === 'server' ? whyNotManifests(node, manifests) : undefined;
     if (refused !== undefined) return refused;
-    const ignored = ignoredImagesIn(observed.folder, arch, observed.wanted.text);
+    const later = laterReleases(host, observed.wanted);
+    const ignored = [
+      ...new Set(
+        [observed.wanted, ...later].flatMap(({ text }) => ignoredImagesIn(observed.folder, arch, text)),
+      ),
+    ];
     if (ignored.length > 0) {
       return refuse(
         `k3s cannot import ${ignored.map(({ name }) => name).join(', ')} of airgap_dir: ${importedFormats}`,
@@ -77,7 +87,7 @@ export const k3sAirgapStep = defineStep({
           : 'Unpack the archives on this machine to .tar files.',
       );
     }
-    const problems = airgapProblems({
+    const situation: AirgapSituation = {
       folder: observed.folder,
       inspection: observed.inspection,
       contents: observed.contents,
@@ -98,7 +108,8 @@ export const k3sAirgapStep = defineStep({
       hasRegistry:
         node.settings.registriesConfigYaml !== undefined ||
         k3sSetting(node, 'system-default-registry') !== undefined,
-    });
+    };
+    const problems = airgapProblems(situation);
     const archives = nodeArchives(observed, node, arch);
     // Before the images that charts need, which a damaged archive would explain.
     const unusable = problems.length === 0 ? whyNotArchives(archives) : undefined;
@@ -120,13 +131,25 @@ export const k3sAirgapStep = defineStep({
       },
     );
     const pull = `fleet airgap pull -i ${host.fleet.sources.map(quote).join(' -i ')} --out ${quote(airgapDir)}`;
+    const create = ({ text }: K3sVersion): string =>
+      `Create the directory on a machine with internet access: fleet airgap pull --version ${text} --arch ${arch} --out ${airgapDir}`;
     if (problems.length + lacks.length > 0) {
       return refuse(
         `airgap_dir ${airgapDir} cannot serve ${host.name}: ${[...problems, ...lacks].join('; ')}`,
         lacks.length > 0
           ? `Fetch what the inventory needs, on a machine with internet access: ${pull}. If nodes get images from a registry, name its mirror or login in registries_config_yaml.`
-          : `Create the directory on a machine with internet access: fleet airgap pull --version ${observed.wanted.text} --arch ${arch} --out ${airgapDir}`,
+          : create(observed.wanted),
       );
+    }
+    for (const release of later) {
+      const wrong = airgapProblems({ ...situation, release, installed: observed.wanted });
+      if (wrong.length > 0)
+        return refuse(
+          `airgap_dir ${airgapDir} cannot serve ${host.name} with ${release.text}, which this upgrade installs later: ${wrong.join('; ')}`,
+          create(release),
+        );
+      const unusableLater = whyNotArchives({ ...archives, wanted: release });
+      if (unusableLater !== undefined) return unusableLater;
     }
     const because = `airgap_dir contains everything that ${host.name} needs${unread === undefined ? '' : `, but ${unread}`}`;
     const missing: Notice = {

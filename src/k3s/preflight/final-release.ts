@@ -1,7 +1,16 @@
 import type { HostView } from '../../engine/step.ts';
-import { type K3sVersion, parseVersion } from '../rules/version.ts';
+import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 
 /** The last version of `fleet upgrade`, which may go through others first. Only its first plan is confirmed. */
 export function finalRelease({ vars }: HostView, next: K3sVersion): K3sVersion {
   return parseVersion(String(vars.get('upgrade_target') ?? '')) ?? next;
+}
+
+/** The versions through which `fleet upgrade` goes after the one that it installs next. */
+export function laterReleases({ vars }: HostView, next: K3sVersion | undefined): readonly K3sVersion[] {
+  const versions = vars.raw('upgrade_versions');
+  if (next === undefined || !Array.isArray(versions)) return [];
+  return versions
+    .flatMap((text) => parseVersion(String(text)) ?? [])
+    .filter((one) => compareVersions(one, next) > 0);
 }

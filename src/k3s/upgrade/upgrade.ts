@@ -52,8 +52,13 @@ export async function upgradeCluster(
   if (isPath) note(context, `${versions.length} upgrades, one after the other: ${versions.join(', then ')}.`);
   const agents = agentsInLimit(target).map(({ name }) => name);
   let outcome: UpOutcome = { status: 'unchanged', errors: [], plan: [] };
-  // The requirements of the last version are checked before the first one is installed.
-  const vars = { ...siteVars(options), upgrade_target: versions.at(-1), upgrade_agents: agents };
+  // The requirements of the last version, and the airgap files of all, are checked before the first one is installed.
+  const vars = {
+    ...siteVars(options),
+    upgrade_target: versions.at(-1),
+    upgrade_versions: versions,
+    upgrade_agents: agents,
+  };
   const playbook = { command: 'upgrade', playbook: 'upgrade', vars, written: target.fleet };
   let isCovered = false;
   for (const [index, version] of versions.entries()) {

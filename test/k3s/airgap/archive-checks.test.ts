@@ -329,6 +329,23 @@ describe('the images of k3s on a node', () => {
   });
 });
 
+it('an upgrade through several versions checks the files of all before the first', async () => {
+  const last = 'v1.34.1+k3s1';
+  const upgrade: Node = { version: old, vars: { upgrade_versions: [old, release, last] } };
+  expect(await decide(upgrade)).toMatchObject({
+    verdict: 'refuse',
+    because: expect.stringContaining(`with ${last}, which this upgrade installs later: k3s is ${release}`),
+  });
+  put({ [`${last}/k3s`]: program(machines.amd64, last), [`${last}/${own}`]: lfsPointer });
+  expect(await decide(upgrade)).toMatchObject({
+    code: 'AIRGAP_ARCHIVE',
+    because: expect.stringContaining(`${last}/${own}: it is a Git LFS pointer`),
+  });
+  expect(await warnings({ version: old })).toEqual([]);
+  put({ [`${last}/${own}`]: gzipSync(k3sImages(last)) });
+  expect(await warnings(upgrade)).toEqual([]);
+});
+
 describe('another file', () => {
   const policy = 'k3s-selinux-1.6-1.el9.noarch.rpm';
   const enforcing: Node = { observed: { selinux: { mode: 'enforcing', installed: [] } } };
