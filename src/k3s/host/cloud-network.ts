@@ -3,13 +3,14 @@ import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { touchesOfUnit } from '../../ansible/facts/service.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { run } from '../../ansible/steps/run-action.ts';
+import { orElse } from '../../core/or-else.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { ask, askControl, askStable, type ControlFact, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import { airgapFolder, installScriptIn } from '../facts/airgap-folder.ts';
 import { installScript } from '../facts/install-script.ts';
 import { officialInstallUrl } from '../inventory/download-variables.ts';
-import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
 
 const args = argumentsOf([], {
   state: choice(
@@ -55,12 +56,10 @@ done; fi
  * Whether the install script may write a unit that refuses to start beside nm-cloud-setup, as scripts before September 2025 do. A
  * mirror's script counts as one of these: only a run that installs k3s downloads it.
  */
-function scriptChecks({
-  k3sInstallScript,
-  k3sInstallUrl,
-  airgapDir,
-  k3sVersion,
-}: K3sNodeView['settings']): ControlFact<boolean> {
+function scriptChecks(settings: NodeSettings): ControlFact<boolean> {
+  const { k3sInstallScript, k3sInstallUrl, airgapDir } = settings;
+  // The step also prepares hosts that are in no cluster yet, and have no version.
+  const k3sVersion = orElse(() => settings.k3sVersion, '');
   const read = async (): Promise<boolean> => {
     const from =
       k3sInstallScript ??
@@ -108,7 +107,7 @@ export const k3sCloudNetworkStep = defineStep<typeof args, Observed>({
     network: ask(cloudNetwork),
     ...(args.state === 'restored'
       ? {}
-      : { facts: askStable(hostFacts), isCheckedByScript: askControl(scriptChecks(k3sNode(host).settings)) }),
+      : { facts: askStable(hostFacts), isCheckedByScript: askControl(scriptChecks(settingsOf(host))) }),
   }),
   plan({ network, facts, isCheckedByScript }, args): Plan<Observed> {
     const { busy, disabled } = network;

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
-import type { ShellScript } from '../../../src/core/shell.ts';
 import type { Action } from '../../../src/engine/action.ts';
 import { scriptOf } from '../../../src/engine/actions/action-script.ts';
+import type { ControlFact, Fact } from '../../../src/engine/fact.ts';
 import type { Plan } from '../../../src/engine/step.ts';
 import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
@@ -51,9 +51,11 @@ export class StepNode {
     const args = readArguments<unknown>(step, written);
     const observed: Record<string, unknown> = {};
     for (const [question, asked] of Object.entries(step.look(args, hostView()))) {
-      const { fact } = asked as unknown as {
-        fact: { sh: ShellScript; parse: (answer: Answer) => unknown; key: string };
-      };
+      const { fact } = asked as unknown as { fact: Fact<unknown> | ControlFact<unknown> };
+      if ('read' in fact) {
+        observed[question] = await fact.read();
+        continue;
+      }
       const answer = await this.run(fact.sh.text);
       expect(answer.stderr, fact.key).toBe('');
       observed[question] = fact.parse(answer);
