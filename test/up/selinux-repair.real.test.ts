@@ -10,8 +10,8 @@ import { expectPodWrites, SelinuxWatch, startWriter, writeBundle } from './selin
 import { startVirtualLab, type VirtualLab } from './virtual-lab.ts';
 
 /**
- * A node with SELinux enforcing beside a server in a container: it is damaged, repaired and rolled back, and changes its role. Pods run only with a real
- * k3s. Each test continues from the one before.
+ * A node with SELinux enforcing beside a server in a container: it is damaged, repaired and rolled back, changes its role, and is
+ * restored. Pods run only with a real k3s. Each test continues from the one before.
  */
 
 const { first, patch, minor } = testedReleases;
@@ -131,6 +131,15 @@ restorecon ${dropIn}`);
         /^(\S+:container_var_lib_t:s0\n?){2}$/,
       );
       expect(await changedByUp()).toEqual([]);
+    });
+
+    test('a restore of etcd keeps the labels', async () => {
+      await lab.node.run('k3s etcd-snapshot save --name own && k3s kubectl create configmap later');
+      const name = await lab.node.run(`cd ${data}/server/db/snapshots && ls own-*`);
+      await lab.fleet('snapshot', 'restore', name, '--yes', '--confirm', 'k3s-ansible');
+      expect(await lab.node.run('k3s kubectl get configmap later --ignore-not-found')).toBe('');
+      if (isReal) await expectPodWrites(lab.node);
+      await watch.expectSound();
     });
   },
 );
