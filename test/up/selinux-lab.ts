@@ -29,6 +29,9 @@ function kindOf(denial: string): string {
   return denial.match(/\{.*?\}|\b(?:comm|[st]context|tclass)=\S+/g)?.join(' ') ?? denial;
 }
 
+/** A denial that only some boots have: the guest's systemd-networkd starts before D-Bus listens, and waits for its socket. */
+const bootRace = /\{ watch \}.* scontext=\S+:systemd_networkd_t:.* tcontext=\S+:system_dbusd_var_run_t:/;
+
 /** Compares a node with its state before fleet came: the system's own boot has some denials. */
 export class SelinuxWatch {
   private constructor(
@@ -60,7 +63,7 @@ export class SelinuxWatch {
     // The files that a removal keeps in the data directory have lost their rules with the policy.
     const isKept = (line: string): boolean => state === 'removed' && line.includes(' /var/lib/rancher/');
     expect.soft(labels.filter((line) => !this.usualLabels.has(line) && !isKept(line))).toEqual([]);
-    const denials = await denialsSince(this.node, this.mark);
+    const denials = (await denialsSince(this.node, this.mark)).filter((denial) => !bootRace.test(denial));
     await this.forgetDenials();
     expect.soft(denials.filter((denial) => !this.usualDenials.has(kindOf(denial)))).toEqual([]);
   }
