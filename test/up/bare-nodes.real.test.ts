@@ -41,7 +41,7 @@ beforeAll(async () => {
   await on(lab, 'agent-1', keepOnlyListedPrograms());
   const manifest = path.join(lab.nodes.directory, 'manifests/note.yaml');
   await mkdir(path.dirname(manifest));
-  await writeFile(manifest, '{apiVersion: v1, kind: ConfigMap, metadata: {name: note, namespace: default}}');
+  await writeFile(manifest, 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: note, namespace: default}\n');
   await write({ server_config_yaml: config, extra_manifests: [manifest], hosts_entries: true });
 });
 
@@ -71,7 +71,7 @@ test('the main job, and the commands that only read', async () => {
 });
 
 test('a change of settings, a rollback and an upgrade', async () => {
-  await write({ extra_manifests: [], agent_config_yaml: 'kubelet-arg: [v=3]' });
+  await write({ extra_manifests: [], agent_config_yaml: 'kubelet-arg: [max-pods=50]' });
   await fleet('up', '--yes');
   const broken = await lab.cli.run([
     'up',
@@ -127,6 +127,6 @@ test('rotations', async () => {
 test('remove and reset', async () => {
   await fleet('remove', 'agent-1', '--yes');
   await fleet('reset', ...confirmed);
-  for (const node of ['server-1', 'agent-1'])
-    expect(await on(lab, node, 'ls /usr/local/bin /etc/systemd/system /var/lib')).not.toMatch(/k3s|rancher/);
+  const leftovers = "find /usr/local/bin /etc/systemd/system /var/lib -path '*k3s*' -o -path '*rancher*'";
+  for (const node of ['server-1', 'agent-1']) expect.soft(await on(lab, node, leftovers), node).toBe('');
 });

@@ -217,7 +217,7 @@ describe('one cluster of all', () => {
     const started = await lab.nodes.activeEnter(node('alpine'), 'k3s-agent.service');
     const other = await lab.nodes.activeEnter(node('arch'), 'k3s-agent.service');
     await lab.nodes.writeInventory({
-      agent_config_yaml: "{{ 'kubelet-arg: [v=3]' if inventory_hostname == 'agent-5' else '' }}",
+      agent_config_yaml: "{{ 'kubelet-arg: [max-pods=50]' if inventory_hostname == 'agent-5' else '' }}",
     });
     const changed = await lab.cli.up();
     expect(new Set(endedAs(changed.events, 'changed').map((task) => task.split(':')[0]))).toEqual(
