@@ -3,12 +3,12 @@ import { askControl, type EachQuery, type Queries } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { askNodes, companions } from '../host/companions.ts';
+import { finalRelease } from '../node/coming-releases.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease } from '../node/queries.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { preflight } from './all-findings.ts';
 import type { SourceReached } from './facts/sources.ts';
-import { finalRelease } from './final-release.ts';
 import type { Finding } from './finding.ts';
 import {
   downloadSources,

@@ -13,6 +13,7 @@ import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { apiServerVersion } from '../facts/nodes.ts';
 import { companions } from '../host/companions.ts';
 import { binaryQueries, isRelease, type ObservedBinary, whyNotRelease } from '../node/binary.ts';
+import { finalRelease } from '../node/coming-releases.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { namedRelease } from '../node/queries.ts';
@@ -22,7 +23,6 @@ import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
 import { newerVersionWarning } from '../rules/supported-releases.ts';
 import { compareVersions, isChannel, type K3sVersion } from '../rules/version.ts';
 import { containerdTemplateChecks } from './containerd-template.ts';
-import { finalRelease } from './final-release.ts';
 import { unmanagedArgumentsCheck } from './unmanaged-arguments.ts';
 
 interface Observed extends ObservedBinary {

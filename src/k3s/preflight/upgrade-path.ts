@@ -7,6 +7,7 @@ import { kubectlGet, onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { askNodes, companions } from '../host/companions.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
+import { finalRelease } from '../node/coming-releases.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease, askServersData } from '../node/queries.ts';
@@ -14,7 +15,6 @@ import { suitableReleases, unpreparedEtcdUpgrades } from '../rules/etcd-path.ts'
 import { binaryPath } from '../rules/paths.ts';
 import { compareVersions, isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
-import { finalRelease } from './final-release.ts';
 import { traefikRoutesCheck } from './traefik-routes.ts';
 import { upgradeControllerCheck } from './upgrade-controller.ts';
 
