@@ -5,6 +5,7 @@
   hosts: "{{ speaker }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Remove the node from the cluster
@@ -17,6 +18,7 @@
   hosts: "{{ leaving }}"
   gather_facts: false
   become: true
+  strategy: linear
   serial: 1
   any_errors_fatal: true
   steps:

@@ -4,6 +4,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Clean up after interrupted runs
       leftovers:

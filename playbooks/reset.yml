@@ -5,6 +5,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     # The last play identifies the cluster's kubeconfig context by its CA.
     - name: Read the authority of the cluster
@@ -16,6 +17,7 @@
   hosts: "{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - import: uninstall.yml
 
@@ -23,6 +25,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - import: uninstall.yml
 
@@ -31,6 +34,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Remove the context from the kubeconfig

@@ -5,6 +5,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Put the database back
@@ -21,6 +22,7 @@
   hosts: "{{ restore_target }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Use the cluster's token
@@ -32,6 +34,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Start stopped servers together
       when: not (restore_lost | default(false))

@@ -7,6 +7,7 @@
   hosts: "{{ restore_target }}"
   gather_facts: false
   become: true
+  strategy: linear
   steps:
     - name: Check the new server
       when: restore_installs | default(false)
@@ -66,6 +67,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Keep the node name
@@ -80,6 +82,7 @@
   hosts: "{{ server_group | default('server') }}:!{{ restore_target }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Database moved aside
@@ -90,6 +93,7 @@
   hosts: "{{ restore_target }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Use the token of the snapshot
@@ -140,6 +144,7 @@
   hosts: "{{ restore_target }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Write them again
@@ -192,6 +197,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Node is ready
       k3s_ready:
@@ -201,6 +207,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: kubectl for the login user
       k3s_user_kubectl:
@@ -209,6 +216,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Merge the kubeconfig
       k3s_kubeconfig:
@@ -218,6 +226,7 @@
   hosts: "{{ restore_target }}"
   gather_facts: false
   become: true
+  strategy: linear
   steps:
     - name: Save the token for the inventory
       k3s_token_noted:

@@ -7,6 +7,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: linear
   max_fail_percentage: 0
   steps:
     - name: Keep the node name
@@ -21,6 +22,7 @@
   hosts: "{{ rotate_on }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Check that they can be replaced
@@ -31,6 +33,7 @@
   hosts: "{{ rotate_on }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Save a snapshot first
@@ -48,6 +51,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Use the cluster's token
@@ -58,6 +62,7 @@
   hosts: "{{ rotate_on }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - import: rotated-node.yml
@@ -76,6 +81,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: kubectl for the login user
       k3s_user_kubectl:
@@ -84,6 +90,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Merge the kubeconfig
       k3s_kubeconfig:
@@ -93,6 +100,7 @@
   hosts: "{{ rotate_on }}"
   gather_facts: false
   become: true
+  strategy: linear
   steps:
     - name: Finish the rotation
       k3s_ca_rotation_end:

@@ -22,6 +22,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Merge the kubeconfig
       k3s_kubeconfig:

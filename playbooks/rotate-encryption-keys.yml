@@ -6,6 +6,7 @@
   hosts: "{{ rotate_on }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Check that there can be a new key
@@ -15,6 +16,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Keep the node name
@@ -25,6 +27,7 @@
   hosts: "{{ rotate_on }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Save a snapshot first
@@ -62,6 +65,7 @@
   hosts: "{{ rotate_on }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Encrypt all Secrets again
@@ -86,6 +90,7 @@
   hosts: "{{ rotate_on }}"
   gather_facts: false
   become: true
+  strategy: linear
   steps:
     - name: Compare the keys
       k3s_encryption_agreed:

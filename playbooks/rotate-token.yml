@@ -5,6 +5,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: linear
   max_fail_percentage: 0
   steps:
     - name: Keep the node name
@@ -18,6 +19,7 @@
   hosts: "{{ rotate_on }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Save a snapshot first
@@ -34,6 +36,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Use the cluster's token
@@ -44,6 +47,7 @@
   hosts: "{{ rotate_on }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - import: rotated-node.yml
@@ -62,6 +66,7 @@
   hosts: "{{ rotate_on }}"
   gather_facts: false
   become: true
+  strategy: linear
   steps:
     - name: Save the new token for the inventory
       k3s_token_noted:

@@ -5,6 +5,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: linear
   max_fail_percentage: 0
   steps:
     - name: Check that the folder has the files for every node
@@ -18,6 +19,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: linear
   max_fail_percentage: 0
   steps:
     - name: Check the k3s release
@@ -57,6 +59,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Clean up after interrupted runs
       leftovers:
@@ -67,6 +70,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: linear
   max_fail_percentage: 0
   steps:
     # On a new node k3s unpacks itself while the images follow.
@@ -80,6 +84,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: linear
   max_fail_percentage: 0
   steps:
     - name: Scheduled snapshots of SQLite
@@ -99,6 +104,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Labels and taints
       k3s_node_labels:
@@ -112,6 +118,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Charts of the airgap folder
       k3s_charts:
@@ -132,6 +139,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Share the virtual address
       k3s_api_vip:
@@ -145,6 +153,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Merge the kubeconfig
       k3s_kubeconfig:
@@ -167,6 +176,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Cluster DNS
       k3s_dns:

@@ -4,6 +4,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Keep the node name
       k3s_host_name:
@@ -16,6 +17,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Node is ready
       k3s_ready:
@@ -24,6 +26,7 @@
   hosts: "{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Keep the node name
       k3s_host_name:

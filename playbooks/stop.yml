@@ -5,6 +5,7 @@
   hosts: "{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Stop k3s
       k3s_running:
@@ -15,6 +16,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: free
   steps:
     - name: Stop k3s
       k3s_running:

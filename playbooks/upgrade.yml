@@ -4,6 +4,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
+  strategy: linear
   any_errors_fatal: true
   steps:
     - name: Check the nodes and the release

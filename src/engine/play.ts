@@ -29,6 +29,9 @@ interface Written {
   readonly declared?: { readonly name: string; readonly action: string };
   /** A failure on one host ends the run for all. */
   readonly anyErrorsFatal?: boolean;
+  /** The first host runs it for all. */
+  readonly runOnce: boolean;
+  readonly templated?: TemplatedSettings;
 }
 
 export interface Task extends Written {
@@ -45,7 +48,6 @@ export interface Task extends Written {
   readonly notify: readonly string[];
   /** Other names that notify a handler. */
   readonly listen: readonly string[];
-  readonly runOnce: boolean;
   /** The host to run on instead, with the variables of the original host. */
   readonly delegateTo?: string;
   /** Facts that the task sets belong to the host in `delegateTo`. */
@@ -65,8 +67,7 @@ export interface Task extends Written {
   readonly diff?: boolean;
   /** How many hosts run it at the same time. */
   readonly throttle?: number;
-  readonly templated?: TemplatedSettings;
-  /** The task in the included file, shared by all hosts. `run_once` and `throttle` use it as their key. */
+  /** The task in the included file, shared by all hosts. By it, hosts recognise that they are at the same task. */
   readonly origin?: Task;
   /** The original task, if this one is a copy with its keyword templates rendered. */
   readonly unrendered?: Task;
@@ -188,6 +189,8 @@ export interface Play {
   readonly where?: Place;
   /** In the order in which they run. */
   readonly hosts: readonly Host[];
+  /** Their names in the order of the pattern, if `order` has changed it. */
+  readonly matched?: readonly string[];
   /** The inventory for `hostvars`, if variables beside the playbook make it differ from the run's. */
   readonly fleet?: Fleet;
   readonly tasks: readonly Entry[];
@@ -213,8 +216,11 @@ export interface Play {
   readonly ignoresUnreachable?: true;
   /** Defaults of all roles in the play: the lowest precedence. */
   readonly defaults?: Readonly<Record<string, unknown>>;
-  /** `rolling`: the state of the cluster decides which hosts are next. */
-  readonly strategy?: 'linear' | 'free' | 'rolling';
+  /**
+   * `linear`: all hosts of a batch finish a task before the next begins. `free`: each goes at its own pace. `rolling`: as `free`, and the
+   * state of the cluster decides which hosts are next.
+   */
+  readonly strategy: 'linear' | 'free' | 'rolling';
   /** Notified handlers run even if a task failed. */
   readonly forceHandlers?: boolean;
 }

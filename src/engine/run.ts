@@ -18,9 +18,10 @@ import { type HostState, newHostState, type RunContext } from './run-context.ts'
 import { newRunId } from './run-id.ts';
 import type { RunOptions } from './run-options.ts';
 import { hostCounts, type RunResult, resultOf } from './run-result.ts';
+import type { Batch } from './tasks/batch.ts';
 import { runBatch } from './tasks/batch-run.ts';
-import { batchesOf, endsTheRun } from './tasks/batches.ts';
-import { mayChange } from './tasks/entries.ts';
+import { batchesOf } from './tasks/batches.ts';
+import { mayChange, worksOnItsHosts } from './tasks/entries.ts';
 import { HostvarsWatch } from './tasks/hostvars-watch.ts';
 
 /** Hosts worked on at the same time unless `--forks` says otherwise. ssh/ has a separate limit on connections. */
@@ -50,6 +51,8 @@ export class Run {
   /** Previews of later rolling plays, with their clock tick: any action on any host invalidates them. */
   readonly #earlyPreviews = new Map<Play, { readonly previews: EarlyPreviews; readonly tick: number }>();
   readonly #warned = new Set<string>();
+  /** The unreachable hosts that a batch of a plan or apply has needed. */
+  readonly #missed = oncePer((_context: RunContext) => new Set<string>());
   readonly #betweenWaves = oncePer(
     (context: RunContext) => new BetweenWaves(context, this.options.plays, this.#warned),
   );
@@ -241,6 +244,7 @@ export class Run {
       runId: this.id,
       mode,
       checkMode: mode === 'plan',
+      checked: { isPresumed: false },
       fleet,
       // A run whose authority was revoked reports that once, and not for each host that it stops.
       emit: (event) => {
@@ -306,24 +310,49 @@ export class Run {
       return true;
     }
     if (context.mode === 'apply') await this.options.waves?.beforePlay?.(play, this.#betweenWaves(context));
-    const batches = batchesOf(alive, play.serial);
-    for (const [index, batch] of batches.entries()) {
+    // As in Ansible, hosts that have failed keep their places in the batches.
+    const isAlive = ({ name }: Host): boolean => context.stateOf(name).failed === undefined;
+    const batches = batchesOf(play.hosts, play.serial);
+    const shown = batches.filter((hosts) => hosts.some(isAlive));
+    for (const hosts of batches) {
       if (context.signal.aborted) return false;
-      if (batches.length > 1) {
+      if (shown.length > 1 && shown.includes(hosts)) {
         this.#emit({
           kind: 'batch-started',
           play: play.name,
-          hosts: batch.map((host) => host.name),
-          number: index + 1,
-          of: batches.length,
+          hosts: hosts.filter(isAlive).map((host) => host.name),
+          number: shown.indexOf(hosts) + 1,
+          of: shown.length,
         });
       }
-      const shared = await runBatch(context, play, batch, this.#forks);
-      const failures = batch.filter((host) => context.stateOf(host.name).failed !== undefined).length;
-      if (shared.fatal || (failures > 0 && endsTheRun(play, failures, batch.length))) return false;
-      if (shared.ended === 'play') break;
+      const batch = await runBatch(context, play, hosts, this.#forks);
+      if (batch.isStopped) return false;
+      if (batch.ended === 'play') break;
+      if (this.#hasFailedWhole(play, batch, this.#missed(context))) return false;
     }
     return true;
+  }
+
+  /**
+   * Whether all hosts of a batch have failed in it, which ends the run. With `linear`, as in Ansible, a host that failed earlier keeps the
+   * run going, and an unreachable one fails in the first batch that needs it.
+   */
+  #hasFailedWhole(
+    play: Play,
+    { hosts, running, failures, haveAllFailed }: Batch,
+    missed: Set<string>,
+  ): boolean {
+    if (play.strategy !== 'linear') return haveAllFailed;
+    const counted = hosts.filter(({ name }) => !this.#initialFacts.isLeftOut(name));
+    const unreachable = counted.filter(
+      (host) =>
+        this.#initialFacts.isUnreached(host.name) &&
+        !running.includes(host) &&
+        !missed.has(host.name) &&
+        worksOnItsHosts(play),
+    );
+    for (const { name } of unreachable) missed.add(name);
+    return counted.length > 0 && failures + unreachable.length >= counted.length;
   }
 
   async close(): Promise<void> {

@@ -116,6 +116,8 @@ export interface Step<Args extends TSchema, Observed> {
   readonly examples: readonly [string, ...string[]];
   /** True for a step that never changes anything, even if check mode cannot predict its result. */
   readonly readsOnly?: true;
+  /** True if Ansible skips its module in check mode, although its change can be predicted. */
+  readonly lacksCheckMode?: true;
   /** True if its actions only write files: they take effect when a service is started or restarted. */
   readonly onlyFiles?: true;
   /** True if its result can have `ansible_facts`, which the templates of the next task may read. */

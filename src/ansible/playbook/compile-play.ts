@@ -80,7 +80,7 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   const scope = given.scope.with({ ...vars, ...files.guessed }).with(extraVars);
   const at: Context = { ...outer, scope };
   const pattern = patternOf(at, words, given.fleet);
-  const hosts = pattern === undefined ? [] : hostsOf(at, pattern, words, given);
+  const { hosts, matched } = pattern === undefined ? { hosts: [] } : hostsOf(at, pattern, words, given);
   files.check(hosts.map((host) => host.vars.with(vars)));
   const name = nameOf(at, words) ?? pattern?.text ?? '';
   const play = newPlay(folder);
@@ -114,6 +114,7 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
     pattern: pattern?.text ?? '',
     tags: inherited.tags,
     hosts,
+    matched,
     fleet: given.fleet,
     tasks: gathering === undefined ? tasks : [gathering, ...tasks],
     handlers,

@@ -86,12 +86,15 @@ export function compileDynamic(
 
   const load = loader(inner, inclusion);
   const ownName = textOf(words, 'name') ?? `${found.name} ${name}`;
+  const { runOnce } = inherited.settings;
   const include: DynamicInclude = {
     kind: 'include',
     name: context.role === undefined ? ownName : `${context.role.name} : ${ownName}`,
     declared: { name: textOf(words, 'name') ?? '', action: found.action ?? found.name },
     args: found.args,
     anyErrorsFatal: inherited.settings.anyErrorsFatal === true || undefined,
+    runOnce: runOnce === true,
+    templated: typeof runOnce === 'string' ? { runOnce } : undefined,
     where: found.where,
     when: inherited.when,
     tags: [...new Set([...above.tags, ...ownTags])],

@@ -1,5 +1,6 @@
 import { FleetError, type Place } from '../../core/errors.ts';
 import type { Fleet, Host, Variables } from '../../engine/fleet.ts';
+import type { Play } from '../../engine/play.ts';
 import { hostsOfTerms, type PatternTerm } from '../inventory/host-selection.ts';
 import type { Context } from './context.ts';
 import type { PlayPattern } from './play-pattern.ts';
@@ -17,18 +18,23 @@ export interface HostChoice {
   readonly scope: Variables;
 }
 
-/** The hosts that match the pattern and the limit, in the order of the play. */
+/** The hosts that match the pattern and the limit. */
 export function hostsOf(
   context: Context,
   pattern: PlayPattern,
   words: Words,
   choice: HostChoice,
-): readonly Host[] {
+): Pick<Play, 'hosts' | 'matched'> {
   const { fleet, limit } = choice;
   const where = words.get('hosts')?.node.place ?? { file: context.file };
   let hosts = selected(context, pattern, where, choice);
   if (limit !== undefined) hosts = hosts.filter((host) => limit.has(host.name));
   const order = String(templateNow(context, keywordValue(words, 'order'), where) ?? 'inventory');
+  if (order === 'inventory') return { hosts };
+  return { hosts: ordered(hosts, order, fleet), matched: hosts.map(({ name }) => name) };
+}
+
+function ordered(hosts: readonly Host[], order: string, fleet: Fleet): readonly Host[] {
   if (order === 'shuffle') return shuffled(hosts);
   if (!/^(?:reverse_inventory|(?:reverse_)?sorted)$/.test(order)) return hosts;
   const names = [...fleet.hosts.keys()];

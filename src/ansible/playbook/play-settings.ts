@@ -8,7 +8,7 @@ import { flagOf, templateNow, textOf, type Words } from './settings.ts';
 import { shown } from './shown.ts';
 
 /** The strategy of a play. Other Ansible strategy plugins are read as `free` or `linear`. */
-export function strategyOf(context: Context, words: Words): NonNullable<Play['strategy']> {
+export function strategyOf(context: Context, words: Words): Play['strategy'] {
   const node = words.get('strategy')?.node;
   const strategy = String((node && templateNow(context, node.value, node.place)) ?? 'linear');
   if (!/^(?:ansible\.builtin\.)?(?:linear|free|rolling|host_pinned|mitogen_\w+)$/.test(strategy)) {

@@ -27,6 +27,7 @@ export const fetchStep = defineStep({
   args,
   examples: [`- fetch: src=/etc/rancher/k3s/k3s.yaml dest=kubeconfigs/`],
   alters: [],
+  lacksCheckMode: true,
   look: (args, host) => ({
     source: ask(fileAt(args.src)),
     isOutOfReach: ask(isOutOfReach(args.src)),

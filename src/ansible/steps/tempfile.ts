@@ -28,6 +28,7 @@ export const tempfileStep = defineStep({
   register: build
 - file: path={{ build.path }} state=absent`,
   ],
+  lacksCheckMode: true,
   look: () => ({}),
   plan(_observed, { state = 'file', path: directory, prefix = 'ansible.', suffix = '' }) {
     if (/[/\n]/.test(`${prefix}${suffix}`)) {

@@ -42,6 +42,7 @@ export const unarchiveStep = defineStep<typeof unarchiveArguments, Observed>({
   ],
   alters: ['dest', 'creates', 'unpacked'],
   moreHostPaths: (args) => (isOnHost(args) ? ['src'] : []),
+  lacksCheckMode: true,
   look(args, host) {
     const { src, creates } = args;
     return {

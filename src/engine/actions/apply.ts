@@ -1,4 +1,3 @@
-import type { LimitFunction } from 'p-limit';
 import { FleetError } from '../../core/errors.ts';
 import { notPlanned } from '../approval/approval.ts';
 import type { Danger } from '../approval/danger.ts';
@@ -6,8 +5,9 @@ import type { Fact } from '../fact.ts';
 import { controlNode } from '../facts/action-clock.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import { type HostSession, isConnectionLost } from '../hosts/host-session.ts';
+import type { Task } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
-import type { Decider } from '../tasks/decide.ts';
+import { type Decider, isOnlyShown } from '../tasks/decide.ts';
 import type { TaskReport } from '../tasks/report.ts';
 import { type Outcome, type PendingChange, perform } from './perform.ts';
 import { interrupted } from './wait.ts';
@@ -25,7 +25,6 @@ export class Applier {
     private readonly host: string,
     private readonly decider: Decider,
     private readonly report: TaskReport,
-    private readonly forks: LimitFunction,
   ) {
     this.#epoch = context.locks.epoch;
   }
@@ -55,6 +54,7 @@ export class Applier {
     const [first] = changes;
     if (first === undefined) return [];
     const { context, decider, report } = this;
+    for (const { ready } of changes) requirePerformable(context, ready.task);
     const session = decider.sessionFor(first.ready);
     const stop = changes.findIndex((pending) => this.#unapproved(pending).length > 0);
     if (stop > 0) return this.#send(changes.slice(0, stop), []);
@@ -80,7 +80,7 @@ export class Applier {
       session.host,
       ...(context.isControlNode(session.host) ? [controlNode] : []),
     ] as const;
-    return this.forks(() => perform(changes, queries, { context, session, hosts, decider, report }));
+    return perform(changes, queries, { context, session, hosts, decider, report });
   }
 
   /** A `rescue` is not part of the plan, and must be free to undo a failed change. */
@@ -133,6 +133,13 @@ export class Applier {
     }
     return error;
   }
+}
+
+/** Every action of a task passes here, before any lock is taken: check mode holds even if a caller forgets it. */
+function requirePerformable(context: RunContext, task: Task): void {
+  if (!isOnlyShown(context, task)) return;
+  const message = `check mode was about to perform the task '${task.name}'`;
+  throw new FleetError({ code: 'INTERNAL', message, blame: 'fleet' });
 }
 
 function changesHost({ change }: PendingChange): boolean {

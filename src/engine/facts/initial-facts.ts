@@ -46,9 +46,14 @@ export class InitialFacts {
     return this.what.open.isControlNode !== undefined && !this.#remoteHosts.has(host);
   }
 
+  /** Whether the first connection to a host has failed. */
+  isUnreached(host: string): boolean {
+    return this.#unreached.has(host);
+  }
+
   /** Whether the run continues without a host. Only a failed connection is tolerated, not an error on a host that was reached. */
   isLeftOut(host: string): boolean {
-    return this.#unreached.has(host) && this.what.mayBeDown?.includes(host) === true;
+    return this.isUnreached(host) && this.what.mayBeDown?.includes(host) === true;
   }
 
   /** Queries all hosts, unless a plan did so a moment ago. Unreachable hosts are marked as failed. */

@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { kept, oncePer } from '../../core/once-per.ts';
+import { orElse } from '../../core/or-else.ts';
 import { type ControlFact, type EachQuery, type Fact, factAsked, hostsAsked } from '../fact.ts';
 import type { Host, Variables } from '../fleet.ts';
 import type { HostSession } from '../hosts/host-session.ts';
@@ -9,11 +10,11 @@ import type { WaveSource } from '../rolling/waves.ts';
 import type { RunContext } from '../run-context.ts';
 import { withVars } from '../tasks/entries.ts';
 import { passesOf } from '../tasks/loop.ts';
-import { prepare } from '../tasks/prepare.ts';
+import { prepare, type ReadyTask } from '../tasks/prepare.ts';
 import { playVariables, TaskScopes, taskScope } from '../tasks/scope.ts';
 import { firstUnmet, provisionalTask } from '../tasks/task-keywords.ts';
 
-type ScopeOf = (entry: Task | DynamicInclude) => Variables;
+export type ScopeOf = (entry: Task | DynamicInclude) => Variables;
 
 /** Queries to run before the first task. */
 export type QueryGroup =
@@ -51,10 +52,7 @@ export async function* lookAhead(
     keys.add(fact.key);
     kept(waiting, session, () => []).push(fact);
   };
-  const want = (written: Task, host: Host, scope: Variables): void => {
-    if (written.delegateTo !== undefined || firstUnmet(written.when, scope) !== undefined) return;
-    const task = provisionalTask(written, scope, host);
-    const { stepQueries } = prepare({ task, name: task.name }, host, context, scope);
+  const want = ({ task, stepQueries }: ReadyTask, host: Host): void => {
     const aboutHost = Object.values(stepQueries).filter(
       (asked) => asked.of !== 'control' && hostsAsked(asked, host.name).includes(host.name),
     );
@@ -75,25 +73,6 @@ export async function* lookAhead(
       if (asked.of === 'each') added.set(asked, task.become);
     }
   };
-  const walk = (entry: Entry, play: Play, host: Host, scopeOf: ScopeOf): void => {
-    if (entry.kind === 'block') {
-      for (const inner of [...entry.tasks, ...entry.always]) walk(inner, play, host, scopeOf);
-      return;
-    }
-    ignoringErrors(() => {
-      for (const pass of passesOf(entry, scopeOf(entry))) {
-        ignoringErrors(() => {
-          if (entry.kind === 'task') {
-            // The first host runs it for all; if that one fails, the next host queries when its turn comes.
-            if (!entry.runOnce || play.hosts[0]?.name === host.name) want(entry, host, pass);
-          } else if (firstUnmet(entry.when, pass) === undefined) {
-            const inside: ScopeOf = (inner) => taskScope(context, pass, play.defaults, host, inner);
-            for (const inner of entry.load(pass)) walk(withVars(inner, entry.vars), play, host, inside);
-          }
-        });
-      }
-    });
-  };
   const variablesOf = oncePer((play: Play) => playVariables(context, play, play.hosts));
   const ofPlays = plays.map((play) => ({
     play,
@@ -112,7 +91,9 @@ export async function* lookAhead(
     for (const { play, names, alike } of ofPlays) {
       if (!names.has(host.name)) continue;
       const scopeOf: ScopeOf = (task) => scopesOf(alike).of(task, variablesOf(alike));
-      for (const entry of play.tasks) walk(entry, play, host, scopeOf);
+      for (const entry of play.tasks)
+        for (const ready of foreseenTasks(entry, play, host, context, scopeOf))
+          if (ready !== undefined) unlessFailing(() => want(ready, host));
     }
     if (!isLeader(host)) {
       for (const [session, facts] of waiting) {
@@ -128,6 +109,48 @@ export async function* lookAhead(
     yield { of: 'host', session, facts, isAwaited: awaited.get(session.host) === true };
 }
 
+/** The tasks and includes of an entry that run if nothing fails. */
+export function* expectedEntries(entry: Entry): Iterable<Task | DynamicInclude> {
+  if (entry.kind !== 'block') yield entry;
+  else for (const inner of [...entry.tasks, ...entry.always]) yield* expectedEntries(inner);
+}
+
+/**
+ * Prepares the tasks of an entry with the present variables: each item of a loop, and the tasks of includes. `undefined` stands for one
+ * that fails or needs an earlier result, and for a delegated one.
+ */
+export function* foreseenTasks(
+  entry: Entry,
+  play: Play,
+  host: Host,
+  context: RunContext,
+  scopeOf: ScopeOf,
+): Iterable<ReadyTask | undefined> {
+  for (const one of expectedEntries(entry)) {
+    // The first host runs it for all; if that one fails, the next host queries when its turn comes.
+    if (one.runOnce && play.hosts[0]?.name !== host.name) continue;
+    const passes = unlessFailing(() => passesOf(one, scopeOf(one)));
+    if (passes === undefined) yield undefined;
+    for (const pass of passes ?? []) {
+      const isSkipped = unlessFailing(() => firstUnmet(one.when, pass) !== undefined);
+      if (isSkipped === true) continue;
+      if (isSkipped === undefined || (one.kind === 'task' && one.delegateTo !== undefined)) yield undefined;
+      else if (one.kind === 'task') {
+        yield unlessFailing(() => {
+          const task = provisionalTask(one, pass, host);
+          return prepare({ task, name: task.name }, host, context, pass);
+        });
+      } else {
+        const entries = unlessFailing(() => one.load(pass));
+        if (entries === undefined) yield undefined;
+        const inside: ScopeOf = (inner) => taskScope(context, pass, play.defaults, host, inner);
+        for (const inner of entries ?? [])
+          yield* foreseenTasks(withVars(inner, one.vars), play, host, context, inside);
+      }
+    }
+  }
+}
+
 /** Except for `ansible_play_name`. A task whose queries depend on that asks them when its turn comes. */
 function haveSameVariables(one: Play, other: Play): boolean {
   return (
@@ -139,10 +162,7 @@ function haveSameVariables(one: Play, other: Play): boolean {
   );
 }
 
-function ignoringErrors(attempt: () => void): void {
-  try {
-    attempt();
-  } catch {
-    // Reported when the task's turn comes.
-  }
+/** The error is reported when the task's turn comes. */
+function unlessFailing<Result>(attempt: () => Result): Result | undefined {
+  return orElse(attempt, undefined);
 }

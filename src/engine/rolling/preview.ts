@@ -3,7 +3,7 @@ import type { Host } from '../fleet.ts';
 import type { Sessions } from '../hosts/sessions.ts';
 import type { Play } from '../play.ts';
 import { type HostState, newHostState, type RunContext, variablesChanged } from '../run-context.ts';
-import { newShared } from '../tasks/batch-run.ts';
+import { Batch } from '../tasks/batch.ts';
 import { HostRun } from '../tasks/host-run.ts';
 import type { Intent, PreviewedHost } from './waves.ts';
 
@@ -27,6 +27,7 @@ export async function preview(
     included: { ...real.included },
     variables: { ...real.variables },
     awaited: new Set(real.awaited),
+    inHostvars: real.inHostvars,
   };
   const events: Event[] = [];
   const intents: Intent[] = [];
@@ -39,7 +40,9 @@ export async function preview(
     knownStateOf: (name) => (name === host.name ? state : context.knownStateOf(name)),
     onIntent: (intent) => void intents.push(intent),
   };
-  await sessions.discardingPredictions(() => new HostRun(trial, play, host, [host], newShared([])).run());
+  await sessions.discardingPredictions(() =>
+    new HostRun(trial, play, host, new Batch(trial, play, [host], 1)).run(),
+  );
   const { failed: error } = state;
   if (error === undefined) return { host, intents, events, state };
   const failing = events.find((event) => event.kind === 'task-finished' && event.status === 'failed');

@@ -266,9 +266,9 @@ export class Rolling {
   /** @returns whether the play's failure limits let the run continue. The source decides how a failure affects other hosts */
   async #runHosts(hosts: readonly Host[]): Promise<boolean> {
     const { play, context } = this;
-    const { fatal, ended } = await runBatch(context, play, hosts, this.forks);
+    const { isStopped, haveAllFailed, ended } = await runBatch(context, play, hosts, this.forks);
     if (ended === 'play') this.#remaining.clear();
-    return !fatal || !(play.anyErrorsFatal || play.maxFailPercentage !== undefined);
+    return !(isStopped || haveAllFailed) || !(play.anyErrorsFatal || play.maxFailPercentage !== undefined);
   }
 
   /** No wave is left. The preview of a host with nothing to do is its run; hosts that only wait go through the play now. */

@@ -34,8 +34,10 @@ export function batchSize(size: number | string, total: number): number {
   return Math.max(1, Math.floor(match[2] === '%' ? (total * value) / 100 : value));
 }
 
-/** Whether so many failed hosts of a batch end the run. */
-export function endsTheRun(play: Play, failures: number, size: number): boolean {
-  if (failures === size) return true;
-  return play.maxFailPercentage !== undefined && (failures * 100) / size > play.maxFailPercentage;
+export function exceedsMaxFailPercentage(
+  { maxFailPercentage }: Play,
+  failures: number,
+  size: number,
+): boolean {
+  return maxFailPercentage !== undefined && (failures * 100) / size > maxFailPercentage;
 }

@@ -10,6 +10,7 @@ import { asHostError, isUnreachable } from '../hosts/host-error.ts';
 import type { Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
 import type { AnyChange, Notice } from '../step.ts';
+import { isSkippedInCheckMode } from './check-mode.ts';
 import { isRescuable, TaskFailed } from './failed-task.ts';
 import type { NamedTask, ReadyTask } from './prepare.ts';
 import type { Registered } from './register.ts';
@@ -86,7 +87,7 @@ export class Conclusions {
 
   /** `check_mode: true`: shows the change without making it. Tasks that cannot be predicted are skipped, as in Ansible. */
   onlyShown(ready: ReadyTask, change: AnyChange): TaskResult {
-    if (change.imperative === true && change.after === undefined) {
+    if (isSkippedInCheckMode(ready.task, change)) {
       this.report.finished(ready, 'skipped', 'check_mode is true, and the result cannot be predicted');
       return { changed: false, skipped: true, msg: 'Command would have run if not in check mode' };
     }

@@ -246,6 +246,11 @@ export class Decider {
     return this.#unsharedFactsOf(ready).some((asked) => this.#isUnpredictable(asked));
   }
 
+  /** In check mode: whether one of the step's facts is the predicted result of an earlier change. */
+  restsOnPredictions(ready: ReadyTask): boolean {
+    return this.#unsharedFactsOf(ready).some(({ predictions, fact }) => predictions?.get(fact.key));
+  }
+
   #isUnpredictable(asked: QueriedFact): boolean {
     if (asked.isStable) return false;
     return asked.predictions?.isEmpty === false && asked.predictions.isUnknown(this.#namesOf(asked));
@@ -318,8 +323,13 @@ export class Decider {
 }
 
 /** Whether check mode or a preview only plans the task. With `check_mode: false` it runs in check mode too. */
-export function isOnlyPlanned({ mode, onIntent }: RunContext, { checkMode }: Task): boolean {
-  return mode === 'plan' && (checkMode !== false || onIntent !== undefined);
+function isOnlyPlanned({ mode, onIntent, checked }: RunContext, { checkMode }: Task): boolean {
+  return mode === 'plan' && (checkMode !== false || onIntent !== undefined || checked.isPresumed);
+}
+
+/** Whether the actions of a task must not be performed. With `check_mode: true` that holds in a run too. */
+export function isOnlyShown(context: RunContext, task: Task): boolean {
+  return task.checkMode === true || isOnlyPlanned(context, task);
 }
 
 function controlFactsOf(queries: Queries<Record<string, unknown>>): ControlFact<unknown>[] {

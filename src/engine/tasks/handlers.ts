@@ -1,35 +1,35 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Variables } from '../fleet.ts';
 import type { Handler, Task } from '../play.ts';
-import type { Position } from './barrier.ts';
+import type { Position } from './position.ts';
 import { templatedName } from './prepare.ts';
 
-/** The handlers that a host knows in a play, and which of them were notified. */
+/** Which handlers were notified on a host. */
 export class Handlers {
-  readonly #all: Handler[];
-  readonly #notified = new Set<Handler>();
+  /** The value tells whether only presumed tasks have notified the handler: see `CheckMode`. */
+  readonly #notified = new Map<Handler, boolean>();
 
+  /** @param all shared by the hosts of the batch */
   constructor(
-    handlers: readonly Handler[],
+    private readonly all: Handler[],
     private readonly scopeOf: (handler: Handler) => Variables,
-  ) {
-    this.#all = [...handlers];
-  }
+  ) {}
 
   /** Adds the handlers of an included role, unless an earlier include of it has. */
   add(handlers: readonly Handler[]): void {
     const isKnown = ({ name, where }: Handler): boolean =>
-      this.#all.some((known) => known.name === name && isDeepStrictEqual(known.where, where));
-    this.#all.push(...handlers.filter((handler) => !isKnown(handler)));
+      this.all.some((known) => known.name === name && isDeepStrictEqual(known.where, where));
+    this.all.push(...handlers.filter((handler) => !isKnown(handler)));
   }
 
-  notify(task: Task, scope: Variables): void {
+  notify(task: Task, scope: Variables, isPresumed: boolean): void {
     const names = task.notify.flatMap((written) =>
       written.includes('{') ? (scope.template(written, task.where) ?? []) : written,
     );
     for (const name of names.map(String)) {
-      for (const handler of this.#all)
-        if (handler.listen.includes(name) || this.#nameOf(handler) === name) this.#notified.add(handler);
+      for (const handler of this.all)
+        if (handler.listen.includes(name) || this.#nameOf(handler) === name)
+          this.#notified.set(handler, isPresumed && this.#notified.get(handler) !== false);
     }
   }
 
@@ -43,15 +43,17 @@ export class Handlers {
 
   /** Runs the notified handlers in the order in which they are written, then those that they notified themselves. */
   async run(
-    runHandler: (handler: Handler, position: Position) => Promise<void>,
+    at: Position,
+    runHandler: (handler: Handler, position: Position, isPresumed: boolean) => Promise<void>,
     flush: () => Promise<void>,
   ): Promise<void> {
     await flush();
     // The number of passes is limited because two handlers may notify each other.
-    for (let passes = 0; this.#notified.size > 0 && passes <= this.#all.length; passes += 1) {
-      for (const [index, handler] of this.#all.entries()) {
+    for (let passes = 0; this.#notified.size > 0 && passes <= this.all.length; passes += 1) {
+      for (const [index, handler] of this.all.entries()) {
+        const isPresumed = this.#notified.get(handler) === true;
         if (!this.#notified.delete(handler)) continue;
-        await runHandler(handler, [passes, index]);
+        await runHandler(handler, at.inner(passes).inner(index), isPresumed);
         // If it fails, the later ones must still be notified: a `rescue` or `force_handlers` lets them run.
         await flush();
       }

@@ -1,34 +1,35 @@
+import type { FleetError } from '../../core/errors.ts';
 import { interrupted } from '../actions/wait.ts';
 import type { Host, Variables } from '../fleet.ts';
 import { asHostError, isUnreachable } from '../hosts/host-error.ts';
-import type { Block, DynamicInclude, Entry, Play, RoleRun, RoleVariables, Task } from '../play.ts';
-import { type BatchShared, type HostState, type RunContext, variablesChanged } from '../run-context.ts';
-import { actsElsewhere, mayBeFatal, meets, needsBarrier, type Position } from './barrier.ts';
-import { endsTheRun } from './batches.ts';
-import { withVars } from './entries.ts';
+import type { Block, DynamicInclude, Entry, Play, RoleRun, Task } from '../play.ts';
+import { type HostState, type RunContext, variablesChanged } from '../run-context.ts';
+import { actsForAll, type Batch, mayBeFatal } from './batch.ts';
+import { exceedsMaxFailPercentage } from './batches.ts';
+import { someEntry, withVars } from './entries.ts';
 import { failureVariables, isRescuable, TaskFailed } from './failed-task.ts';
 import { Handlers } from './handlers.ts';
-import { HostTasks } from './host-tasks.ts';
+import { HostTasks, pending } from './host-tasks.ts';
 import { includedPasses } from './loop.ts';
+import { after, Position } from './position.ts';
 import { templatedName } from './prepare.ts';
-import { nonePublished, playVariables, TaskScopes } from './scope.ts';
-import { SharedTasks } from './shared-tasks.ts';
-import { firstUnmet, provisionalTask } from './task-keywords.ts';
-import { readsAny, readsFiles, readsOthers } from './task-reads.ts';
+import { Registered } from './register.ts';
+import { TaskScopes } from './scope.ts';
+import { firstUnmet, provisionalTask, runsOnce } from './task-keywords.ts';
+import type { IncludedPass, Turn } from './turn.ts';
 
 /** Ends the play for a host without a failure (`meta: end_host`, `end_play`). */
 class HostDone extends Error {}
 
-/** Another host failed under `any_errors_fatal`. As in Ansible, this one goes to the same `rescue` and `always`. */
-class FailedElsewhere extends Error {}
+/** Another host failed under `any_errors_fatal`. As in Ansible, this one goes to its `rescue` and `always` too. */
+class FailedElsewhere extends Error {
+  constructor(readonly error: FleetError) {
+    super(error.message);
+  }
+}
 
-/** The moments of a task or block at which hosts can wait, as the last index of a `Position`. */
-const moment = { before: -2, during: -1, after: Number.MAX_SAFE_INTEGER } as const;
-
-/** Runs a play on one host: blocks, includes, handlers and `meta`. */
+/** Runs a play on one host: blocks, includes, handlers and `meta`. The batch decides where it waits for other hosts. */
 export class HostRun {
-  /** From roles that were included with `public`. */
-  #published = nonePublished;
   /** After `meta: end_host`. */
   #isDone = false;
   /** In an `always`, or in forced handlers. */
@@ -37,10 +38,13 @@ export class HostRun {
   #isPreviewRescue = false;
   /** The number of blocks with a `rescue` around the current task. */
   #rescueDepth = 0;
+  /** The index of the play's entry that the host is in. */
+  #outermost = 0;
+  /** The failure of another host that has ended this one. */
+  #takenAlongBy: FleetError | undefined;
   readonly #state: HostState;
   readonly #scopes: TaskScopes;
   readonly #tasks: HostTasks;
-  readonly #sharedTasks: SharedTasks;
   readonly #handlers: Handlers;
   readonly #endedRoles = new Set<RoleRun>();
 
@@ -48,72 +52,83 @@ export class HostRun {
     private readonly context: RunContext,
     private readonly play: Play,
     private readonly host: Host,
-    private readonly batch: readonly Host[],
-    private readonly shared: BatchShared,
+    private readonly batch: Batch,
   ) {
     this.#state = context.stateOf(host.name);
     this.#scopes = new TaskScopes(context, play, host);
-    this.#handlers = new Handlers(play.handlers, (handler) => this.#scopeOf(handler));
-    this.#tasks = new HostTasks(
-      context,
-      play,
-      host,
-      {
-        scopeOf: (task) => this.#scopeOf(task),
-        isGuarded: () => this.#rescueDepth > 0,
-        onChanged: (task, scope) => this.#handlers.notify(task, scope),
-      },
-      shared.forks,
-    );
-    this.#sharedTasks = new SharedTasks(host.name, shared, this.#tasks);
+    this.#handlers = new Handlers(batch.handlers, (handler) => this.#scopeOf(handler));
+    this.#tasks = new HostTasks(context, play, host, {
+      scopeOf: (task) => this.#scopeOf(task),
+      isGuarded: () => this.#rescueDepth > 0,
+      onChanged: (task, scope) => this.#handlers.notify(task, scope, this.#tasks.checkMode.isPresumed),
+    });
   }
 
   #scopeOf(task: Task | DynamicInclude): Variables {
-    const { context, play, batch, shared } = this;
-    if (shared.latest?.failures !== shared.failures)
-      shared.latest = { failures: shared.failures, variables: playVariables(context, play, batch) };
-    const published = this.#isPreviewRescue
-      ? { ...this.#published, vars: { ...this.#published.vars, ansible_check_mode: true } }
-      : this.#published;
-    return this.#scopes.of(task, shared.latest.variables, published);
+    const { play, published } = this.batch.variables;
+    return this.#scopes.of(
+      task,
+      play,
+      this.#isPreviewRescue
+        ? { ...published, vars: { ...published.vars, ansible_check_mode: true } }
+        : published,
+    );
   }
 
   /** Runs the tasks, then the handlers that they notified. A failure is reported and kept in the host's state. */
-  async run(): Promise<void> {
-    const end = [this.play.tasks.length];
-    this.shared.barrier.join(this.host.name);
-    try {
-      await this.#entries(this.play.tasks, []);
-      await this.#endSection(end);
-    } catch (thrown) {
-      if (thrown instanceof HostDone) return;
-      if (!(thrown instanceof FailedElsewhere)) this.#fail(thrown);
-      if (this.play.forceHandlers === true) {
-        this.#isInCleanup = true;
-        // A handler may fail too.
-        await this.#runHandlers(end).catch((later) => {
-          if (later instanceof TaskFailed && this.#state.failed === undefined) this.#fail(later);
-        });
+  run(): Promise<void> {
+    return this.batch.lockstep.run(this.host.name, async () => {
+      const { tasks, forceHandlers } = this.play;
+      try {
+        await this.#entries(tasks, Position.start);
+        const end = Position.start.inner(tasks.length);
+        // Before and after the handlers, another host may still fail for all.
+        if (this.batch.isLinear) await this.#meet(end);
+        await this.#endSection(end);
+        if (this.batch.isLinear) await this.#meet(end.end);
+      } catch (thrown) {
+        if (thrown instanceof HostDone) return;
+        if (thrown instanceof FailedElsewhere) this.#takenAlongBy = thrown.error;
+        else this.#fail(thrown);
+        this.batch.remove(this.host.name);
+        if (forceHandlers === true) await this.#forceHandlers();
       }
-    } finally {
-      this.shared.barrier.leave(this.host.name);
-    }
+    });
+  }
+
+  /** Counts the failure of another host that has ended this one as its own. */
+  failIfTakenAlong(): void {
+    if (this.#takenAlongBy !== undefined && this.#state.failed === undefined) this.#fail(this.#takenAlongBy);
   }
 
   #fail(thrown: unknown): void {
-    const error = thrown instanceof TaskFailed ? thrown.error : asHostError(thrown, this.host.name);
+    const { batch, context, play, host } = this;
+    const error = thrown instanceof TaskFailed ? thrown.error : asHostError(thrown, host.name);
     this.#state.failed = error;
-    this.shared.failures += 1;
-    // The other hosts then stop before their next task, not at the end of the play.
-    if (this.#isFatal(thrown) || endsTheRun(this.play, this.shared.failures, this.batch.length))
-      this.shared.fatal = true;
-    this.context.emit({ kind: 'host-failed', host: this.host.name, error: error.toFault() });
+    batch.failures += 1;
+    if (this.#isFatal(thrown) || exceedsMaxFailPercentage(play, batch.failures, batch.hosts.length)) {
+      batch.isStopped = true;
+      this.#tasks.checkMode.presumeTheRest();
+    }
+    context.emit({ kind: 'host-failed', host: host.name, error: error.toFault() });
   }
 
   #isFatal(thrown: unknown): boolean {
     return (
       (thrown instanceof TaskFailed ? thrown.task.anyErrorsFatal : undefined) ?? this.play.anyErrorsFatal
     );
+  }
+
+  /** A host that has failed runs its handlers with those of the other hosts, at the end of the section that it failed in. */
+  async #forceHandlers(): Promise<void> {
+    const { tasks } = this.play;
+    const flush = tasks.findIndex(
+      (entry, index) => index >= this.#outermost && entry.kind === 'task' && entry.isImplicit === true,
+    );
+    this.#isInCleanup = true;
+    await this.#runHandlers(Position.start.inner(flush < 0 ? tasks.length : flush)).catch((thrown) => {
+      if (thrown instanceof TaskFailed && this.#state.failed === undefined) this.#fail(thrown);
+    });
   }
 
   /** As in Ansible, `force_handlers` is for failed tasks: it runs no handler after one that fails at the end of a section. */
@@ -124,54 +139,88 @@ export class HostRun {
 
   #runHandlers(at: Position): Promise<void> {
     return this.#handlers.run(
-      (handler, position) =>
-        handler.kind === 'task'
-          ? this.#task(handler, [...at, ...position])
-          : this.#include(handler, [...at, ...position]),
+      at,
+      (handler, position, isPresumed) => {
+        const run = (): Promise<void> => this.#entry(handler, position);
+        return isPresumed ? this.#tasks.checkMode.presuming(run) : run();
+      },
       () => this.#tasks.flush(),
     );
   }
 
   async #entries(entries: readonly Entry[], at: Position): Promise<void> {
     for (const [index, entry] of entries.entries()) {
-      const position = [...at, index];
-      if (entry.kind === 'task')
-        await this.#task(entry, position).catch((thrown) => this.#failInTurn(thrown));
-      else if (entry.kind === 'block') await this.#block(entry, position);
-      else await this.#include(entry, position);
+      if (at === Position.start) this.#outermost = index;
+      await this.#entry(
+        entry,
+        at.inner(index, () => after(entries, index)),
+      );
     }
   }
 
-  /** An error in the keywords of a task comes after the queued tasks, which may fail first. */
-  async #failInTurn(thrown: unknown): Promise<never> {
-    if (!(thrown instanceof HostDone)) await this.#tasks.flush();
-    throw thrown;
+  async #entry(entry: Entry, at: Position): Promise<void> {
+    if (entry.kind === 'block') return this.#block(entry, at);
+    if (entry.role !== undefined && this.#endedRoles.has(entry.role)) return;
+    try {
+      await (entry.kind === 'task' ? this.#task(entry, at) : this.#include(entry, at));
+    } catch (thrown) {
+      // An error in the keywords of a task comes after the queued tasks, which may fail first.
+      if (!(thrown instanceof HostDone)) await this.#tasks.flush();
+      throw thrown;
+    }
   }
 
   async #block(block: Block, at: Position): Promise<void> {
     if (block.rescue.length === 0 && block.always.length === 0) return this.#entries(block.tasks, at);
     await this.#tasks.flush();
-    const guards = this.#rescueDepth;
+    const isShared = this.batch.isLinear || (this.batch.running.length > 1 && someEntry([block], mayBeFatal));
+    /** Hosts leave a section together, so that a failure for all finds each of them in the block. */
+    const section = async (entries: readonly Entry[], position: Position): Promise<void> => {
+      await this.#entries(entries, position);
+      await this.#tasks.flush();
+      if (isShared) await this.#meet(position.end);
+    };
+    let failure: unknown;
     try {
-      if (block.rescue.length > 0) this.#rescueDepth += 1;
-      await this.#section(block.tasks, [...at, 0]);
+      await this.#guarded(block, at, section);
+    } catch (thrown) {
+      failure = thrown;
+      if (!(thrown instanceof HostDone) && this.#rescueDepth === 0) this.batch.remove(this.host.name);
+    }
+    // As in Ansible, no `always` runs after `meta: end_play`, `end_batch` or `end_host`.
+    const hasEnded = this.#isDone || this.batch.ended !== false || this.context.signal.aborted;
+    if (block.always.length > 0 && !hasEnded) {
+      await this.#asCleanup(() => section(block.always, at.inner(2))).catch((thrown) => {
+        // Neither the end of the play nor the failure of another host hides this host's own failure.
+        if (thrown instanceof TaskFailed || !(failure instanceof TaskFailed)) failure = thrown;
+      });
+    }
+    if (failure !== undefined) throw failure;
+  }
+
+  /** Runs the tasks of a block and, if one fails, its `rescue`. */
+  async #guarded(
+    { tasks, rescue, always }: Block,
+    at: Position,
+    section: (entries: readonly Entry[], position: Position) => Promise<void>,
+  ): Promise<void> {
+    const guards = this.#rescueDepth;
+    const later = (): readonly Entry[] => always;
+    try {
+      if (rescue.length > 0) this.#rescueDepth += 1;
+      await section(tasks, at.inner(0, later));
       this.#rescueDepth = guards;
     } catch (thrown) {
       this.#setFailureVariables(thrown);
       this.#rescueDepth = guards;
-      if (block.rescue.length === 0 || !this.#isRescuable(thrown)) throw thrown;
+      if (rescue.length === 0 || !this.#isRescuable(thrown)) throw thrown;
       if (thrown instanceof TaskFailed) {
         this.#state.counts.failed -= thrown.times;
         this.#state.counts.ignored += thrown.times;
       }
-      await this.#rescue(block.rescue, [...at, 1], thrown);
-    } finally {
-      // As in Ansible, no `always` runs after `meta: end_play`, `end_batch` or `end_host`.
-      const hasEnded = this.#isDone || this.shared.ended !== false;
-      if (block.always.length > 0 && !this.context.signal.aborted && !hasEnded) {
-        await this.#always(block.always, [...at, 2]);
-      }
+      return this.#rescue(() => section(rescue, at.inner(1, later)), thrown);
     }
+    if (rescue.length > 0) await section([], at.inner(1));
   }
 
   #isRescuable(thrown: unknown): boolean {
@@ -179,37 +228,12 @@ export class HostRun {
     return isRescuable(thrown.error, this.host.name);
   }
 
-  /** Runs the tasks, the `rescue` or the `always` of a block to their end. */
-  async #section(entries: readonly Entry[], at: Position): Promise<void> {
-    if (mayBeFatal(entries)) return this.#inLockstep(at, () => this.#entries(entries, at));
-    await this.#entries(entries, at);
-    await this.#tasks.flush();
-  }
-
-  /** Waits until all hosts have done the same. @throws FailedElsewhere if one of them failed with `any_errors_fatal` */
-  async #inLockstep(at: Position, act: () => Promise<void>): Promise<void> {
-    const { barrier } = this.shared;
-    const end = [...at, moment.after];
-    try {
-      await act();
-      await this.#tasks.flush();
-    } catch (thrown) {
-      if (thrown instanceof FailedElsewhere || (thrown instanceof TaskFailed && this.#isFatal(thrown)))
-        barrier.fail(end);
-      throw thrown;
-    }
-    // A rollout must not roll back healthy nodes, and check mode shows every host to its end.
-    if (this.play.strategy === 'rolling' || this.context.mode === 'plan') return;
-    await this.#gather(end);
-    if (barrier.hasFailed(end) && !this.context.signal.aborted) throw new FailedElsewhere();
-  }
-
-  /** Runs even if another host's failure stops the play. */
-  async #always(entries: readonly Entry[], at: Position): Promise<void> {
+  /** An `always` runs even if another host's failure stops the play. */
+  async #asCleanup(run: () => Promise<void>): Promise<void> {
     const wasCleaning = this.#isInCleanup;
     this.#isInCleanup = true;
     try {
-      await this.#section(entries, at);
+      await run();
     } finally {
       this.#isInCleanup = wasCleaning;
     }
@@ -222,12 +246,12 @@ export class HostRun {
     variablesChanged(this.context, this.host.name);
   }
 
-  async #rescue(entries: readonly Entry[], at: Position, failed: unknown): Promise<void> {
+  async #rescue(run: () => Promise<void>, failed: unknown): Promise<void> {
     const wasIdle = this.#isPreviewRescue;
     // In a preview nothing was done, so there is nothing to roll back.
     this.#isPreviewRescue = this.context.onIntent !== undefined;
     try {
-      await this.#section(entries, at);
+      await run();
     } catch (thrown) {
       this.#setFailureVariables(thrown);
       // If the rescue cannot reach the host, the original failure is the more useful error.
@@ -239,158 +263,182 @@ export class HostRun {
   }
 
   async #include(include: DynamicInclude, at: Position): Promise<void> {
-    if (include.role !== undefined && this.#endedRoles.has(include.role)) return;
     await this.#tasks.flush();
-    const before = this.#scopeOf(include);
-    if (this.#canWaitForOthers() && (this.#isControlNode() || readsOthers(include, before)))
-      await this.#waitForOthers(at);
+    const turn = await this.#turnAt(include, at);
     const scope = this.#scopeOf(include);
-    if (this.context.mode === 'plan' && readsAny(include, this.#pendingResults(include, scope), scope)) {
+    const isOnce = runsOnce(include, scope);
+    if (turn?.isLeftToAnother(isOnce) === true) return;
+    if (!this.#tasks.checkMode.begin(include, scope)) {
       this.context.onIntent?.({ step: 'include', changes: true });
       this.#tasks.report.included(include, 'would-change', 'it depends on the result of an earlier task');
       return;
     }
-    for (const { index, variables } of this.#loadOrFail(include, () => includedPasses(include, scope))) {
-      const pass = scope.with(variables);
+    let loaded: readonly IncludedPass[];
+    try {
+      loaded = this.#load(include, scope);
+    } catch (thrown) {
+      // An include that cannot be read fails as a task does, so that a block can rescue it.
+      const error = asHostError(thrown, this.host.name).within({ where: include.where });
+      this.#tasks.report.included(include, 'failed', error.message, error);
+      const failure = new TaskFailed(error, include, { changed: false, failed: true, msg: error.message });
+      throw this.#failedIn(turn, failure, isOnce);
+    }
+    const passes = turn?.ranked(loaded) ?? loaded.map((pass, rank) => ({ ...pass, rank }));
+    const entriesOf = ({ entries, variables }: IncludedPass): readonly Entry[] =>
+      entries.map((entry) => withVars(entry, include.vars, { ...include.loopVars, ...variables }));
+    for (const [index, pass] of passes.entries()) {
       // `meta: end_role` ends a role only for the current item of the loop.
       this.#endedRoles.clear();
-      const entries = this.#loadOrFail(include, () => include.load(pass));
-      this.#publish(this.#loadOrFail(include, () => include.published?.(pass)));
-      this.#handlers.add(this.#loadOrFail(include, () => include.loadHandlers?.(pass) ?? []));
-      const loopVars = { ...include.loopVars, ...variables };
       await this.#entries(
-        entries.map((entry) => withVars(entry, include.vars, loopVars)),
-        [...at, index],
+        entriesOf(pass),
+        at.inner(pass.rank, function* () {
+          for (const later of after(passes, index)) yield* entriesOf(later);
+        }),
       );
     }
   }
 
-  #publish(role: RoleVariables | undefined): void {
-    if (role === undefined) return;
-    const { vars, defaults } = this.#published;
-    this.#published = { vars: { ...vars, ...role.vars }, defaults: { ...defaults, ...role.defaults } };
-  }
-
-  /** An include that cannot be read fails as a task does, so that a block can rescue it. */
-  #loadOrFail<Result>(include: DynamicInclude, read: () => Result): Result {
-    try {
-      return read();
-    } catch (thrown) {
-      const error = asHostError(thrown, this.host.name).within({ where: include.where });
-      this.#tasks.report.included(include, 'failed', error.message, error);
-      throw new TaskFailed(error, include, { changed: false, failed: true, msg: error.message });
-    }
+  /** As in Ansible, the files of all items are read before the first task, and what their roles bring along is for all hosts. */
+  #load(include: DynamicInclude, scope: Variables): readonly IncludedPass[] {
+    return includedPasses(include, scope).map((variables) => {
+      const pass = scope.with(variables);
+      const entries = include.load(pass);
+      const published = include.published?.(pass);
+      if (published !== undefined) this.batch.publish(published);
+      this.#handlers.add(include.loadHandlers?.(pass) ?? []);
+      return { entries, variables };
+    });
   }
 
   async #task(written: Task, at: Position): Promise<void> {
-    const { confirmTask, mode } = this.context;
+    const turn = await this.#turnAt(written, at);
     let scope = this.#scopeOf(written);
     if (this.context.signal.aborted) throw interrupted(templatedName(written, scope));
-    this.#throwIfPlayEnded();
-    if (
-      this.#canWaitForOthers() &&
-      (needsBarrier(this.play, written, scope) || this.#readsSharedFiles(written, scope))
-    ) {
-      await this.#waitForOthers(at);
-      scope = this.#scopeOf(written);
-    }
-    if (written.role !== undefined && this.#endedRoles.has(written.role)) return;
+    const { confirmTask } = this.context;
     if (confirmTask !== undefined && written.meta === undefined) {
       await this.#tasks.flush();
       scope = this.#scopeOf(written);
-      const name = templatedName(written, scope);
-      if (!(await this.#sharedTasks.isConfirmed(written, () => confirmTask(name)))) return;
+      const isConfirmed = turn?.isConfirmed ?? confirmTask(templatedName(written, scope));
+      if (turn !== undefined) turn.isConfirmed = isConfirmed;
+      if (!(await isConfirmed)) return;
     }
-    if (mode === 'plan' && readsAny(written, this.#pendingResults(written, scope), scope))
+    const isOnce = written.meta === undefined ? runsOnce(written, scope) : actsForAll(written);
+    if (turn?.isLeftToAnother(isOnce) !== true) {
+      try {
+        await this.#perform(written, scope, isOnce, turn);
+      } catch (thrown) {
+        throw this.#failedIn(turn, thrown, isOnce);
+      }
+    }
+    if (written.meta === 'flush_handlers') return this.#flushHandlers(written, scope, at);
+    if (turn !== undefined && !this.batch.isLinear) await this.#meet(at.end);
+  }
+
+  async #perform(written: Task, scope: Variables, isOnce: boolean, turn: Turn | undefined): Promise<void> {
+    const others = isOnce ? this.batch.running.filter((other) => other !== this.host) : [];
+    const registered = others.map(({ name }) => new Registered(this.context, name));
+    if (written.meta === 'flush_handlers') return;
+    if (!this.#tasks.checkMode.begin(written, scope)) {
+      for (const one of registered) one.expect(written);
       return this.#tasks.inDoubt(written, scope);
+    }
     const task = provisionalTask(written, scope, this.host);
-    if (task.meta !== undefined) return this.#meta(task, scope, at);
-    // Other hosts may wait for this task, and must not wait for the queued ones too.
-    if (task.runOnce || task.throttle !== undefined) await this.#tasks.flush();
-    const run = (): Promise<void> =>
-      task.runOnce
-        ? this.#sharedTasks.runOnce(written, task, scope, [...at, moment.during], () =>
-            this.#throwIfPlayEnded(),
-          )
-        : this.#sharedTasks.run(written, task, scope);
-    const isShared = task.anyErrorsFatal === true || (actsElsewhere(written) && this.#canWaitForOthers());
-    await (isShared ? this.#inLockstep(at, run) : run());
-    if (task.runOnce) this.context.clock.barrier();
+    if (task.meta !== undefined) return this.#meta(task, scope);
+    const isObserved = turn !== undefined && !this.batch.lockstep.isAlone;
+    const run = async (): Promise<void> => {
+      if (this.context.signal.aborted) throw interrupted(templatedName(written, scope));
+      const result = await this.#tasks.run(task, scope, isObserved ? turn.upcoming : undefined);
+      if (isObserved) await this.#tasks.flush();
+      for (const one of registered) one.adopt(task, result === pending ? undefined : result, this.#state);
+    };
+    try {
+      if (task.throttle === undefined || task.throttle < 1 || isOnce) return await run();
+      // Other hosts may wait for this task, and must not wait for the queued ones too.
+      await this.#tasks.flush();
+      await this.batch.throttled(written, task.throttle)(run);
+    } catch (thrown) {
+      if (thrown instanceof TaskFailed)
+        for (const one of registered) one.adopt(task, thrown.result, this.#state);
+      throw thrown;
+    }
   }
 
-  #isControlNode(): boolean {
-    return this.context.mode === 'apply' && this.context.isControlNode(this.host.name);
+  /** Lets the other hosts share a failure that concerns them all. @returns `thrown` */
+  #failedIn(turn: Turn | undefined, thrown: unknown, isOnce: boolean): unknown {
+    if (!(thrown instanceof TaskFailed)) return thrown;
+    const { checkMode } = this.#tasks;
+    const isFatal = this.#isFatal(thrown);
+    if (checkMode.isPresumed || isFatal) checkMode.presumeTheRest();
+    // A rollout must not roll back healthy nodes, and check mode shows every host to its end.
+    const takesAlong = isFatal && this.play.strategy !== 'rolling' && this.context.mode === 'apply';
+    const ofOthers = takesAlong ? new FailedElsewhere(thrown.error) : undefined;
+    turn?.failed(this.host.name, isOnce ? thrown.elsewhere() : ofOthers);
+    return thrown;
   }
 
-  /** Whether the task reads files of the control node, where the other hosts of the batch may work too. */
-  #readsSharedFiles(task: Task, scope: Variables): boolean {
-    if (!this.#isControlNode()) return false;
-    return this.play.varsFiles !== undefined || task.step.name === 'template' || readsFiles(task, scope);
-  }
-
-  /** Waiting for a host that `--forks` holds back would never end. A host that failed has only its forced handlers left. */
-  #canWaitForOthers(): boolean {
-    return this.#state.failed === undefined && (meets(this.play) || this.shared.barrier.isComplete);
-  }
-
-  /** Waits for the other hosts before a task. @throws HostDone if the play has ended meanwhile */
-  async #waitForOthers(at: Position): Promise<void> {
-    await this.#tasks.flush();
-    await this.#gather([...at, moment.before]);
-    this.#throwIfPlayEnded();
-  }
-
-  async #gather(position: Position): Promise<void> {
-    await this.shared.barrier.gather(position);
-    this.context.clock.barrier();
-  }
-
-  /** @throws HostDone if the play has ended for all hosts */
-  #throwIfPlayEnded(): void {
+  /**
+   * Waits for the other hosts if they take this entry together.
+   * @throws HostDone if the play has ended for all hosts; or the failure of another host that concerns this one
+   */
+  async #turnAt(entry: Task | DynamicInclude, position: Position): Promise<Turn | undefined> {
+    const { batch, host } = this;
+    let turn: Turn | undefined;
+    if (batch.isShared(entry)) {
+      if (!batch.lockstep.isAlone) await this.#tasks.flush();
+      turn = await batch.lockstep.turn({
+        host: host.name,
+        position,
+        task: entry.kind === 'task' ? (entry.origin ?? entry) : undefined,
+        outlook: batch.isLinear
+          ? this.#tasks.outlook(entry, position.following, (later) => this.#scopeOf(later))
+          : undefined,
+      });
+    }
     // In check mode all hosts continue, to show everything that is wrong. A host that failed has only its forced handlers left.
     const isStopped =
-      this.shared.fatal &&
+      batch.isStopped &&
       this.context.mode === 'apply' &&
       this.#state.failed === undefined &&
       !this.#isInCleanup;
-    if (this.shared.ended !== false || isStopped) throw new HostDone();
+    // The hosts of the turn that ends the play have nothing left to do in it.
+    if (batch.ended !== false || isStopped) throw new HostDone();
+    return turn;
   }
 
-  /** The names of pending results: this host's and, for a task that reads `hostvars`, those of all hosts. */
-  #pendingResults(task: Task | DynamicInclude, scope: Variables): ReadonlySet<string> {
-    if (!readsOthers(task, scope)) return this.#state.awaited;
-    const { knownHosts, stateOf } = this.context;
-    return new Set([...knownHosts()].flatMap((host) => [...stateOf(host).awaited]));
+  /** @throws the failure of another host that concerns this one */
+  async #meet(position: Position): Promise<void> {
+    await this.batch.lockstep.turn({ host: this.host.name, position });
   }
 
-  async #meta(task: Task, scope: Variables, at: Position): Promise<void> {
-    const holds = (): boolean => firstUnmet(task.when, scope) === undefined;
-    if (task.meta === 'end_play' || task.meta === 'end_batch') {
-      await this.#tasks.flush();
-      if (await this.#sharedTasks.holdsOnFirstHost(task.unrendered ?? task, [...at, moment.during], holds))
-        this.shared.ended = task.meta === 'end_play' ? 'play' : 'batch';
-      // Hosts whose includes do not have this task end too.
-      await this.#gather([...at, moment.after]);
-      if (this.shared.ended !== false) throw new HostDone();
+  async #flushHandlers(task: Task, scope: Variables, at: Position): Promise<void> {
+    if (!this.#tasks.checkMode.begin(task, scope)) return this.#tasks.inDoubt(task, scope);
+    if (firstUnmet(task.when, scope) !== undefined) return;
+    await (task.isImplicit === true ? this.#endSection(at) : this.#runHandlers(at));
+  }
+
+  async #meta(task: Task, scope: Variables): Promise<void> {
+    if (firstUnmet(task.when, scope) !== undefined || task.meta === 'noop') return;
+    if (task.meta === 'end_role') {
+      if (task.role !== undefined) this.#endedRoles.add(task.role);
       return;
     }
-    if (!holds()) return;
+    await this.#tasks.flush();
     switch (task.meta) {
-      case 'flush_handlers':
-        return task.isImplicit === true ? this.#endSection(at) : this.#runHandlers(at);
-      case 'end_role':
-        if (task.role !== undefined) this.#endedRoles.add(task.role);
-        return;
+      case 'end_play':
+      case 'end_batch':
+        this.batch.ended = task.meta === 'end_play' ? 'play' : 'batch';
+        throw new HostDone();
       case 'end_host':
-        await this.#tasks.flush();
         this.#isDone = true;
+        this.batch.remove(this.host.name);
         throw new HostDone();
       case 'reset_connection':
-        await this.#tasks.flush();
         return this.context.sessionOf(this.host.name, task.become).disconnect();
       case 'clear_facts':
-        this.#state.facts = {};
-        variablesChanged(this.context, this.host.name);
+        for (const { name } of this.batch.hosts) {
+          this.context.stateOf(name).facts = {};
+          variablesChanged(this.context, name);
+        }
     }
   }
 }

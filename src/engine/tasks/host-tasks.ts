@@ -1,15 +1,19 @@
-import type { LimitFunction } from 'p-limit';
 import { FleetError } from '../../core/errors.ts';
+import { orElse } from '../../core/or-else.ts';
 import { Applier } from '../actions/apply.ts';
 import { pause } from '../actions/wait.ts';
 import type { Known } from '../facts/fact-store.ts';
+import { expectedEntries, foreseenTasks, type ScopeOf } from '../facts/look-ahead.ts';
+import type { ForeseenTask, Outlook, UpcomingQueries } from '../facts/upcoming-queries.ts';
 import type { Host, Variables } from '../fleet.ts';
 import { asHostError } from '../hosts/host-error.ts';
-import type { Loop, Play, Task } from '../play.ts';
+import type { HostSession } from '../hosts/host-session.ts';
+import type { Entry, Loop, Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
 import { ImpactAssessor } from './assess-impact.ts';
+import { CheckMode, isSkippedInCheckMode } from './check-mode.ts';
 import { again, Conclusions, type PlayCallbacks, withWarning } from './conclude.ts';
-import { Decider, isOnlyPlanned } from './decide.ts';
+import { Decider, isOnlyShown } from './decide.ts';
 import { TaskFailed } from './failed-task.ts';
 import { lastsForLogin, type PathFact, withAbsolutePaths } from './host-paths.ts';
 import {
@@ -39,6 +43,7 @@ const unpredictable = 'it depends on facts that are only known after an earlier 
 export class HostTasks {
   readonly report: TaskReport;
   readonly registered: Registered;
+  readonly checkMode: CheckMode;
   readonly #conclusions: Conclusions;
   readonly #decider: Decider;
   readonly #assessor: ImpactAssessor;
@@ -51,15 +56,15 @@ export class HostTasks {
     private readonly play: Play,
     private readonly host: Host,
     private readonly callbacks: PlayCallbacks,
-    forks: LimitFunction,
   ) {
     const state = context.stateOf(host.name);
     this.report = new TaskReport(context, play, host.name, state);
     this.registered = new Registered(context, host.name);
+    this.checkMode = new CheckMode(context, host.name);
     this.#conclusions = new Conclusions(context, play, host.name, this.report, this.registered, callbacks);
     this.#decider = new Decider(context, host);
     this.#assessor = new ImpactAssessor(this.#decider, this.report);
-    const applier = new Applier(context, host.name, this.#decider, this.report, forks);
+    const applier = new Applier(context, host.name, this.#decider, this.report);
     this.#queue = new TaskQueue(host.name, this.#decider, this.#assessor, applier, context.signal);
   }
 
@@ -75,8 +80,39 @@ export class HostTasks {
     this.registered.expect(task);
   }
 
-  /** Runs or queues a task, and registers its result. */
-  async run(task: Task, scope: Variables): Promise<TaskResult | typeof pending> {
+  /** The tasks that this host has ahead, from `current` on. */
+  outlook(current: Entry, following: () => Iterable<Entry>, scopeOf: ScopeOf): Outlook {
+    const { context, play, host } = this;
+    const foreseen = (ready: ReadyTask): ForeseenTask => this.#foreseen(ready);
+    function* itemsOf(entry: Entry): Iterable<ForeseenTask | undefined> {
+      for (const ready of foreseenTasks(entry, play, host, context, scopeOf)) yield ready && foreseen(ready);
+    }
+    return function* () {
+      yield itemsOf(current);
+      for (const entry of following()) for (const leaf of expectedEntries(entry)) yield itemsOf(leaf);
+    };
+  }
+
+  #foreseen(prepared: ReadyTask): ForeseenTask {
+    const session = this.#decider.sessionFor(prepared);
+    const isResolved = prepared.pathFacts.every((fact) => lastingPath(session, fact) !== undefined);
+    const ready =
+      prepared.pathFacts.length > 0 && isResolved
+        ? orElse(() => withPaths(prepared, (fact) => lastingPath(session, fact)), prepared)
+        : prepared;
+    return {
+      session,
+      facts: this.#decider.ownFacts(ready),
+      wouldAct: async () =>
+        ready.pathFacts.length === 0 &&
+        !isOnlyShown(this.context, ready.task) &&
+        (await this.#decider.predict(ready))?.plan.verdict === 'change',
+    };
+  }
+
+  /** Runs or queues a task, and registers its result. @param upcoming for a host in lockstep with others */
+  async run(task: Task, scope: Variables, upcoming?: UpcomingQueries): Promise<TaskResult | typeof pending> {
+    this.#queue.upcoming = this.context.oneByOne === true ? undefined : upcoming;
     this.#number += 1;
     await this.#flushBefore(task, scope);
     if (task.loop !== undefined) return this.#loop(task, task.loop, scope);
@@ -177,7 +213,7 @@ export class HostTasks {
         await this.#skip(named, `condition is false: ${unmet}`, item !== undefined);
         return skippedBy(unmet);
       }
-      named = { ...named, task: renderedTask(task, scope, this.host) };
+      named = { ...named, task: this.checkMode.limited(renderedTask(task, scope, this.host)) };
       if (!isDeferrable(named.task)) await this.flush();
       const prepared = prepare(named, this.host, this.context, scope, attempt, item);
       const ready = prepared.pathFacts.length === 0 ? prepared : await this.#withAbsolutePaths(prepared);
@@ -185,8 +221,7 @@ export class HostTasks {
       const hasWaited = attempt > 1 || (task.loop?.pauseMs ?? 0) > 0;
       if ((hasWaited && this.context.mode === 'apply') || this.context.oneByOne)
         this.#decider.forgetFacts(ready);
-      const isShown = isOnlyPlanned(this.context, ready.task) || ready.task.checkMode === true;
-      return await (isShown ? this.#planned(ready) : this.#queued(ready));
+      return await (isOnlyShown(this.context, ready.task) ? this.#planned(ready) : this.#queued(ready));
     } catch (thrown) {
       if (thrown instanceof TaskFailed) throw thrown;
       await this.flush();
@@ -196,43 +231,38 @@ export class HostTasks {
 
   /** Queries what the paths of a task stand for. `undefined` if check mode cannot know that yet. */
   async #withAbsolutePaths(ready: ReadyTask): Promise<ReadyTask | undefined> {
-    const { task, args, scope, pathFacts } = ready;
     if (this.#decider.isUnpredictable(ready)) {
-      this.#conclusions.inDoubt(ready, scope, unpredictable);
+      this.checkMode.presume(ready.task);
+      this.#conclusions.inDoubt(ready, ready.scope, unpredictable);
       return undefined;
     }
     const session = this.#decider.sessionFor(ready);
-    const lasting = (fact: PathFact): Known | undefined => {
-      const known = session.keepsShell && lastsForLogin(fact) ? session.facts.last(fact.key) : undefined;
-      return known !== undefined && 'value' in known ? known : undefined;
-    };
-    const missing = pathFacts.filter((fact) => lasting(fact) === undefined);
+    const missing = ready.pathFacts.filter((fact) => lastingPath(session, fact) === undefined);
     // A queued task may add the user whose home directory is needed.
     if (missing.length > 0) await this.flush();
     const answers = await session.ask(missing, this.host.name);
-    const valueFor = (fact: PathFact): string | undefined => {
-      const known = answers.get(fact.key) ?? lasting(fact);
-      if (known !== undefined && 'error' in known) throw known.error;
-      return known?.value as string | undefined;
-    };
-    return withArguments(ready, withAbsolutePaths(task.step, args, valueFor, ready.view.environment?.()));
+    return withPaths(ready, (fact) => answers.get(fact.key) ?? lastingPath(session, fact));
   }
 
   /** Decides a task and shows its change without making it. */
   async #planned(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
     const { task, scope } = ready;
-    if (this.#decider.isUnpredictable(ready)) {
+    const isUnpredictable = this.#decider.isUnpredictable(ready);
+    if (isUnpredictable || this.#decider.restsOnPredictions(ready)) this.checkMode.presume(task);
+    if (isUnpredictable) {
       this.#conclusions.inDoubt(ready, scope, unpredictable, await this.#presumption(ready));
       if (task.step.readsOnly !== true) this.#decider.foresee(ready, undefined);
       return pending;
     }
-    const { plan: decided } = await this.#decider.decide(ready);
+    const queries = this.#decider.hasCurrentFacts(ready) ? [] : await this.#queue.upcomingQueries(ready);
+    const { plan: decided } = await this.#decider.decide(ready, { queries });
     // The preview of a rollout shows neither dangers nor warnings.
     const plan =
       this.context.onIntent === undefined ? await this.#assessor.assessed(ready, decided) : decided;
     if (plan.verdict !== 'change') return this.#concluded(ready, plan);
     if (plan.warning !== undefined) this.report.warning(ready, plan.warning);
     if (this.context.mode === 'apply') return this.#conclusions.onlyShown(ready, plan);
+    if (isSkippedInCheckMode(task, plan) || task.changedWhen !== undefined) this.checkMode.presume(task);
     this.#conclusions.planned(ready, plan);
     this.#decider.foresee(ready, plan);
     return pending;
@@ -307,4 +337,21 @@ export class HostTasks {
       '\0',
     );
   }
+}
+
+/** A path fact that no action can change while the shell of the session is open. */
+function lastingPath(session: HostSession, fact: PathFact): Known | undefined {
+  const known = session.keepsShell && lastsForLogin(fact) ? session.facts.last(fact.key) : undefined;
+  return known !== undefined && 'value' in known ? known : undefined;
+}
+
+/** A prepared task with absolute paths. @throws the FleetError of a path fact that could not be read */
+function withPaths(ready: ReadyTask, knownOf: (fact: PathFact) => Known | undefined): ReadyTask {
+  const valueFor = (fact: PathFact): string | undefined => {
+    const known = knownOf(fact);
+    if (known !== undefined && 'error' in known) throw known.error;
+    return known?.value as string | undefined;
+  };
+  const { task, args, view } = ready;
+  return withArguments(ready, withAbsolutePaths(task.step, args, valueFor, view.environment?.()));
 }

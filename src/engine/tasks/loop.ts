@@ -50,10 +50,7 @@ export function passesOf(entry: Task | DynamicInclude, scope: Variables): readon
 }
 
 /** The items for which the conditions of an include are true. As in Ansible, all are tested before the first task runs. */
-export function includedPasses(
-  include: DynamicInclude,
-  scope: Variables,
-): readonly { readonly index: number; readonly variables: TaskResult }[] {
+export function includedPasses(include: DynamicInclude, scope: Variables): readonly TaskResult[] {
   let items: readonly TaskResult[];
   try {
     items = variablesByItem(include, scope);
@@ -61,9 +58,7 @@ export function includedPasses(
     if (unmetWithoutItem(include, scope) !== undefined) return [];
     throw thrown;
   }
-  return items
-    .map((variables, index) => ({ index, variables }))
-    .filter(({ variables }) => firstUnmet(include.when, scope.with(variables)) === undefined);
+  return items.filter((variables) => firstUnmet(include.when, scope.with(variables)) === undefined);
 }
 
 /** The condition that guards a list which does not exist, as in `when: users is defined`. */
@@ -186,6 +181,10 @@ export class LoopPass {
 
   resultOf(index: number): TaskResult | undefined {
     return this.#results[index];
+  }
+
+  isLast({ index }: LoopItem): boolean {
+    return index === this.items.length - 1;
   }
 
   ended({ index }: LoopItem, result: TaskResult): void {

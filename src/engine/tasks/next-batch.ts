@@ -22,6 +22,8 @@ export interface NextBatch {
   readonly changes: readonly PredictedChange[];
   /** Facts of the tasks after the last change, to query in the same round trip. */
   readonly queries: readonly Fact<unknown>[];
+  /** Whether the changes and queries cover all queued tasks. */
+  readonly isWhole: boolean;
 }
 
 /** Guards run one by one, while queries of one kind share a process: with more guards than this before a change, another round trip is quicker. */
@@ -46,13 +48,14 @@ export async function nextBatch(
   let session: HostSession | undefined;
   /** Whether guards cover all tasks so far. After that, only the queries for the tasks up to the next change are collected. */
   let isOpen = true;
+  const upTo = (isWhole: boolean): NextBatch => ({ changes, queries: [...queries.values()], isWhole });
   for (const [index, ready] of queue.entries()) {
     session ??= decider.sessionFor(ready);
-    if (decider.sessionFor(ready) !== session) break;
+    if (decider.sessionFor(ready) !== session) return upTo(false);
     const facts = decider.ownFacts(ready);
     // A volatile fact would be outdated by the next action on any host, before its task's turn.
     for (const fact of facts) if (fact.volatile === undefined) queries.set(fact.key, fact);
-    if (facts.some(({ key }) => touches(altered, key))) break;
+    if (facts.some(({ key }) => touches(altered, key))) return upTo(false);
     const isDecided = index === 0 && first !== undefined;
     const decision = isDecided ? first : await decider.predict(ready);
     if (decision === undefined) {
@@ -60,7 +63,8 @@ export async function nextBatch(
       continue;
     }
     const { plan } = decision;
-    if (plan.verdict === 'refuse' || (plan.verdict === 'unchanged' && plan.result?.failed === true)) break;
+    if (plan.verdict === 'refuse' || (plan.verdict === 'unchanged' && plan.result?.failed === true))
+      return upTo(false);
     const checks = decision.guards();
     // Impact checks run only when their task's turn has come.
     if ((!checks.isWhole || plan.impact !== undefined) && !isDecided) isOpen = false;
@@ -73,7 +77,7 @@ export async function nextBatch(
       continue;
     }
     const isLong = unchangedBefore.length > 0 && guards.size > maxGuards;
-    if (!isOpen || isLong || changes.length >= maxChanges) break;
+    if (!isOpen || isLong || changes.length >= maxChanges) return upTo(false);
     changes.push({ index, change: plan, unchangedBefore, guards: [...guards.values()] });
     altered.push(...decider.keysAlteredBy(ready, plan));
     unchangedBefore = [];
@@ -82,5 +86,5 @@ export async function nextBatch(
     // Whether such a change has failed is decided here, from its output: the host would not stop.
     if (plan.actions.some((action) => action.kind === 'run' && action.anyExit === true)) isOpen = false;
   }
-  return { changes, queries: [...queries.values()] };
+  return upTo(true);
 }

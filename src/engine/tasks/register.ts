@@ -1,3 +1,4 @@
+import { isDict } from '../../core/dict.ts';
 import { asData } from '../as-data.ts';
 import type { Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
@@ -15,10 +16,24 @@ export class Registered {
   }
 
   /** Marks the result as pending until the change is made, which never happens in check mode. */
-  expect({ register, step, args }: Task): void {
-    if (register !== undefined) this.state.awaited.add(register);
-    if (step.name === 'set_fact') for (const name of Object.keys(args ?? {})) this.state.awaited.add(name);
-    if (step.name === 'getent') this.state.awaited.add(`getent_${(args as { database?: string }).database}`);
+  expect(task: Task): void {
+    for (const name of namesSetBy(task)) this.state.awaited.add(name);
+  }
+
+  /**
+   * Takes over what another host has got from a `run_once` task.
+   * @param result `undefined` if it is pending
+   */
+  adopt(task: Task, result: TaskResult | undefined, from: HostState): void {
+    for (const name of namesSetBy(task)) if (from.presumed.has(name)) this.state.presumed.add(name);
+    if (result === undefined) {
+      this.expect(task);
+      return;
+    }
+    this.set(task, result);
+    if (task.delegateFacts === true && task.delegateTo !== undefined) return;
+    const items = task.loop === undefined ? [result] : ((result.results ?? []) as readonly TaskResult[]);
+    for (const item of items) this.#takeFactsOn(this.host, task, item);
   }
 
   isExpected({ register }: Task): boolean {
@@ -43,16 +58,22 @@ export class Registered {
   }
 
   /** @returns whether the result had facts */
-  takeFacts(
-    task: Task,
-    { ansible_facts: facts, _ansible_facts_cacheable: isCacheable }: TaskResult,
-    scope: Variables,
-  ): boolean {
-    if (facts === null || typeof facts !== 'object') return false;
+  takeFacts(task: Task, result: TaskResult, scope: Variables): boolean {
+    if (!isDict(result.ansible_facts)) return false;
     const host =
       task.delegateFacts === true && task.delegateTo !== undefined
         ? String(scope.template(task.delegateTo, task.where))
         : this.host;
+    this.#takeFactsOn(host, task, result);
+    return true;
+  }
+
+  #takeFactsOn(
+    host: string,
+    task: Task,
+    { ansible_facts: facts, _ansible_facts_cacheable: isCacheable }: TaskResult,
+  ): void {
+    if (!isDict(facts)) return;
     const state = this.context.stateOf(host);
     // Only values from a variables file are templates. All others came from a host, or are already rendered.
     if (task.step.name === 'include_vars') Object.assign(state.included, facts);
@@ -63,8 +84,16 @@ export class Registered {
       state.facts = { ...state.facts, ...asData(facts), ansible_facts: { ...known, ...asData(facts) } };
     }
     variablesChanged(this.context, host);
-    return true;
   }
+}
+
+/** The variables that a task sets, as far as its text tells. */
+export function namesSetBy({ register, step, args }: Task): readonly string[] {
+  return [
+    ...(register === undefined ? [] : [register]),
+    ...(step.name === 'set_fact' ? Object.keys(args ?? {}) : []),
+    ...(step.name === 'getent' ? [`getent_${(args as { database?: string }).database}`] : []),
+  ];
 }
 
 /** The facts of a step are variables, and entries of `ansible_facts` without their prefix. As in Ansible, `ansible_local` keeps it. */

@@ -79,7 +79,7 @@ function hostvarsOf(context: RunContext, fleet: Fleet): unknown {
       context.hostvars.read(name);
       const found = context.knownStateOf(name);
       const vars = fleet.hosts.get(name)?.vars ?? (found === undefined ? undefined : fleet.vars);
-      return vars && withFacts(vars, { ...found?.facts, ...found?.included, ...found?.variables });
+      return vars && withFacts(vars, found?.inHostvars ?? {});
     }),
   );
 }
@@ -97,17 +97,26 @@ function withDefaults(scope: Variables, defaults: Named): Variables {
 
 const namesOf = oncePer((hosts: readonly Host[]): readonly string[] => hosts.map(({ name }) => name));
 
-/** A play's variables, plus Ansible's magic variables about the play. */
-export function playVariables(context: RunContext, play: Play, batch: readonly Host[]): Named {
-  const [names, batchNames] = [play.hosts, batch].map((hosts) =>
-    namesOf(hosts).filter((name) => context.stateOf(name).failed === undefined),
+/**
+ * A play's variables, plus Ansible's magic variables about the play.
+ * @param removed hosts that have left the play, besides those that have failed
+ */
+export function playVariables(
+  context: RunContext,
+  play: Play,
+  batch: readonly Host[],
+  removed?: ReadonlySet<string>,
+): Named {
+  const all = play.matched ?? namesOf(play.hosts);
+  const [names, batchNames] = [all, namesOf(batch)].map((hosts) =>
+    hosts.filter((name) => context.stateOf(name).failed === undefined && removed?.has(name) !== true),
   );
   return {
     ...play.vars,
     hostvars: hostvarsOf(context, play.fleet ?? context.fleet),
     ansible_check_mode: context.checkMode,
     ansible_play_hosts: names,
-    ansible_play_hosts_all: namesOf(play.hosts),
+    ansible_play_hosts_all: all,
     ansible_play_batch: batchNames,
     ansible_play_name: play.name,
     // In Ansible this is the batch too, despite its name.

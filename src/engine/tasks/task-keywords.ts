@@ -1,9 +1,10 @@
 import { FleetError, usageError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
+import { orElse } from '../../core/or-else.ts';
 import { truthOf } from '../../core/truth.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Host, Variables } from '../fleet.ts';
-import type { Condition, Loop, Task, TaskBecome } from '../play.ts';
+import type { Condition, DynamicInclude, Loop, Task, TaskBecome } from '../play.ts';
 
 /** Renders the template of a keyword. `undefined` for none, `omit` and None. */
 type Fill = (written: string | undefined) => unknown;
@@ -38,6 +39,13 @@ export function provisionalTask(task: Task, scope: Variables, host: Host): Task 
       throw thrown;
     }
   });
+}
+
+/** Whether the first host runs a task or include for all. A template that cannot be rendered without a loop item counts as false. */
+export function runsOnce(entry: Task | DynamicInclude, scope: Variables): boolean {
+  const written = entry.templated?.runOnce;
+  if (written === undefined) return entry.runOnce;
+  return orElse(() => flagOf(filler(scope, entry)(written), scope), undefined) ?? entry.runOnce;
 }
 
 const unknownYet = Symbol('unknown yet');

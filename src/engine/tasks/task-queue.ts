@@ -3,6 +3,7 @@ import type { Applier } from '../actions/apply.ts';
 import type { Outcome, PendingChange } from '../actions/perform.ts';
 import { interrupted } from '../actions/wait.ts';
 import type { Fact } from '../fact.ts';
+import type { UpcomingQueries } from '../facts/upcoming-queries.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { Task } from '../play.ts';
 import type { AnyChange, Refuse, Unchanged } from '../step.ts';
@@ -41,6 +42,8 @@ interface QueuedReport {
  * fails the host stops, and the rest is decided again.
  */
 export class TaskQueue {
+  /** For hosts in lockstep, whose queue never has more than one task. */
+  upcoming: UpcomingQueries | undefined;
   #entries: (QueuedTask | QueuedReport)[] = [];
   /** Shrinks when a guard fails and grows again, so that wrong predictions cost no more than the tasks themselves. */
   #maxChanges = Number.POSITIVE_INFINITY;
@@ -83,6 +86,11 @@ export class TaskQueue {
     }
   }
 
+  /** The queries of later tasks that the round trip for the facts of this one takes along. */
+  async upcomingQueries(ready: ReadyTask): Promise<readonly Fact<unknown>[]> {
+    return (await this.upcoming?.besideQueries(this.decider.sessionFor(ready))) ?? [];
+  }
+
   /** Ends the first task, and as many after it as one round trip allows; or finds that its facts have changed. */
   async #advance(first: QueuedTask): Promise<void> {
     const { ready } = first;
@@ -92,7 +100,7 @@ export class TaskQueue {
       const tasks = this.#sendable();
       const batch = await nextBatch(readyOf(tasks), this.decider, this.#maxChanges);
       if (batch.changes.length > 0) return this.#apply(tasks, batch);
-      queries = batch.queries;
+      queries = [...batch.queries, ...(await this.upcomingQueries(ready))];
     }
     const decided = await this.#decide(ready, { queries, isSent: true });
     if (!('plan' in decided)) return this.#end(decided);
@@ -119,12 +127,18 @@ export class TaskQueue {
     return this.#entries.slice(0, stop < 0 ? undefined : stop).filter((entry) => 'ready' in entry);
   }
 
-  async #apply(tasks: readonly QueuedTask[], { changes, queries }: NextBatch): Promise<void> {
+  async #apply(
+    tasks: readonly QueuedTask[],
+    { changes, queries, isWhole: isLast }: NextBatch,
+  ): Promise<void> {
     const pending = changes.map(({ index, change, guards }): PendingChange => {
       const { ready, identity } = tasks[index] as QueuedTask;
       return { ready, change, identity, guards };
     });
-    const outcomes = await this.applier.apply(pending, queries);
+    const { ready: last } = tasks.at(-1) as QueuedTask;
+    const endsTask = isLast && (last.loopItem?.pass.isLast(last.loopItem) ?? true);
+    const later = endsTask ? await this.upcoming?.afterChange(this.decider.sessionFor(last)) : undefined;
+    const outcomes = await this.applier.apply(pending, [...queries, ...(later ?? [])]);
     const ends = outcomes.flatMap((outcome, at): TaskEnd[] => [
       ...(changes[at]?.unchangedBefore ?? []),
       { verdict: 'applied', pending: pending[at] as PendingChange, outcome },

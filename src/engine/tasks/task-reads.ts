@@ -11,7 +11,7 @@ type Templated = Task | DynamicInclude;
 /** The names and inputs that a set of templates refers to. */
 interface Mentions {
   readonly names: ReadonlySet<string>;
-  /** The templates read the results or the failures of other hosts. */
+  /** The templates read the variables of other hosts. */
   readonly others: boolean;
   /** The templates read variables whose names are computed. */
   readonly anything: boolean;
@@ -21,10 +21,7 @@ interface Mentions {
   readonly time: boolean;
 }
 
-/** `hostvars` that are only connection settings: these come from the inventory, so no host needs to wait for another. */
-const inventoryOnly =
-  /hostvars\[(?:[^[\]]|\[(?:[^[\]]|\[[^[\]]*\])*\])*\](?:\.|\[['"])(?:ansible_(?:host|user|port|ssh_\w+|connection)|inventory_hostname)\b/g;
-const aboutOthers = /\b(?:hostvars|ansible_play_hosts|ansible_play_batch|play_hosts|merge_variables)\b/;
+const aboutOthers = /\b(?:hostvars|merge_variables)\b/;
 const computedName =
   /\bvars\s*\[|\b(?:lookup|query|q)\(\s*['"](?:\w+\.\w+\.)?(?:vars|varnames|template|merge_variables)['"]/;
 
@@ -35,7 +32,7 @@ function mentionsIn(texts: readonly string[]): Mentions {
   const text = texts.join('\n');
   return {
     names: new Set(text.match(/[A-Za-z_]\w*/g)),
-    others: aboutOthers.test(text) && aboutOthers.test(text.replace(inventoryOnly, '')),
+    others: aboutOthers.test(text),
     anything: computedName.test(text),
     files: aboutFiles.test(text),
     time: /\b(?:now\s*\(|strftime\b)/.test(text),
@@ -101,20 +98,24 @@ export function readsAny(task: Templated, names: ReadonlySet<string>, scope: Var
   return mentions(task, scope, (found) => [...names].some((name) => found.names.has(name)));
 }
 
+/** Like `readsAny`, but also true if the task computes the name of a variable. */
+export function mayRead(task: Templated, names: ReadonlySet<string>, scope: Variables): boolean {
+  return names.size > 0 && mentions(task, scope, mayName(names));
+}
+
+function mayName(names: ReadonlySet<string>): (found: Mentions) => boolean {
+  return (found) => found.anything || [...names].some((name) => found.names.has(name));
+}
+
 /** Whether the `when` of a task may read one of these variables. */
 export function conditionReads({ when }: Task, names: ReadonlySet<string>, scope: Variables): boolean {
   const own = mentionsIn(when.map(({ expression }) => String(expression)));
-  return leadsTo(own, scope, (found) => found.anything || [...names].some((name) => found.names.has(name)));
+  return leadsTo(own, scope, mayName(names));
 }
 
-/** Whether a task may read variables that other hosts registered or gathered, or which hosts have failed. */
+/** Whether a task may read variables that other hosts registered or gathered. */
 export function readsOthers(task: Templated, scope: Variables): boolean {
   return mentions(task, scope, (found) => found.others);
-}
-
-/** Whether the templates or the loop of a task may read files of the control node. */
-export function readsFiles(task: Task, scope: Variables): boolean {
-  return task.loop?.expand !== undefined || mentions(task, scope, (found) => found.files);
 }
 
 /** Whether the value of a task's templates depends on when they are rendered. */

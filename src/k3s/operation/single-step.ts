@@ -57,6 +57,7 @@ export async function prepareStep(
         ],
         handlers: [],
         vars: {},
+        strategy: 'free',
         serial: [],
         anyErrorsFatal: false,
       },

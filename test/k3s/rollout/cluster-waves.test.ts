@@ -147,7 +147,8 @@ class Round {
       tasks: this.#steps.map((name) => ({ kind: 'task', step: { name } })) as unknown as Play['tasks'],
       handlers: [],
       vars: {},
-      serial: [],
+      strategy: 'rolling',
+    serial: [],
       anyErrorsFatal: false,
     };
   }
