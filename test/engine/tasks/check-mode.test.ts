@@ -1,0 +1,99 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { here, planned, play } from '../run-here.ts';
+
+const mark = 'shell: "touch @/performed", check_mode: false';
+const handler = `handlers: [{name: h, ${mark}}]`;
+const command = '{command: "true", register: r}';
+const newFile = 'copy: {dest: "@/new", content: x}';
+
+/** Whether check mode has run the task with `check_mode: false`. */
+async function performs(tasks: string, keywords = ''): Promise<boolean> {
+  const where = await here({ old: 'x', 'marks.yml': `- {${mark}}`.replace('@', '{{ playbook_dir }}') });
+  await planned(where, play(tasks, keywords).replaceAll('@', '{{ playbook_dir }}'), { hosts: ['a', 'b'] });
+  return existsSync(join(where.folder, 'performed'));
+}
+
+describe('check mode performs a task with check_mode: false', () => {
+  it.each([
+    ['after a command whose result is shown', `- ${command}\n- debug: {var: r}\n- {${mark}}`],
+    [
+      'after a task that is known only after apply',
+      `- file: {path: "@/d", state: directory}\n- copy: {dest: "@/d/f", content: x}\n- {${mark}}`,
+    ],
+    ['as the handler of a file that differs', `- {${newFile}, notify: h}`],
+    ['as the handler of a command with creates', '- {command: {cmd: "true", creates: "@/new"}, notify: h}'],
+    ['as the handler of a file that is touched', '- {file: {path: "@/old", state: touch}, notify: h}'],
+    ['as the handler of a command that runs', '- {command: "true", check_mode: false, notify: h}'],
+    ['as a handler that a command notifies too', `- {${newFile}, notify: h}\n- {command: "true", notify: h}`],
+    ['on a fact as it is', `- {stat: {path: "@/old"}, register: s}\n- {${mark}, when: s.stat.exists}`],
+  ])('%s', async (_when, tasks) => {
+    expect(await performs(tasks, handler)).toBe(true);
+  });
+});
+
+describe('check mode only shows a task with check_mode: false', () => {
+  const predicted = `- {${newFile}}\n- {stat: {path: "@/new"}, register: s}`;
+
+  it.each([
+    ['as the handler of a command', '- {command: "true", notify: h}', handler],
+    ['as the handler of a loop of commands', '- {shell: "true", loop: [1, 2], notify: h}', handler],
+    ['as the handler of raw with changed_when', '- {raw: "true", changed_when: true, notify: h}', handler],
+    ['as the handler of fetch', '- {fetch: {src: "@/old", dest: "@/copies"}, notify: h}', handler],
+    [
+      'as the handler of a task that reads a command',
+      `- ${command}\n- {${newFile}, when: r is changed, notify: h}`,
+      handler,
+    ],
+    [
+      'as the handler of a change that only follows from another',
+      '- file: {path: "@/old", state: absent}\n- {copy: {dest: "@/old", content: x}, notify: h}',
+      handler,
+    ],
+    [
+      'as the handler of a handler of a command',
+      '- {command: "true", notify: first}',
+      `handlers: [{name: first, ${newFile}, notify: h}, {name: h, ${mark}}]`,
+    ],
+    [
+      'in a handler that includes it',
+      '- {command: "true", notify: h}',
+      'handlers: [{name: h, include_tasks: marks.yml}]',
+    ],
+    ['on a predicted fact', `${predicted}\n- {${mark}, when: s.stat.exists}`, ''],
+    [
+      'on a variable that was set from a predicted fact',
+      `${predicted}\n- {set_fact: {is_there: true}, when: s.stat.exists}\n- {${mark}, when: is_there is defined}`,
+      '',
+    ],
+    [
+      'in an include on a predicted fact',
+      `${predicted}\n- {include_tasks: marks.yml, when: s.stat.exists}`,
+      '',
+    ],
+    [
+      'after an end_host that reads a command',
+      `- ${command}\n- {meta: end_host, when: r is skipped}\n- {${mark}}`,
+      '',
+    ],
+    ['after an assert that reads a command', `- ${command}\n- assert: {that: r is changed}\n- {${mark}}`, ''],
+    [
+      'after a failure with any_errors_fatal',
+      `- {fail: , when: inventory_hostname == 'b'}\n- {${mark}}`,
+      'any_errors_fatal: true',
+    ],
+    [
+      'after too many failures',
+      `- {fail: , when: inventory_hostname == 'b'}\n- {${mark}}`,
+      'max_fail_percentage: 0',
+    ],
+    [
+      'in the rescue of a predicted failure',
+      `- file: {path: "@/old", state: absent}\n- {block: [{lineinfile: {path: "@/old", line: x}}], rescue: [{${mark}}]}`,
+      '',
+    ],
+  ])('%s', async (_when, tasks, keywords) => {
+    expect(await performs(tasks, keywords)).toBe(false);
+  });
+});
