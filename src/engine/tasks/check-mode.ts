@@ -1,9 +1,22 @@
+import { asDict } from '../../core/dict.ts';
+import { ifReadable } from '../../core/or-else.ts';
+import { asData } from '../as-data.ts';
 import type { Variables } from '../fleet.ts';
 import type { DynamicInclude, Task } from '../play.ts';
-import type { HostState, RunContext } from '../run-context.ts';
-import type { AnyChange } from '../step.ts';
+import type { HostState, RunContext, TaskResult } from '../run-context.ts';
 import { namesSetBy } from './register.ts';
+import { firstUnmet } from './task-keywords.ts';
 import { mayRead, readsAny, readsOthers } from './task-reads.ts';
+
+/** In Ansible's check mode these fail for a path that is missing. Others, such as `copy` and `service`, report a change. */
+const failWithoutTheirFile: ReadonlySet<string> = new Set([
+  'blockinfile',
+  'file',
+  'lineinfile',
+  'replace',
+  'slurp',
+  'unarchive',
+]);
 
 /**
  * What a host knows in check mode. A plan goes further than Ansible's check mode: it lets commands notify, and decides on predicted
@@ -14,6 +27,8 @@ export class CheckMode {
   #isPresumed = false;
   /** In a handler or include that is presumed. */
   #isInPresumed = false;
+  /** What Ansible's check mode registers for the changes that were not made, by name. */
+  readonly #results = new Map<string, TaskResult>();
   readonly #state: HostState;
   /** A run presumes nothing, and a preview performs nothing. */
   readonly #isOn: boolean;
@@ -38,18 +53,53 @@ export class CheckMode {
     if (this.context.mode !== 'plan') return true;
     const isDecided = !readsAny(entry, this.#names('awaited', entry, scope), scope);
     if (!this.#isOn) return isDecided;
-    this.#isPresumed = false;
-    if (!isDecided || this.#isInPresumed || mayRead(entry, this.#names('presumed', entry, scope), scope))
-      this.presume(entry);
+    this.#isPresumed =
+      !isDecided || this.#isInPresumed || mayRead(entry, this.#names('presumed', entry, scope), scope);
+    if (this.#isPresumed && decidesWhatFollows(entry) && (isDecided || !this.#hasNoEffect(entry, scope)))
+      this.presumeTheRest();
+    if (entry.kind === 'include') return isDecided;
+    for (const name of namesSetBy(entry)) this.#results.delete(name);
+    if (this.#isPresumed) this.presume(entry);
+    else if (entry.register !== undefined)
+      for (const names of [this.#state.awaited, this.#state.presumed]) names.delete(entry.register);
     return isDecided;
   }
 
   /** The outcome of the current task may differ from the one in Ansible's check mode. */
-  presume(entry: Task | DynamicInclude): void {
+  presume(task: Task): void {
     if (!this.#isOn) return;
     this.#isPresumed = true;
-    if (entry.kind === 'task') for (const name of namesSetBy(entry)) this.#state.presumed.add(name);
-    if (decidesWhatFollows(entry)) this.presumeTheRest();
+    for (const name of namesSetBy(task)) this.#state.presumed.add(name);
+  }
+
+  /** The current task reads what an earlier change would leave. Ansible's check mode does not see that change. */
+  async restsOnPredictions(task: Task, isRefusedAsItIs: () => Promise<boolean>): Promise<void> {
+    this.presume(task);
+    const mayEndTheHost = this.#isOn && !task.ignoreErrors && failWithoutTheirFile.has(task.step.name);
+    if (mayEndTheHost && !this.context.checked.isPresumed && (await isRefusedAsItIs())) this.presumeTheRest();
+  }
+
+  /** The current task would make a change. @param resultOf its result in Ansible's check mode */
+  planned(task: Task, resultOf: () => TaskResult): void {
+    if (!this.#isOn) return;
+    const result = this.#isPresumed ? undefined : ifReadable(resultOf);
+    if (result?.failed === true && !task.ignoreErrors) this.presumeTheRest();
+    if (result !== undefined && task.register !== undefined && task.loop === undefined)
+      this.#results.set(task.register, result);
+    if (result?.changed !== true) this.presume(task);
+  }
+
+  /** Whether Ansible's check mode, with the results that it has, skips an entry or finds an assertion true. */
+  #hasNoEffect(entry: Task | DynamicInclude, scope: Variables): boolean {
+    const { awaited, presumed } = this.#state;
+    const unknown = new Set([...awaited, ...presumed].filter((name) => !this.#results.has(name)));
+    if (entry.loop !== undefined || readsOthers(entry, scope) || mayRead(entry, unknown, scope)) return false;
+    const there = scope.with(asData(Object.fromEntries(this.#results)));
+    const isAsserted = (): boolean =>
+      entry.kind === 'task' &&
+      entry.step.name === 'assert' &&
+      [asDict(entry.args).that].flat().every((condition) => there.test(String(condition)));
+    return ifReadable(() => firstUnmet(entry.when, there) !== undefined || isAsserted()) === true;
   }
 
   /** Ansible's check mode may take another way from here, on any host. */
@@ -80,11 +130,6 @@ export class CheckMode {
     const { knownHosts, stateOf } = this.context;
     return new Set([...knownHosts()].flatMap((host) => [...stateOf(host)[kind]]));
   }
-}
-
-/** Whether Ansible skips a task in check mode, instead of reporting this change. */
-export function isSkippedInCheckMode({ step }: Task, change: AnyChange): boolean {
-  return step.lacksCheckMode === true || (change.imperative === true && change.after === undefined);
 }
 
 /** Whether it is there to end hosts, or may set any variable. */

@@ -10,7 +10,6 @@ import { asHostError, isUnreachable } from '../hosts/host-error.ts';
 import type { Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
 import type { AnyChange, Notice } from '../step.ts';
-import { isSkippedInCheckMode } from './check-mode.ts';
 import { isRescuable, TaskFailed } from './failed-task.ts';
 import type { NamedTask, ReadyTask } from './prepare.ts';
 import type { Registered } from './register.ts';
@@ -87,14 +86,11 @@ export class Conclusions {
 
   /** `check_mode: true`: shows the change without making it. Tasks that cannot be predicted are skipped, as in Ansible. */
   onlyShown(ready: ReadyTask, change: AnyChange): TaskResult {
-    if (isSkippedInCheckMode(ready.task, change)) {
+    const result = resultInCheckMode(ready, change);
+    if (result.skipped === true) {
       this.report.finished(ready, 'skipped', 'check_mode is true, and the result cannot be predicted');
-      return { changed: false, skipped: true, msg: 'Command would have run if not in check mode' };
+      return result;
     }
-    // Without the output of its actions a step reports what it can predict. Some steps cannot do without it.
-    const { failed: _, ansible_facts: __, ...predicted } = orElse(() => change.result?.([]), undefined) ?? {};
-    const changed = change.changesNothing !== true;
-    const result = withConditionsApplied(ready, resultOf(ready, change, { ...predicted, changed }));
     const status = result.changed === true ? 'would-change' : 'unchanged';
     this.#finished(ready, ready.scope, status, change.because, { change });
     return result;
@@ -206,6 +202,20 @@ export class Conclusions {
     }
     throw new TaskFailed(placed, task, failed);
   }
+}
+
+/** What Ansible registers in check mode for a change. It skips the tasks whose result it cannot predict. */
+export function resultInCheckMode(ready: ReadyTask, change: AnyChange): TaskResult {
+  const { step } = ready.task;
+  if (step.lacksCheckMode === true || (change.imperative === true && change.after === undefined)) {
+    const output = { rc: 0, stdout: '', stdout_lines: [], stderr: '', stderr_lines: [] };
+    const msg = 'Command would have run if not in check mode';
+    return { changed: false, skipped: true, msg, ...(/^(?:command|shell)$/.test(step.name) ? output : {}) };
+  }
+  // Without the output of its actions a step reports what it can predict. Some steps cannot do without it.
+  const { failed: _, ansible_facts: __, ...predicted } = orElse(() => change.result?.([]), undefined) ?? {};
+  const changed = change.changesNothing !== true;
+  return withConditionsApplied(ready, resultOf(ready, change, { ...predicted, changed }));
 }
 
 function resultOf(ready: ReadyTask, change: AnyChange, fields: TaskResult): TaskResult {

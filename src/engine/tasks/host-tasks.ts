@@ -11,8 +11,8 @@ import type { HostSession } from '../hosts/host-session.ts';
 import type { Entry, Loop, Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
 import { ImpactAssessor } from './assess-impact.ts';
-import { CheckMode, isSkippedInCheckMode } from './check-mode.ts';
-import { again, Conclusions, type PlayCallbacks, withWarning } from './conclude.ts';
+import { CheckMode } from './check-mode.ts';
+import { again, Conclusions, type PlayCallbacks, resultInCheckMode, withWarning } from './conclude.ts';
 import { Decider, isOnlyShown } from './decide.ts';
 import { TaskFailed } from './failed-task.ts';
 import { lastsForLogin, type PathFact, withAbsolutePaths } from './host-paths.ts';
@@ -248,7 +248,8 @@ export class HostTasks {
   async #planned(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
     const { task, scope } = ready;
     const isUnpredictable = this.#decider.isUnpredictable(ready);
-    if (isUnpredictable || this.#decider.restsOnPredictions(ready)) this.checkMode.presume(task);
+    if (isUnpredictable || this.#decider.restsOnPredictions(ready))
+      await this.checkMode.restsOnPredictions(task, () => this.#isRefusedAsItIs(ready));
     if (isUnpredictable) {
       this.#conclusions.inDoubt(ready, scope, unpredictable, await this.#presumption(ready));
       if (task.step.readsOnly !== true) this.#decider.foresee(ready, undefined);
@@ -262,10 +263,17 @@ export class HostTasks {
     if (plan.verdict !== 'change') return this.#concluded(ready, plan);
     if (plan.warning !== undefined) this.report.warning(ready, plan.warning);
     if (this.context.mode === 'apply') return this.#conclusions.onlyShown(ready, plan);
-    if (isSkippedInCheckMode(task, plan) || task.changedWhen !== undefined) this.checkMode.presume(task);
+    this.checkMode.planned(task, () => resultInCheckMode(ready, plan));
     this.#conclusions.planned(ready, plan);
     this.#decider.foresee(ready, plan);
     return pending;
+  }
+
+  /** Whether a task fails on the host as it is, without the changes that check mode has predicted. */
+  async #isRefusedAsItIs(ready: ReadyTask): Promise<boolean> {
+    const unpredicted = { ...ready, task: { ...ready.task, checkMode: false } };
+    const decision = await this.#decider.decide(unpredicted).catch(() => undefined);
+    return decision === undefined || decision.plan.verdict === 'refuse';
   }
 
   /** For a task that check mode cannot decide yet: its change on the current facts. Only the dangers of this change are shown. */

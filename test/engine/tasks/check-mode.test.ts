@@ -22,6 +22,18 @@ describe('check mode performs a task with check_mode: false', () => {
       'after a task that is known only after apply',
       `- file: {path: "@/d", state: directory}\n- copy: {dest: "@/d/f", content: x}\n- {${mark}}`,
     ],
+    [
+      'after a check of a command that Ansible passes',
+      `- ${command}\n- {fail: , when: r.rc != 0}\n- {${mark}}`,
+    ],
+    [
+      'after an assertion that Ansible passes',
+      `- {${newFile}, register: r}\n- assert: {that: [r is changed]}\n- {${mark}}`,
+    ],
+    [
+      'on a result that has replaced that of a command',
+      `- ${command}\n- {ping: , register: r}\n- {${mark}, when: r.ping == 'pong'}`,
+    ],
     ['as the handler of a file that differs', `- {${newFile}, notify: h}`],
     ['as the handler of a command with creates', '- {command: {cmd: "true", creates: "@/new"}, notify: h}'],
     ['as the handler of a file that is touched', '- {file: {path: "@/old", state: touch}, notify: h}'],
@@ -60,6 +72,11 @@ describe('check mode only shows a task with check_mode: false', () => {
       'in a handler that includes it',
       '- {command: "true", notify: h}',
       'handlers: [{name: h, include_tasks: marks.yml}]',
+    ],
+    [
+      'after an edit of a file that is only predicted',
+      `- {${newFile}}\n- lineinfile: {path: "@/new", line: y}\n- {${mark}}`,
+      '',
     ],
     ['on a predicted fact', `${predicted}\n- {${mark}, when: s.stat.exists}`, ''],
     [
