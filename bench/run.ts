@@ -26,6 +26,7 @@ import { queueOverhead } from './queue-overhead.ts';
 import { queueScale } from './queue-scale.ts';
 import { rerun } from './rerun.ts';
 import { startup } from './startup.ts';
+import { stepsInLockstep } from './steps-in-lockstep.ts';
 import { stepsOnOneHost } from './steps-on-one-host.ts';
 import { type Workbench, withWorkbench } from './workbench.ts';
 import { workloadPoll } from './workload-poll.ts';
@@ -40,7 +41,7 @@ const { values, positionals } = parseArgs({
     /** For `k3s-ansible`, `rerun` and `outage`. */
     checkout: { type: 'string' },
     servers: { type: 'string', default: '1' },
-    /** For `steps`: only the first playbook, without added latency. */
+    /** For `steps` and `lockstep`: without added latency. `steps` then has only its first playbook. */
     short: { type: 'boolean', default: false },
     rounds: { type: 'string', default: '5' },
     /** One round, also on a busy machine, to test the benchmarks themselves. */
@@ -73,6 +74,10 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
           playbookCount: values.short ? 1 : undefined,
         }),
       );
+      return;
+    case 'lockstep':
+      for (const count of counts([8]))
+        say(await stepsInLockstep(workbench, { count, rounds, distances: values.short ? [0] : [0, 20] }));
       return;
     case 'up':
     case 'no-op':
@@ -167,7 +172,7 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       return;
     default:
       throw new Error(
-        `unknown part ${part}; the parts are startup, steps, up, no-op, plan-cost, hosts, rerun, first-server, against, rollout, outage, poll, k3s-ansible, connect, facts, inventories, clusters, status-all, queue, workers, push`,
+        `unknown part ${part}; the parts are startup, steps, lockstep, up, no-op, plan-cost, hosts, rerun, first-server, against, rollout, outage, poll, k3s-ansible, connect, facts, inventories, clusters, status-all, queue, workers, push`,
       );
   }
 }
