@@ -1,12 +1,15 @@
-"""Runs playbooks with the Ansible of this machine: reads [{folder, args}] as JSON from stdin, and writes the output of each.
+"""Runs playbooks with the Ansible of this machine: reads {folder, args} as JSON from each line of stdin, and prints its events as one line.
 
 One process for all, since importing Ansible takes longer than most of these playbooks; each runs in a fork of its own.
 """
 
+import gc
 import json
 import os
 import sys
 import tempfile
+import time
+import types
 
 here = os.path.dirname(os.path.abspath(__file__))
 os.environ.update(
@@ -24,6 +27,23 @@ os.environ.update(
 
 from ansible.cli.playbook import PlaybookCLI  # noqa: E402
 from ansible.module_utils import basic  # noqa: E402,F401
+from ansible.plugins import loader, strategy  # noqa: E402
+
+# Otherwise each task loads these again, in the fork that runs it.
+loader.init_plugin_loader()
+for plugins, names in (
+    (loader.action_loader, "command copy debug fail normal raw set_fact shell"),
+    (loader.connection_loader, "local"),
+    (loader.shell_loader, "sh"),
+):
+    for name in names.split():
+        plugins.get(name, class_only=True)
+        plugins.get(f"ansible.legacy.{name}", class_only=True)
+loader.filter_loader.get("bool")
+loader.test_loader.get("changed")
+
+# Ansible looks for a free fork every 0.1 ms, which takes a processor from the task that it waits for.
+strategy.time = types.SimpleNamespace(time=time.time, sleep=lambda seconds: time.sleep(max(seconds, 0.002)))
 
 
 def begin(case):
@@ -49,24 +69,12 @@ def begin(case):
     return pid, told
 
 
-def ended(told, status):
+for line in sys.stdin:
+    # A collection in a forked process would copy all its pages.
+    gc.freeze()
+    pid, told = begin(json.loads(line))
+    status = os.waitpid(pid, 0)[1]
     with open(told, encoding="utf-8") as lines:
-        events = [json.loads(line) for line in lines]
+        events = [json.loads(event) for event in lines]
     os.unlink(told)
-    return {"code": os.WEXITSTATUS(status), "events": events}
-
-
-cases = json.load(sys.stdin)
-answers = [None] * len(cases)
-running = {}
-left = list(enumerate(cases))
-while left or running:
-    while left and len(running) < 2:
-        index, case = left.pop(0)
-        pid, told = begin(case)
-        running[pid] = (index, told)
-    pid, status = os.wait()
-    if pid in running:
-        index, told = running.pop(pid)
-        answers[index] = ended(told, status)
-json.dump(answers, sys.stdout)
+    print(json.dumps({"code": os.WEXITSTATUS(status), "events": events}), flush=True)

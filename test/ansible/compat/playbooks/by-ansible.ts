@@ -1,7 +1,9 @@
+import { spawn } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { askAnsible } from '../../ask-ansible.ts';
+import { ansibleDirectory, installAnsible } from '../../oracle/install-ansible.ts';
+import { LineProcess } from '../../oracle/line-process.ts';
 import type { AnsibleVersion } from '../../oracle/outcome.ts';
 import { outOf, writeCase } from './case-folder.ts';
 import { type Ended, type Outcome, shownValue, tasksByHost } from './outcome.ts';
@@ -30,26 +32,56 @@ interface Answer {
   readonly events: readonly (TaskTold | StatsTold | { readonly kind: 'play' })[];
 }
 
-/** Runs playbooks with one version of Ansible. */
+/** A process of one version of Ansible, which runs one playbook at a time. */
+export class AnsiblePlayer {
+  private constructor(private readonly python: LineProcess) {}
+
+  static async start(version: AnsibleVersion): Promise<AnsiblePlayer> {
+    await installAnsible(version);
+    const env = { ...process.env, PYTHONPATH: join(ansibleDirectory, version) };
+    const program = join(import.meta.dirname, 'ansible-runs.py');
+    return new AnsiblePlayer(new LineProcess(spawn('/usr/bin/python3', [program], { env })));
+  }
+
+  /** @param flags further arguments of `ansible-playbook` */
+  async play(one: PlaybookCase, flags: readonly string[] = []): Promise<Outcome> {
+    const folder = writeCase(realpathSync(mkdtempSync(join(tmpdir(), 'ansible-plays-'))), one);
+    try {
+      const line = await this.python.request(
+        JSON.stringify({ folder, args: [...flags, ...argumentsOf(one)] }),
+      );
+      return outcomeOf(JSON.parse(line) as Answer, folder, one.gathers === true);
+    } finally {
+      rmSync(folder, { recursive: true, force: true });
+    }
+  }
+
+  stop(): void {
+    this.python.end();
+  }
+}
+
+/** Runs playbooks with one version of Ansible, two at a time. */
 export async function playByAnsible(
   cases: readonly PlaybookCase[],
   version: AnsibleVersion,
 ): Promise<readonly Outcome[]> {
-  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'ansible-plays-')));
-  try {
-    const folders = cases.map((one, index) => writeCase(join(folder, String(index)), one));
-    const asked = cases.map((one, index) => ({ folder: folders[index], args: argumentsOf(one) }));
-    const output = await askAnsible(version, new URL('./ansible-runs.py', import.meta.url), asked);
-    const answers = JSON.parse(output) as readonly Answer[];
-    return answers.map((answer, index) =>
-      outcomeOf(answer, folders[index] ?? '', cases[index]?.gathers === true),
-    );
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  const outcomes: Outcome[] = [];
+  const left = cases.entries();
+  const playRest = async (): Promise<void> => {
+    const player = await AnsiblePlayer.start(version);
+    try {
+      for (const [index, one] of left) outcomes[index] = await player.play(one);
+    } finally {
+      player.stop();
+    }
+  };
+  await Promise.all([playRest(), playRest()]);
+  return outcomes;
 }
 
-function argumentsOf(one: PlaybookCase): readonly string[] {
+/** The arguments of `ansible-playbook`. */
+export function argumentsOf(one: PlaybookCase): readonly string[] {
   return [
     ...['-i', 'inventory', '-e', '{"out": "{{ inventory_dir }}/out"}'],
     ...(one.extra ?? []).flatMap((extra) => ['-e', extra]),

@@ -17,15 +17,26 @@ import { outOf, writeCase } from './case-folder.ts';
 import { type Ended, type Outcome, shownValue, tasksByHost } from './outcome.ts';
 import { type PlaybookCase, pathOf } from './playbook-case.ts';
 
+/** What fleet takes the hosts for. It sends the tasks of other machines in batches, with guards. */
+export type HostKind = 'control-node' | 'other-machines';
+
+interface Played {
+  readonly outcome: Outcome;
+  readonly events: readonly StampedEvent[];
+  /** Why the playbook was refused. */
+  readonly refusal?: string;
+}
+
 /** Runs a playbook with fleet. The hosts are in the mount namespace of the process `namespace`. */
 export async function playByFleet(
   one: PlaybookCase,
   namespace: number | undefined,
-): Promise<{ readonly outcome: Outcome; readonly events: readonly StampedEvent[] }> {
+  hostKind: HostKind = 'control-node',
+): Promise<Played> {
   const folder = writeCase(realpathSync(mkdtempSync(join(tmpdir(), 'fleet-plays-'))), one);
   try {
-    const ran = await run(one, folder, namespace);
-    if (ran === undefined) return { outcome: { ...nothing, refused: true }, events: [] };
+    const ran = await run(one, folder, namespace, hostKind);
+    if (typeof ran === 'string') return { outcome: { ...nothing, refused: true }, events: [], refusal: ran };
     const bare = (text: string): string => text.replaceAll(folder, 'FOLDER');
     return {
       outcome: {
@@ -48,18 +59,19 @@ interface Ran {
   readonly failures: Pick<Outcome, 'failed' | 'unreachable'>;
 }
 
-/** `undefined` if the inventory or the playbook is refused. */
+/** The error message if the inventory or the playbook is refused. */
 async function run(
   one: PlaybookCase,
   folder: string,
   namespace: number | undefined,
-): Promise<Ran | undefined> {
+  hostKind: HostKind,
+): Promise<Ran | string> {
   const path = join(folder, pathOf(one));
   let opened: Awaited<ReturnType<typeof open>>;
   try {
     opened = await open(one, folder, path);
   } catch (error) {
-    if (error instanceof FleetError || error instanceof FleetErrors) return undefined;
+    if (error instanceof FleetError || error instanceof FleetErrors) return error.message;
     throw error;
   }
   const { fleet, plays, extraVars } = opened;
@@ -76,7 +88,7 @@ async function run(
         return isHere ? new HostHere(name, namespace) : access.connect(name);
       },
       becomeOf: (name, task) => access.becomeOf(name, task),
-      isControlNode: access.isControlNode,
+      isControlNode: hostKind === 'control-node' ? access.isControlNode : undefined,
     },
     checkArgs: (step, args, at) => readArguments(step, args, at),
     emit: (event) => void events.push(event),

@@ -45,7 +45,10 @@ function joined(ended: readonly Ended[]): readonly Ended[] {
   const groups: Ended[][] = [];
   for (const one of ended) {
     const last = groups.at(-1);
-    if (one.item !== undefined && last?.[0]?.item !== undefined && last[0].task === one.task) last.push(one);
+    const isSameTask = one.item !== undefined && last?.[0]?.item !== undefined && last[0].task === one.task;
+    // An include or a role can run one loop twice in a row.
+    const beginsAgain = last !== undefined && last[0]?.item === one.item && last.at(-1)?.item !== one.item;
+    if (isSameTask && !beginsAgain) last.push(one);
     else groups.push([one]);
   }
   return groups.flatMap((group) => {

@@ -60,6 +60,14 @@ class CallbackModule(CallbackBase):
     def v2_runner_item_on_skipped(self, result):
         self._task("skipped", result, True)
 
+    def v2_playbook_on_task_start(self, task, is_conditional=False):
+        # Only Ansible knows where one task ends and the next begins: see oracle/several-hosts/effect-order.ts.
+        if os.path.exists("out/effects"):
+            with open("out/effects", "a", encoding="utf-8") as effects:
+                effects.write(f"task {task.throttle or 0}\n")
+
+    v2_playbook_on_handler_task_start = v2_playbook_on_task_start
+
     def v2_playbook_on_play_start(self, play):
         self._tell(kind="play", name=play.get_name())
 
