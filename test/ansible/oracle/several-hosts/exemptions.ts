@@ -1,0 +1,54 @@
+/**
+ * The intended differences from Ansible (docs/reference/ansible-differences.md) that generated playbooks avoid, or that are not compared.
+ * Removing a part of a playbook breaks none of these rules, so they also hold while it is shrunk.
+ */
+import type { Outcome } from '../../compat/playbooks/outcome.ts';
+import type { Mapping } from '../generator/scene.ts';
+
+/** In fleet an unreachable host leaves before the first task, in Ansible at the first task that connects. So the first task connects. */
+export function playsBeforeAll(hasUnreachableHost: boolean): readonly Mapping[] {
+  const connect = { name: 'connect', raw: 'true', check_mode: false, tags: 'always' };
+  return hasUnreachableHost ? [{ hosts: 'all', tasks: [connect] }] : [];
+}
+
+/** How a playbook treats failures. The keywords are those of the play with the index `play`. */
+export type FailurePolicy =
+  | { readonly kind: 'default' | 'max_fail_percentage' }
+  | { readonly kind: 'any_errors_fatal'; readonly play: number };
+
+export interface Allowed {
+  readonly failures: boolean;
+  readonly rescue: boolean;
+  readonly always: boolean;
+}
+
+/** @param play its index; -1 for roles and the inventory, which all plays share */
+export function allowedIn(play: number, playCount: number, policy: FailurePolicy): Allowed {
+  const fatalPlay = policy.kind === 'any_errors_fatal' ? policy.play : undefined;
+  return {
+    // fleet does not begin a play with any_errors_fatal after a host has failed or was unreachable.
+    failures: fatalPlay === undefined || play >= fatalPlay,
+    // Ansible leaves the hosts that any_errors_fatal took into a rescue out of later plays; in fleet they continue.
+    rescue: play !== fatalPlay || play === playCount - 1,
+    // Ansible does not count a host against max_fail_percentage while its `always` is due. force_handlers is such an `always`.
+    always: policy.kind !== 'max_fail_percentage',
+  };
+}
+
+/** A failed run_once counts for all hosts in fleet, and for one in Ansible. */
+export function mayRunOnce(canFail: boolean): boolean {
+  return !canFail;
+}
+
+/** In check mode fleet does not decide a task that depends on a pending change: its result is known after apply. */
+export function mayDependOnChanges(check: boolean): boolean {
+  return !check;
+}
+
+/**
+ * In check mode fleet reports that commands would run, where Ansible skips them, so only what is performed is compared.
+ * The recap counts loop items in fleet, so of its numbers only `rescued` is in an outcome.
+ */
+export function comparedPart(outcome: Outcome, check: boolean): Outcome {
+  return check ? { ...outcome, tasks: {} } : outcome;
+}
