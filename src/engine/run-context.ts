@@ -65,8 +65,11 @@ export interface RunContext
   readonly mode: 'plan' | 'apply';
   /** The value of `ansible_check_mode`. A preview has `mode: 'plan'` and keeps the value of its run. */
   readonly checkMode: boolean;
-  /** Whether check mode may have left the way that Ansible's would take: see `CheckMode`. */
-  readonly checked: { isPresumed: boolean };
+  /**
+   * Whether check mode may have left the way that Ansible's takes: see `CheckMode`. `hasLeft` makes tasks presumed from the next one on,
+   * because all hosts finish the current one.
+   */
+  readonly checked: { hasLeft: boolean; isPresumed: boolean };
   readonly emit: EmitEvent;
   /** The session with a host, as the user that the task asks for. */
   readonly sessionOf: (host: string, become: TaskBecome | undefined) => HostSession;

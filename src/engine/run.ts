@@ -244,7 +244,7 @@ export class Run {
       runId: this.id,
       mode,
       checkMode: mode === 'plan',
-      checked: { isPresumed: false },
+      checked: { hasLeft: false, isPresumed: false },
       fleet,
       // A run whose authority was revoked reports that once, and not for each host that it stops.
       emit: (event) => {

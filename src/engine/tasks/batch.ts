@@ -95,6 +95,7 @@ export class Batch {
   #gathered(): void {
     this.context.clock.barrier();
     this.context.hostvars.publish();
+    this.context.checked.isPresumed = this.context.checked.hasLeft;
     if (this.#isOutdated) this.#refresh();
   }
 

@@ -76,7 +76,7 @@ export class CheckMode {
   async restsOnPredictions(task: Task, isRefusedAsItIs: () => Promise<boolean>): Promise<void> {
     this.presume(task);
     const mayEndTheHost = this.#isOn && !task.ignoreErrors && failWithoutTheirFile.has(task.step.name);
-    if (mayEndTheHost && !this.context.checked.isPresumed && (await isRefusedAsItIs())) this.presumeTheRest();
+    if (mayEndTheHost && !this.context.checked.hasLeft && (await isRefusedAsItIs())) this.presumeTheRest();
   }
 
   /** The current task would make a change. @param resultOf its result in Ansible's check mode */
@@ -104,7 +104,7 @@ export class CheckMode {
 
   /** Ansible's check mode may take another way from here, on any host. */
   presumeTheRest(): void {
-    if (this.#isOn) this.context.checked.isPresumed = true;
+    if (this.#isOn) this.context.checked.hasLeft = true;
   }
 
   /** Runs a handler that only presumed tasks have notified. */

@@ -394,6 +394,7 @@ export class HostRun {
           : undefined,
       });
     }
+    if (!batch.isLinear) this.context.checked.isPresumed = this.context.checked.hasLeft;
     // In check mode all hosts continue, to show everything that is wrong. A host that failed has only its forced handlers left.
     const isStopped =
       batch.isStopped &&

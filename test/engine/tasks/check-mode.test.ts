@@ -45,6 +45,11 @@ describe('check mode performs a task with check_mode: false', () => {
   });
 });
 
+it('check mode finishes a task on all hosts, although it ends the play on the first', async () => {
+  const task = `- {shell: "[ {{ inventory_hostname }} = b ] && touch @/performed", check_mode: false}`;
+  expect(await performs(task, 'any_errors_fatal: true')).toBe(true);
+});
+
 describe('check mode only shows a task with check_mode: false', () => {
   const predicted = `- {${newFile}}\n- {stat: {path: "@/new"}, register: s}`;
 
