@@ -12,8 +12,10 @@ import {
   sharedFileTasks,
 } from './single-tasks.ts';
 
+const maxDepth = 2;
+
 export function tasksOf(s: Scene, place: Place, least: number, most: number): readonly Mapping[] {
-  const nests = place.depth < 2 ? 2 - place.depth : 0;
+  const nests = Math.max(0, maxDepth - place.depth);
   const weights: readonly (readonly [TaskMaker, number])[] = [
     [effectTask, 12],
     [debugTask, 5],
@@ -50,8 +52,10 @@ const block: TaskMaker = (s, place) => {
 const fileOfTasks: TaskMaker = (s, place) => {
   const file = s.name('f');
   const kind = s.dice.pick(['import', 'import', 'include', 'include', 'include', 'by-host']);
+  // Ansible refuses any import below an include whose name needs a host's variables.
+  const inner = kind === 'by-host' ? { ...place, depth: maxDepth } : inside(place);
   for (const name of kind === 'by-host' ? [`${file}-left`, `${file}-right`] : [file])
-    s.documents[`${place.directory}${name}.yml`] = tasksOf(s, inside(place), 1, 2);
+    s.documents[`${place.directory}${name}.yml`] = tasksOf(s, inner, 1, 2);
   const included = { file: kind === 'by-host' ? `${file}-{{ side }}.yml` : `${file}.yml`, ...applied(s) };
   return {
     name: s.name('t'),
