@@ -2,6 +2,7 @@ import { FAILURES } from './failures.ts';
 import { HANDLERS } from './handlers.ts';
 import { KEYWORDS } from './keywords.ts';
 import { LOOKUPS } from './lookups.ts';
+import { ORDER } from './order.ts';
 import type { PlaybookCases } from './playbook-case.ts';
 import { PRECEDENCE } from './precedence.ts';
 import { STRUCTURE } from './structure.ts';
@@ -18,4 +19,5 @@ export const PLAYBOOK_CASES: PlaybookCases = {
   ...TEMPLATES,
   ...HANDLERS,
   ...LOOKUPS,
+  ...ORDER,
 };
