@@ -1,4 +1,4 @@
-import { cp, writeFile } from 'node:fs/promises';
+import { cp, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { recordPath } from '../../src/k3s/workloads/facts/rollout-record.ts';
@@ -103,6 +103,9 @@ spec:
     await killedUpgrade('lab.plan');
     const other = await FleetCli.make(lab.nodes.directory, lab.nodes.inventoryPath);
     await cp(path.join(repositoryRoot, 'playbooks'), other.folder, { recursive: true });
+    // Copies from earlier releases name no strategy but `rolling`.
+    const copy = path.join(other.folder, 'site.yml');
+    await writeFile(copy, (await readFile(copy, 'utf8')).replace(/^ {2}strategy: (?:free|linear)\n/gm, ''));
     const ended = await other.run(['play', 'site.yml', '--output', 'json', ...soon], { expect: 1 });
     expect(errorsOf(ended)).toMatchObject([
       {
