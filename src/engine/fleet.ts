@@ -78,6 +78,16 @@ export interface Fleet {
    * @throws FleetError if a name in it is neither a host nor a group
    */
   select(pattern: string): readonly Host[];
-  /** Makes `hostvars` for templates from the variables of each host. */
-  hostvars(variablesOf: (host: string) => Variables | undefined): unknown;
+  /**
+   * The host that `localhost`, `127.0.0.1` or `::1` stands for: the inventory's host with one of these names, or else the implicit
+   * localhost, which is in no group but has the variables of `all`. `undefined` for other names.
+   */
+  localhost?(name: string): Host | undefined;
+  /** Makes `hostvars` for templates from the variables of each host. @param names its keys; default: the hosts of the inventory */
+  hostvars(variablesOf: (host: string) => Variables | undefined, names?: readonly string[]): unknown;
+}
+
+/** The host that `hostvars` or `delegate_to` means by a name. */
+export function hostNamed(fleet: Fleet, name: string): Host | undefined {
+  return fleet.hosts.get(name) ?? fleet.localhost?.(name);
 }

@@ -20,8 +20,8 @@ interface Written {
   readonly defaults?: Readonly<Record<string, unknown>>;
   /** Parameters of the role and of enclosing includes. As in Ansible, they override registered results and facts. */
   readonly params?: Readonly<Record<string, unknown>>;
-  /** The role that `meta: end_role` ends. */
-  readonly role?: RoleRun;
+  /** Absent for handlers, which run even if their role has ended or has run before. */
+  readonly role?: RoleUse;
   /** Loop variables of enclosing includes. They override registered results and facts. */
   readonly loopVars?: Readonly<Record<string, unknown>>;
   readonly args?: unknown;
@@ -50,6 +50,8 @@ export interface Task extends Written {
   readonly listen: readonly string[];
   /** The host to run on instead, with the variables of the original host. */
   readonly delegateTo?: string;
+  /** `delegateTo` stands for `connection: local`, which changes no variable. */
+  readonly isLocalConnection?: boolean;
   /** Facts that the task sets belong to the host in `delegateTo`. */
   readonly delegateFacts?: boolean;
   /** Default: the inventory's settings. */
@@ -75,9 +77,27 @@ export interface Task extends Written {
   readonly templateSources?: readonly string[];
 }
 
-/** One use of a role in a play. A role that is listed twice has two. */
-export interface RoleRun {
+/** One use of a role in a play. A role that is listed twice, or that two roles depend on, has two. */
+export interface RoleUse {
   readonly name: string;
+  /** Shared by the uses that repeat each other: see `identityOf`. */
+  readonly identity: symbol;
+  /** Whether its tasks run on a host that has completed a use with the same identity. */
+  readonly allowsDuplicates: boolean;
+}
+
+/** A role that a play lists, imports or includes. Dependencies are part of the role that needs them. */
+export interface PlayRole {
+  readonly name: string;
+  readonly dependencyNames: readonly string[];
+  /** What all tasks of the play see of it. Absent unless it is public. */
+  readonly exported?: RoleVariables;
+}
+
+/** What the roles in an include add to the play, for all hosts of the batch. */
+export interface PlayAdditions {
+  readonly roles: readonly PlayRole[];
+  readonly handlers: readonly Handler[];
 }
 
 export interface RoleVariables {
@@ -164,6 +184,8 @@ export interface Until {
 export interface Block {
   readonly kind: 'block';
   readonly name?: string;
+  /** Set if the block consists of the tasks of a role, without those of its dependencies. */
+  readonly role?: RoleUse;
   readonly tasks: readonly Entry[];
   readonly rescue: readonly Entry[];
   readonly always: readonly Entry[];
@@ -174,15 +196,20 @@ export interface DynamicInclude extends Written {
   readonly kind: 'include';
   /** @throws FleetError for a file that does not exist or is not valid */
   readonly load: (scope: Variables) => readonly Entry[];
-  /** The handlers of the roles that it includes. Call after `load`, with the same scope. */
-  readonly loadHandlers?: (scope: Variables) => readonly Handler[];
-  /** The variables of a role with `public`, which all later tasks see. Call after `load`, with the same scope. */
-  readonly published?: (scope: Variables) => RoleVariables;
+  /** Call after `load`, with the same scope. */
+  readonly additions?: (scope: Variables) => PlayAdditions;
+  /** Other names that notify a handler. */
+  readonly listen?: readonly string[];
 }
 
 export type Entry = Task | Block | DynamicInclude;
 
-export type Handler = Task | (DynamicInclude & Pick<Task, 'listen'>);
+export type Handler = (Task | DynamicInclude) & {
+  /** The full and the short name of its role. Each may precede its name and its topics: `role : name`. */
+  readonly roleNames?: readonly string[];
+  /** Whether it is the first of a `block`, or of a list of handlers outside of blocks. */
+  readonly beginsBlock?: boolean;
+};
 
 export interface Play {
   readonly name: string;
@@ -194,8 +221,10 @@ export interface Play {
   /** The inventory for `hostvars`, if variables beside the playbook make it differ from the run's. */
   readonly fleet?: Fleet;
   readonly tasks: readonly Entry[];
-  /** Run at the end of each batch, in this order. */
+  /** In the order in which they run. Those of included roles follow during the run. */
   readonly handlers: readonly Handler[];
+  /** The roles that it lists or imports. Their variables are in `vars` and `defaults` already. */
+  readonly roles?: readonly PlayRole[];
   readonly vars: Readonly<Record<string, unknown>>;
   /**
    * Reads `vars_files`, whose names may be templates. They override `vars`. Names that need facts are skipped until there are facts.

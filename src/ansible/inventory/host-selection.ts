@@ -2,15 +2,22 @@ import { type FleetError, usageError } from '../../core/errors.ts';
 import { globMatcher } from '../../core/glob.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { nameList } from '../../core/wording.ts';
-import type { Host } from '../../engine/fleet.ts';
+import type { Fleet, Host } from '../../engine/fleet.ts';
 import { splitPort } from './host-pattern.ts';
 
 /** The hosts and groups that a pattern may match, or other things with names and groups, such as clusters. */
 export interface Selectable<Item extends { readonly name: string } = Host> {
   readonly hosts: ReadonlyMap<string, Item>;
   readonly groups: ReadonlyMap<string, { readonly name: string; readonly hosts: readonly string[] }>;
+  /** The item for a name that is neither a host nor a group. */
+  readonly implicit?: (name: string) => Item | undefined;
   /** Builds the error for a name without a match, if the items are not hosts. */
   readonly unknown?: (name: string) => FleetError;
+}
+
+/** The hosts that a play and its `--limit` can name: those of the inventory, and the implicit localhost. */
+export function withLocalhost(fleet: Fleet): Selectable {
+  return { hosts: fleet.hosts, groups: fleet.groups, implicit: (name) => fleet.localhost?.(name) };
 }
 
 /** `&` keeps only the hosts of a term, `!` removes them. */
@@ -99,10 +106,10 @@ export function splitPattern(pattern: string): readonly string[] {
   return parts.map((part) => part.trim()).filter((part) => part !== '' && part !== '!' && part !== '&');
 }
 
-const LOCALHOST = ['localhost', '127.0.0.1', '::1'];
+export const LOCALHOST: readonly string[] = ['localhost', '127.0.0.1', '::1'];
 
 /** Finds localhost under any of its aliases in the inventory. */
-function localhostAlias<Item extends { readonly name: string }>(
+export function localhostAlias<Item extends { readonly name: string }>(
   fleet: Selectable<Item>,
   name: string,
 ): Item | undefined {
@@ -154,8 +161,10 @@ function matchName<Item extends { readonly name: string }>(
   if (groups.length === 0 || special) {
     for (const host of fleet.hosts.values()) if (matches(host.name)) hosts.add(host);
   }
-  if (hosts.size === 0 && groups.length === 0) throw unknownName(fleet, name);
-  return [...hosts];
+  if (hosts.size > 0 || groups.length > 0) return [...hosts];
+  const implicit = fleet.implicit?.(name);
+  if (implicit === undefined) throw unknownName(fleet, name);
+  return [implicit];
 }
 
 function unknownName<Item extends { readonly name: string }>(

@@ -1,12 +1,12 @@
 import { dirname, isAbsolute } from 'node:path';
 import type { FleetError } from '../../core/errors.ts';
 import { portablePath } from '../../core/local-system.ts';
-import { kept } from '../../core/once-per.ts';
-import type { Fleet, Group, Host, Variables } from '../../engine/fleet.ts';
+import { kept, oncePer } from '../../core/once-per.ts';
+import { type Fleet, type Group, type Host, hostNamed, type Variables } from '../../engine/fleet.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import type { Lookup } from '../jinja/scope.ts';
-import { selectHosts } from './host-selection.ts';
+import { LOCALHOST, localhostAlias, selectHosts } from './host-selection.ts';
 import { HostVariables, type Implied, type NormalizeValue, type SharedVariables } from './host-variables.ts';
 import { HostVarsMap } from './host-vars-map.ts';
 import type { Declarations, DraftGroup, DraftHost, InventoryDraft } from './inventory-draft.ts';
@@ -44,6 +44,9 @@ export interface FleetParts extends PlaybookParts {
 /** Facts by host and variable (`ansible_default_ipv4` …). They are never templated. */
 export type HostsFacts = ReadonlyMap<string, Readonly<Record<string, unknown>>>;
 
+/** As in Ansible, the implicit localhost keeps the name by which it is first used, in all plays of an inventory. */
+const implicitNameOf = oncePer((_draft: InventoryDraft): { name?: string } => ({}));
+
 export class LoadedFleet implements Fleet {
   readonly sources: readonly string[];
   readonly hosts: ReadonlyMap<string, Host>;
@@ -51,6 +54,8 @@ export class LoadedFleet implements Fleet {
   readonly vars: HostVariables;
   readonly warnings: readonly FleetError[];
   readonly #hostNames: readonly string[];
+  readonly #shared: FleetVariables;
+  #implicit: Host | undefined;
   readonly #selections = new Map<string, readonly Host[]>();
 
   /** The draft must be reconciled, and must not change afterwards. */
@@ -60,6 +65,7 @@ export class LoadedFleet implements Fleet {
     const { draft } = parts;
     this.groups = new Map([...draft.groups].map(([name, group]) => [name, new LoadedGroup(group)]));
     const shared = new FleetVariables(this, parts);
+    this.#shared = shared;
     const all = draft.groups.get('all');
     this.hosts = new Map(
       (all?.allHosts() ?? []).map((host) => [host.name, new LoadedHost(host, parts, shared)]),
@@ -73,8 +79,18 @@ export class LoadedFleet implements Fleet {
     return kept(this.#selections, pattern, () => Object.freeze(selectHosts(this, pattern)));
   }
 
-  hostvars(variablesOf: (host: string) => Variables | undefined): HostVarsMap {
-    return new HostVarsMap(this.#hostNames, variablesOf);
+  localhost(name: string): Host | undefined {
+    if (!LOCALHOST.includes(name)) return undefined;
+    const listed = localhostAlias(this, name);
+    if (listed !== undefined) return listed;
+    const first = implicitNameOf(this.parts.draft);
+    first.name ??= name;
+    this.#implicit ??= implicitLocalhost(first.name, this.parts, this.#shared);
+    return this.#implicit;
+  }
+
+  hostvars(variablesOf: (host: string) => Variables | undefined, names = this.#hostNames): HostVarsMap {
+    return new HostVarsMap(names, variablesOf);
   }
 
   /** The inventory directories, whose group_vars and host_vars are read. */
@@ -219,6 +235,17 @@ class LoadedHost implements Host {
   }
 }
 
+/** As in Ansible, its local connection overrides the variables of `all`, and `host_vars/` overrides that. */
+function implicitLocalhost(name: string, parts: FleetParts, shared: FleetVariables): Host {
+  const layers: readonly VarLayer[] = [
+    parts.draft.groups.get('all')?.vars ?? new Map(),
+    ...layersOf(foldersOf(parts), 'groups', ['all']),
+    new Map([['ansible_connection', { value: 'local' }]]),
+    ...layersOf(foldersOf(parts), 'hosts', [name]),
+  ];
+  return { name, groups: [], vars: new HostVariables(shared, name, layers, parts.extra) };
+}
+
 /** In order of precedence, lowest first. */
 function foldersOf({ besideInventory, besidePlaybook }: FleetParts): readonly VarsOfFolder[] {
   return besidePlaybook === undefined ? besideInventory : [...besideInventory, besidePlaybook];
@@ -301,12 +328,12 @@ class FleetVariables implements SharedVariables {
       return this.#groups;
     }
     if (name === 'hostvars') {
-      this.#hostvars ??= this.fleet.hostvars((key) => this.fleet.hosts.get(key)?.vars);
+      this.#hostvars ??= this.fleet.hostvars((key) => hostNamed(this.fleet, key)?.vars);
       return this.#hostvars;
     }
     if (name === 'playbook_dir') return portablePath(this.parts.playbookFolder);
-    const found = host === undefined ? undefined : this.fleet.hosts.get(host);
-    if (!(found instanceof LoadedHost)) return undefined;
+    const found = host === undefined ? undefined : hostNamed(this.fleet, host);
+    if (found === undefined) return undefined;
     switch (name) {
       case 'group_names':
         return found.groups;
@@ -315,9 +342,10 @@ class FleetVariables implements SharedVariables {
       case 'inventory_hostname_short':
         return found.name.split('.')[0];
       case 'inventory_file':
-        return isHostList(found.source) ? null : portablePath(found.source);
       case 'inventory_dir':
-        return isHostList(found.source) ? null : portablePath(dirname(found.source));
+        if (!(found instanceof LoadedHost)) return undefined;
+        if (isHostList(found.source)) return null;
+        return portablePath(name === 'inventory_dir' ? dirname(found.source) : found.source);
       default:
         return this.parts.facts?.get(found.name)?.[name];
     }

@@ -1,16 +1,17 @@
 import { portablePath } from '../../core/local-system.ts';
 import type { Fleet, Host, Variables } from '../../engine/fleet.ts';
-import type { Play, Task } from '../../engine/play.ts';
+import type { Play, PlayAdditions, RoleVariables, Task } from '../../engine/play.ts';
 import { allEntries } from '../../engine/tasks/entries.ts';
+import { variablesOfRoles } from '../../engine/tasks/play-roles.ts';
 import { CONNECTION_KEYWORDS } from '../inventory/implied-connection.ts';
 import { type Context, newPlay, report, type Settings } from './context.ts';
-import { adoptIncludedHandlers, checkNotified, handlersOf } from './handlers.ts';
+import { adoptedHandlers, checkNotified, handlersIn } from './handlers.ts';
 import { playKeywords } from './keywords.ts';
 import type { Located } from './located.ts';
 import { hostsOf, hostVariablesOf } from './play-hosts.ts';
 import { patternOf } from './play-pattern.ts';
 import { maxFailPercentageOf, nameOf, playFlag, serialOf, strategyOf } from './play-settings.ts';
-import { compileRoles, roleNamesOf } from './roles.ts';
+import { compileRoles } from './roles.ts';
 import { inherit, readKeywords, templateNow, textOf, varsOf, type Words } from './settings.ts';
 import { isSelected } from './tags.ts';
 import { compileEntries, gatheringTask, implicitFlush } from './tasks.ts';
@@ -99,11 +100,10 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
     inherited: { ...inherited, vars: {} },
     scope,
   };
-  const tasks = sectionsOf(context, words);
-  adoptIncludedHandlers(play);
-  const handlers = handlersOf(play);
+  const { tasks, roles, handlers } = sectionsOf(context, words);
+  const ofRoles = variablesOfRoles(roles);
   checkNotified(context);
-  checkVariables(context, hostVars, { vars: { ...vars, ...files.guessed }, extraVars });
+  checkVariables(context, hostVars, { vars: { ...vars, ...files.guessed }, extraVars, ofRoles });
   const gathers =
     (playFlag(at, words, 'gather_facts') ?? true) &&
     isSelected(['always', ...inherited.tags], outer.compilation.selection);
@@ -118,8 +118,9 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
     fleet: given.fleet,
     tasks: gathering === undefined ? tasks : [gathering, ...tasks],
     handlers,
-    vars: { ...vars, ...context.play.roleVars, ...roleNamesOf(context) },
-    ...files.late(context.play.roleVars),
+    roles,
+    vars: { ...vars, ...ofRoles.vars },
+    ...files.late(ofRoles.vars),
     serial: serialOf(at, words),
     anyErrorsFatal: inherited.settings.anyErrorsFatal === true,
     maxFailPercentage: maxFailPercentageOf(at, words),
@@ -127,18 +128,23 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
       ignoresUnreachableHosts(inherited.settings) ||
       allEntries(tasks).some((entry) => entry.kind === 'task' && ignoresUnreachableHosts(entry)) ||
       undefined,
-    defaults: context.play.roleDefaults,
+    defaults: ofRoles.defaults,
     strategy: strategyOf(context, words),
-    remoteUsers: remoteUsersOf(context, words, hosts),
+    remoteUsers: remoteUsersOf(context, words, hosts, ofRoles),
     forceHandlers: playFlag(at, words, 'force_handlers') ?? given.forceHandlers,
   };
 }
 
-function remoteUsersOf(context: Context, words: Words, hosts: readonly Host[]): ReadonlyMap<string, string> {
+function remoteUsersOf(
+  context: Context,
+  words: Words,
+  hosts: readonly Host[],
+  ofRoles: RoleVariables,
+): ReadonlyMap<string, string> {
   const node = (words.get('remote_user') ?? words.get('user'))?.node;
   if (node === undefined) return new Map();
   const { play } = context;
-  const inherited = { ...context.inherited, defaults: play.roleDefaults, roleVars: play.roleVars };
+  const inherited = { ...context.inherited, defaults: ofRoles.defaults, roleVars: ofRoles.vars };
   const users = hosts.map(({ name }, index) => {
     const scope = play.hostScopes[index] ?? context.scope;
     return [
@@ -161,9 +167,21 @@ function connectionKeywords(words: Words, { commandLine }: Given): Readonly<Reco
   );
 }
 
-function sectionsOf(context: Context, words: Words): Play['tasks'] {
-  const pre = compileEntries(context, words.get('pre_tasks')?.node);
-  const roles = compileRoles(context, words.get('roles')?.node);
+/** The tasks of a section of a play, and the roles that they import. */
+interface Section extends PlayAdditions {
+  readonly tasks: Play['tasks'];
+}
+
+function sectionsOf(context: Context, words: Words): Section {
+  const { play } = context;
+  const section = (tasks: Play['tasks']): Section => ({
+    tasks,
+    roles: play.roles.splice(0),
+    handlers: play.handlers.splice(0),
+  });
+  const pre = section(compileEntries(context, words.get('pre_tasks')?.node));
+  const listed = compileRoles(context, words.get('roles')?.node);
+  const ofRoles = section(listed.flatMap(({ entries }) => entries));
   if (words.has('tasks') && words.has('steps')) {
     report(context, {
       code: 'PLAYBOOK_VALUE',
@@ -172,17 +190,31 @@ function sectionsOf(context: Context, words: Words): Play['tasks'] {
       where: words.get('steps')?.keyPlace ?? { file: context.file },
     });
   }
-  const main = compileEntries(context, (words.get('tasks') ?? words.get('steps'))?.node);
-  const post = compileEntries(context, words.get('post_tasks')?.node);
-  compileEntries({ ...context, handlers: true }, words.get('handlers')?.node);
-  const middle = [...roles, ...main];
-  return [
-    ...pre,
-    ...(pre.length > 0 && middle.length + post.length > 0 ? [implicitFlush(context)] : []),
-    ...middle,
-    ...(middle.length > 0 && post.length > 0 ? [implicitFlush(context)] : []),
-    ...post,
-  ];
+  const main = section(compileEntries(context, (words.get('tasks') ?? words.get('steps'))?.node));
+  const post = section(compileEntries(context, words.get('post_tasks')?.node));
+  const own = handlersIn(
+    context,
+    compileEntries({ ...context, handlers: true }, words.get('handlers')?.node),
+  );
+  // The order in which Ansible reads the sections.
+  const importing = [ofRoles, pre, post, main];
+  const mayHaveHandlers = play.handlerNames.size > 0 || play.handlersOpen;
+  // Also before an empty section: a handler that a later one notifies runs at the next flush. The engine adds the last flush.
+  const flushed = (tasks: Play['tasks']): Play['tasks'] =>
+    mayHaveHandlers && tasks.length > 0 ? [...tasks, implicitFlush(context)] : tasks;
+  return {
+    tasks: [...flushed([...flushed(pre.tasks), ...ofRoles.tasks, ...main.tasks]), ...post.tasks],
+    roles: [
+      ...listed.map(({ name, dependencyNames, exported }) => ({ name, dependencyNames, exported })),
+      ...importing.flatMap(({ roles }) => roles),
+    ],
+    handlers: [
+      ...listed.flatMap(({ handlers }) => handlers),
+      ...own,
+      ...importing.flatMap(({ handlers }) => handlers),
+      ...adoptedHandlers(play),
+    ],
+  };
 }
 
 /** Whether `ignore_unreachable` is set, or may be set by a template. */

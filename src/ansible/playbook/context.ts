@@ -2,7 +2,8 @@ import { dirname, join } from 'node:path';
 import { FleetError, type Place, type Problem } from '../../core/errors.ts';
 import { portablePath } from '../../core/local-system.ts';
 import type { Variables } from '../../engine/fleet.ts';
-import type { Condition, Entry, Handler } from '../../engine/play.ts';
+import type { Condition, Entry, Handler, PlayRole, RoleUse, RoleVariables } from '../../engine/play.ts';
+import { mergedRoleVariables } from '../../engine/tasks/play-roles.ts';
 import type { SearchPaths } from '../config/search-paths.ts';
 import { searchFolders } from '../inventory/search-path.ts';
 import { isBundledFolder } from './bundled.ts';
@@ -22,6 +23,8 @@ export interface Settings<Template = string> {
   readonly diff?: boolean | Template;
   readonly anyErrorsFatal?: boolean | Template;
   readonly delegateTo?: string;
+  /** `delegateTo` stands for `connection: local`. */
+  readonly isLocalConnection?: boolean;
   readonly delegateFacts?: boolean | Template;
   readonly ignoreUnreachable?: boolean | Template;
   readonly throttle?: number | Template;
@@ -40,6 +43,8 @@ export interface Inherited {
   readonly vars: Readonly<Record<string, unknown>>;
   /** Parameters of roles and variables of includes, which override registered results and facts. */
   readonly params: Readonly<Record<string, unknown>>;
+  /** Those of `params` that come from includes. They also override the parameters of the roles inside. */
+  readonly includeParams: Readonly<Record<string, unknown>>;
   /** Variables of the roles around it, the innermost winning. `vars` override them. */
   readonly roleVars: Readonly<Record<string, unknown>>;
   readonly defaults: Readonly<Record<string, unknown>>;
@@ -56,6 +61,7 @@ export const nothingInherited: Inherited = {
   when: [],
   vars: {},
   params: {},
+  includeParams: {},
   roleVars: {},
   defaults: {},
   environment: [],
@@ -68,13 +74,24 @@ export function allVars(inherited: Inherited): Readonly<Record<string, unknown>>
   return { ...inherited.roleVars, ...inherited.vars };
 }
 
-/** Adds the variables that a task inherits. The defaults of roles count only where `scope` has no value. */
-export function withInherited(scope: Variables, inherited: Inherited): Variables {
-  const defaults = Object.entries(inherited.defaults).filter(([name]) => !scope.has(name));
-  return scope.with({ ...Object.fromEntries(defaults), ...allVars(inherited), ...inherited.params });
+/** Adds the variables that a task inherits, and those of public roles. Defaults count only where `scope` has no value. */
+export function withInherited(
+  scope: Variables,
+  { inherited, play }: Pick<Context, 'inherited' | 'play'>,
+): Variables {
+  const ofRoles = mergedRoleVariables(play.exported);
+  const defaults = Object.entries({ ...ofRoles.defaults, ...inherited.defaults }).filter(
+    ([name]) => !scope.has(name),
+  );
+  return scope.with({
+    ...Object.fromEntries(defaults),
+    ...ofRoles.vars,
+    ...allVars(inherited),
+    ...inherited.params,
+  });
 }
 
-/** The role that a task belongs to; a new object for each use of the role. */
+/** A role, and where it was found. */
 export interface RoleScope {
   /** With the name of its collection, if it has one. */
   readonly name: string;
@@ -88,30 +105,29 @@ export function shortNameOf({ name, collection }: RoleScope): string {
   return collection === undefined ? name : name.slice(collection.length + 1);
 }
 
-/** A named handler before duplicates are resolved. */
-export interface HandlerDraft {
-  readonly handler: Handler;
-  /** The name without the role prefix. */
-  readonly bareName: string;
+/** The use of a role that a task belongs to. */
+export interface UsedRole extends RoleScope {
+  readonly use: RoleUse;
+  /** The parameters written beside its name. */
+  readonly params: Readonly<Record<string, unknown>>;
+  /** The variables of this role and its parents, without those of their dependencies. */
+  readonly lineage: RoleVariables;
 }
 
 /** State collected while the tasks of one play are compiled. */
 export interface PlayState {
   /** The playbook directory, which is searched last. */
   readonly folder: string;
-  readonly handlers: HandlerDraft[];
+  /** The roles that tasks have imported or included, an inner role before the one that imports it. */
+  readonly roles: PlayRole[];
+  /** The handlers of these roles. */
+  readonly handlers: Handler[];
+  /** The variables of the public roles that were compiled so far. They decide names that must be known before the run. */
+  readonly exported: RoleVariables[];
   /** The tasks that handlers include. */
-  readonly includedHandlers: HandlerDraft[];
-  readonly roleDefaults: Record<string, unknown>;
-  readonly roleVars: Record<string, unknown>;
-  /** Keys of the roles that the play has already, with their parameters. */
-  readonly rolesDone: Set<string>;
-  /** Names of the roles that the playbook itself names, in order. */
-  readonly roleNames: string[];
-  /** Names of the roles that other roles depend on. */
-  readonly dependencyNames: string[];
-  /** Roles whose handlers were added. */
-  readonly roleHandlers: Set<string>;
+  readonly includedHandlers: Handler[];
+  /** The identities of the uses of roles, also of those that includes load during the run. */
+  readonly identities: Map<string, symbol>;
   /** Every name that notifies a handler, also one that an include adds during the run. */
   readonly handlerNames: Set<string>;
   readonly notified: { readonly name: string; readonly where: Place | undefined }[];
@@ -127,34 +143,18 @@ export interface PlayState {
   readonly includedVars: Record<string, readonly unknown[]>;
 }
 
-/** The parts of a play's state that start empty, also for an include that is compiled on its own. */
-export function emptyPlay(): Omit<
-  PlayState,
-  | 'folder'
-  | 'handlerNames'
-  | 'notified'
-  | 'handlersOpen'
-  | 'hasLocalHost'
-  | 'hostScopes'
-  | 'used'
-  | 'includedVars'
-> {
-  return {
-    handlers: [],
-    includedHandlers: [],
-    roleDefaults: {},
-    roleVars: {},
-    rolesDone: new Set(),
-    roleNames: [],
-    dependencyNames: [],
-    roleHandlers: new Set(),
-  };
+/** The parts of a play's state that an include does not share with the `outer` play. */
+export function emptyPlay(
+  outer?: PlayState,
+): Pick<PlayState, 'roles' | 'handlers' | 'exported' | 'includedHandlers'> {
+  return { roles: [], handlers: [], exported: [...(outer?.exported ?? [])], includedHandlers: [] };
 }
 
 export function newPlay(folder: string): PlayState {
   return {
     ...emptyPlay(),
     folder,
+    identities: new Map(),
     handlerNames: new Set(),
     notified: [],
     handlersOpen: false,
@@ -196,7 +196,7 @@ export interface Context {
   readonly file: string;
   /** The include chain down to this file, the playbook first. */
   readonly chain: readonly string[];
-  readonly role?: RoleScope;
+  readonly role?: UsedRole;
   readonly inherited: Inherited;
   /** Whether handlers are compiled: they are chosen by name, not by tags. */
   readonly handlers: boolean;
@@ -233,6 +233,21 @@ export function warnWithoutEffect(
     where,
     blame: 'usage',
   });
+}
+
+/** Counts a task or a role. Reports the first that is too many. */
+export function exceedsBudget(context: Context, where: Place): boolean {
+  const { budget } = context.compilation;
+  budget.left -= 1;
+  if (budget.left === 0) {
+    report(context, {
+      code: 'PLAYBOOK_TOO_LARGE',
+      message: `the playbook has more than ${maxTasks} tasks with its includes`,
+      fix: 'Look for files that include each other many times.',
+      where,
+    });
+  }
+  return budget.left <= 0;
 }
 
 /** Reports includes that are nested too deeply. */
@@ -289,7 +304,7 @@ export function attemptUnlessCreated<Value>(
 /** The directories of a task's role, of the roles around it, of its file and of the playbook. */
 function basesOf({ role, file, play }: Context): readonly string[] {
   const roles = [];
-  for (let next = role; next !== undefined; next = next.parent) roles.push(next.path);
+  for (let next: RoleScope | undefined = role; next !== undefined; next = next.parent) roles.push(next.path);
   return [...new Set([...roles, dirname(file), play.folder])];
 }
 

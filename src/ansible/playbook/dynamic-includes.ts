@@ -2,10 +2,9 @@ import { isAbsolute, relative } from 'node:path';
 import { isDict } from '../../core/dict.ts';
 import { type FleetError, FleetErrors, type Place } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
-import { truthOf } from '../../core/truth.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Variables } from '../../engine/fleet.ts';
-import type { Condition, DynamicInclude, Entry, Handler, Loop, RoleVariables } from '../../engine/play.ts';
+import type { Condition, DynamicInclude, Entry, Loop, PlayAdditions } from '../../engine/play.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import {
   attempt,
@@ -15,18 +14,16 @@ import {
   type Inherited,
   isTooDeep,
   maxTasks,
-  refuse,
   report,
   taskFolders,
   taskVars,
 } from './context.ts';
 import { locate } from './files.ts';
-import { addHandler, handlersOf } from './handlers.ts';
+import { handlersIn } from './handlers.ts';
 import { inheritedKeywords } from './keywords.ts';
 import { checkUnselected, precheckRoles, precheckTasks } from './precheck.ts';
-import { roleFilesIn } from './role-files.ts';
 import { findRole } from './role-search.ts';
-import { compileRole, roleHandlersOf } from './roles.ts';
+import { compileRoleTask, roleOptionsIn, withIncludeParams } from './role-tasks.ts';
 import { inherit, namesOf, readKeywords, textOf, varsOf, type Words } from './settings.ts';
 import { shown } from './shown.ts';
 import type { FoundStep } from './step-of.ts';
@@ -54,37 +51,25 @@ export function compileDynamic(
   ownTags: readonly string[],
 ): readonly Entry[] {
   const { words, found, isRole, name, args, inlineVars } = inclusion;
-  const isPublic = truthOf(args.public) === true;
   const above = context.inherited;
   const applied = appliedBy(context, inclusion);
   // As in Ansible, tags, conditions and settings of the include do not apply to its tasks, but its variables do.
   const inner: Context = {
     ...context,
-    inherited: {
-      ...applied,
-      vars: { ...inherited.vars, ...applied.vars },
-      params: { ...inherited.params, ...varsOf(context, words), ...inlineVars },
-    },
+    inherited: withIncludeParams(
+      { ...applied, vars: { ...inherited.vars, ...applied.vars } },
+      { ...varsOf(context, words), ...inlineVars },
+    ),
   };
-  if (context.handlers && isRole) {
-    return refuse(context, {
-      code: 'PLAYBOOK_HANDLER_INCLUDE',
-      message: `'${found.name}' cannot be a handler`,
-      fix: "Use 'include_tasks' with a file of the role.",
-      where: found.where,
-    });
-  }
-
   const isChosen = context.handlers || isSelected(inherited.tags, context.compilation.selection);
-  const isTemplated = hasTemplate(name) || (isRole && hasTemplate(args.handlers_from));
+  const isTemplated = hasTemplate([name, args.tasks_from, args.handlers_from]);
   if (isChosen) precheck(inner, inclusion, loop, inherited.when);
   else if (context.compilation.isSyntaxCheck)
     checkUnselected(inner, inclusion, (apart) => precheck(apart, inclusion, loop, inherited.when));
-  if (isTemplated) context.play.handlersOpen ||= !context.handlers;
-  else if (isRole) roleHandlersOf(inner, name, roleFilesIn(args), found.where);
+  if (isTemplated || (isRole && !isChosen)) context.play.handlersOpen ||= !context.handlers;
   if (!isChosen) return [];
 
-  const load = loader(inner, inclusion);
+  const load = loader(inner, inclusion, loop);
   const ownName = textOf(words, 'name') ?? `${found.name} ${name}`;
   const { runOnce } = inherited.settings;
   const include: DynamicInclude = {
@@ -101,30 +86,34 @@ export function compileDynamic(
     vars: taskVars(context, inherited),
     loop,
     load: (scope) => load(scope).entries,
-    published: isPublic ? (scope) => load(scope).published : undefined,
-    loadHandlers: context.handlers ? undefined : (scope) => load(scope).handlers,
+    additions: (scope) => load(scope).additions,
+    listen: context.handlers ? namesOf(words, 'listen') : undefined,
     defaults: inherited.defaults,
-    params: inherited.params,
-    role: context.handlers ? undefined : context.role,
+    params: inner.inherited.params,
+    role: context.handlers ? undefined : context.role?.use,
   };
-  if (context.handlers) addHandler(context, { ...include, listen: namesOf(words, 'listen') }, ownName);
   return [include];
 }
 
 function entriesOf(
   context: Context,
-  { isRole, found, args, where }: Inclusion,
+  { isRole, found, args, where, words }: Inclusion,
   name: string,
+  item?: unknown,
 ): readonly Entry[] {
   if (isRole) {
-    return compileRole(context, {
+    const { scope, isPrecheck } = context;
+    // Before the run, an argument that is not known yet has its default.
+    const read = (value: unknown): unknown =>
+      isPrecheck ? ifReadable(() => scope.template(value)) : scope.template(value);
+    const vars = varsOf(context, words);
+    return compileRoleTask(context, {
+      ...roleOptionsIn(args, read),
       name,
       where: found.where,
-      from: roleFilesIn(args, (value) => renderedFileName(context, value)),
-      isPublic: truthOf(args.public) === true,
-      isDynamic: true,
-      once: false,
-      vars: {},
+      by: 'include',
+      vars,
+      item,
     });
   }
   const path = (context.isPrecheck ? attemptUnlessCreated : attempt)(context, where, () =>
@@ -136,54 +125,60 @@ function entriesOf(
   return context.compilation.compileFile(context, path, where);
 }
 
-/** Before the run, a role's file whose name is not known yet counts as `main`. */
-function renderedFileName({ scope, isPrecheck }: Context, value: unknown): unknown {
-  return isPrecheck ? (ifReadable(() => scope.template(value)) ?? 'main') : scope.template(value);
-}
-
 interface Loaded {
   readonly entries: readonly Entry[];
-  readonly handlers: readonly Handler[];
-  readonly published: RoleVariables;
+  readonly additions: PlayAdditions;
 }
 
 /** Reads the file or role that a host's variables name, and again if a task has changed it. */
-function loader(context: Context, inclusion: Inclusion): (scope: Variables) => Loaded {
+function loader(
+  context: Context,
+  inclusion: Inclusion,
+  loop: Loop | undefined,
+): (scope: Variables) => Loaded {
   const { isRole, name, args, where } = inclusion;
   const loaded = new Map<string, { readonly value: Loaded; readonly isCurrent: () => boolean }>();
   return (scope) => {
     const target = String(scope.template(name, where)).trim();
-    const files = isRole ? roleFilesIn(args, (value) => scope.template(value)) : undefined;
+    const options = isRole ? roleOptionsIn(args, (value) => scope.template(value)) : undefined;
+    // Each item is another use of the role. That matters only without duplicates: otherwise all items share one compilation.
+    const item = loop && options && [options.allowsDuplicates || scope.get(loop.variable)];
     const tags = tagList(scope.template(templatedTags(inclusion) ?? [], where));
-    const key = jsonText([target, tags, files ?? locate(target, taskFolders(context, 'include'), where)]);
+    const key = jsonText([
+      target,
+      tags,
+      item,
+      options ?? locate(target, taskFolders(context, 'include'), where),
+    ]);
     const known = loaded.get(key);
     if (known?.isCurrent() === true) return known.value;
     const inherited = { ...context.inherited, tags: [...new Set([...context.inherited.tags, ...tags])] };
     const made = context.compilation.files.watching(() =>
-      compiled({ ...context, inherited }, inclusion, target, scope),
+      compiled({ ...context, inherited }, inclusion, target, scope, item),
     );
     loaded.set(key, made);
     return made.value;
   };
 }
 
-function compiled(context: Context, inclusion: Inclusion, target: string, scope: Variables): Loaded {
+function compiled(
+  context: Context,
+  inclusion: Inclusion,
+  target: string,
+  scope: Variables,
+  item: unknown,
+): Loaded {
   const errors: FleetError[] = [];
-  const play = {
-    ...context.play,
-    ...emptyPlay(),
-    roleHandlers: new Set(context.play.roleHandlers),
-    notified: [],
-    used: new Map(),
-  };
+  const play = { ...context.play, ...emptyPlay(context.play), notified: [], used: new Map() };
   const compilation = { ...context.compilation, errors, budget: { left: maxTasks } };
-  const entries = entriesOf({ ...context, scope, play, isPrecheck: false, compilation }, inclusion, target);
+  const entries = entriesOf(
+    { ...context, scope, play, isPrecheck: false, compilation },
+    inclusion,
+    target,
+    item,
+  );
   FleetErrors.throwIfAny(errors);
-  return {
-    entries,
-    handlers: handlersOf(play),
-    published: { vars: play.roleVars, defaults: play.roleDefaults },
-  };
+  return { entries, additions: { roles: play.roles, handlers: play.handlers } };
 }
 
 /** The tags of `apply:` if they have a template, which is rendered for each host and item. */
@@ -221,13 +216,10 @@ function precheck(
   const { isRole, name: written, args, where } = inclusion;
   const named = { written, loop, where };
   const compile = (inner: Context, name: string): void => {
-    entriesOf(inner, inclusion, name);
+    const entries = entriesOf(inner, inclusion, name);
     if (!context.handlers || hasTemplate(written)) return;
-    for (const { handler, bareName } of [...inner.play.handlers, ...inner.play.includedHandlers])
-      context.play.includedHandlers.push({
-        handler: { ...handler, when: [...when, ...handler.when] },
-        bareName,
-      });
+    for (const handler of [...handlersIn(inner, entries), ...inner.play.includedHandlers])
+      context.play.includedHandlers.push({ ...handler, when: [...when, ...handler.when] });
   };
   if (!isRole) {
     precheckTasks(context, named, compile);

@@ -12,13 +12,12 @@ import type { AnyStep } from '../../engine/step.ts';
 import { pauseAsks } from '../steps/pause.ts';
 import { withRenderedNames } from '../steps/set-fact.ts';
 import { type Context, type Inherited, report, type Settings, searchPathOf, taskVars } from './context.ts';
-import { addHandler } from './handlers.ts';
 import { taskKeywords } from './keywords.ts';
 import { conditionsOf, namesOf, numberOf, textOf, type Words } from './settings.ts';
 import type { FoundStep } from './step-of.ts';
 import { isSelected } from './tags.ts';
 
-/** Makes the task. A handler is added to the play; a task that the chosen tags exclude is left out. */
+/** Makes the task. One that the chosen tags exclude is left out, unless it is a handler. */
 export function finishTask(
   context: Context,
   words: Words,
@@ -61,6 +60,7 @@ export function finishTask(
       (step.name === 'pause' && isDict(found.args) && pauseAsks(found.args)) || constants.runOnce === true,
     ignoreUnreachable: constants.ignoreUnreachable,
     delegateTo: found.local ? 'localhost' : constants.delegateTo,
+    isLocalConnection: (!found.local && constants.isLocalConnection) || undefined,
     delegateFacts: constants.delegateFacts,
     become: becomeOf(constants, templates),
     environment: isPlain ? Object.assign({}, ...inherited.environment) : {},
@@ -75,8 +75,7 @@ export function finishTask(
     throttle: constants.throttle || undefined,
     templated: unlessEmpty(templates),
     params: unlessEmpty(inherited.params),
-    // A handler runs even if the role that defined it has ended.
-    role: context.handlers ? undefined : context.role,
+    role: context.handlers ? undefined : context.role?.use,
   };
   const { earlier } = context.compilation;
   const isLocal = step.name === 'fetch' || task.delegateTo !== undefined || context.play.hasLocalHost;
@@ -84,10 +83,7 @@ export function finishTask(
     earlier.writesControlNode = true;
   if (task.register !== undefined) earlier.variables.add(task.register);
   if (step.name === 'set_fact') for (const name of Object.keys(found.args ?? {})) earlier.variables.add(name);
-  if (context.handlers) {
-    addHandler(context, task, bareName);
-    return [task];
-  }
+  if (context.handlers) return [task];
   if (words.has('listen')) {
     report(context, {
       code: 'PLAYBOOK_LISTEN',

@@ -1,46 +1,39 @@
 import { meant } from '../../core/nearest.ts';
-import type { Handler } from '../../engine/play.ts';
+import type { Entry, Handler } from '../../engine/play.ts';
+import { allEntries } from '../../engine/tasks/entries.ts';
+import { withRole, writtenName } from '../../engine/tasks/handler-table.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { type Context, type PlayState, report, shortNameOf } from './context.ts';
 
-/** Adds a handler to the play. @param bareName its name without the role prefix */
-export function addHandler({ play, role }: Context, written: Handler, bareName: string): void {
-  const withShortRole = role?.collection === undefined ? [] : [`${shortNameOf(role)} : ${bareName}`];
-  const handler = { ...written, listen: [...written.listen, ...withShortRole] };
-  play.handlers.push({ handler, bareName });
-  for (const name of [bareName, handler.name, ...handler.listen]) play.handlerNames.add(name);
+/** The handlers in a compiled list of handlers. The play learns their names. */
+export function handlersIn({ play, role }: Context, entries: readonly Entry[]): readonly Handler[] {
+  const roleNames = role && [...new Set([role.name, shortNameOf(role)])];
+  const handlers = entries.flatMap((entry, index) => {
+    const beginsBlock = entry.kind === 'block' || (entries[index - 1]?.kind ?? 'block') === 'block';
+    return allEntries([entry]).map(
+      (one, at): Handler => ({ ...one, roleNames, beginsBlock: beginsBlock && at === 0 }),
+    );
+  });
+  for (const name of handlers.flatMap(notificationsFor)) play.handlerNames.add(name);
+  return handlers;
+}
+
+function notificationsFor(handler: Handler): readonly string[] {
+  return [writtenName(handler), ...(handler.listen ?? [])].flatMap((name) => withRole(handler, name));
 }
 
 /** Unlike in Ansible, a task that a handler includes can be notified itself, if no handler has that name or topic. */
-export function adoptIncludedHandlers(play: PlayState): void {
+export function adoptedHandlers(play: PlayState): readonly Handler[] {
   const unknown = new Set(
     play.notified.map(({ name }) => name).filter((name) => !play.handlerNames.has(name)),
   );
-  for (const { handler, bareName } of play.includedHandlers) {
-    const names = [bareName, handler.name, ...handler.listen].filter((name) => unknown.has(name));
-    if (names.length === 0) continue;
-    const isNameFree = !play.handlerNames.has(bareName);
-    const name = isNameFree ? bareName : `${bareName} (included)`;
-    play.handlers.push({
-      handler: { ...handler, name: isNameFree ? handler.name : name, listen: names },
-      bareName: name,
-    });
-    for (const one of names) play.handlerNames.add(one);
-  }
-}
-
-/** The handlers of a play, those of its roles first. Of two with one name, Ansible notifies the first one of the last file. */
-export function handlersOf({ handlers: drafts }: PlayState): readonly Handler[] {
-  const notified = new Map<string, Handler>();
-  for (const { handler, bareName } of drafts)
-    if (notified.get(bareName)?.where?.file !== handler.where?.file) notified.set(bareName, handler);
-  return drafts.flatMap(({ handler, bareName }) => {
-    const { name, listen } = handler;
-    if (notified.get(bareName) === handler)
-      return [{ ...handler, listen: name === bareName ? listen : [...new Set([bareName, ...listen])] }];
-    // The plain name notifies only the winning handler; this one keeps its role-prefixed name and its `listen` topics.
-    if (name === bareName && listen.length === 0) return [];
-    return [name === bareName ? { ...handler, name: `${bareName} (overridden)` } : handler];
+  return play.includedHandlers.flatMap((handler) => {
+    const listen = notificationsFor(handler).filter((name) => unknown.has(name));
+    if (listen.length === 0) return [];
+    // It must not take the notifications of a handler with its name.
+    const name = play.handlerNames.has(writtenName(handler)) ? '' : writtenName(handler);
+    for (const one of listen) play.handlerNames.add(one);
+    return [{ ...handler, declared: handler.declared && { ...handler.declared, name }, listen }];
   });
 }
 

@@ -14,8 +14,7 @@ import {
 } from './context.ts';
 import { compileDynamic, type Inclusion } from './dynamic-includes.ts';
 import { locate } from './files.ts';
-import { roleFilesIn } from './role-files.ts';
-import { compileRole } from './roles.ts';
+import { compileRoleTask, roleOptionsIn } from './role-tasks.ts';
 import { templateNow, varsOf, type Words } from './settings.ts';
 import type { FoundStep } from './step-of.ts';
 
@@ -46,6 +45,14 @@ export function compileDirective(
   const { isRole, name, where, args } = inclusion;
   const vars = { ...inherited.vars, ...inclusion.inlineVars };
   warnOfIgnored(context, inclusion);
+  if (context.handlers && isRole) {
+    return refuse(context, {
+      code: 'PLAYBOOK_HANDLER_INCLUDE',
+      message: `'${found.name}' cannot be a handler`,
+      fix: "Use 'include_tasks' with a file of the role.",
+      where: found.where,
+    });
+  }
   if (found.directive?.startsWith('include') === true)
     return compileDynamic(context, inclusion, { ...inherited, vars }, loop, ownTags);
   if (loop !== undefined) {
@@ -60,13 +67,11 @@ export function compileDirective(
   const fixed = templateNow(inner, name, where);
   if (fixed === undefined) return [];
   if (!isRole) return importedFile(inner, String(fixed), where);
-  return compileRole(inner, {
+  return compileRoleTask(inner, {
+    ...roleOptionsIn(args, (value) => templateNow(inner, value, where)),
     name: String(fixed),
     where: found.where,
-    from: roleFilesIn(args, (value) => templateNow(inner, value, where) ?? 'main'),
-    isPublic: true,
-    isDynamic: false,
-    once: false,
+    by: 'import',
     vars: varsOf(context, words),
   });
 }
@@ -79,8 +84,6 @@ function warnOfIgnored(context: Context, { args, found, words }: Inclusion): voi
       fix,
       words.get(key)?.keyPlace ?? found.placeOf(key),
     );
-  if (truthOf(args.allow_duplicates) === false)
-    warn('allow_duplicates', "The role runs each time; use 'when'.");
   if (truthOf(args.rolespec_validate) === true)
     warn('rolespec_validate', "Check the variables with 'assert'.");
   if (found.directive?.startsWith('import') === true && args.apply !== undefined)

@@ -1,7 +1,7 @@
 import { FleetError, type Place } from '../../core/errors.ts';
 import type { Fleet, Host, Variables } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
-import { hostsOfTerms, type PatternTerm } from '../inventory/host-selection.ts';
+import { hostsOfTerms, type PatternTerm, withLocalhost } from '../inventory/host-selection.ts';
 import type { Context } from './context.ts';
 import type { PlayPattern } from './play-pattern.ts';
 import { keywordValue, templateNow, type Words } from './settings.ts';
@@ -14,8 +14,6 @@ export interface HostChoice {
   readonly isSyntaxCheck?: boolean;
   /** `--limit`: the only hosts that may be selected. */
   readonly limit?: ReadonlySet<string>;
-  /** The variables of a `localhost` that is not in the inventory. */
-  readonly scope: Variables;
 }
 
 /** The hosts that match the pattern and the limit. */
@@ -56,30 +54,22 @@ export function hostVariablesOf(
 /** Selects hosts. As in Ansible, an unknown name is a warning, and `localhost` always exists. */
 function selected(
   context: Context,
-  { text: local, terms }: PlayPattern,
+  { terms }: PlayPattern,
   where: Place,
-  { fleet, scope }: HostChoice,
+  { fleet }: HostChoice,
 ): readonly Host[] {
-  if ((local === 'localhost' || local === '127.0.0.1') && !fleet.hosts.has(local)) {
-    const vars = {
-      inventory_hostname: local,
-      inventory_hostname_short: local,
-      ansible_connection: 'local',
-    };
-    return [{ name: local, groups: [], vars: scope.with(vars) }];
-  }
   const known = terms.filter((term) => isKnown(context, term, where, fleet));
   const matchesNothing =
     terms.length === 0 ||
     terms.some((term) => term.operator === '&' && !known.includes(term)) ||
     (terms.some(addsHosts) && !known.some(addsHosts));
-  return matchesNothing ? [] : hostsOfTerms(fleet, known);
+  return matchesNothing ? [] : hostsOfTerms(withLocalhost(fleet), known);
 }
 
 /** Whether a term names a host or group. Warns if not. */
 function isKnown(context: Context, term: PatternTerm, where: Place, fleet: Fleet): boolean {
   try {
-    hostsOfTerms(fleet, [{ ...term, operator: '' }]);
+    hostsOfTerms(withLocalhost(fleet), [{ ...term, operator: '' }]);
     return true;
   } catch (error) {
     if (!(error instanceof FleetError)) throw error;

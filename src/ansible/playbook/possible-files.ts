@@ -64,13 +64,9 @@ export function possibleFiles(context: Context, name: NameTemplate): PossibleFil
 /** The variables of each host of the play at this task, without facts and results. */
 function scopesOf({ scope, play, inherited }: Context): readonly Variables[] {
   const included = Object.entries(play.includedVars).map(([name, [value]]) => [name, value] as const);
-  const all = {
-    ...inherited,
-    defaults: { ...play.roleDefaults, ...inherited.defaults },
-    roleVars: { ...play.roleVars, ...inherited.roleVars },
-    params: { ...Object.fromEntries(included), ...inherited.params },
-  };
-  return (play.hostScopes.length === 0 ? [scope] : play.hostScopes).map((host) => withInherited(host, all));
+  const all = { ...inherited, params: { ...Object.fromEntries(included), ...inherited.params } };
+  const scopes = play.hostScopes.length === 0 ? [scope] : play.hostScopes;
+  return scopes.map((host) => withInherited(host, { play, inherited: all }));
 }
 
 /** The distinct values for all hosts and items; `undefined` if one depends on facts or results. */

@@ -75,10 +75,11 @@ function precheck(
 ): void {
   const play = {
     ...outer.play,
-    ...emptyPlay(),
-    rolesDone: new Set(outer.play.rolesDone),
-    // See `adoptIncludedHandlers` for the names of the tasks that a handler includes.
-    ...(outer.handlers ? { handlerNames: new Set<string>() } : {}),
+    ...emptyPlay(outer.play),
+    // See `adoptedHandlers` for the tasks that a handler includes.
+    ...(outer.handlers
+      ? { handlerNames: new Set<string>() }
+      : { includedHandlers: outer.play.includedHandlers }),
   };
   const context = { ...outer, isPrecheck: true, play };
   if (!hasTemplate(named.written)) {
@@ -127,7 +128,7 @@ export function checkUnselected(
     ...context,
     play: {
       ...play,
-      ...emptyPlay(),
+      ...emptyPlay(play),
       handlerNames: new Set(),
       notified: [],
       used: new Map(),

@@ -1,10 +1,20 @@
 import { basename } from 'node:path';
 import type { Place } from '../../core/errors.ts';
 import { portablePath } from '../../core/local-system.ts';
-import { jsonText } from '../../core/whole-number.ts';
-import type { Entry } from '../../engine/play.ts';
+import type { Entry, Handler, PlayRole, RoleVariables } from '../../engine/play.ts';
+import { mergedRoleVariables } from '../../engine/tasks/play-roles.ts';
 import { playbookCollection } from './collections.ts';
-import { type Context, type Inherited, isTooDeep, type RoleScope, refuse, shortNameOf } from './context.ts';
+import {
+  type Context,
+  exceedsBudget,
+  type Inherited,
+  isTooDeep,
+  type RoleScope,
+  report,
+  shortNameOf,
+  type UsedRole,
+} from './context.ts';
+import { handlersIn } from './handlers.ts';
 import { inheritedKeywords } from './keywords.ts';
 import type { Located } from './located.ts';
 import { roleNameOfSource } from './requirements.ts';
@@ -16,42 +26,54 @@ import {
   roleFilesIn,
   variablesOfRole,
 } from './role-files.ts';
+import { identityOf } from './role-identity.ts';
 import { findRole } from './role-search.ts';
 import { inherit, readKeywords, templateNow, textIn, variablesIn, varsOf } from './settings.ts';
 import { shown } from './shown.ts';
+import { tagList } from './tags.ts';
 
-/** One use of a role: its name, entry files and variables. */
+/** One use of a role, as it is written. */
 export interface RoleRequest {
   readonly name: string;
   readonly where: Place;
   readonly from: RoleFiles;
-  /** Whether the whole play sees its variables and defaults. */
-  readonly isPublic: boolean;
-  /** Whether `include_role` loads the role during the run. */
-  readonly isDynamic: boolean;
-  /** Whether it runs only once with the same parameters: under `roles:` and as a dependency. */
-  readonly once: boolean;
+  /** `list`: under `roles:` or `dependencies:`. */
+  readonly by: 'list' | 'import' | 'include';
+  /** Default: as the role's `meta/main.yml` says. */
+  readonly allowsDuplicates?: boolean;
   /** The `vars` beside the role's name. They override the role's variables, and are scoped to the role. */
   readonly vars: Readonly<Record<string, unknown>>;
   /** Parameters written beside its name, as in old playbooks. */
-  readonly params?: Readonly<Record<string, unknown>>;
+  readonly params: Readonly<Record<string, unknown>>;
+  /** What else tells it from other uses of the role. */
+  readonly distinction: unknown;
+}
+
+/** A use of a role. Each part has that of its dependencies first. */
+export interface CompiledRole extends Required<PlayRole> {
+  readonly entries: readonly Entry[];
+  readonly handlers: readonly Handler[];
 }
 
 /** Compiles the `roles:` of a play or the `dependencies` of a role. */
-export function compileRoles(context: Context, node: Located | undefined): readonly Entry[] {
-  return (node?.items ?? []).flatMap((item) => compileRoleEntry(context, item));
+export function compileRoles(context: Context, node: Located | undefined): readonly CompiledRole[] {
+  return (node?.items ?? []).flatMap((item) => {
+    const role = compileRoleEntry(context, item);
+    if (role !== undefined && context.role === undefined) context.play.exported.push(role.exported);
+    return role ?? [];
+  });
 }
 
 const ROLE_OPTION = /^(?:role|name|src|version|scm|(?:tasks|vars|defaults|handlers)_from)$/;
 
-function compileRoleEntry(context: Context, node: Located): readonly Entry[] {
+function compileRoleEntry(context: Context, node: Located): CompiledRole | undefined {
   const source = textIn(node, 'src');
   const written =
     node.entries === undefined
       ? node.value
       : (textIn(node, 'role') ?? textIn(node, 'name') ?? (source && roleNameOfSource(source)));
   if (typeof written !== 'string' || written === '') {
-    return refuse(context, {
+    return report(context, {
       code: 'PLAYBOOK_ROLE',
       message: `a role must be a name or a mapping with 'role', not ${shown(node.value)}`,
       fix: "Write '- NAME' or '- role: NAME'.",
@@ -71,163 +93,136 @@ function compileRoleEntry(context: Context, node: Located): readonly Entry[] {
     inherited: {
       ...inherited,
       vars: { ...context.inherited.vars, ...own },
-      params: { ...inherited.params, ...own },
+      params: { ...inherited.params, ...own, ...inherited.includeParams },
     },
   };
   const name = templateNow(inner, written, node.place);
-  if (name === undefined) return [];
+  if (name === undefined) return undefined;
+  const when = inherited.when.slice(context.inherited.when.length).map(({ expression }) => expression);
   return compileRole(inner, {
     name: String(name),
     where: node.place,
     from: roleFilesIn(node.entries === undefined ? {} : (node.value as Record<string, unknown>)),
-    isPublic: true,
-    isDynamic: false,
-    once: true,
+    by: 'list',
     vars,
     params: own,
+    distinction: { when, tags: tagList(words.get('tags')?.node.value) },
   });
 }
 
-/** Compiles a role after its dependencies, and adds its handlers to the play. */
-export function compileRole(context: Context, request: RoleRequest): readonly Entry[] {
-  const role = findRole(context, request.name, request.where);
-  if (role === undefined) {
+/** Compiles a role with its dependencies. Whether a repeated use runs is decided for each host during the run. */
+export function compileRole(context: Context, request: RoleRequest): CompiledRole | undefined {
+  const { where, from } = request;
+  const found = findRole(context, request.name, where);
+  if (found === undefined) {
     // Its handlers must not be reported as unknown too.
     context.play.handlersOpen = true;
-    return [];
+    return undefined;
   }
-  const mainFile = `${role.path}/tasks/${request.from.tasks}`;
-  if (isTooDeep(context, role.path, request.where)) return [];
-  const marker = `role ${role.path} ${request.from.tasks}`;
-  if (context.chain.includes(marker)) {
-    if (request.isDynamic && context.isPrecheck) return [];
-    // Only a dynamic include may include itself, because its `when` can end that.
-    if (!request.isDynamic) {
-      return refuse(context, {
-        code: 'PLAYBOOK_INCLUDE_LOOP',
-        message: `roles depend on each other in a loop: ${roleChain(context, marker)}`,
-        fix: "Remove one of the dependencies in 'meta/main.yml' or one of the imports.",
-        where: request.where,
-      });
-    }
-  }
-  const { dependencies, allowDuplicates, collections } = metaOf(context, role);
-  if (request.once && !allowDuplicates) {
-    const { settings, tags, when } = context.inherited;
-    const same = jsonText([
-      role.name,
-      role.path,
-      request.from.tasks,
-      settings,
-      tags,
-      when.map((c) => c.expression),
-      request.vars,
-      request.params,
-    ]);
-    if (context.play.rolesDone.has(same)) return [];
-    context.play.rolesDone.add(same);
-  }
-
-  if (!request.isDynamic) {
-    const { roleNames, dependencyNames } = context.play;
-    const names = request.once && context.role !== undefined ? dependencyNames : roleNames;
-    if (!names.includes(role.name)) names.push(role.name);
-  }
-
-  const chain = [...context.chain, marker];
-  // As in Ansible, a role does not inherit the `collections` keyword.
-  const searched = [...collections, ...playbookCollection(context.play.folder)];
-  const inRole: Context = { ...context, chain, inherited: { ...context.inherited, collections: searched } };
-  const before = compileRoles({ ...inRole, role, file: `${role.path}/meta/main.yml` }, dependencies);
-  const inner: Context = {
-    ...inRole,
-    role,
-    file: `${mainFile}.yml`,
-    inherited: withRoleVariables(inRole, role, request),
+  const marker = `role ${found.path} ${from.tasks}`;
+  if (isTooDeep(context, found.path, where) || isLoop(context, marker, request)) return undefined;
+  if (exceedsBudget(context, where)) return undefined;
+  const meta = metaOf(context, found);
+  const own: RoleVariables = {
+    defaults: variablesOfRole(context, found, 'defaults', from.defaults),
+    vars: variablesOfRole(context, found, 'vars', from.vars),
   };
-  compileRoleHandlers(inner, role, request.from.handlers, request.where);
-  if (context.handlers) return before;
-
-  const path = partOf(role, 'tasks', request.from.tasks);
-  if (path === undefined) {
-    if (request.from.tasks !== 'main') reportMissingTasks(context, role, request.from.tasks, request.where);
-    return before;
-  }
-  return [...before, ...context.compilation.compileFile(inner, path, request.where)];
-}
-
-/** Adds the handlers of a role to the play, before the run includes the role. */
-export function roleHandlersOf(context: Context, name: string, from: RoleFiles, where: Place): void {
-  const request = { name, where, from, isPublic: false, isDynamic: true, once: false, vars: {} };
-  const role = findRole({ ...context, compilation: { ...context.compilation, errors: [] } }, name, where);
-  if (role === undefined) return;
-  const inherited = withRoleVariables(context, role, request);
-  const file = `${role.path}/tasks/main.yml`;
-  compileRoleHandlers({ ...context, role, file, inherited }, role, from.handlers, where);
-}
-
-function compileRoleHandlers(context: Context, role: RoleScope, from: string, where: Place): void {
-  const { roleHandlers } = context.play;
-  const key = `${role.path} ${from}`;
-  if (roleHandlers.has(key)) return;
-  roleHandlers.add(key);
-  const path = partOf(role, 'handlers', from);
-  if (path === undefined) return;
-  const { inherited } = context;
-  // Tags and conditions of the role are for its tasks; a handler runs when it is notified.
-  context.compilation.compileFile(
-    { ...context, handlers: true, inherited: { ...inherited, when: [], tags: [] } },
-    path,
-    where,
-  );
-}
-
-function withRoleVariables(context: Context, role: RoleScope, request: RoleRequest): Inherited {
-  const defaults = variablesOfRole(context, role, 'defaults', request.from.defaults);
-  const vars = variablesOfRole(context, role, 'vars', request.from.vars);
-  if (request.isPublic) {
-    Object.assign(context.play.roleDefaults, defaults);
-    Object.assign(context.play.roleVars, vars);
-  }
-  const { inherited, role: parent } = context;
-  const isInside = !request.once && parent !== undefined;
+  const role = usedRole(context, found, request, own, request.allowsDuplicates ?? meta.allowDuplicates);
+  const magic = magicVariables(context, role, request);
+  const inRole = (file: string, { vars, defaults }: RoleVariables): Context => ({
+    ...context,
+    chain: [...context.chain, marker],
+    role,
+    file: `${role.path}/${file}.yml`,
+    inherited: {
+      ...context.inherited,
+      // As in Ansible, a role does not inherit the `collections` keyword.
+      collections: [...meta.collections, ...playbookCollection(context.play.folder)],
+      defaults,
+      roleVars: { ...vars, ...magic },
+    },
+  });
+  const dependencies = compileRoles(inRole('meta/main', role.lineage), meta.dependencies);
+  const below = mergedRoleVariables(dependencies.map(({ exported }) => exported));
+  // As in Ansible, the defaults of parents override those of dependencies, and with `vars/` it is the other way round.
+  const inner = inRole(`tasks/${from.tasks}`, {
+    defaults: { ...below.defaults, ...role.lineage.defaults },
+    vars: { ...role.lineage.vars, ...below.vars, ...own.vars, ...request.vars },
+  });
+  const handlers = ownHandlers(inner, role, request);
   return {
-    ...inherited,
-    defaults: { ...inherited.defaults, ...defaults },
-    roleVars: {
-      ...inherited.roleVars,
-      ...vars,
-      ...request.vars,
-      role_name: shortNameOf(role),
-      ansible_collection_name: role.collection ?? null,
-      role_path: portablePath(role.path),
-      ansible_role_name: role.name,
-      ...(isInside
-        ? {
-            ansible_parent_role_names: [parent.name, ...parents(inherited, 'ansible_parent_role_names')],
-            ansible_parent_role_paths: [
-              portablePath(parent.path),
-              ...parents(inherited, 'ansible_parent_role_paths'),
-            ],
-          }
-        : {}),
+    name: role.name,
+    dependencyNames: [...new Set(dependencies.flatMap((one) => [...one.dependencyNames, one.name]))],
+    exported: mergedRoleVariables([below, own]),
+    entries: [...dependencies.flatMap((one) => one.entries), ...ownTasks(inner, role, request)],
+    handlers: [...dependencies.flatMap((one) => one.handlers), ...handlers],
+  };
+}
+
+/** Whether a role is inside itself. Only a dynamic include may be, because its `when` can end that. */
+function isLoop(context: Context, marker: string, { by, where }: RoleRequest): boolean {
+  if (!context.chain.includes(marker)) return false;
+  if (by === 'include') return context.isPrecheck;
+  report(context, {
+    code: 'PLAYBOOK_INCLUDE_LOOP',
+    message: `roles depend on each other in a loop: ${roleChain(context, marker)}`,
+    fix: "Remove one of the dependencies in 'meta/main.yml' or one of the imports.",
+    where,
+  });
+  return true;
+}
+
+function usedRole(
+  { play, role: parent }: Context,
+  found: RoleScope,
+  { by, from, vars, params, distinction }: RoleRequest,
+  own: RoleVariables,
+  allowsDuplicates: boolean,
+): UsedRole {
+  const identity = identityOf(play, found, [by === 'list', from, vars, params, distinction]);
+  return {
+    ...found,
+    use: { name: found.name, identity, allowsDuplicates },
+    params,
+    lineage: {
+      defaults: { ...parent?.lineage.defaults, ...own.defaults },
+      vars: { ...parent?.lineage.vars, ...vars, ...own.vars },
     },
   };
 }
 
-/** The names or paths of a role's parent roles. */
-function parents({ roleVars }: Inherited, name: string): readonly unknown[] {
-  return [roleVars[name] ?? []].flat();
+function ownTasks(context: Context, role: UsedRole, { from, where }: RoleRequest): readonly Entry[] {
+  const path = partOf(role, 'tasks', from.tasks);
+  if (path === undefined && from.tasks !== 'main') reportMissingTasks(context, role, from.tasks, where);
+  const tasks = path === undefined ? [] : context.compilation.compileFile(context, path, where);
+  return tasks.length === 0 ? [] : [{ kind: 'block', role: role.use, tasks, rescue: [], always: [] }];
 }
 
-/** Ansible's variables with the names of a play's roles, without those that `include_role` reads. */
-export function roleNamesOf({ play }: Context): Readonly<Record<string, readonly string[]>> {
-  const { roleNames, dependencyNames } = play;
+function ownHandlers(context: Context, role: UsedRole, { from, where }: RoleRequest): readonly Handler[] {
+  const path = partOf(role, 'handlers', from.handlers);
+  if (path === undefined) return [];
+  // Tags do not select handlers.
+  const inner: Context = { ...context, handlers: true, inherited: { ...context.inherited, tags: [] } };
+  return handlersIn(inner, context.compilation.compileFile(inner, path, where));
+}
+
+/** Ansible's variables about a role. Only imports and includes count as its parents. */
+function magicVariables(
+  { inherited, role: parent }: Context,
+  role: RoleScope,
+  { by }: RoleRequest,
+): Inherited['roleVars'] {
+  const parents = (name: string, nearest: string | undefined): Inherited['roleVars'] => {
+    const all = [by === 'list' ? [] : (nearest ?? []), inherited.roleVars[name] ?? []].flat();
+    return all.length === 0 ? {} : { [name]: all };
+  };
   return {
-    ansible_play_role_names: roleNames,
-    role_names: roleNames,
-    ansible_dependent_role_names: dependencyNames,
-    ansible_role_names: [...new Set([...roleNames, ...dependencyNames])],
+    role_name: shortNameOf(role),
+    ansible_collection_name: role.collection ?? null,
+    role_path: portablePath(role.path),
+    ansible_role_name: role.name,
+    ...parents('ansible_parent_role_names', parent?.name),
+    ...parents('ansible_parent_role_paths', parent && portablePath(parent.path)),
   };
 }
 

@@ -171,7 +171,7 @@ export function tagsOf(context: Context, words: Words): readonly string[] {
 export function templateNow(context: Context, value: unknown, where: Place): unknown {
   if (!hasTemplate(value)) return value;
   try {
-    return withInherited(context.scope, context.inherited).template(value, where);
+    return withInherited(context.scope, context).template(value, where);
   } catch (error) {
     return report(context, {
       code: 'PLAYBOOK_NOT_KNOWN_YET',
@@ -193,6 +193,7 @@ export function inherit(context: Context, words: Words): Inherited {
     when: [...above.when, ...(conditionsOf(context, words, 'when') ?? [])],
     vars: { ...above.vars, ...varsOf(context, words) },
     params: above.params,
+    includeParams: above.includeParams,
     roleVars: above.roleVars,
     defaults: above.defaults,
     environment: [...above.environment, ...environmentOf(words.get('environment')?.node)],
@@ -218,6 +219,7 @@ function settingsOf(words: Words, above: Settings): Settings {
   if (isLocal.test(connection)) own.delegateTo ??= 'localhost';
   else if (expression !== undefined)
     own.delegateTo ??= `{{ 'localhost' if (${expression}) is match('${isLocal.source}') else omit }}`;
+  if (own.delegateTo !== undefined) own.isLocalConnection = !words.has('delegate_to');
   const replaced = Object.entries(above).filter(
     ([name, value]) => typeof own[name as keyof Settings] === 'string' && typeof value !== 'string',
   );

@@ -16,8 +16,8 @@ import { canonicalName, checkArguments } from '../steps/read-arguments.ts';
 import {
   attempt,
   type Context,
+  exceedsBudget,
   type Inherited,
-  maxTasks,
   refuse,
   report,
   warnWithoutEffect,
@@ -79,19 +79,7 @@ export function compileFile(context: Context, path: string, namedAt: Place | und
 }
 
 function compileEntry(context: Context, node: Located): readonly Entry[] {
-  const { budget } = context.compilation;
-  budget.left -= 1;
-  if (budget.left <= 0) {
-    if (budget.left === 0) {
-      report(context, {
-        code: 'PLAYBOOK_TOO_LARGE',
-        message: `the playbook has more than ${maxTasks} tasks with its includes`,
-        fix: 'Look for files that include each other many times.',
-        where: node.place,
-      });
-    }
-    return [];
-  }
+  if (exceedsBudget(context, node.place)) return [];
   if (node.entries === undefined) {
     return refuse(context, {
       code: 'PLAYBOOK_TASK',
@@ -129,7 +117,7 @@ function compileBlock(context: Context, node: Located): readonly Entry[] {
         "Ansible ignores it too: use 'failed_when' or 'ignore_errors'.",
         keyPlace,
       );
-    return tasks;
+    return [{ kind: 'block', tasks, rescue: [], always: [] }];
   }
   const rescue = compileEntries(inner, words.get('rescue')?.node);
   const always = compileEntries(inner, words.get('always')?.node);
@@ -232,6 +220,14 @@ function compileMeta(
       code: 'PLAYBOOK_META',
       message: asked === '' ? "'meta' has no action" : `'meta' has no action '${asked}'`,
       fix: meant(asked, metaActions, `Write one of ${metaActions.join(', ')}.`),
+      where,
+    });
+  }
+  if (action === 'end_role' && (context.handlers || context.role === undefined)) {
+    return refuse(context, {
+      code: 'PLAYBOOK_META',
+      message: "'meta: end_role' must be a task of a role",
+      fix: "Use 'meta: end_host', or 'when' on the tasks after it.",
       where,
     });
   }

@@ -1,6 +1,7 @@
 import type { Dict } from '../../core/dict.ts';
 import { kept } from '../../core/once-per.ts';
 import type { Variables } from '../../engine/fleet.ts';
+import type { RoleVariables } from '../../engine/play.ts';
 import { MAGIC_NAMES } from '../inventory/magic-names.ts';
 import { allVars, type Context } from './context.ts';
 import { checkTemplates } from './syntax.ts';
@@ -12,7 +13,11 @@ import { checkTemplates } from './syntax.ts';
 export function checkVariables(
   { play, compilation }: Context,
   hosts: readonly Variables[],
-  { vars, extraVars }: { readonly vars: Dict; readonly extraVars: Dict },
+  {
+    vars,
+    extraVars,
+    ofRoles,
+  }: { readonly vars: Dict; readonly extraVars: Dict; readonly ofRoles: RoleVariables },
 ): void {
   /** For each variable, its distinct inventory values, each with one host that has it. The key `undefined` means that a host does not set it. */
   const ofInventory = new Map<string, ReadonlyMap<unknown, Variables>>();
@@ -22,7 +27,7 @@ export function checkVariables(
     const context = { ...reader, compilation };
     const { inherited } = context;
     const ofTask = allVars(inherited);
-    const stronger = [extraVars, inherited.params, play.includedVars, ofTask, play.roleVars, vars];
+    const stronger = [extraVars, inherited.params, play.includedVars, ofTask, ofRoles.vars, vars];
     for (const name of names) {
       if (MAGIC_NAMES.has(name) || compilation.earlier.variables.has(name)) continue;
       const layer = stronger.find((values) => Object.hasOwn(values, name));
@@ -39,7 +44,7 @@ export function checkVariables(
       }
       const values = kept(ofInventory, name, () => new Map(hosts.map((host) => [host.raw(name), host])));
       for (const [value, host] of values) {
-        const written = value === undefined ? (inherited.defaults[name] ?? play.roleDefaults[name]) : value;
+        const written = value === undefined ? (inherited.defaults[name] ?? ofRoles.defaults[name]) : value;
         const where = host.where(name) ?? compilation.files.placeOfVariable(name, written);
         checkTemplates(context, written, where ?? { file: context.file }, name);
       }

@@ -11,7 +11,7 @@ import { type ResolveOptions, resolveTarget } from '../../ssh/target.ts';
 import type { Fact } from '../fact.ts';
 import type { Fleet } from '../fleet.ts';
 import type { TaskBecome } from '../play.ts';
-import { connectionSettingsOf } from './connection-settings.ts';
+import { connectionSettingsOf, localSettingsOf } from './connection-settings.ts';
 import type { OpenConnection } from './sessions.ts';
 
 export interface AccessOptions extends PoolOptions, ResolveOptions {
@@ -58,8 +58,12 @@ export function accessTo(fleet: Fleet, options: AccessOptions): OpenConnection &
 function readSettings(fleet: Fleet, name: string): ConnectionSettings {
   const host = fleet.hosts.get(name);
   if (host !== undefined) return connectionSettingsOf(host);
-  if (name === 'localhost' || name === '127.0.0.1' || name === '::1')
-    return { name, ansible_connection: 'local' };
+  const local = fleet.localhost?.(name);
+  // `connection: local` is sent to `localhost`. An inventory's `127.0.0.1` may be another machine behind a forwarded port.
+  if (local !== undefined)
+    return fleet.hosts.has(local.name)
+      ? { name, ansible_connection: 'local' }
+      : { ...localSettingsOf(local), name };
   throw usageError({
     code: 'HOST_UNKNOWN',
     message: `${JSON.stringify(name)} is not in the inventory`,

@@ -33,12 +33,14 @@ const SECRETS = ['ansible_password', 'ansible_become_password'];
 
 /**
  * The connection settings of a host from the inventory, with one name for each setting.
+ * @param only the settings to read
  * @throws FleetError if a variable has the wrong type or its template fails
  */
-export function connectionSettingsOf(host: Pick<Host, 'name' | 'vars'>): ConnectionSettings {
+export function connectionSettingsOf(host: Pick<Host, 'name' | 'vars'>, only?: RegExp): ConnectionSettings {
   const values = new SettingValues(host as Host);
   const settings: Record<string, unknown> = { name: host.name };
   const take = (setting: string, read: (name: string) => unknown): void => {
+    if (only?.test(setting) === false) return;
     for (const name of NAMES[setting] ?? [setting]) {
       // `ansible_host` always exists in templates, but may have no value.
       const value = host.vars.has(name) ? read(name) : undefined;
@@ -57,6 +59,12 @@ export function connectionSettingsOf(host: Pick<Host, 'name' | 'vars'>): Connect
   take('ansible_become', (name) => values.flag(name));
   take('fleet_ssh_transport', (name) => values.choice(name, ['ssh2', 'openssh']));
   return Object.freeze(settings) as unknown as ConnectionSettings;
+}
+
+/** The settings of the implicit localhost. Those of `all` for SSH may need variables that only the other hosts have. */
+export function localSettingsOf(host: Host): ConnectionSettings {
+  const settings = connectionSettingsOf(host, /^ansible_(?:connection|become)/);
+  return settings.ansible_connection === 'local' ? settings : connectionSettingsOf(host);
 }
 
 /** Reads an address as ssh does: `me@node1` has a login, and brackets around an IPv6 address are removed. */

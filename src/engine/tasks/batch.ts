@@ -1,15 +1,20 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import { kept } from '../../core/once-per.ts';
+import { jsonText } from '../../core/whole-number.ts';
 import type { Host } from '../fleet.ts';
-import type { DynamicInclude, Handler, Play, RoleVariables, Task } from '../play.ts';
+import type { DynamicInclude, Play, PlayAdditions, PlayRole, RoleVariables, Task } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
+import { withVars } from './entries.ts';
+import { HandlerTable } from './handler-table.ts';
 import { Lockstep } from './lockstep.ts';
-import { nonePublished, playVariables } from './scope.ts';
+import { variablesOfRoles } from './play-roles.ts';
+import type { Position } from './position.ts';
+import { nonePublished, playVariables, scopeWithoutHost } from './scope.ts';
 
 /** The variables that are the same for all hosts of a batch. */
 interface BatchVariables {
   readonly play: Play['vars'];
-  /** From roles that were included with `public`. */
+  /** From the roles of the play, once an include has added one. */
   readonly published: RoleVariables;
 }
 
@@ -21,8 +26,7 @@ export class Batch {
   isStopped = false;
   /** Hosts that failed so far. */
   failures = 0;
-  /** Those of the play, then those of included roles. */
-  readonly handlers: Handler[];
+  readonly handlers: HandlerTable;
   /** The hosts that have not failed before. */
   readonly running: readonly Host[];
   readonly lockstep: Lockstep;
@@ -31,7 +35,9 @@ export class Batch {
   /** No longer in `ansible_play_hosts`: hosts that have ended, and those that fail after their `always`. */
   readonly #removed = new Set<string>();
   readonly #throttles = new Map<Task, Map<number, LimitFunction>>();
-  #published = nonePublished;
+  readonly #includedRoles: PlayRole[] = [];
+  /** The passes of includes that have made their additions. */
+  readonly #added = new Map<PlayAdditions, Set<string>>();
   #variables: BatchVariables | undefined;
   #isOutdated = false;
 
@@ -42,7 +48,9 @@ export class Batch {
     readonly hosts: readonly Host[],
     forks: number,
   ) {
-    this.handlers = [...play.handlers];
+    this.handlers = new HandlerTable(play.handlers, (handler) =>
+      scopeWithoutHost(context, play, handler, this.variables.play, this.variables.published),
+    );
     this.running = hosts.filter(({ name }) => context.stateOf(name).failed === undefined);
     this.isLinear =
       this.running.length > 1 &&
@@ -79,9 +87,16 @@ export class Batch {
     this.#isOutdated = true;
   }
 
-  publish({ vars, defaults }: RoleVariables): void {
-    const known = this.#published;
-    this.#published = { vars: { ...known.vars, ...vars }, defaults: { ...known.defaults, ...defaults } };
+  /** Adds the roles and handlers of one pass of an include, once for all hosts that take this pass. */
+  add(additions: PlayAdditions, at: Position, vars: Task['vars'], loopVars: Task['vars']): void {
+    if (additions.roles.length === 0) return;
+    const passes = kept(this.#added, additions, () => new Set<string>());
+    // Without `linear`, hosts may have different items at one position. `ansible_loop` would make the key as long as the loop.
+    const pass = jsonText([at.indexes, { ...loopVars, ansible_loop: undefined }]);
+    if (passes.has(pass)) return;
+    passes.add(pass);
+    this.#includedRoles.push(...additions.roles);
+    this.handlers.add(additions.handlers.map((handler) => withVars(handler, vars, loopVars)));
     this.#isOutdated = true;
   }
 
@@ -103,7 +118,10 @@ export class Batch {
     this.#isOutdated = false;
     this.#variables = {
       play: playVariables(this.context, this.play, this.hosts, this.#removed),
-      published: this.#published,
+      published:
+        this.#includedRoles.length === 0
+          ? nonePublished
+          : variablesOfRoles([...(this.play.roles ?? []), ...this.#includedRoles]),
     };
   }
 }

@@ -26,6 +26,8 @@ export interface PlayCallbacks {
   readonly scopeOf: (task: Task) => Variables;
   /** Whether a `rescue` follows if a task fails now. */
   readonly isGuarded: () => boolean;
+  /** Called for every task or loop item whose conditions are true, before it runs. @throws FleetError to fail it */
+  readonly onRun: (task: Task, scope: Variables) => void;
   /** Called for every task that changed something, or would, to notify its handlers. */
   readonly onChanged: (task: Task, scope: Variables) => void;
 }

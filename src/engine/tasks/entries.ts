@@ -1,7 +1,7 @@
 import type { Block, Entry, Play, Task } from '../play.ts';
 
 /** Adds the variables that an include passes to the entries of its file. The entry's variables take precedence. */
-export function withVars(entry: Entry, vars: Task['vars'], loopVars?: Task['vars']): Entry {
+export function withVars<One extends Entry>(entry: One, vars: Task['vars'], loopVars?: Task['vars']): One {
   if (entry.kind === 'task')
     return { ...entry, vars: { ...vars, ...entry.vars }, loopVars, origin: entry.origin ?? entry };
   if (entry.kind === 'include') return { ...entry, vars: { ...vars, ...entry.vars }, loopVars };

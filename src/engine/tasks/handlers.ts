@@ -1,62 +1,93 @@
-import { isDeepStrictEqual } from 'node:util';
+import { type FleetError, usageError } from '../../core/errors.ts';
+import { meant } from '../../core/nearest.ts';
+import { nameList } from '../../core/wording.ts';
 import type { Variables } from '../fleet.ts';
 import type { Handler, Task } from '../play.ts';
+import type { HandlerScope, HandlerTable } from './handler-table.ts';
 import type { Position } from './position.ts';
-import { templatedName } from './prepare.ts';
+import { hiddenText } from './report.ts';
 
-/** Which handlers were notified on a host. */
+/** The notifications of a host. The values of its maps tell whether only presumed tasks have notified: see `CheckMode`. */
 export class Handlers {
-  /** The value tells whether only presumed tasks have notified the handler: see `CheckMode`. */
+  /** Resolved at the next flush: until then an included role may bring another handler of that name. */
+  readonly #notifications = new Map<string, boolean>();
   readonly #notified = new Map<Handler, boolean>();
+  #isRunning = false;
 
-  /** @param all shared by the hosts of the batch */
+  /** @param table shared by the hosts of the batch */
   constructor(
-    private readonly all: Handler[],
-    private readonly scopeOf: (handler: Handler) => Variables,
+    private readonly table: HandlerTable,
+    private readonly scopeOf: HandlerScope,
   ) {}
 
-  /** Adds the handlers of an included role, unless an earlier include of it has. */
-  add(handlers: readonly Handler[]): void {
-    const isKnown = ({ name, where }: Handler): boolean =>
-      this.all.some((known) => known.name === name && isDeepStrictEqual(known.where, where));
-    this.all.push(...handlers.filter((handler) => !isKnown(handler)));
+  get isRunning(): boolean {
+    return this.#isRunning;
+  }
+
+  /**
+   * The error for the first notification of a task that has no handler.
+   * @throws FleetError if a template in `notify` fails
+   */
+  unknownIn(task: Task, scope: Variables): FleetError | undefined {
+    const name = notificationsOf(task, scope).find((one) => this.table.find(one, this.scopeOf).length === 0);
+    if (name === undefined) return undefined;
+    const known = this.table.notifications();
+    const advice = 'Correct the name in notify, add the handler, or include its role before this task.';
+    const listed = known.length === 0 ? advice : `${advice} There are ${nameList(known, 8)}.`;
+    return usageError({
+      code: 'PLAYBOOK_HANDLER_UNKNOWN',
+      message: `no handler is called '${task.noLog ? hiddenText : name}', and none listens to it`,
+      fix: task.noLog ? advice : meant(name, known, listed),
+      where: task.where,
+    });
   }
 
   notify(task: Task, scope: Variables, isPresumed: boolean): void {
-    const names = task.notify.flatMap((written) =>
-      written.includes('{') ? (scope.template(written, task.where) ?? []) : written,
-    );
-    for (const name of names.map(String)) {
-      for (const handler of this.all)
-        if (handler.listen.includes(name) || this.#nameOf(handler) === name)
-          this.#notified.set(handler, isPresumed && this.#notified.get(handler) !== false);
+    for (const name of notificationsOf(task, scope)) {
+      if (this.#isRunning) this.#resolve(name, isPresumed);
+      else mark(this.#notifications, name, isPresumed);
     }
   }
 
   forget(): void {
+    this.#notifications.clear();
     this.#notified.clear();
   }
 
-  #nameOf(handler: Handler): string {
-    return handler.name.includes('{') ? templatedName(handler, this.scopeOf(handler)) : handler.name;
+  #resolve(name: string, isPresumed: boolean): void {
+    for (const handler of this.table.find(name, this.scopeOf)) mark(this.#notified, handler, isPresumed);
   }
 
-  /** Runs the notified handlers in the order in which they are written, then those that they notified themselves. */
+  /** Goes through the handlers once. As in Ansible, one that is notified by itself or a later one waits for the next flush. */
   async run(
     at: Position,
     runHandler: (handler: Handler, position: Position, isPresumed: boolean) => Promise<void>,
     flush: () => Promise<void>,
   ): Promise<void> {
     await flush();
-    // The number of passes is limited because two handlers may notify each other.
-    for (let passes = 0; this.#notified.size > 0 && passes <= this.all.length; passes += 1) {
-      for (const [index, handler] of this.all.entries()) {
+    for (const [name, isPresumed] of this.#notifications) this.#resolve(name, isPresumed);
+    this.#notifications.clear();
+    this.#isRunning = true;
+    try {
+      for (const [index, handler] of this.table.all.entries()) {
         const isPresumed = this.#notified.get(handler) === true;
         if (!this.#notified.delete(handler)) continue;
-        await runHandler(handler, at.inner(passes).inner(index), isPresumed);
+        await runHandler(this.table.named(handler), at.inner(index), isPresumed);
         // If it fails, the later ones must still be notified: a `rescue` or `force_handlers` lets them run.
         await flush();
       }
+    } finally {
+      this.#isRunning = false;
     }
   }
+}
+
+function notificationsOf({ notify, where }: Task, scope: Variables): readonly string[] {
+  return notify
+    .flatMap((written) => (written.includes('{') ? (scope.template(written, where) ?? []) : written))
+    .map(String);
+}
+
+function mark<Key>(marks: Map<Key, boolean>, key: Key, isPresumed: boolean): void {
+  marks.set(key, isPresumed && marks.get(key) !== false);
 }

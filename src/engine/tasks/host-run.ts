@@ -1,8 +1,8 @@
-import type { FleetError } from '../../core/errors.ts';
+import { type FleetError, usageError } from '../../core/errors.ts';
 import { interrupted } from '../actions/wait.ts';
 import type { Host, Variables } from '../fleet.ts';
 import { asHostError, isUnreachable } from '../hosts/host-error.ts';
-import type { Block, DynamicInclude, Entry, Play, RoleRun, Task } from '../play.ts';
+import type { Block, DynamicInclude, Entry, Play, PlayAdditions, Task } from '../play.ts';
 import { type HostState, type RunContext, variablesChanged } from '../run-context.ts';
 import { actsForAll, type Batch, mayBeFatal } from './batch.ts';
 import { exceedsMaxFailPercentage } from './batches.ts';
@@ -14,6 +14,7 @@ import { includedPasses } from './loop.ts';
 import { after, Position } from './position.ts';
 import { templatedName } from './prepare.ts';
 import { Registered } from './register.ts';
+import { RoleProgress } from './role-progress.ts';
 import { TaskScopes } from './scope.ts';
 import { firstUnmet, provisionalTask, runsOnce } from './task-keywords.ts';
 import type { IncludedPass, Turn } from './turn.ts';
@@ -26,6 +27,10 @@ class FailedElsewhere extends Error {
   constructor(readonly error: FleetError) {
     super(error.message);
   }
+}
+
+interface LoadedPass extends IncludedPass {
+  readonly additions: PlayAdditions | undefined;
 }
 
 /** Runs a play on one host: blocks, includes, handlers and `meta`. The batch decides where it waits for other hosts. */
@@ -42,11 +47,14 @@ export class HostRun {
   #outermost = 0;
   /** The failure of another host that has ended this one. */
   #takenAlongBy: FleetError | undefined;
+  /** Whether the current task has a notification without a handler. That is an error only if the task makes a change. */
+  #mayNotifyInVain = false;
+  #unknownNotification: FleetError | undefined;
   readonly #state: HostState;
   readonly #scopes: TaskScopes;
   readonly #tasks: HostTasks;
   readonly #handlers: Handlers;
-  readonly #endedRoles = new Set<RoleRun>();
+  readonly #roles = new RoleProgress();
 
   constructor(
     private readonly context: RunContext,
@@ -60,8 +68,32 @@ export class HostRun {
     this.#tasks = new HostTasks(context, play, host, {
       scopeOf: (task) => this.#scopeOf(task),
       isGuarded: () => this.#rescueDepth > 0,
-      onChanged: (task, scope) => this.#handlers.notify(task, scope, this.#tasks.checkMode.isPresumed),
+      onRun: (task, scope) => {
+        this.#roles.ran(task);
+        if (task.notify.length > 0)
+          this.#mayNotifyInVain ||= this.#handlers.unknownIn(task, scope) !== undefined;
+      },
+      onChanged: (task, scope) => this.#notify(task, scope),
     });
+  }
+
+  #notify(task: Task, scope: Variables): void {
+    if (task.notify.length === 0) return;
+    const { context, host } = this;
+    const { isPresumed } = this.#tasks.checkMode;
+    this.#handlers.notify(task, scope, isPresumed);
+    const unknown = this.#handlers.unknownIn(task, scope)?.within({ host: host.name });
+    if (unknown === undefined || context.onIntent !== undefined) return;
+    // The task may make no change after all, or an include that check mode could not follow may bring the handler.
+    if (isPresumed || context.checked.isPresumed) context.emit({ kind: 'warning', ...unknown.toFault() });
+    else this.#unknownNotification ??= unknown;
+  }
+
+  /** As in Ansible, an error in the use of handlers ends the run on all hosts: no `rescue`, `always` or handler follows. */
+  #endRun(error: FleetError): never {
+    this.batch.ended = 'play';
+    this.batch.isStopped = true;
+    throw error;
   }
 
   #scopeOf(task: Task | DynamicInclude): Variables {
@@ -134,7 +166,10 @@ export class HostRun {
   /** As in Ansible, `force_handlers` is for failed tasks: it runs no handler after one that fails at the end of a section. */
   async #endSection(at: Position): Promise<void> {
     await this.#tasks.flush();
-    await this.#runHandlers(at).finally(() => this.#handlers.forget());
+    await this.#runHandlers(at).catch((thrown) => {
+      this.#handlers.forget();
+      throw thrown;
+    });
   }
 
   #runHandlers(at: Position): Promise<void> {
@@ -160,7 +195,7 @@ export class HostRun {
 
   async #entry(entry: Entry, at: Position): Promise<void> {
     if (entry.kind === 'block') return this.#block(entry, at);
-    if (entry.role !== undefined && this.#endedRoles.has(entry.role)) return;
+    if (this.#roles.omits(entry)) return;
     try {
       await (entry.kind === 'task' ? this.#task(entry, at) : this.#include(entry, at));
     } catch (thrown) {
@@ -171,13 +206,22 @@ export class HostRun {
   }
 
   async #block(block: Block, at: Position): Promise<void> {
-    if (block.rescue.length === 0 && block.always.length === 0) return this.#entries(block.tasks, at);
+    if (block.rescue.length === 0 && block.always.length === 0) {
+      await this.#entries(block.tasks, at);
+      if (block.role !== undefined) this.#roles.complete(block.role);
+      return;
+    }
     await this.#tasks.flush();
     const isShared = this.batch.isLinear || (this.batch.running.length > 1 && someEntry([block], mayBeFatal));
     /** Hosts leave a section together, so that a failure for all finds each of them in the block. */
     const section = async (entries: readonly Entry[], position: Position): Promise<void> => {
-      await this.#entries(entries, position);
-      await this.#tasks.flush();
+      try {
+        await this.#entries(entries, position);
+        await this.#tasks.flush();
+      } catch (thrown) {
+        this.#roles.failed(thrown instanceof TaskFailed ? thrown.task : undefined);
+        throw thrown;
+      }
       if (isShared) await this.#meet(position.end);
     };
     let failure: unknown;
@@ -269,11 +313,12 @@ export class HostRun {
     const isOnce = runsOnce(include, scope);
     if (turn?.isLeftToAnother(isOnce) === true) return;
     if (!this.#tasks.checkMode.begin(include, scope)) {
+      this.#roles.ran(include);
       this.context.onIntent?.({ step: 'include', changes: true });
       this.#tasks.report.included(include, 'would-change', 'it depends on the result of an earlier task');
       return;
     }
-    let loaded: readonly IncludedPass[];
+    let loaded: readonly LoadedPass[];
     try {
       loaded = this.#load(include, scope);
     } catch (thrown) {
@@ -284,11 +329,14 @@ export class HostRun {
       throw this.#failedIn(turn, failure, isOnce);
     }
     const passes = turn?.ranked(loaded) ?? loaded.map((pass, rank) => ({ ...pass, rank }));
-    const entriesOf = ({ entries, variables }: IncludedPass): readonly Entry[] =>
-      entries.map((entry) => withVars(entry, include.vars, { ...include.loopVars, ...variables }));
+    if (passes.length > 0) this.#roles.ran(include);
+    const loopVarsOf = ({ variables }: IncludedPass): Task['vars'] => ({ ...include.loopVars, ...variables });
+    const entriesOf = (pass: IncludedPass): readonly Entry[] =>
+      pass.entries.map((entry) => withVars(entry, include.vars, loopVarsOf(pass)));
+    for (const pass of passes)
+      if (pass.additions !== undefined)
+        this.batch.add(pass.additions, at.inner(pass.rank), include.vars, loopVarsOf(pass));
     for (const [index, pass] of passes.entries()) {
-      // `meta: end_role` ends a role only for the current item of the loop.
-      this.#endedRoles.clear();
       await this.#entries(
         entriesOf(pass),
         at.inner(pass.rank, function* () {
@@ -298,15 +346,11 @@ export class HostRun {
     }
   }
 
-  /** As in Ansible, the files of all items are read before the first task, and what their roles bring along is for all hosts. */
-  #load(include: DynamicInclude, scope: Variables): readonly IncludedPass[] {
+  /** As in Ansible, the files of all items are read before the first task. */
+  #load(include: DynamicInclude, scope: Variables): readonly LoadedPass[] {
     return includedPasses(include, scope).map((variables) => {
       const pass = scope.with(variables);
-      const entries = include.load(pass);
-      const published = include.published?.(pass);
-      if (published !== undefined) this.batch.publish(published);
-      this.#handlers.add(include.loadHandlers?.(pass) ?? []);
-      return { entries, variables };
+      return { entries: include.load(pass), additions: include.additions?.(pass), variables };
     });
   }
 
@@ -329,6 +373,7 @@ export class HostRun {
       } catch (thrown) {
         throw this.#failedIn(turn, thrown, isOnce);
       }
+      if (this.#unknownNotification !== undefined) this.#endRun(this.#unknownNotification);
     }
     if (written.meta === 'flush_handlers') return this.#flushHandlers(written, scope, at);
     if (turn !== undefined && !this.batch.isLinear) await this.#meet(at.end);
@@ -340,6 +385,7 @@ export class HostRun {
     if (written.meta === 'flush_handlers') return;
     if (!this.#tasks.checkMode.begin(written, scope)) {
       for (const one of registered) one.expect(written);
+      if (written.meta === undefined) this.#roles.ran(written);
       return this.#tasks.inDoubt(written, scope);
     }
     const task = provisionalTask(written, scope, this.host);
@@ -347,8 +393,9 @@ export class HostRun {
     const isObserved = turn !== undefined && !this.batch.lockstep.isAlone;
     const run = async (): Promise<void> => {
       if (this.context.signal.aborted) throw interrupted(templatedName(written, scope));
+      this.#mayNotifyInVain = false;
       const result = await this.#tasks.run(task, scope, isObserved ? turn.upcoming : undefined);
-      if (isObserved) await this.#tasks.flush();
+      if (isObserved || this.#mayNotifyInVain) await this.#tasks.flush();
       for (const one of registered) one.adopt(task, result === pending ? undefined : result, this.#state);
     };
     try {
@@ -414,15 +461,23 @@ export class HostRun {
   async #flushHandlers(task: Task, scope: Variables, at: Position): Promise<void> {
     if (!this.#tasks.checkMode.begin(task, scope)) return this.#tasks.inDoubt(task, scope);
     if (firstUnmet(task.when, scope) !== undefined) return;
+    if (this.#handlers.isRunning) {
+      this.#endRun(
+        usageError({
+          code: 'PLAYBOOK_META',
+          message: "'meta: flush_handlers' cannot be a handler",
+          fix: 'Notify the other handlers from this one, and write them below it.',
+          host: this.host.name,
+          where: task.where,
+        }),
+      );
+    }
     await (task.isImplicit === true ? this.#endSection(at) : this.#runHandlers(at));
   }
 
   async #meta(task: Task, scope: Variables): Promise<void> {
     if (firstUnmet(task.when, scope) !== undefined || task.meta === 'noop') return;
-    if (task.meta === 'end_role') {
-      if (task.role !== undefined) this.#endedRoles.add(task.role);
-      return;
-    }
+    if (task.meta === 'end_role') return this.#roles.end(task);
     await this.#tasks.flush();
     switch (task.meta) {
       case 'end_play':

@@ -14,6 +14,7 @@ import { ImpactAssessor } from './assess-impact.ts';
 import { CheckMode } from './check-mode.ts';
 import { again, Conclusions, type PlayCallbacks, resultInCheckMode, withWarning } from './conclude.ts';
 import { Decider, isOnlyShown } from './decide.ts';
+import { delegationOf } from './delegation.ts';
 import { TaskFailed } from './failed-task.ts';
 import { lastsForLogin, type PathFact, withAbsolutePaths } from './host-paths.ts';
 import {
@@ -199,11 +200,13 @@ export class HostTasks {
 
   async #attempt(
     written: NamedTask,
-    scope: Variables,
+    ownScope: Variables,
     attempt: number,
     item: LoopItem | undefined,
   ): Promise<TaskResult | typeof pending | typeof again> {
     const { task } = written;
+    const delegation = delegationOf(this.context, this.play, task, ownScope);
+    const scope = delegation?.scope ?? ownScope;
     let named = written;
     try {
       const label = item === undefined ? undefined : labelOf(task, scope, item.value);
@@ -213,7 +216,11 @@ export class HostTasks {
         await this.#skip(named, `condition is false: ${unmet}`, item !== undefined);
         return skippedBy(unmet);
       }
-      named = { ...named, task: this.checkMode.limited(renderedTask(task, scope, this.host)) };
+      named = {
+        ...named,
+        task: this.checkMode.limited(renderedTask(task, scope, this.host, delegation?.host)),
+      };
+      this.callbacks.onRun(named.task, scope);
       if (!isDeferrable(named.task)) await this.flush();
       const prepared = prepare(named, this.host, this.context, scope, attempt, item);
       const ready = prepared.pathFacts.length === 0 ? prepared : await this.#withAbsolutePaths(prepared);

@@ -141,7 +141,7 @@ const fleetAsWritten = oncePer((fleet: Fleet): Fleet => {
     hosts,
     vars: fleet.vars.asWritten?.() ?? fleet.vars,
     select: (pattern) => fleet.select(pattern).map((host) => hosts.get(host.name) ?? host),
-    hostvars: (variablesOf) => fleet.hostvars(variablesOf),
+    hostvars: (variablesOf, names) => fleet.hostvars(variablesOf, names),
   };
 });
 

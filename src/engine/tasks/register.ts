@@ -1,6 +1,6 @@
 import { isDict } from '../../core/dict.ts';
 import { asData } from '../as-data.ts';
-import type { Variables } from '../fleet.ts';
+import { hostNamed, type Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
 import { type HostState, type RunContext, type TaskResult, variablesChanged } from '../run-context.ts';
 
@@ -64,7 +64,7 @@ export class Registered {
       task.delegateFacts === true && task.delegateTo !== undefined
         ? String(scope.template(task.delegateTo, task.where))
         : this.host;
-    this.#takeFactsOn(host, task, result);
+    this.#takeFactsOn(hostNamed(this.context.fleet, host)?.name ?? host, task, result);
     return true;
   }
 

@@ -1,5 +1,5 @@
 import { kept, oncePer } from '../../core/once-per.ts';
-import type { Fleet, Host, Variables } from '../fleet.ts';
+import { type Fleet, type Host, hostNamed, type Variables } from '../fleet.ts';
 import type { Play, RoleVariables, Task } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
 
@@ -25,7 +25,7 @@ export class TaskScopes {
 
   /**
    * @param variables from `playVariables`
-   * @param published by roles that were included with `public`
+   * @param published by the roles of the play, once an include has added one
    */
   of(task: TaskVariables, variables: Named, published = nonePublished): Variables {
     const { context, play, host } = this;
@@ -70,18 +70,36 @@ export function taskScope(
     .with({ ...included, ...variables, ...task.loopVars, ...task.params, ...context.extraVars });
 }
 
+/** The variables of a task that are the same on all hosts. Ansible renders the names of handlers with these. */
+export function scopeWithoutHost(
+  context: RunContext,
+  play: Play,
+  task: TaskVariables,
+  variables: Named,
+  published: RoleVariables,
+): Variables {
+  const ofPlay = (play.fleet ?? context.fleet).vars.with(variables);
+  const base = ofPlay.with(play.varsFiles?.(ofPlay, false) ?? {}).with(published.vars);
+  return withDefaults(base, { ...play.defaults, ...published.defaults, ...task.defaults })
+    .with(task.vars)
+    .with({ ...task.loopVars, ...task.params, ...context.extraVars });
+}
+
 const hostvarsByFleet = oncePer((_context: RunContext) => new Map<Fleet, unknown>());
 
 /** `hostvars` with each host's registered results and facts. */
 function hostvarsOf(context: RunContext, fleet: Fleet): unknown {
   return kept(hostvarsByFleet(context), fleet, () =>
-    fleet.hostvars((name) => {
-      context.hostvars.read(name);
-      const found = context.knownStateOf(name);
-      const vars = fleet.hosts.get(name)?.vars ?? (found === undefined ? undefined : fleet.vars);
-      return vars && withFacts(vars, found?.inHostvars ?? {});
-    }),
+    fleet.hostvars((name) => variablesOfHost(context, fleet, name)),
   );
+}
+
+/** The variables of a host as other hosts see them. */
+export function variablesOfHost(context: RunContext, fleet: Fleet, name: string): Variables | undefined {
+  const host = hostNamed(fleet, name);
+  if (host === undefined) return undefined;
+  context.hostvars.read(host.name);
+  return withFacts(host.vars, context.knownStateOf(host.name)?.inHostvars ?? {});
 }
 
 /** As in Ansible, `ansible_facts` exists before facts were gathered. */

@@ -22,10 +22,14 @@ const hasTemplates = oncePer(
 
 /**
  * A task with its keyword templates rendered. Call it for each loop item, once `when` is true.
+ * @param delegate the value of `delegate_to`, if it is rendered already
  * @throws FleetError for a template that fails
  */
-export function renderedTask(task: Task, scope: Variables, host: Host): Task {
-  return settled(task.unrendered ?? task, scope, host, filler(scope, task));
+export function renderedTask(task: Task, scope: Variables, host: Host, delegate?: string): Task {
+  const rendered = settled(task.unrendered ?? task, scope, host, filler(scope, task));
+  return delegate === undefined || delegate === rendered.delegateTo
+    ? rendered
+    : { ...rendered, delegateTo: delegate };
 }
 
 /** Like `renderedTask`, but before `when` is evaluated and without a loop item: keywords that cannot be rendered yet stay as written. */

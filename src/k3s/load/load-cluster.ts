@@ -1,4 +1,4 @@
-import { selectHosts } from '../../ansible/inventory/host-selection.ts';
+import { selectHosts, withLocalhost } from '../../ansible/inventory/host-selection.ts';
 import { withLimitFiles } from '../../ansible/inventory/limit-file.ts';
 import type { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
 import { isBundledFolder } from '../../ansible/playbook/bundled.ts';
@@ -110,6 +110,10 @@ async function validated(
         return new Checkout(head, fleet, wholeCluster(fleet, clusterOf(fleet, options.cluster)), files);
       }),
     hostsOf: (pattern) => limitedHosts(fleet, pattern, limit),
+    hostsForPlays: () => {
+      const named = limit === undefined ? [] : selectHosts(withLocalhost(fleet), limit);
+      return named.length > 0 ? named : limitedHosts(fleet, undefined, limit);
+    },
     beside: async (folder) => {
       if (isBundledFolder(folder)) return fleet;
       const other = await fleet.beside(folder);

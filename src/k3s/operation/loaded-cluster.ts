@@ -107,6 +107,8 @@ export interface LoadedCluster {
   readonly checkout?: (playbook?: string) => Checkout;
   /** The hosts of a pattern (default: all) within the limit. @throws FleetError NO_HOSTS */
   hostsOf(pattern?: string): readonly Host[];
+  /** The hosts that the plays of a user may select: as `hostsOf()`, but the limit may name the implicit localhost. */
+  hostsForPlays(): readonly Host[];
   /** The inventory with the variables beside a playbook in this directory. @throws FleetErrors */
   beside(folder: string): Promise<Fleet>;
   /** The inventory with more extra variables, validated again. @throws FleetErrors */

@@ -71,7 +71,8 @@ export async function preparePlaybook(
   context: OperationContext,
 ): Promise<PlaybookRun> {
   const { tags = [], skipTags = [], startAt, tolerateDown = false, forceBootstrap = false } = options;
-  const hostNames = (): readonly string[] => loaded.hostsOf().map(({ name }) => name);
+  const hostNames = (): readonly string[] =>
+    (isForCluster ? loaded.hostsOf() : loaded.hostsForPlays()).map(({ name }) => name);
   const isLimited = loaded.options.limit !== undefined;
   const isBundled = isBundledFolder(dirname(path));
   const defaults = isBundled ? undefined : loaded.options.playDefaults;

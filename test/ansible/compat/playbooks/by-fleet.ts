@@ -1,6 +1,7 @@
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { selectHosts, withLocalhost } from '../../../../src/ansible/inventory/host-selection.ts';
 import { loadFleet } from '../../../../src/ansible/inventory/load-fleet.ts';
 import { compilePlaybook } from '../../../../src/ansible/playbook/compile.ts';
 import { readArguments } from '../../../../src/ansible/steps/read-arguments.ts';
@@ -126,7 +127,10 @@ async function open(one: PlaybookCase, folder: string, path: string) {
     tags: one.tags,
     skipTags: one.skipTags,
     startAt: one.startAt,
-    limit: one.limit === undefined ? undefined : new Set(fleet.select(one.limit).map(({ name }) => name)),
+    limit:
+      one.limit === undefined
+        ? undefined
+        : new Set(selectHosts(withLocalhost(fleet), one.limit).map(({ name }) => name)),
   });
   return { fleet, plays, extraVars };
 }

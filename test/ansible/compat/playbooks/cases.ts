@@ -1,10 +1,13 @@
 import { FAILURES } from './failures.ts';
 import { HANDLERS } from './handlers.ts';
 import { KEYWORDS } from './keywords.ts';
+import { LOCALHOST } from './localhost.ts';
 import { LOOKUPS } from './lookups.ts';
+import { NOTIFICATIONS } from './notifications.ts';
 import { ORDER } from './order.ts';
 import type { PlaybookCases } from './playbook-case.ts';
 import { PRECEDENCE } from './precedence.ts';
+import { ROLES } from './roles.ts';
 import { STRUCTURE } from './structure.ts';
 import { TASKS } from './tasks.ts';
 import { TEMPLATES } from './templates.ts';
@@ -20,4 +23,7 @@ export const PLAYBOOK_CASES: PlaybookCases = {
   ...HANDLERS,
   ...LOOKUPS,
   ...ORDER,
+  ...NOTIFICATIONS,
+  ...ROLES,
+  ...LOCALHOST,
 };
