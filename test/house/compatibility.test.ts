@@ -59,7 +59,7 @@ const differences: Readonly<Record<string, string>> = {
   'vars_prompt: without a default where nobody can be asked': '`vars_prompt` without a default',
   'vars_files: one that is missing': 'a missing include matters only if',
   'vars_files: a list of which none is there': 'a missing include matters only if',
-  'roles: names of the roles around a task, and of the play': '`role_uuid`',
+  'notify: a name with a variable of the host': 'the name of a handler',
   'failures: run_once that fails and is rescued': 'a failed `run_once` counts for one host',
   'any_errors_fatal: the play after a rescue': 'with `any_errors_fatal`',
   'failures: any_errors_fatal after a failure in an earlier play': 'a host that failed in an earlier play',

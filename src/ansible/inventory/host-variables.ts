@@ -38,6 +38,8 @@ export interface SharedVariables {
   readonly implied: Implied;
   /** Variables that Ansible provides, such as `hostvars`, `groups` and `inventory_hostname`, and known facts. */
   magic(host: string | undefined, name: string): unknown;
+  /** The value of `ansible_host` for a host that does not set it. */
+  addressOf(host: string): string;
   readonly lookups: ReadonlyMap<string, Lookup>;
   /** The files on the control node that templates may check. */
   readonly control: ControlMachine;
@@ -263,7 +265,9 @@ export class HostVariables implements Variables {
     if (given === undefined && main !== 'ansible_host') return undefined;
     const set = names.find((other) => this.#find(other) !== undefined);
     if (set !== undefined) return this.#value(set);
-    return main === 'ansible_host' ? this.host : (this.#template(given?.[main]) ?? CONNECTION_DEFAULTS[main]);
+    return main === 'ansible_host'
+      ? this.shared.addressOf(this.host)
+      : (this.#template(given?.[main]) ?? CONNECTION_DEFAULTS[main]);
   }
 
   #magic(name: string): unknown {

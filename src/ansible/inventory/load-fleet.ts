@@ -10,6 +10,7 @@ import { localControlMachine, recordingPaths } from './control-machine.ts';
 import { readExtraVars } from './extra-vars.ts';
 import { Findings } from './findings.ts';
 import { folderEntries, isWavesFile, skippedFile } from './folder-entries.ts';
+import { LOCALHOST } from './host-selection.ts';
 import type { Implied, NormalizeValue } from './host-variables.ts';
 import { readIniInventory } from './ini-inventory.ts';
 import { InventoryDraft } from './inventory-draft.ts';
@@ -254,7 +255,11 @@ async function readBeside(
 ): Promise<VarsOfFolder> {
   return {
     groups: await readVarsFolder(reader, join(folder, 'group_vars'), draft.groups.keys()),
-    hosts: await readVarsFolder(reader, join(folder, 'host_vars'), draft.hosts.keys()),
+    hosts: await readVarsFolder(
+      reader,
+      join(folder, 'host_vars'),
+      new Set([...draft.hosts.keys(), ...LOCALHOST]),
+    ),
   };
 }
 

@@ -89,6 +89,13 @@ export class LoadedFleet implements Fleet {
     return this.#implicit;
   }
 
+  /** The implicit localhost under each name for which `host_vars/` has a file. */
+  get localhostsWithVars(): readonly Host[] {
+    return LOCALHOST.filter(
+      (name) => !this.hosts.has(name) && layersOf(foldersOf(this.parts), 'hosts', [name]).length > 0,
+    ).map((name) => implicitLocalhost(name, this.parts, this.#shared));
+  }
+
   hostvars(variablesOf: (host: string) => Variables | undefined, names = this.#hostNames): HostVarsMap {
     return new HostVarsMap(names, variablesOf);
   }
@@ -320,6 +327,10 @@ class FleetVariables implements SharedVariables {
     });
   }
 
+  addressOf(host: string): string {
+    return this.fleet.hosts.has(host) ? host : '127.0.0.1';
+  }
+
   magic(host: string | undefined, name: string): unknown {
     if (name === 'groups') {
       this.#groups ??= Object.freeze(
@@ -332,22 +343,23 @@ class FleetVariables implements SharedVariables {
       return this.#hostvars;
     }
     if (name === 'playbook_dir') return portablePath(this.parts.playbookFolder);
-    const found = host === undefined ? undefined : hostNamed(this.fleet, host);
-    if (found === undefined) return undefined;
+    if (host === undefined) return undefined;
+    // Absent for the implicit localhost.
+    const found = this.fleet.hosts.get(host);
     switch (name) {
       case 'group_names':
-        return found.groups;
+        return found?.groups ?? [];
       case 'inventory_hostname':
-        return found.name;
+        return host;
       case 'inventory_hostname_short':
-        return found.name.split('.')[0];
+        return host.split('.')[0];
       case 'inventory_file':
       case 'inventory_dir':
         if (!(found instanceof LoadedHost)) return undefined;
         if (isHostList(found.source)) return null;
         return portablePath(name === 'inventory_dir' ? dirname(found.source) : found.source);
       default:
-        return this.parts.facts?.get(found.name)?.[name];
+        return this.parts.facts?.get(host)?.[name];
     }
   }
 }

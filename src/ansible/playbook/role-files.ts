@@ -55,14 +55,21 @@ export function partOf(role: RoleScope, part: string, from: string): string | un
   return [`${base}.yml`, `${base}.yaml`, `${base}.json`, base].find(isFile);
 }
 
-export function reportMissingTasks(context: Context, role: RoleScope, fileName: string, where: Place): void {
-  const names = entriesOf(join(role.path, 'tasks')).filter((name) => /\.ya?ml$/.test(name));
-  report(context, {
-    code: 'PLAYBOOK_FILE_MISSING',
-    message: `role '${role.name}' has no tasks '${fileName}'`,
-    fix: meant(fileName, names, `It has ${names.join(', ') || 'no tasks at all'}.`),
-    where,
-  });
+/** Reports each file that `tasks_from` and the like name in vain. As in Ansible, only `tasks/` must exist itself. */
+export function checkRoleFiles(context: Context, role: RoleScope, files: RoleFiles, where: Place): void {
+  for (const [part, from] of Object.entries(files)) {
+    const folder = join(role.path, part);
+    const mayBeFolder = part === 'vars' || part === 'defaults';
+    if (from === 'main' || partOf(role, part, from) !== undefined) continue;
+    if ((part !== 'tasks' && !isFolder(folder)) || (mayBeFolder && isFolder(join(folder, from)))) continue;
+    const names = entriesOf(folder).filter((name) => /\.ya?ml$/.test(name));
+    report(context, {
+      code: 'PLAYBOOK_FILE_MISSING',
+      message: `role '${role.name}' has no ${part} '${from}'`,
+      fix: meant(from, names, `It has ${names.join(', ') || `no ${part} at all`}.`),
+      where,
+    });
+  }
 }
 
 interface RoleMeta {

@@ -19,10 +19,10 @@ import { inheritedKeywords } from './keywords.ts';
 import type { Located } from './located.ts';
 import { roleNameOfSource } from './requirements.ts';
 import {
+  checkRoleFiles,
   metaOf,
   partOf,
   type RoleFiles,
-  reportMissingTasks,
   roleFilesIn,
   variablesOfRole,
 } from './role-files.ts';
@@ -122,6 +122,7 @@ export function compileRole(context: Context, request: RoleRequest): CompiledRol
   const marker = `role ${found.path} ${from.tasks}`;
   if (isTooDeep(context, found.path, where) || isLoop(context, marker, request)) return undefined;
   if (exceedsBudget(context, where)) return undefined;
+  checkRoleFiles(context, found, from, where);
   const meta = metaOf(context, found);
   const own: RoleVariables = {
     defaults: variablesOfRole(context, found, 'defaults', from.defaults),
@@ -193,7 +194,6 @@ function usedRole(
 
 function ownTasks(context: Context, role: UsedRole, { from, where }: RoleRequest): readonly Entry[] {
   const path = partOf(role, 'tasks', from.tasks);
-  if (path === undefined && from.tasks !== 'main') reportMissingTasks(context, role, from.tasks, where);
   const tasks = path === undefined ? [] : context.compilation.compileFile(context, path, where);
   return tasks.length === 0 ? [] : [{ kind: 'block', role: role.use, tasks, rescue: [], always: [] }];
 }

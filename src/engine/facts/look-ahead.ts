@@ -8,7 +8,6 @@ import type { HostSession } from '../hosts/host-session.ts';
 import type { DynamicInclude, Entry, Play, Task, TaskBecome } from '../play.ts';
 import type { WaveSource } from '../rolling/waves.ts';
 import type { RunContext } from '../run-context.ts';
-import { withVars } from '../tasks/entries.ts';
 import { passesOf } from '../tasks/loop.ts';
 import { prepare, type ReadyTask } from '../tasks/prepare.ts';
 import { playVariables, TaskScopes, taskScope } from '../tasks/scope.ts';
@@ -144,8 +143,7 @@ export function* foreseenTasks(
         const entries = unlessFailing(() => one.load(pass));
         if (entries === undefined) yield undefined;
         const inside: ScopeOf = (inner) => taskScope(context, pass, play.defaults, host, inner);
-        for (const inner of entries ?? [])
-          yield* foreseenTasks(withVars(inner, one.vars), play, host, context, inside);
+        for (const inner of entries ?? []) yield* foreseenTasks(inner, play, host, context, inside);
       }
     }
   }

@@ -4,7 +4,7 @@ import { jsonText } from '../../core/whole-number.ts';
 import type { Host } from '../fleet.ts';
 import type { DynamicInclude, Play, PlayAdditions, PlayRole, RoleVariables, Task } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
-import { withVars } from './entries.ts';
+import { withLoopVars } from './entries.ts';
 import { HandlerTable } from './handler-table.ts';
 import { Lockstep } from './lockstep.ts';
 import { variablesOfRoles } from './play-roles.ts';
@@ -88,7 +88,7 @@ export class Batch {
   }
 
   /** Adds the roles and handlers of one pass of an include, once for all hosts that take this pass. */
-  add(additions: PlayAdditions, at: Position, vars: Task['vars'], loopVars: Task['vars']): void {
+  add(additions: PlayAdditions, at: Position, loopVars: Task['vars']): void {
     if (additions.roles.length === 0) return;
     const passes = kept(this.#added, additions, () => new Set<string>());
     // Without `linear`, hosts may have different items at one position. `ansible_loop` would make the key as long as the loop.
@@ -96,7 +96,7 @@ export class Batch {
     if (passes.has(pass)) return;
     passes.add(pass);
     this.#includedRoles.push(...additions.roles);
-    this.handlers.add(additions.handlers.map((handler) => withVars(handler, vars, loopVars)));
+    this.handlers.add(additions.handlers.map((handler) => withLoopVars(handler, loopVars)));
     this.#isOutdated = true;
   }
 

@@ -31,11 +31,16 @@ export function delegationOf(
   const valueFor = (name: string): unknown =>
     vars.has(name) ? orElse(() => vars.get(name), undefined) : name === 'ansible_host' ? host : undefined;
   const unset = connectionVariables.filter((name) => !scope.has(name));
+  // As in Ansible, `inventory_hostname` stays the task's own host.
+  const shown = vars.with({
+    inventory_hostname: scope.raw('inventory_hostname'),
+    ansible_host: vars.raw('ansible_host') ?? host,
+  });
   return {
     host,
     scope: scope.with({
       ...asData(Object.fromEntries(unset.map((name) => [name, valueFor(name)]))),
-      ansible_delegated_vars: fleet.hostvars((name) => (name === host ? vars : undefined), [host]),
+      ansible_delegated_vars: fleet.hostvars((name) => (name === host ? shown : undefined), [host]),
     }),
   };
 }

@@ -1,11 +1,10 @@
 import type { Block, Entry, Play, Task } from '../play.ts';
 
-/** Adds the variables that an include passes to the entries of its file. The entry's variables take precedence. */
-export function withVars<One extends Entry>(entry: One, vars: Task['vars'], loopVars?: Task['vars']): One {
-  if (entry.kind === 'task')
-    return { ...entry, vars: { ...vars, ...entry.vars }, loopVars, origin: entry.origin ?? entry };
-  if (entry.kind === 'include') return { ...entry, vars: { ...vars, ...entry.vars }, loopVars };
-  const inner = (entries: readonly Entry[]): Entry[] => entries.map((item) => withVars(item, vars, loopVars));
+/** Gives the entries of an include the loop variables of one pass. */
+export function withLoopVars<One extends Entry>(entry: One, loopVars: Task['loopVars']): One {
+  if (entry.kind === 'task') return { ...entry, loopVars, origin: entry.origin ?? entry };
+  if (entry.kind === 'include') return { ...entry, loopVars };
+  const inner = (entries: readonly Entry[]): Entry[] => entries.map((item) => withLoopVars(item, loopVars));
   return { ...entry, tasks: inner(entry.tasks), rescue: inner(entry.rescue), always: inner(entry.always) };
 }
 

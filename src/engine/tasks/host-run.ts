@@ -6,7 +6,7 @@ import type { Block, DynamicInclude, Entry, Play, PlayAdditions, Task } from '..
 import { type HostState, type RunContext, variablesChanged } from '../run-context.ts';
 import { actsForAll, type Batch, mayBeFatal } from './batch.ts';
 import { exceedsMaxFailPercentage } from './batches.ts';
-import { someEntry, withVars } from './entries.ts';
+import { someEntry, withLoopVars } from './entries.ts';
 import { failureVariables, isRescuable, TaskFailed } from './failed-task.ts';
 import { Handlers } from './handlers.ts';
 import { HostTasks, pending } from './host-tasks.ts';
@@ -332,10 +332,9 @@ export class HostRun {
     if (passes.length > 0) this.#roles.ran(include);
     const loopVarsOf = ({ variables }: IncludedPass): Task['vars'] => ({ ...include.loopVars, ...variables });
     const entriesOf = (pass: IncludedPass): readonly Entry[] =>
-      pass.entries.map((entry) => withVars(entry, include.vars, loopVarsOf(pass)));
+      pass.entries.map((entry) => withLoopVars(entry, loopVarsOf(pass)));
     for (const pass of passes)
-      if (pass.additions !== undefined)
-        this.batch.add(pass.additions, at.inner(pass.rank), include.vars, loopVarsOf(pass));
+      if (pass.additions !== undefined) this.batch.add(pass.additions, at.inner(pass.rank), loopVarsOf(pass));
     for (const [index, pass] of passes.entries()) {
       await this.#entries(
         entriesOf(pass),

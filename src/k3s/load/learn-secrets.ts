@@ -1,3 +1,4 @@
+import { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
 import { VaultText } from '../../ansible/inventory/vault-text.ts';
 import { withSecretPlaces } from '../../ansible/jinja/secretly.ts';
 import { hasTemplate } from '../../ansible/jinja/template-text.ts';
@@ -11,7 +12,9 @@ export function learnSecrets(fleet: Fleet, redactor: Redactor): void {
   const names = new Set([...fleet.hosts.keys(), ...fleet.groups.keys()]);
   // Hosts share the values of their groups: each value is examined once, templates once per host.
   const examinedByName = new Map<string, Set<unknown>>();
-  for (const holder of [fleet, ...fleet.hosts.values()]) learnFrom(holder, redactor, examinedByName, names);
+  const local = fleet instanceof LoadedFleet ? fleet.localhostsWithVars : [];
+  for (const holder of [fleet, ...fleet.hosts.values(), ...local])
+    learnFrom(holder, redactor, examinedByName, names);
   redactor.keepNames(names);
 }
 

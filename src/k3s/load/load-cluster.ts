@@ -112,7 +112,9 @@ async function validated(
     hostsOf: (pattern) => limitedHosts(fleet, pattern, limit),
     hostsForPlays: () => {
       const named = limit === undefined ? [] : selectHosts(withLocalhost(fleet), limit);
-      return named.length > 0 ? named : limitedHosts(fleet, undefined, limit);
+      // As in Ansible, a limit must leave a host of the inventory, if that has any.
+      const isEnough = named.some(({ name }) => fleet.hosts.size === 0 || fleet.hosts.has(name));
+      return isEnough ? named : limitedHosts(fleet, undefined, limit);
     },
     beside: async (folder) => {
       if (isBundledFolder(folder)) return fleet;

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { assertStep } from '../../../src/ansible/steps/assert.ts';
 import type { HostView } from '../../../src/engine/step.ts';
+import { allEntries } from '../../../src/engine/tasks/entries.ts';
 import { compiled, fakeVariables, firstTask, namesIn } from './project.ts';
 
 test('the defaults and variables of a role name its imports and tags', async () => {
@@ -13,7 +14,7 @@ test('the defaults and variables of a role name its imports and tags', async () 
     'roles/r/tasks/b.yml': '- {name: two, ping: }\n',
   });
   expect(namesIn(play?.tasks ?? [])).toEqual(['r : one', 'r : two']);
-  expect(play?.tasks[0]).toMatchObject({ tags: ['a'] });
+  expect(allEntries(play?.tasks ?? [])[0]).toMatchObject({ tags: ['a'] });
 });
 
 test.each(['user', 'remote_user'])('%s of a play may use the variables of each host', async (keyword) => {

@@ -105,6 +105,7 @@ describe('plays', () => {
   tasks: [{name: main, ping: }]
   roles: [web]
   pre_tasks: [{name: pre, ping: }]
+  handlers: [{name: restart, ping: }]
 `,
       'roles/web/tasks/main.yml': '- name: in role\n  ping:\n',
     });
@@ -474,20 +475,6 @@ describe('loops', () => {
 });
 
 describe('handlers', () => {
-  test('are notified by name, and the first handler with this name in a file runs', async () => {
-    const [play] = await compiled(`
-- hosts: all
-  tasks: [{command: x, notify: [restart, web stuff]}]
-  handlers:
-    - {name: restart, command: first}
-    - {name: restart, command: second, listen: web stuff}
-`);
-    expect(play?.handlers).toMatchObject([
-      { name: 'restart', args: { cmd: 'first' }, listen: [] },
-      { name: 'restart (overridden)', args: { cmd: 'second' }, listen: ['web stuff'] },
-    ]);
-  });
-
   test('are not chosen by tags, and an included file of them is notified by the name of the include', async () => {
     const [play] = await compiled(
       {

@@ -90,6 +90,10 @@ function fakeFleet(): Fleet {
       );
       return [...hosts.values()].filter((host) => desired.has(host.name));
     },
+    localhost: (name) =>
+      name === 'localhost'
+        ? { name, groups: [], vars: fakeVariables({ ansible_connection: 'local' }) }
+        : undefined,
     hostvars: () => ({}),
   };
 }

@@ -97,13 +97,6 @@ describe('a role is found', () => {
   });
 });
 
-test('a role with two names runs once for each, as in Ansible', async () => {
-  expect(await outcome(play('roles: [r, roles/r, r]'), role('play/roles/r'))).toEqual([
-    'r : play/roles/r',
-    'roles/r : play/roles/r',
-  ]);
-});
-
 describe('a playbook of a collection', () => {
   const playbook = { [`${installed}/playbooks/site.yml`]: '- { hosts: all, gather_facts: no, roles: [r] }' };
   const importing = (name: string): ProjectFiles => ({ 'play/site.yml': `- import_playbook: ${name}` });

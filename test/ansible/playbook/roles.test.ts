@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
+import { newPlay } from '../../../src/ansible/playbook/context.ts';
+import { identityOf } from '../../../src/ansible/playbook/role-identity.ts';
 import { portablePath } from '../../../src/core/local-system.ts';
+import { Secret } from '../../../src/core/secret.ts';
 import type { DynamicInclude } from '../../../src/engine/play.ts';
+import { allEntries } from '../../../src/engine/tasks/entries.ts';
 import { compiled, fakeVariables, namesIn, problemsOf } from './project.ts';
 
 const web = {
@@ -19,15 +23,15 @@ test('a role brings tasks, handlers, variables and defaults', async () => {
     ...web,
   });
   expect(play).toMatchObject({ defaults: { port: 80, name: 'web' }, vars: { kind: 'role', fixed: 'role' } });
-  expect(namesIn(play?.tasks ?? [])).toEqual(['web : install', 'web : more']);
-  expect(play?.tasks[0]).toMatchObject({
+  const [install, more] = allEntries(play?.tasks ?? []);
+  expect([install?.name, more?.name]).toEqual(['web : install', 'web : more']);
+  expect(install).toMatchObject({
     when: [{ expression: 'w' }],
     tags: ['t'],
     vars: { kind: 'role', fixed: 'entry', param: 1, role_name: 'web' },
     defaults: { port: 80 },
   });
-  expect(play?.handlers).toMatchObject([{ name: 'web : restart', listen: ['restart'], when: [], tags: [] }]);
-  const [, more] = play?.tasks ?? [];
+  expect(play?.handlers).toMatchObject([{ name: 'web : restart', when: [{ expression: 'w' }], tags: [] }]);
   expect(
     (more as unknown as { searchPath: string[] }).searchPath.map((path) =>
       portablePath(path).replace(/.*fleet-playbook-[^/]*/, ''),
@@ -35,16 +39,12 @@ test('a role brings tasks, handlers, variables and defaults', async () => {
   ).toEqual(['/roles/web/files', '/roles/web', '/roles/web/tasks/files', '/roles/web/tasks', '/files', '']);
 });
 
-test('dependencies run first, and once', async () => {
-  const [play] = await compiled({
-    'site.yml': '- hosts: all\n  roles: [a, b, a, {role: a, vars: {x: 1}}]\n',
-    'roles/a/meta/main.yml': 'dependencies: [common]\n',
-    'roles/b/meta/main.yml': 'dependencies: [{role: common}]\n',
-    'roles/a/tasks/main.yml': '- {name: a, ping: }\n',
-    'roles/b/tasks/main.yml': '- {name: b, ping: }\n',
-    'roles/common/tasks/main.yml': '- {name: common, ping: }\n',
-  });
-  expect(namesIn(play?.tasks ?? [])).toEqual(['common : common', 'a : a', 'b : b', 'a : a']);
+test('uses of a role whose secret parameters differ are not the same', () => {
+  const play = newPlay('/');
+  const identity = (password: string): symbol =>
+    identityOf(play, { name: 'user', path: '/roles/user' }, { password: new Secret(password) });
+  expect(identity('one')).toBe(identity('one'));
+  expect(identity('one')).not.toBe(identity('two'));
 });
 
 test('import_role is replaced by its tasks, include_role is read during the run, both with tasks_from', async () => {
@@ -53,16 +53,21 @@ test('import_role is replaced by its tasks, include_role is read during the run,
       '- hosts: all\n  tasks:\n    - import_role: {name: web, tasks_from: other}\n    - include_role: {name: web}\n      vars: {v: 1}\n      when: c\n    - include_role: {name: "{{ r }}", tasks_from: other.yml}\n',
     ...web,
   });
-  const [imported, include, templated] = play?.tasks ?? [];
+  const [imported, include, templated] = allEntries(play?.tasks ?? []);
   expect(imported).toMatchObject({ name: 'web : other' });
   const loaded = (include as DynamicInclude).load(fakeVariables({}));
   expect(namesIn(loaded)).toEqual(['web : install', 'web : more']);
-  expect(loaded[0]).toMatchObject({ vars: { v: 1, fixed: 'role' }, defaults: { port: 80 }, when: [] });
+  expect(allEntries(loaded)[0]).toMatchObject({
+    vars: { v: 1, fixed: 'role' },
+    defaults: { port: 80 },
+    when: [],
+  });
   expect(play?.handlers.map((handler) => handler.name)).toEqual(['web : restart']);
   expect(namesIn((templated as DynamicInclude).load(fakeVariables({ r: 'web' })))).toEqual(['web : other']);
-  expect(
-    (templated as DynamicInclude).loadHandlers?.(fakeVariables({ r: 'web' })).map(({ name }) => name),
-  ).toEqual([]);
+  expect((templated as DynamicInclude).additions?.(fakeVariables({ r: 'web' }))).toMatchObject({
+    roles: [{ name: 'web' }],
+    handlers: [{ name: 'web : restart' }],
+  });
 });
 
 test('roles that depend on each other, and missing ones, are errors', async () => {
@@ -110,7 +115,7 @@ test('a role has its own variables, which those of blocks and tasks override', a
     'roles/inner/defaults/main.yml': 'port: 2\n',
     'roles/inner/tasks/main.yml': '- ping:\n',
   });
-  expect(play?.tasks).toMatchObject([
+  expect(allEntries(play?.tasks ?? [])).toMatchObject([
     { vars: { kind: 'inner', only: 'outer', above: 'import', role_name: 'inner' }, defaults: { port: 2 } },
     { vars: { kind: 'task', only: 'outer', role_name: 'outer' }, defaults: { port: 1 } },
   ]);

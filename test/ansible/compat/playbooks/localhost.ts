@@ -6,7 +6,6 @@ const files = {
   'group_vars/ungrouped.yml': 'stage: ungrouped\n',
   'host_vars/localhost.yml': 'zone: own\n',
 };
-const { 'host_vars/localhost.yml': ownFile } = files;
 const connection = 'ansible_host ansible_port ansible_connection';
 
 /** The localhost that is not in the inventory, and the variables of a delegated task. */
@@ -20,17 +19,16 @@ export const LOCALHOST: PlaybookCases = {
     - ${show('ansible_host ansible_connection groups.all ansible_play_hosts')}
 `,
   },
-  'localhost: in hostvars, but not among its keys': {
-    files: { 'group_vars/all.yml': 'stage: all\n', 'host_vars/localhost.yml': ownFile },
+  'localhost: in hostvars, with the facts that were delegated to it': {
+    files: { ...files, 'group_vars/all.yml': 'stage: all\n' },
     playbook: `- hosts: a
   tasks:
     - ${show('hostvars.localhost.stage hostvars.localhost.zone hostvars.localhost.group_names')}
-    - ${say('keys', "{{ hostvars | list }} {{ 'localhost' in hostvars }}")}
+    - ${say('keys', "{{ 'localhost' in hostvars }}")}
     - {name: set, set_fact: {kept: 1}, delegate_to: localhost, delegate_facts: true}
-    - {name: set, set_fact: {aliased: 2}, delegate_to: 127.0.0.1, delegate_facts: true}
-    - ${show("kept hostvars.localhost.kept hostvars['127.0.0.1'].aliased hostvars.localhost.zone")}
+    - ${show("kept hostvars.localhost.kept hostvars['127.0.0.1'].kept hostvars.localhost.zone")}
 - hosts: localhost
-  tasks: [${show('kept aliased')}]
+  tasks: [${show('kept')}]
 `,
   },
   'localhost: keeps the name of its first use': {
@@ -58,7 +56,7 @@ export const LOCALHOST: PlaybookCases = {
       .join(''),
   },
   ...Object.fromEntries(
-    ['a', 'a,localhost', 'localhost', '!db'].map((limit) => [
+    ['a', 'a,localhost', '!db'].map((limit) => [
       `localhost: with the limit ${limit}`,
       {
         limit,

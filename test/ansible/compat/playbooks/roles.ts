@@ -40,19 +40,23 @@ export const ROLES: PlaybookCases = {
   roles:
     - base
     - {role: base, ignore_errors: true}
-    - {role: base, p: 1, q: 2}
-    - {role: base, q: 2, p: 1}
-    - {role: base, vars: {p: 1, q: 2}}
+    - {role: base, p: 1, r: 2}
+    - {role: base, r: 2, p: 1}
+    - {role: base, vars: {p: 1, r: 2}}
     - {role: base, when: true}
     - {role: base, when: [true]}
     - {role: base, tags: t}
     - {role: base, tags: [t]}
-    - {role: base, p: "{{ 1 }}", q: 2}
+    - {role: base, p: "{{ 1 }}", r: 2}
 `,
   },
+  'role uses: a role with two names runs once for each': {
+    files: base,
+    playbook: '- hosts: a\n  roles: [base, roles/base, base]\n',
+  },
   'role uses: templates in the parameters of a dependency are compared as written': {
-    files: { ...base, ...needing('x', '{role: base, p: "{{ q }}"}') },
-    playbook: '- hosts: a\n  roles: [{role: x, q: 1}, {role: x, q: 2}]\n',
+    files: { ...base, ...needing('x', '{role: base, p: "{{ r }}"}') },
+    playbook: '- hosts: a\n  roles: [{role: x, r: 1}, {role: x, r: 2}]\n',
   },
   'role uses: allow_duplicates in meta, and as an argument': {
     files: {
@@ -133,33 +137,33 @@ export const ROLES: PlaybookCases = {
       ...role('low', {
         defaults: '{d1: low, d2: low, d3: low}',
         vars: '{v1: low, v2: low, v3: low}',
-        tasks: [show('d1 d2 d3 d4 v1 v2 v3 v4 p q')],
+        tasks: [show('d1 d2 d3 d4 v1 v2 v3 v4 p r')],
       }),
       ...role('mid', {
-        meta: 'dependencies: [{role: low, q: mid}]',
+        meta: 'dependencies: [{role: low, r: mid}]',
         defaults: '{d1: mid, d4: mid}',
         vars: '{v1: mid, v4: mid}',
-        tasks: [show('d1 d2 d3 d4 v1 v2 v3 v4 p q')],
+        tasks: [show('d1 d2 d3 d4 v1 v2 v3 v4 p r')],
       }),
       ...role('top', {
         meta: 'dependencies: [{role: mid, vars: {v3: entry}}]',
         defaults: '{d1: top, d2: top, d4: top}',
         vars: '{v1: top, v2: top, v4: top}',
-        tasks: [show('d1 d2 d3 d4 v1 v2 v3 v4 p q')],
+        tasks: [show('d1 d2 d3 d4 v1 v2 v3 v4 p r')],
       }),
       ...role('later', {
         defaults: '{d3: later, d4: later}',
         vars: '{v3: later, v4: later}',
-        tasks: [show('d1 v1 p q')],
+        tasks: [show('d1 v1 p r')],
       }),
     },
     playbook: `- hosts: a
-  roles: [{role: top, p: play, q: play, vars: {v2: entry}}, later]
-  tasks: [${show('d1 d2 d3 d4 v1 v2 v3 v4 p q')}]
+  roles: [{role: top, p: play, r: play, vars: {v2: entry}}, later]
+  tasks: [${show('d1 d2 d3 d4 v1 v2 v3 v4 p r')}]
 - hosts: a
-  tasks: [{include_role: {name: top}, vars: {q: include}}, ${show('d1 v1')}]
+  tasks: [{include_role: {name: top}, vars: {r: include}}, ${show('d1 v1')}]
 - hosts: a
-  tasks: [{import_role: {name: top}, vars: {q: import, v1: import}}, ${show('d1 v1 q')}]
+  tasks: [{import_role: {name: top}, vars: {r: import, v1: import}}, ${show('d1 v1 r')}]
 `,
   },
   'role variables: of a role inside another': {
@@ -220,6 +224,10 @@ export const ROLES: PlaybookCases = {
   roles: [base, base]
   tasks: [${roleNames}, {include_role: {name: x}, loop: [1, 2]}, {import_role: {name: y}}, ${roleNames}]
 `,
+  },
+  'role variables: a file that vars_from names in vain is refused': {
+    files: role('x', { vars: 'v: x', tasks: [show('v')] }),
+    playbook: '- hosts: a\n  tasks: [{import_role: {name: x, vars_from: other}}]\n',
   },
   'role variables: a listed role names the file of an import': {
     files: { ...role('x', { defaults: 'file: chosen' }), 'chosen.yml': `- ${say('chosen')}\n` },

@@ -560,7 +560,6 @@ export const STRUCTURE: PlaybookCases = {
 `,
   },
   'roles: names of the roles around a task, and of the play': {
-    differs: 'the lists of roles do not grow with include_role',
     files: {
       'roles/one/tasks/main.yml':
         '- {name: tell one, debug: {msg: "{{ ansible_role_name }} {{ role_name }} {{ role_path | basename }} {{ ansible_parent_role_names is defined }} {{ ansible_play_role_names }} {{ role_names }} {{ ansible_role_names | sort }} {{ ansible_dependent_role_names }}"}}\n- import_role: {name: two}\n- include_role: {name: three}\n',
