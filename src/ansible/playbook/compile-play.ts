@@ -1,7 +1,7 @@
 import { portablePath } from '../../core/local-system.ts';
 import type { Fleet, Host, Variables } from '../../engine/fleet.ts';
 import type { Play, PlayAdditions, RoleVariables, Task } from '../../engine/play.ts';
-import { allEntries } from '../../engine/tasks/entries.ts';
+import { allEntries, someEntry } from '../../engine/tasks/entries.ts';
 import { variablesOfRoles } from '../../engine/tasks/play-roles.ts';
 import { CONNECTION_KEYWORDS } from '../inventory/implied-connection.ts';
 import { type Context, newPlay, report, type Settings } from './context.ts';
@@ -198,7 +198,14 @@ function sectionsOf(context: Context, words: Words): Section {
   );
   // The order in which Ansible reads the sections.
   const importing = [ofRoles, pre, post, main];
-  const mayHaveHandlers = play.handlerNames.size > 0 || play.handlersOpen;
+  const handlers = [
+    ...listed.flatMap((role) => role.handlers),
+    ...own,
+    ...importing.flatMap((one) => one.handlers),
+    ...adoptedHandlers(play),
+  ];
+  const mayHaveHandlers =
+    handlers.length > 0 || importing.some(({ tasks }) => someEntry(tasks, ({ kind }) => kind === 'include'));
   // Also before an empty section: a handler that a later one notifies runs at the next flush. The engine adds the last flush.
   const flushed = (tasks: Play['tasks']): Play['tasks'] =>
     mayHaveHandlers && tasks.length > 0 ? [...tasks, implicitFlush(context)] : tasks;
@@ -208,12 +215,7 @@ function sectionsOf(context: Context, words: Words): Section {
       ...listed.map(({ name, dependencyNames, exported }) => ({ name, dependencyNames, exported })),
       ...importing.flatMap(({ roles }) => roles),
     ],
-    handlers: [
-      ...listed.flatMap(({ handlers }) => handlers),
-      ...own,
-      ...importing.flatMap(({ handlers }) => handlers),
-      ...adoptedHandlers(play),
-    ],
+    handlers,
   };
 }
 

@@ -184,10 +184,18 @@ export class HostTasks {
   }
 
   /** Runs a task, or one item of its loop, until its `until` condition is true. */
-  async #runWithRetries(task: Task, scope: Variables, item?: LoopItem): Promise<TaskResult | typeof pending> {
+  async #runWithRetries(task: Task, own: Variables, item?: LoopItem): Promise<TaskResult | typeof pending> {
     const startedAt = Date.now();
+    const { host: delegate, scope = own } = delegationOf(this.context, this.play, task, own) ?? {};
     for (let attempt = 1; ; attempt += 1) {
-      const result = await this.#attempt({ task, name: task.name, startedAt }, scope, attempt, item);
+      const result = await this.#attempt(
+        { task, name: task.name, startedAt },
+        scope,
+        attempt,
+        item,
+        delegate,
+      );
+      if (delegate !== undefined && typeof result === 'object') this.registered.cameFrom(delegate, result);
       if (result === pending && this.context.mode === 'plan') this.registered.expect(task);
       if (result !== again) return result;
       if (this.context.onIntent !== undefined) {
@@ -200,13 +208,12 @@ export class HostTasks {
 
   async #attempt(
     written: NamedTask,
-    ownScope: Variables,
+    scope: Variables,
     attempt: number,
     item: LoopItem | undefined,
+    delegate: string | undefined,
   ): Promise<TaskResult | typeof pending | typeof again> {
     const { task } = written;
-    const delegation = delegationOf(this.context, this.play, task, ownScope);
-    const scope = delegation?.scope ?? ownScope;
     let named = written;
     try {
       const label = item === undefined ? undefined : labelOf(task, scope, item.value);
@@ -218,7 +225,7 @@ export class HostTasks {
       }
       named = {
         ...named,
-        task: this.checkMode.limited(renderedTask(task, scope, this.host, delegation?.host)),
+        task: this.checkMode.limited(renderedTask(task, scope, this.host, delegate)),
       };
       this.callbacks.onRun(named.task, scope);
       if (!isDeferrable(named.task)) await this.flush();

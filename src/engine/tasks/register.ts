@@ -7,6 +7,7 @@ import { type HostState, type RunContext, type TaskResult, variablesChanged } fr
 /** Stores the registered results and facts of a host for its later tasks. */
 export class Registered {
   private readonly state: HostState;
+  readonly #delegates = new WeakMap<TaskResult, string>();
 
   constructor(
     private readonly context: RunContext,
@@ -57,12 +58,17 @@ export class Registered {
     variablesChanged(this.context, this.host);
   }
 
+  /** Keeps the delegate of a result for `delegate_facts`: the template of `delegate_to` may yield another host next time. */
+  cameFrom(delegate: string, result: TaskResult): void {
+    this.#delegates.set(result, delegate);
+  }
+
   /** @returns whether the result had facts */
   takeFacts(task: Task, result: TaskResult, scope: Variables): boolean {
     if (!isDict(result.ansible_facts)) return false;
     const host =
       task.delegateFacts === true && task.delegateTo !== undefined
-        ? String(scope.template(task.delegateTo, task.where))
+        ? (this.#delegates.get(result) ?? String(scope.template(task.delegateTo, task.where)))
         : this.host;
     this.#takeFactsOn(hostNamed(this.context.fleet, host)?.name ?? host, task, result);
     return true;

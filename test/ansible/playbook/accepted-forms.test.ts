@@ -28,7 +28,7 @@ test('the tags that an include applies may use its loop item', async () => {
       '- hosts: all\n  tasks: [{include_tasks: {file: t.yml, apply: {tags: "{{ item }}"}}, loop: [a, b], tags: always}]',
     't.yml': '- ping:',
   };
-  const include = (await compiled(files, { tags: ['b'] }))[0]?.tasks.at(-1);
+  const include = (await compiled(files, { tags: ['b'] }))[0]?.tasks.find(({ kind }) => kind === 'include');
   const loaded = ['a', 'b'].map(
     (item) => include?.kind === 'include' && namesIn(include.load(fakeVariables({ item }))),
   );

@@ -64,6 +64,17 @@ export const LOCALHOST: PlaybookCases = {
       },
     ]),
   ),
+  'delegation: a host that is chosen at random gets the facts': {
+    playbook: `- hosts: a
+  tasks:
+    - name: set
+      set_fact: {"on_{{ item }}": "{{ ansible_host }}"}
+      delegate_to: "{{ groups.all | random }}"
+      delegate_facts: true
+      loop: "{{ range(12) | list }}"
+    - ${say('strays', "{% for h in groups.all %}{{ hostvars[h] | dict2items | selectattr('key', 'match', 'on_') | rejectattr('value', 'eq', h) | list | length }},{% endfor %}")}
+`,
+  },
   'delegation: variables about the connection that the host does not set': {
     inventory:
       'a\nb ansible_host=127.0.0.2 ansible_port=22\nc word=delegate\nd ansible_host=127.0.0.4 ansible_port=24\n',
