@@ -81,6 +81,7 @@ export interface Fleet {
   /**
    * The host that `localhost`, `127.0.0.1` or `::1` stands for: the inventory's host with one of these names, or else the implicit
    * localhost, which is in no group but has the variables of `all`. `undefined` for other names.
+   * @throws FleetError(s) if its files in `host_vars` cannot be read
    */
   localhost?(name: string): Host | undefined;
   /** Makes `hostvars` for templates from the variables of each host. @param names its keys; default: the hosts of the inventory */

@@ -253,14 +253,13 @@ async function readBeside(
   draft: InventoryDraft,
   reader: InventoryReader,
 ): Promise<VarsOfFolder> {
-  return {
-    groups: await readVarsFolder(reader, join(folder, 'group_vars'), draft.groups.keys()),
-    hosts: await readVarsFolder(
-      reader,
-      join(folder, 'host_vars'),
-      new Set([...draft.hosts.keys(), ...LOCALHOST]),
-    ),
-  };
+  const hostVars = join(folder, 'host_vars');
+  const groups = await readVarsFolder(reader, join(folder, 'group_vars'), draft.groups.keys());
+  const hosts = await readVarsFolder(reader, hostVars, draft.hosts.keys());
+  const apart = new InventoryReader(reader.files, reader.vault, new Findings());
+  const implicit = LOCALHOST.filter((name) => !draft.hosts.has(name));
+  const local = await readVarsFolder(apart, hostVars, implicit);
+  return { groups, hosts: new Map([...hosts, ...local]), localhostErrors: apart.findings.errors };
 }
 
 function warnOfSharedNames(draft: InventoryDraft): void {

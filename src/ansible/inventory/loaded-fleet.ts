@@ -1,5 +1,5 @@
 import { dirname, isAbsolute } from 'node:path';
-import type { FleetError } from '../../core/errors.ts';
+import { type FleetError, FleetErrors } from '../../core/errors.ts';
 import { portablePath } from '../../core/local-system.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
 import { type Fleet, type Group, type Host, hostNamed, type Variables } from '../../engine/fleet.ts';
@@ -83,6 +83,7 @@ export class LoadedFleet implements Fleet {
     if (!LOCALHOST.includes(name)) return undefined;
     const listed = localhostAlias(this, name);
     if (listed !== undefined) return listed;
+    FleetErrors.throwIfAny(foldersOf(this.parts).flatMap(({ localhostErrors }) => localhostErrors));
     const first = implicitNameOf(this.parts.draft);
     first.name ??= name;
     this.#implicit ??= implicitLocalhost(first.name, this.parts, this.#shared);
@@ -260,7 +261,7 @@ function foldersOf({ besideInventory, besidePlaybook }: FleetParts): readonly Va
 
 function layersOf(
   folders: readonly VarsOfFolder[],
-  kind: keyof VarsOfFolder,
+  kind: 'groups' | 'hosts',
   names: readonly string[],
 ): VarLayer[] {
   return folders.flatMap((folder) => names.flatMap((name) => folder[kind].get(name) ?? []));

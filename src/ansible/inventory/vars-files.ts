@@ -1,4 +1,5 @@
 import { extname, join } from 'node:path';
+import type { FleetError } from '../../core/errors.ts';
 import { invisibleCharacterIn } from '../../core/look-alikes.ts';
 import { SourceText } from '../../core/source-text.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';
@@ -13,6 +14,8 @@ export type VarLayer = ReadonlyMap<string, WrittenValue>;
 export interface VarsOfFolder {
   readonly groups: ReadonlyMap<string, VarLayer>;
   readonly hosts: ReadonlyMap<string, VarLayer>;
+  /** What is wrong in the files of the implicit localhost, such as a missing vault password. It matters only if that host is used. */
+  readonly localhostErrors: readonly FleetError[];
 }
 
 /**
