@@ -169,7 +169,7 @@ export const playKeywords: Keywords = {
   ),
   strategy: word(
     "'linear', 'free' or 'rolling'",
-    '`free`: hosts do not wait for each other. `rolling`, only in fleet: the state of the k3s cluster decides the order, so that its quorum and API stay available; hosts without changes are skipped, and the next hosts start once the last ones are ready.',
+    '`linear`, the default: all hosts finish a task before the next begins. `free`: hosts do not wait for each other. `rolling`, only in fleet: the state of the k3s cluster decides the order, so that its quorum and API stay available; hosts without changes are skipped, and the next hosts start once the last ones are ready.',
   ),
   order: keyword(
     Type.Union([

@@ -23,23 +23,19 @@ export function hostsOf(
   words: Words,
   choice: HostChoice,
 ): Pick<Play, 'hosts' | 'matched'> {
-  const { fleet, limit } = choice;
+  const { limit } = choice;
   const where = words.get('hosts')?.node.place ?? { file: context.file };
   let hosts = selected(context, pattern, where, choice);
   if (limit !== undefined) hosts = hosts.filter((host) => limit.has(host.name));
   const order = String(templateNow(context, keywordValue(words, 'order'), where) ?? 'inventory');
   if (order === 'inventory') return { hosts };
-  return { hosts: ordered(hosts, order, fleet), matched: hosts.map(({ name }) => name) };
+  return { hosts: ordered(hosts, order), matched: hosts.map(({ name }) => name) };
 }
 
-function ordered(hosts: readonly Host[], order: string, fleet: Fleet): readonly Host[] {
+function ordered(hosts: readonly Host[], order: string): readonly Host[] {
   if (order === 'shuffle') return shuffled(hosts);
-  if (!/^(?:reverse_inventory|(?:reverse_)?sorted)$/.test(order)) return hosts;
-  const names = [...fleet.hosts.keys()];
-  if (order.endsWith('sorted')) names.sort();
-  const rank = new Map(names.map((name, index) => [name, index]));
-  const ranked = hosts.toSorted((a, b) => (rank.get(a.name) ?? -1) - (rank.get(b.name) ?? -1));
-  return order.startsWith('reverse') ? ranked.reverse() : ranked;
+  const sorted = order.endsWith('sorted') ? hosts.toSorted((a, b) => (a.name < b.name ? -1 : 1)) : hosts;
+  return order.startsWith('reverse') ? sorted.toReversed() : sorted;
 }
 
 /** The variables of the inventory with which a play is checked. In a syntax check, a play without hosts has those of `all` or none. */

@@ -281,7 +281,7 @@ export function implicitFlush(context: Context): Task {
 /** The step `setup` for `gather_facts: true`, which only `--skip-tags` can leave out. */
 export function gatheringTask(context: Context, factPath: string | undefined): Task | undefined {
   const step = findStep(context.compilation.steps, 'setup');
-  const inherited = { tags: ['always', ...context.inherited.tags], when: [] };
+  const inherited = { tags: ['always', ...context.inherited.tags] };
   return (
     step &&
     implicitTask(

@@ -213,6 +213,9 @@ export class HostRun {
     }
     await this.#tasks.flush();
     const isShared = this.batch.isLinear || (this.batch.running.length > 1 && someEntry([block], mayBeFatal));
+    // A failure for all in the task before must not lead to the `rescue` or `always` of this block.
+    if (isShared) await this.#meet(at);
+    this.#throwIfPlayEnded();
     /** Hosts leave a section together, so that a failure for all finds each of them in the block. */
     const section = async (entries: readonly Entry[], position: Position): Promise<void> => {
       try {
@@ -379,8 +382,7 @@ export class HostRun {
   }
 
   async #perform(written: Task, scope: Variables, isOnce: boolean, turn: Turn | undefined): Promise<void> {
-    const others = isOnce ? this.batch.running.filter((other) => other !== this.host) : [];
-    const registered = others.map(({ name }) => new Registered(this.context, name));
+    const registered = isOnce ? this.#registeredOfOthers() : [];
     if (written.meta === 'flush_handlers') return;
     if (!this.#tasks.checkMode.begin(written, scope)) {
       for (const one of registered) one.expect(written);
@@ -407,6 +409,15 @@ export class HostRun {
         for (const one of registered) one.adopt(task, thrown.result, this.#state);
       throw thrown;
     }
+  }
+
+  /** As in Ansible, the result of `run_once` is also for hosts of the batch that have failed, unless they are unreachable. */
+  #registeredOfOthers(): readonly Registered[] {
+    return this.batch.hosts.flatMap(({ name }) => {
+      const { failed } = this.context.stateOf(name);
+      const isLeftOut = name === this.host.name || (failed !== undefined && isUnreachable(failed, name));
+      return isLeftOut ? [] : [new Registered(this.context, name)];
+    });
   }
 
   /** Lets the other hosts share a failure that concerns them all. @returns `thrown` */
@@ -441,15 +452,17 @@ export class HostRun {
       });
     }
     if (!batch.isLinear) this.context.checked.isPresumed = this.context.checked.hasLeft;
+    this.#throwIfPlayEnded();
+    return turn;
+  }
+
+  /** @throws HostDone if the play has ended for all hosts */
+  #throwIfPlayEnded(): void {
+    const { batch, context } = this;
     // In check mode all hosts continue, to show everything that is wrong. A host that failed has only its forced handlers left.
     const isStopped =
-      batch.isStopped &&
-      this.context.mode === 'apply' &&
-      this.#state.failed === undefined &&
-      !this.#isInCleanup;
-    // The hosts of the turn that ends the play have nothing left to do in it.
+      batch.isStopped && context.mode === 'apply' && this.#state.failed === undefined && !this.#isInCleanup;
     if (batch.ended !== false || isStopped) throw new HostDone();
-    return turn;
   }
 
   /** @throws the failure of another host that concerns this one */

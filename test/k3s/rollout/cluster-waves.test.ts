@@ -148,7 +148,7 @@ class Round {
       handlers: [],
       vars: {},
       strategy: 'rolling',
-    serial: [],
+      serial: [],
       anyErrorsFatal: false,
     };
   }

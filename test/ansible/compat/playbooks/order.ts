@@ -145,6 +145,33 @@ export const ORDER: PlaybookCases = {
     inventory: '[web]\na\n[db]\nc ansible_connection=ssh ansible_host=127.0.0.1 ansible_port=1\n',
     playbook: `- hosts: db\n  tasks: [{name: connects, raw: "true"}]\n- hosts: web\n  tasks: [${say('deploys')}]\n`,
   },
+  'order: a failure for all leads into no later block': {
+    playbook: `- hosts: all
+  any_errors_fatal: true
+  tasks: [${breaks('b')}, {block: [${say('later')}], rescue: [${say('rescue')}], always: [${say('always')}]}]
+`,
+  },
+  'order: too many failures lead into no later block': {
+    playbook: `- hosts: all
+  max_fail_percentage: 0
+  tasks: [${breaks('b')}, {block: [${say('later')}], always: [${say('always')}]}]
+`,
+  },
+  'order: the result of run_once reaches a host that has failed': {
+    playbook: `- hosts: all
+  tasks: [${breaks('b')}]
+- hosts: all
+  tasks: [{name: once, set_fact: {known: 1}, run_once: true}, ${say('tell', '{{ hostvars.b.known }}')}]
+`,
+  },
+  'order: reverse_inventory reverses the pattern': {
+    playbook: `- hosts: db:web\n  order: reverse_inventory\n  tasks: [${hostLists}]\n`,
+  },
+  'order: the condition of import_playbook holds for the facts': {
+    gathers: true,
+    files: { 'other.yml': `- hosts: web\n  tasks: [${say('imported')}]\n` },
+    playbook: `- {import_playbook: other.yml, when: "inventory_hostname == 'nobody'"}\n`,
+  },
   'order: check mode runs no handler of a command': {
     check: true,
     differs: 'a plan shows the command and its handler; neither runs',
