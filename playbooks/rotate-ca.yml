@@ -7,7 +7,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
-  strategy: linear
+  strategy: free
   max_fail_percentage: 0
   steps:
     - name: Keep the node name

@@ -1,11 +1,14 @@
 # `fleet up`: turns hosts with only SSH into a running k3s cluster. Run again, it makes the cluster match the inventory. You can copy
 # and change it, and run your copy with `fleet play site.yml`.
+#
+# With `strategy: free` nodes do not wait for each other, except at `run_once`. Under `max_fail_percentage` they do, but a plan still
+# shows the errors of every node.
 
 - name: Airgap folder
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
-  strategy: linear
+  strategy: free
   max_fail_percentage: 0
   steps:
     - name: Check that the folder has the files for every node
@@ -19,7 +22,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
-  strategy: linear
+  strategy: free
   max_fail_percentage: 0
   steps:
     - name: Check the k3s release
@@ -70,7 +73,7 @@
   hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
   gather_facts: false
   become: true
-  strategy: linear
+  strategy: free
   max_fail_percentage: 0
   steps:
     # On a new node k3s unpacks itself while the images follow.
@@ -84,7 +87,7 @@
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
-  strategy: linear
+  strategy: free
   max_fail_percentage: 0
   steps:
     - name: Scheduled snapshots of SQLite

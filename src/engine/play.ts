@@ -22,6 +22,8 @@ interface Written {
   readonly params?: Readonly<Record<string, unknown>>;
   /** Absent for handlers, which run even if their role has ended or has run before. */
   readonly role?: RoleUse;
+  /** For the handler of a role. As in Ansible, it counts as a task of that role once it has run. */
+  readonly handlerOf?: RoleUse;
   /** Loop variables of enclosing includes. They override registered results and facts. */
   readonly loopVars?: Readonly<Record<string, unknown>>;
   readonly args?: unknown;

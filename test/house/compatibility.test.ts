@@ -71,6 +71,9 @@ const differences: Readonly<Record<string, string>> = {
   'blocks: rescue of an include whose file is missing': 'or a missing include | it counts as rescued',
   'failures: run_once that fails': 'a failed `run_once` counts for one host',
   'failures: meta clear_host_errors': '`meta: clear_host_errors`',
+  'order: check mode runs no handler of a command': 'check mode skips commands',
+  'order: --start-at with serial': '`--start-at` holds for all',
+  'order: max_fail_percentage and always': 'fails in a block with `always`',
   'unreachable: any_errors_fatal': 'with `any_errors_fatal` no host begins',
   'unreachable: tasks that need no connection run': 'an unreachable host fails at the first task',
 };

@@ -11,7 +11,12 @@ export function handlersIn({ play, role }: Context, entries: readonly Entry[]): 
   const handlers = entries.flatMap((entry, index) => {
     const beginsBlock = entry.kind === 'block' || (entries[index - 1]?.kind ?? 'block') === 'block';
     return allEntries([entry]).map(
-      (one, at): Handler => ({ ...one, roleNames, beginsBlock: beginsBlock && at === 0 }),
+      (one, at): Handler => ({
+        ...one,
+        handlerOf: role?.use,
+        roleNames,
+        beginsBlock: beginsBlock && at === 0,
+      }),
     );
   });
   for (const name of handlers.flatMap(notificationsFor)) play.handlerNames.add(name);

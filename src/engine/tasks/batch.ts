@@ -32,6 +32,8 @@ export class Batch {
   readonly lockstep: Lockstep;
   /** Whether the hosts take every task together. */
   readonly isLinear: boolean;
+  /** In check mode without `linear`, a failure stops no other host, so that a plan shows everything that is wrong. */
+  readonly showsAllHosts: boolean;
   /** No longer in `ansible_play_hosts`: hosts that have ended, and those that fail after their `always`. */
   readonly #removed = new Set<string>();
   readonly #throttles = new Map<Task, Map<number, LimitFunction>>();
@@ -59,6 +61,7 @@ export class Batch {
         play.anyErrorsFatal ||
         play.maxFailPercentage !== undefined ||
         context.confirmTask !== undefined);
+    this.showsAllHosts = context.mode === 'plan' && play.strategy !== 'linear';
     const names = this.running.map(({ name }) => name);
     // In check mode hosts take turns, so that a plan always has the same order.
     this.lockstep = new Lockstep(names, context.mode === 'plan' ? 1 : forks, () => this.#gathered());

@@ -140,7 +140,7 @@ export class HostRun {
     batch.failures += 1;
     if (this.#isFatal(thrown) || exceedsMaxFailPercentage(play, batch.failures, batch.hosts.length)) {
       batch.isStopped = true;
-      this.#tasks.checkMode.presumeTheRest();
+      if (batch.showsAllHosts) this.#tasks.checkMode.presumeTheRest();
     }
     context.emit({ kind: 'host-failed', host: host.name, error: error.toFault() });
   }
@@ -425,9 +425,9 @@ export class HostRun {
     if (!(thrown instanceof TaskFailed)) return thrown;
     const { checkMode } = this.#tasks;
     const isFatal = this.#isFatal(thrown);
-    if (checkMode.isPresumed || isFatal) checkMode.presumeTheRest();
-    // A rollout must not roll back healthy nodes, and check mode shows every host to its end.
-    const takesAlong = isFatal && this.play.strategy !== 'rolling' && this.context.mode === 'apply';
+    if (checkMode.isPresumed || (isFatal && this.batch.showsAllHosts)) checkMode.presumeTheRest();
+    // A rollout must not roll back healthy nodes.
+    const takesAlong = isFatal && this.play.strategy !== 'rolling' && !this.batch.showsAllHosts;
     const ofOthers = takesAlong ? new FailedElsewhere(thrown.error) : undefined;
     turn?.failed(this.host.name, isOnce ? thrown.elsewhere() : ofOthers);
     return thrown;
@@ -458,10 +458,10 @@ export class HostRun {
 
   /** @throws HostDone if the play has ended for all hosts */
   #throwIfPlayEnded(): void {
-    const { batch, context } = this;
-    // In check mode all hosts continue, to show everything that is wrong. A host that failed has only its forced handlers left.
+    const { batch } = this;
+    // A host that failed has only its forced handlers left.
     const isStopped =
-      batch.isStopped && context.mode === 'apply' && this.#state.failed === undefined && !this.#isInCleanup;
+      batch.isStopped && !batch.showsAllHosts && this.#state.failed === undefined && !this.#isInCleanup;
     if (batch.ended !== false || isStopped) throw new HostDone();
   }
 

@@ -25,7 +25,7 @@ export class RoleProgress {
 
   /** Records a task or include whose conditions are true. */
   ran(entry: Leaf): void {
-    const { role } = entry;
+    const role = entry.role ?? entry.handlerOf;
     this.#count += 1;
     this.#numbers.set(writtenOf(entry), this.#count);
     if (role !== undefined && !this.#begun.has(role.identity)) this.#begun.set(role.identity, this.#count);

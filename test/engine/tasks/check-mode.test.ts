@@ -47,7 +47,17 @@ describe('check mode performs a task with check_mode: false', () => {
 
 it('check mode finishes a task on all hosts, although it ends the play on the first', async () => {
   const task = `- {shell: "[ {{ inventory_hostname }} = b ] && touch @/performed", check_mode: false}`;
-  expect(await performs(task, 'any_errors_fatal: true')).toBe(true);
+  expect(await performs(task, 'any_errors_fatal: true\nstrategy: free')).toBe(true);
+});
+
+it.each([
+  ['linear', ['a']],
+  ['free', ['a', 'b']],
+])('with %s and max_fail_percentage, check mode shows the failures of %j', async (strategy, failed) => {
+  const tasks = `- {fail: , when: inventory_hostname == 'a'}\n- fail:`;
+  const playbook = play(tasks, `strategy: ${strategy}\nmax_fail_percentage: 0`);
+  const { result } = await planned(await here(), playbook, { hosts: ['a', 'b'] });
+  expect([...result.failed.keys()]).toEqual(failed);
 });
 
 describe('check mode only shows a task with check_mode: false', () => {
@@ -103,12 +113,12 @@ describe('check mode only shows a task with check_mode: false', () => {
     [
       'after a failure with any_errors_fatal',
       `- {fail: , when: inventory_hostname == 'b'}\n- {${mark}}`,
-      'any_errors_fatal: true',
+      'any_errors_fatal: true\nstrategy: free',
     ],
     [
       'after too many failures',
       `- {fail: , when: inventory_hostname == 'b'}\n- {${mark}}`,
-      'max_fail_percentage: 0',
+      'max_fail_percentage: 0\nstrategy: free',
     ],
     [
       'in the rescue of a predicted failure',

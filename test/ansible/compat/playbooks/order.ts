@@ -1,7 +1,6 @@
 import type { PlaybookCases } from './playbook-case.ts';
+import { say } from './written-tasks.ts';
 
-const say = (name: string, message = 'x', more = ''): string =>
-  `{name: ${name}, debug: {msg: "${message}"}${more}}`;
 const on = (host: string): string => `, when: "inventory_hostname == '${host}'"`;
 const breaks = (host: string): string => `{name: breaks, fail: {msg: broken}${on(host)}}`;
 const hostLists = say(

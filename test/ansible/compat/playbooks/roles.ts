@@ -1,5 +1,5 @@
 import type { PlaybookCases } from './playbook-case.ts';
-import { role, say, show } from './written-tasks.ts';
+import { notify, role, say, show } from './written-tasks.ts';
 
 const base = role('base', { tasks: [show('p')] });
 const needing = (name: string, dependency = 'base'): Readonly<Record<string, string>> =>
@@ -28,6 +28,16 @@ export const ROLES: PlaybookCases = {
   'role uses: a dependency that a host has skipped runs with the next role': {
     files: shared,
     playbook: `- hosts: web\n  roles: [{role: x, when: "${onA}"}, y, base]\n`,
+  },
+  'role uses: a handler that has run counts as a task of its role': {
+    files: {
+      ...role('base', { tasks: ['{meta: flush_handlers}'], handlers: [say('of base')] }),
+      ...role('x', { meta: 'dependencies: [base]', tasks: [notify('of x')], handlers: [say('of x')] }),
+      ...needing('y'),
+    },
+    playbook: `- hosts: a
+  tasks: [{import_role: {name: y}, when: false}, ${notify('of base')}, {import_role: {name: x}}, {import_role: {name: y}}]
+`,
   },
   'role uses: a dependency that tags have left out runs with the next role': {
     files: shared,

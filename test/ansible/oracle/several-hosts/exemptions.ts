@@ -35,6 +35,11 @@ export function allowedIn(play: number, playCount: number, policy: FailurePolicy
   };
 }
 
+/** Ansible goes on to the next batch after max_fail_percentage is exceeded, if a host of the batch has left in an earlier play. */
+export function mayHaveBatches(play: number, hasUnreachableHost: boolean, policy: FailurePolicy): boolean {
+  return policy.kind !== 'max_fail_percentage' || (play === 0 && !hasUnreachableHost);
+}
+
 /** A failed run_once counts for all hosts in fleet, and for one in Ansible. */
 export function mayRunOnce(canFail: boolean): boolean {
   return !canFail;

@@ -1,6 +1,6 @@
 import { Dice } from '../../../inventory/random-inventory.ts';
 import type { Mapping } from '../../generator/scene.ts';
-import { type Allowed, allowedIn, type FailurePolicy } from '../exemptions.ts';
+import { type Allowed, allowedIn, type FailurePolicy, mayHaveBatches } from '../exemptions.ts';
 import type { Scenario } from '../scenario.ts';
 import { handlersOf, notificationsOf } from './handlers.ts';
 import { hostNames, inventoryOf } from './inventory.ts';
@@ -28,9 +28,12 @@ export function scenarioOf(seed: number): Scenario {
     s.documents[`${path}.yml`] = s.maybe(35, s.variable(path));
   const roles: string[] = [];
   for (let left = dice.pick([0, 1, 2, 2, 3]); left > 0; left -= 1) roles.push(addRole(s, [...roles], shared));
-  const plays = Array.from({ length: playCount }, (_, index) =>
-    playOf(s, roles, allowedIn(index, playCount, policy), failureKeywords(s, policy, index), playCount),
-  );
+  const plays = Array.from({ length: playCount }, (_, index) => {
+    const allowed = allowedIn(index, playCount, policy);
+    const play = playOf(s, roles, allowed, failureKeywords(s, policy, index), playCount);
+    const { serial: _serial, ...whole } = play;
+    return mayHaveBatches(index, away !== undefined, policy) ? play : whole;
+  });
   return {
     inventory: inventoryOf(dice, hosts, away),
     hasUnreachableHost: away !== undefined,
