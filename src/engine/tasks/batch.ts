@@ -42,6 +42,7 @@ export class Batch {
   readonly #added = new Map<PlayAdditions, Set<string>>();
   #variables: BatchVariables | undefined;
   #isOutdated = false;
+  #wasStopped = false;
 
   /** @param hosts as in Ansible, with those that failed in an earlier play */
   constructor(
@@ -65,6 +66,11 @@ export class Batch {
     const names = this.running.map(({ name }) => name);
     // In check mode hosts take turns, so that a plan always has the same order.
     this.lockstep = new Lockstep(names, context.mode === 'plan' ? 1 : forks, () => this.#gathered());
+  }
+
+  /** Whether failures keep the hosts from their next task. In lockstep, hosts that wait for a fork still run the current one. */
+  get stopsHosts(): boolean {
+    return !this.showsAllHosts && (this.isLinear ? this.#wasStopped : this.isStopped);
   }
 
   get haveAllFailed(): boolean {
@@ -113,6 +119,7 @@ export class Batch {
   #gathered(): void {
     this.context.clock.barrier();
     this.context.hostvars.publish();
+    this.#wasStopped = this.isStopped;
     this.context.checked.isPresumed = this.context.checked.hasLeft;
     if (this.#isOutdated) this.#refresh();
   }

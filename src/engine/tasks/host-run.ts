@@ -158,9 +158,14 @@ export class HostRun {
       (entry, index) => index >= this.#outermost && entry.kind === 'task' && entry.isImplicit === true,
     );
     this.#isInCleanup = true;
-    await this.#runHandlers(Position.start.inner(flush < 0 ? tasks.length : flush)).catch((thrown) => {
+    const at = Position.start.inner(flush < 0 ? tasks.length : flush);
+    try {
+      // Until then, other hosts may include a role with the handler that a notification means.
+      if (this.batch.isLinear) await this.#meet(at);
+      await this.#runHandlers(at);
+    } catch (thrown) {
       if (thrown instanceof TaskFailed && this.#state.failed === undefined) this.#fail(thrown);
-    });
+    }
   }
 
   /** As in Ansible, `force_handlers` is for failed tasks: it runs no handler after one that fails at the end of a section. */
@@ -264,6 +269,9 @@ export class HostRun {
       if (thrown instanceof TaskFailed) {
         this.#state.counts.failed -= thrown.times;
         this.#state.counts.ignored += thrown.times;
+      } else {
+        // As in Ansible, only the host that has failed itself stays in `ansible_play_hosts`.
+        this.batch.remove(this.host.name);
       }
       return this.#rescue(() => section(rescue, at.inner(1, later)), thrown);
     }
@@ -460,8 +468,7 @@ export class HostRun {
   #throwIfPlayEnded(): void {
     const { batch } = this;
     // A host that failed has only its forced handlers left.
-    const isStopped =
-      batch.isStopped && !batch.showsAllHosts && this.#state.failed === undefined && !this.#isInCleanup;
+    const isStopped = batch.stopsHosts && this.#state.failed === undefined && !this.#isInCleanup;
     if (batch.ended !== false || isStopped) throw new HostDone();
   }
 

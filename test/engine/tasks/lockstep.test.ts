@@ -150,6 +150,17 @@ handlers:
     expect(messagesIn(told.events)).toEqual(['a: old abc, then new ac', 'c: old abc, then new ac']);
   });
 
+  it.each(['any_errors_fatal: true', 'max_fail_percentage: 0'])(
+    'with %s and one fork, all hosts still run the task that fails on the first',
+    async (keyword) => {
+      const told = await applied(await here(), at(`- {fail: , ${on('a')}}\n- ping:`, keyword), {
+        hosts,
+        forks: 1,
+      });
+      expect(told.tasks).toEqual(['a fail failed', 'b fail skipped', 'c fail skipped']);
+    },
+  );
+
   it('fails the hosts that any_errors_fatal ends, if the failure itself is rescued', async () => {
     const where = await here({
       'risky.yml': '- {block: [{fail: , any_errors_fatal: true}], rescue: [{debug: {msg: rescued}}]}\n',

@@ -1,5 +1,5 @@
 import type { PlaybookCases } from './playbook-case.ts';
-import { say } from './written-tasks.ts';
+import { notify, role, say } from './written-tasks.ts';
 
 const on = (host: string): string => `, when: "inventory_hostname == '${host}'"`;
 const breaks = (host: string): string => `{name: breaks, fail: {msg: broken}${on(host)}}`;
@@ -150,6 +150,17 @@ export const ORDER: PlaybookCases = {
   tasks: [${breaks('b')}, {block: [${say('later')}], rescue: [${say('rescue')}], always: [${say('always')}]}]
 `,
   },
+  'order: the hosts that a failure takes into a rescue leave the lists': {
+    playbook: `- hosts: all\n  any_errors_fatal: true\n  tasks: [{block: [${breaks('b')}], rescue: [${hostLists}]}]\n`,
+  },
+  'order: a forced handler is that of a role which others include later': {
+    files: role('r', { handlers: [say('h', 'of the role')] }),
+    playbook: `- hosts: web
+  force_handlers: true
+  tasks: [${notify('h')}, ${breaks('b')}, {include_role: {name: r}}]
+  handlers: [${say('h', 'of the play')}]
+`,
+  },
   'order: too many failures lead into no later block': {
     playbook: `- hosts: all
   max_fail_percentage: 0
@@ -170,6 +181,18 @@ export const ORDER: PlaybookCases = {
     gathers: true,
     files: { 'other.yml': `- hosts: web\n  tasks: [${say('imported')}]\n` },
     playbook: `- {import_playbook: other.yml, when: "inventory_hostname == 'nobody'"}\n`,
+  },
+  'order: with free, each host has its own includes, rescue and handlers': {
+    files: {
+      'inner.yml': `- ${say('inner', '{{ item }}', ', changed_when: true, notify: h')}\n- ${breaks('b')}\n`,
+    },
+    playbook: `- hosts: all
+  strategy: free
+  tasks:
+    - block: [{include_tasks: inner.yml, loop: ["{{ inventory_hostname }}"], when: "'web' in group_names"}]
+      rescue: [${say('rescue')}]
+  handlers: [${say('h')}]
+`,
   },
   'order: check mode runs no handler of a command': {
     check: true,

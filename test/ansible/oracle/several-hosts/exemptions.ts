@@ -4,6 +4,7 @@
  */
 import type { Outcome } from '../../compat/playbooks/outcome.ts';
 import type { Mapping } from '../generator/scene.ts';
+import type { Scenario } from './scenario.ts';
 
 /** In fleet an unreachable host leaves before the first task, in Ansible at the first task that connects. So the first task connects. */
 export function playsBeforeAll(hasUnreachableHost: boolean): readonly Mapping[] {
@@ -38,6 +39,15 @@ export function allowedIn(play: number, playCount: number, policy: FailurePolicy
 /** Ansible goes on to the next batch after max_fail_percentage is exceeded, if a host of the batch has left in an earlier play. */
 export function mayHaveBatches(play: number, hasUnreachableHost: boolean, policy: FailurePolicy): boolean {
   return policy.kind !== 'max_fail_percentage' || (play === 0 && !hasUnreachableHost);
+}
+
+/** In Ansible a host counts as failed although a `rescue` has followed the handler that failed. So such playbooks flush nothing early. */
+export function withoutRescuedHandlers(scenario: Scenario): Scenario {
+  const ofRoles = Object.entries(scenario.documents).filter(([path]) => path.includes('/handlers/'));
+  const handlers = JSON.stringify([ofRoles, scenario.plays.map((play) => play.handlers)]);
+  const text = JSON.stringify(scenario);
+  if (!handlers.includes('"failed_when"') || !text.includes('"rescue"')) return scenario;
+  return JSON.parse(text.replaceAll('"flush_handlers"', '"noop"')) as Scenario;
 }
 
 /** A failed run_once counts for all hosts in fleet, and for one in Ansible. */

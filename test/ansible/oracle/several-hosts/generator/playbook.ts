@@ -1,6 +1,12 @@
 import { Dice } from '../../../inventory/random-inventory.ts';
 import type { Mapping } from '../../generator/scene.ts';
-import { type Allowed, allowedIn, type FailurePolicy, mayHaveBatches } from '../exemptions.ts';
+import {
+  type Allowed,
+  allowedIn,
+  type FailurePolicy,
+  mayHaveBatches,
+  withoutRescuedHandlers,
+} from '../exemptions.ts';
 import type { Scenario } from '../scenario.ts';
 import { handlersOf, notificationsOf } from './handlers.ts';
 import { hostNames, inventoryOf } from './inventory.ts';
@@ -34,13 +40,13 @@ export function scenarioOf(seed: number): Scenario {
     const { serial: _serial, ...whole } = play;
     return mayHaveBatches(index, away !== undefined, policy) ? play : whole;
   });
-  return {
+  return withoutRescuedHandlers({
     inventory: inventoryOf(dice, hosts, away),
     hasUnreachableHost: away !== undefined,
     flags: flagsOf(s),
     plays,
     documents: s.documents,
-  };
+  });
 }
 
 function failureKeywords(s: Scene, policy: FailurePolicy, play: number): Mapping {
