@@ -390,8 +390,8 @@ export class HostRun {
   }
 
   async #perform(written: Task, scope: Variables, isOnce: boolean, turn: Turn | undefined): Promise<void> {
-    const registered = isOnce ? this.#registeredOfOthers() : [];
     if (written.meta === 'flush_handlers') return;
+    const registered = isOnce ? this.#registeredOfOthers() : [];
     if (!this.#tasks.checkMode.begin(written, scope)) {
       for (const one of registered) one.expect(written);
       if (written.meta === undefined) this.#roles.ran(written);
