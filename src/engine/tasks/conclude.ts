@@ -6,11 +6,11 @@ import type { Outcome, PendingChange } from '../actions/perform.ts';
 import { asData } from '../as-data.ts';
 import type { TaskStatus } from '../event.ts';
 import type { Variables } from '../fleet.ts';
-import { asHostError, isUnreachable } from '../hosts/host-error.ts';
+import { asHostError } from '../hosts/host-error.ts';
 import type { Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
 import type { AnyChange, Notice } from '../step.ts';
-import { isRescuable, TaskFailed } from './failed-task.ts';
+import { isOutOfReach, isRescuable, TaskFailed } from './failed-task.ts';
 import type { NamedTask, ReadyTask } from './prepare.ts';
 import type { Registered } from './register.ts';
 import { type Ending, hiddenText, type Presumption, type TaskReport } from './report.ts';
@@ -117,7 +117,7 @@ export class Conclusions {
     ending: Ending = {},
   ): TaskResult | typeof again {
     const failure = { msg: error.message, changed: false, ...result, failed: true };
-    if (!isUnreachable(error, this.host) && !notOverridable.test(error.code))
+    if (!isOutOfReach(error, this.host, ready.task) && !notOverridable.test(error.code))
       return this.#conclude(ready, failure, error.message, ending, error);
     if (error.code !== 'INTERRUPTED' && shouldRetry(ready, failure)) return again;
     return this.failed(ready, error, failure, ending);
@@ -187,10 +187,10 @@ export class Conclusions {
       { failed: true, msg: error.message, ...result, changed: result.changed ?? false },
       named.secrets,
     );
-    const isLost = isUnreachable(placed, this.host);
+    const isLost = isOutOfReach(placed, this.host, task);
     const isInterrupted = error.code === 'INTERRUPTED';
     const ignored = isLost ? task.ignoreUnreachable === true : task.ignoreErrors && !isInterrupted;
-    const isRescued = this.callbacks.isGuarded() && !ignored && isRescuable(placed, this.host);
+    const isRescued = this.callbacks.isGuarded() && !ignored && isRescuable(placed, this.host, task);
     this.report.finished(named, ignored ? 'failed-ignored' : 'failed', placed.message, {
       ...ending,
       error: placed,

@@ -24,9 +24,15 @@ export class TaskFailed extends Error {
   }
 }
 
+/** Whether a task could not reach the host that it acts on. As in Ansible, that may be its delegate. */
+export function isOutOfReach(error: FleetError, host: string, task: Task | DynamicInclude): boolean {
+  const delegate = task.kind === 'task' ? task.delegateTo : undefined;
+  return isUnreachable(error, host) || (delegate !== undefined && isUnreachable(error, delegate));
+}
+
 /** As in Ansible, an unreachable host is not rescued. Nor is a locked one: its `rescue` would try to undo the work of another run. */
-export function isRescuable(error: FleetError, host: string): boolean {
-  return error.code !== 'INTERRUPTED' && !isUnreachable(error, host) && !isLocked(error);
+export function isRescuable(error: FleetError, host: string, task: Task | DynamicInclude): boolean {
+  return error.code !== 'INTERRUPTED' && !isOutOfReach(error, host, task) && !isLocked(error);
 }
 
 /** The variables that describe the failure to a `rescue`. @param scope the variables of the task that failed */

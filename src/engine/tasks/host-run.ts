@@ -280,7 +280,7 @@ export class HostRun {
 
   #isRescuable(thrown: unknown): boolean {
     if (!(thrown instanceof TaskFailed)) return thrown instanceof FailedElsewhere;
-    return isRescuable(thrown.error, this.host.name);
+    return isRescuable(thrown.error, this.host.name, thrown.task);
   }
 
   /** An `always` runs even if another host's failure stops the play. */

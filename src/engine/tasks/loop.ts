@@ -6,10 +6,9 @@ import { jsonText } from '../../core/whole-number.ts';
 import { asData } from '../as-data.ts';
 import { textOf } from '../event-parts.ts';
 import type { Variables } from '../fleet.ts';
-import { isUnreachable } from '../hosts/host-error.ts';
 import type { DynamicInclude, Loop, Task } from '../play.ts';
 import type { TaskResult } from '../run-context.ts';
-import { TaskFailed } from './failed-task.ts';
+import { isOutOfReach, TaskFailed } from './failed-task.ts';
 import { firstUnmet, renderedLoop } from './task-keywords.ts';
 import { conditionReads, readsAny } from './task-reads.ts';
 
@@ -197,7 +196,7 @@ export class LoopPass {
       thrown instanceof TaskFailed &&
       writtenOf(thrown.task) === writtenOf(this.task) &&
       thrown.error.code !== 'INTERRUPTED' &&
-      !isUnreachable(thrown.error, this.host);
+      !isOutOfReach(thrown.error, this.host, thrown.task);
     if (!isOfTheItem) throw thrown;
     this.#failures.push(thrown);
     this.ended(item, thrown.result);
