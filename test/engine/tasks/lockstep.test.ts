@@ -74,6 +74,11 @@ describe.each([
     ['copy', (n: number) => `- copy: {dest: "@/HOST-${n}", content: x}`],
     ['lineinfile on one file', (n: number) => `- lineinfile: {path: "@/HOST", line: l${n}, create: true}`],
     [
+      'a command and an edit of its file',
+      (n: number) =>
+        n % 2 === 0 ? `- shell: echo x > @/HOST-${n}` : `- lineinfile: {path: "@/HOST-${n - 1}", line: y}`,
+    ],
+    [
       'a directory and a file in it',
       (n: number) =>
         n % 2 === 0

@@ -41,13 +41,17 @@ export function mayHaveBatches(play: number, hasUnreachableHost: boolean, policy
   return policy.kind !== 'max_fail_percentage' || (play === 0 && !hasUnreachableHost);
 }
 
-/** In Ansible a host counts as failed although a `rescue` has followed the handler that failed. So such playbooks flush nothing early. */
-export function withoutRescuedHandlers(scenario: Scenario): Scenario {
+/**
+ * Ansible has two defects after a handler that fails. The host counts as failed although a `rescue` follows. And at the end of `pre_tasks`
+ * or `tasks`, the hosts without notifications can fall behind the others, so that `run_once` runs twice.
+ */
+export function withoutDefectsOfFailedHandlers(scenario: Scenario): Scenario {
   const ofRoles = Object.entries(scenario.documents).filter(([path]) => path.includes('/handlers/'));
   const handlers = JSON.stringify([ofRoles, scenario.plays.map((play) => play.handlers)]);
-  const text = JSON.stringify(scenario);
-  if (!handlers.includes('"failed_when"') || !text.includes('"rescue"')) return scenario;
-  return JSON.parse(text.replaceAll('"flush_handlers"', '"noop"')) as Scenario;
+  if (!handlers.includes('"failed_when"')) return scenario;
+  const plays = scenario.plays.map(({ pre_tasks: _pre, post_tasks: _post, ...play }) => play);
+  const text = JSON.stringify({ ...scenario, plays });
+  return JSON.parse(text.includes('"rescue"') ? text.replaceAll('"flush_handlers"', '"noop"') : text);
 }
 
 /** A failed run_once counts for all hosts in fleet, and for one in Ansible. */

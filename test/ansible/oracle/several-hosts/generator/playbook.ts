@@ -5,7 +5,7 @@ import {
   allowedIn,
   type FailurePolicy,
   mayHaveBatches,
-  withoutRescuedHandlers,
+  withoutDefectsOfFailedHandlers,
 } from '../exemptions.ts';
 import type { Scenario } from '../scenario.ts';
 import { handlersOf, notificationsOf } from './handlers.ts';
@@ -40,7 +40,7 @@ export function scenarioOf(seed: number): Scenario {
     const { serial: _serial, ...whole } = play;
     return mayHaveBatches(index, away !== undefined, policy) ? play : whole;
   });
-  return withoutRescuedHandlers({
+  return withoutDefectsOfFailedHandlers({
     inventory: inventoryOf(dice, hosts, away),
     hasUnreachableHost: away !== undefined,
     flags: flagsOf(s),
