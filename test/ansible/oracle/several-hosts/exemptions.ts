@@ -59,6 +59,11 @@ export function mayRunOnce(canFail: boolean): boolean {
   return !canFail;
 }
 
+/** In a plan commands notify too. So a `run_once` handler may fall to a host on which it is only shown. */
+export function mayRunHandlerOnce(check: boolean): boolean {
+  return !check;
+}
+
 /** In check mode fleet does not decide a task that depends on a pending change: its result is known after apply. */
 export function mayDependOnChanges(check: boolean): boolean {
   return !check;

@@ -1,5 +1,5 @@
 import type { Mapping } from '../../generator/scene.ts';
-import type { Allowed } from '../exemptions.ts';
+import { type Allowed, mayRunHandlerOnce } from '../exemptions.ts';
 import type { Scene } from './scene.ts';
 import { effect, runOnce, shownVariables } from './single-tasks.ts';
 
@@ -15,7 +15,7 @@ export function handlersOf(s: Scene, owner: string, allowed: Allowed): readonly 
       ...effect(s, name, shownVariables),
       ...(canFail ? { failed_when: `inventory_hostname == '${s.dice.pick(s.hosts)}'` } : {}),
       ...s.maybe(10, { when: s.someHosts() }),
-      ...runOnce(s, canFail),
+      ...(mayRunHandlerOnce(s.check) ? runOnce(s, canFail) : {}),
     };
   };
   const listen = `${owner}-topic`;
