@@ -3,13 +3,10 @@
 One process for all, since importing Ansible takes longer than most of these playbooks; each runs in a fork of its own.
 """
 
-import gc
 import json
 import os
 import sys
 import tempfile
-import time
-import types
 
 here = os.path.dirname(os.path.abspath(__file__))
 os.environ.update(
@@ -27,7 +24,7 @@ os.environ.update(
 
 from ansible.cli.playbook import PlaybookCLI  # noqa: E402
 from ansible.module_utils import basic  # noqa: E402,F401
-from ansible.plugins import loader, strategy  # noqa: E402
+from ansible.plugins import loader  # noqa: E402
 
 # Otherwise each task loads these again, in the fork that runs it.
 loader.init_plugin_loader()
@@ -41,9 +38,6 @@ for plugins, names in (
         plugins.get(f"ansible.legacy.{name}", class_only=True)
 loader.filter_loader.get("bool")
 loader.test_loader.get("changed")
-
-# Ansible looks for a free fork every 0.1 ms, which takes a processor from the task that it waits for.
-strategy.time = types.SimpleNamespace(time=time.time, sleep=lambda seconds: time.sleep(max(seconds, 0.002)))
 
 
 def begin(case):
@@ -70,8 +64,6 @@ def begin(case):
 
 
 for line in sys.stdin:
-    # A collection in a forked process would copy all its pages.
-    gc.freeze()
     pid, told = begin(json.loads(line))
     status = os.waitpid(pid, 0)[1]
     with open(told, encoding="utf-8") as lines:
