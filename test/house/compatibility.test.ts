@@ -74,6 +74,8 @@ const differences: Readonly<Record<string, string>> = {
   'order: check mode runs no handler of a command': 'check mode skips commands',
   'order: --start-at with serial': '`--start-at` holds for all',
   'order: max_fail_percentage and always': 'fails in a block with `always`',
+  'order: end_host in the always of an inner block': 'in the `always` of an inner block',
+  'order: end_host in a block inside a rescue': 'in a block inside a `rescue`',
   'unreachable: any_errors_fatal': 'with `any_errors_fatal` no host begins',
   'unreachable: tasks that need no connection run': 'an unreachable host fails at the first task',
 };

@@ -7,7 +7,7 @@ import { type HostState, type RunContext, variablesChanged } from '../run-contex
 import { actsForAll, type Batch, mayBeFatal } from './batch.ts';
 import { exceedsMaxFailPercentage } from './batches.ts';
 import { someEntry, withLoopVars } from './entries.ts';
-import { failureVariables, isRescuable, TaskFailed } from './failed-task.ts';
+import { failureVariables, isOutOfReach, isRescuable, TaskFailed } from './failed-task.ts';
 import { Handlers } from './handlers.ts';
 import { HostTasks, pending } from './host-tasks.ts';
 import { includedPasses } from './loop.ts';
@@ -37,6 +37,8 @@ interface LoadedPass extends IncludedPass {
 export class HostRun {
   /** After `meta: end_host`. */
   #isDone = false;
+  /** A task could not reach the host or its delegate. As in Ansible, no `rescue`, `always` or forced handler follows. */
+  #isUnreachable = false;
   /** In an `always`, or in forced handlers. */
   #isInCleanup = false;
   /** In the `rescue` of a preview, which must do nothing. */
@@ -123,7 +125,8 @@ export class HostRun {
         if (thrown instanceof FailedElsewhere) this.#takenAlongBy = thrown.error;
         else this.#fail(thrown);
         this.batch.remove(this.host.name);
-        if (forceHandlers === true) await this.#forceHandlers();
+        this.#noteIfUnreachable(thrown);
+        if (forceHandlers === true && !this.#isUnreachable) await this.#forceHandlers();
       }
     });
   }
@@ -143,6 +146,11 @@ export class HostRun {
       if (batch.showsAllHosts) this.#tasks.checkMode.presumeTheRest();
     }
     context.emit({ kind: 'host-failed', host: host.name, error: error.toFault() });
+  }
+
+  #noteIfUnreachable(thrown: unknown): void {
+    this.#isUnreachable ||=
+      thrown instanceof TaskFailed && isOutOfReach(thrown.error, this.host.name, thrown.task);
   }
 
   #isFatal(thrown: unknown): boolean {
@@ -228,6 +236,7 @@ export class HostRun {
         await this.#tasks.flush();
       } catch (thrown) {
         this.#roles.failed(thrown instanceof TaskFailed ? thrown.task : undefined);
+        this.#noteIfUnreachable(thrown);
         throw thrown;
       }
       if (isShared) await this.#meet(position.end);
@@ -241,7 +250,7 @@ export class HostRun {
     }
     // As in Ansible, no `always` runs after `meta: end_play`, `end_batch` or `end_host`.
     const hasEnded = this.#isDone || this.batch.ended !== false || this.context.signal.aborted;
-    if (block.always.length > 0 && !hasEnded) {
+    if (block.always.length > 0 && !hasEnded && !this.#isUnreachable) {
       await this.#asCleanup(() => section(block.always, at.inner(2))).catch((thrown) => {
         // Neither the end of the play nor the failure of another host hides this host's own failure.
         if (thrown instanceof TaskFailed || !(failure instanceof TaskFailed)) failure = thrown;
@@ -280,7 +289,7 @@ export class HostRun {
 
   #isRescuable(thrown: unknown): boolean {
     if (!(thrown instanceof TaskFailed)) return thrown instanceof FailedElsewhere;
-    return isRescuable(thrown.error, this.host.name, thrown.task);
+    return !this.#isUnreachable && isRescuable(thrown.error, this.host.name, thrown.task);
   }
 
   /** An `always` runs even if another host's failure stops the play. */
@@ -443,7 +452,7 @@ export class HostRun {
 
   /**
    * Waits for the other hosts if they take this entry together.
-   * @throws HostDone if the play has ended for all hosts; or the failure of another host that concerns this one
+   * @throws HostDone if the play has ended for this host; or the failure of another host that concerns this one
    */
   async #turnAt(entry: Task | DynamicInclude, position: Position): Promise<Turn | undefined> {
     const { batch, host } = this;
@@ -464,12 +473,12 @@ export class HostRun {
     return turn;
   }
 
-  /** @throws HostDone if the play has ended for all hosts */
+  /** @throws HostDone if the play has ended for this host */
   #throwIfPlayEnded(): void {
     const { batch } = this;
     // A host that failed has only its forced handlers left.
     const isStopped = batch.stopsHosts && this.#state.failed === undefined && !this.#isInCleanup;
-    if (batch.ended !== false || isStopped) throw new HostDone();
+    if (this.#isDone || batch.ended !== false || isStopped) throw new HostDone();
   }
 
   /** @throws the failure of another host that concerns this one */

@@ -7,6 +7,8 @@ const hostLists = say(
   'hosts',
   '{{ ansible_play_hosts | join }} {{ ansible_play_batch | join }} {{ ansible_play_hosts_all | join }}',
 );
+const breaksAndEnds = `{block: [${breaks('a')}], always: [{meta: end_host${on('a')}}]}`;
+const nextPlay = `- hosts: all\n  tasks: [${say('next play')}]\n`;
 const fourHosts = '[web]\nb\na\nc\n[db]\nd\n';
 
 /** What follows from the one position of all hosts in a play, and who is in a play or batch. */
@@ -112,6 +114,28 @@ export const ORDER: PlaybookCases = {
     - {block: [${breaks('a')}, ${hostLists}], rescue: [${hostLists}]}
     - {block: [${breaks('b')}, ${hostLists}], always: [${hostLists}]}
 `,
+  },
+  'order: end_host in an always also ends the host for an outer rescue': {
+    playbook: `- hosts: all
+  tasks: [{block: [${breaksAndEnds}], rescue: [${say('rescue')}]}, ${say('next')}]
+${nextPlay}`,
+  },
+  'order: end_host in an always also ends the host for forced handlers': {
+    playbook: `- hosts: all
+  force_handlers: true
+  tasks: [${notify('h')}, ${breaksAndEnds}]
+  handlers: [${say('h')}]
+`,
+  },
+  'order: end_host in the always of an inner block': {
+    differs: 'Ansible forgets the failure',
+    playbook: `- hosts: all\n  tasks: [{block: [${breaksAndEnds}]}]\n${nextPlay}`,
+  },
+  'order: end_host in a block inside a rescue': {
+    differs: 'Ansible forgets the rescue',
+    playbook: `- hosts: all
+  tasks: [{block: [${breaks('a')}], rescue: [{block: [{meta: end_host}]}]}]
+${nextPlay}`,
   },
   'order: only the batch is sorted': {
     inventory: fourHosts,
