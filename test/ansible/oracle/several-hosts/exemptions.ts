@@ -54,6 +54,14 @@ export function withoutDefectsOfFailedHandlers(scenario: Scenario): Scenario {
   return JSON.parse(text.includes('"rescue"') ? text.replaceAll('"flush_handlers"', '"noop"') : text);
 }
 
+/**
+ * When `meta` ends a host, Ansible looks for its failure only in the outermost block. `force_handlers` puts a block around all others.
+ * @param depth of the task: 1 directly in a block of the play
+ */
+export function mayEndHostsAfterFailure(depth: number, forcesHandlers: boolean): boolean {
+  return depth === 1 && !forcesHandlers;
+}
+
 /** A failed run_once counts for all hosts in fleet, and for one in Ansible. */
 export function mayRunOnce(canFail: boolean): boolean {
   return !canFail;

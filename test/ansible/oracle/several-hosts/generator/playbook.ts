@@ -64,7 +64,8 @@ function playOf(
 ): Mapping {
   const used = roles.length === 0 ? [] : s.several(0, playCount === 1 ? 3 : 2, () => s.dice.pick(roles));
   const handlers = ['play', 'play', ...used].flatMap(notificationsOf);
-  const place = { allowed, directory: '', isInRole: false, depth: 0, roles, handlers };
+  const forcesHandlers = s.dice.chance(allowed.always ? 15 : 0);
+  const place = { allowed, directory: '', isInRole: false, forcesHandlers, depth: 0, roles, handlers };
   const most = Math.ceil(4 / playCount);
   const failing = Object.keys(onFailure).length > 0 ? [failingTask(s, place)].flat() : [];
   return {
@@ -72,7 +73,7 @@ function playOf(
     ...s.maybe(30, { serial: s.dice.pick([1, 2, 2, 3, '50%', [1, 2]]) }),
     ...s.maybe(20, { order: s.dice.pick(['sorted', 'reverse_sorted', 'reverse_inventory']) }),
     ...s.maybe(5, { throttle: s.dice.pick([1, 2]) }),
-    ...s.maybe(allowed.always ? 15 : 0, { force_handlers: true }),
+    ...(forcesHandlers ? { force_handlers: true } : {}),
     ...onFailure,
     vars: { play_service: 'daemon', ...s.maybe(30, s.variable('play')) },
     ...(s.dice.chance(10) ? { vars_files: [variablesFile(s)] } : {}),

@@ -8,6 +8,10 @@ export interface Place {
   /** The directory of the files that it includes. */
   readonly directory: string;
   readonly isInRole: boolean;
+  /** Whether it is in a `rescue` or an `always`, at any depth. */
+  readonly isAfterFailure?: true;
+  /** The `force_handlers` of its play; unset in a role. */
+  readonly forcesHandlers?: boolean;
   /** The number of blocks, includes and roles around it. */
   readonly depth: number;
   /** The roles that it may use. */

@@ -3,7 +3,7 @@
  * Ansible that is a race.
  */
 import type { Mapping } from '../../generator/scene.ts';
-import { mayDependOnChanges, mayRunOnce } from '../exemptions.ts';
+import { mayDependOnChanges, mayEndHostsAfterFailure, mayRunOnce } from '../exemptions.ts';
 import type { Place, Scene, TaskMaker } from './scene.ts';
 
 function shown(...expressions: readonly string[]): string {
@@ -119,7 +119,9 @@ export const metaTask: TaskMaker = (s, place) => {
   const ends = place.isInRole
     ? ['end_role', 'end_role', 'end_host']
     : ['end_host', 'end_host', 'end_play', 'end_batch'];
-  return s.dice.chance(55)
+  const mayEnd =
+    place.isAfterFailure !== true || mayEndHostsAfterFailure(place.depth, place.forcesHandlers === true);
+  return s.dice.chance(55) || !mayEnd
     ? { meta: 'flush_handlers', ...s.selection() }
     : { meta: s.dice.pick(ends), when: `inventory_hostname == '${s.dice.pick(s.hosts)}'` };
 };

@@ -37,13 +37,14 @@ function inside(place: Place): Place {
 }
 
 const block: TaskMaker = (s, place) => {
-  const part = (most: number) => tasksOf(s, inside(place), 1, most);
+  const part = () => tasksOf(s, inside(place), 1, 2);
+  const afterFailure: Place = { ...inside(place), isAfterFailure: true };
   // Ansible crashes if a host that has failed reaches `meta: end_role` in an `always`.
-  const cleanup = () => tasksOf(s, { ...inside(place), isInRole: false }, 1, 1);
+  const cleanup = () => tasksOf(s, { ...afterFailure, isInRole: false }, 1, 1);
   const failing = s.dice.chance(60) ? [failingTask(s, place)].flat() : [];
   return {
-    block: s.dice.chance(50) ? [...failing, ...part(2)] : [...part(2), ...failing],
-    ...(place.allowed.rescue && s.dice.chance(55) ? { rescue: part(1) } : {}),
+    block: s.dice.chance(50) ? [...failing, ...part()] : [...part(), ...failing],
+    ...(place.allowed.rescue && s.dice.chance(55) ? { rescue: tasksOf(s, afterFailure, 1, 1) } : {}),
     ...(place.allowed.always && s.dice.chance(45) ? { always: cleanup() } : {}),
     ...s.maybe(20, { vars: s.variable('block') }),
     ...s.maybe(6, { throttle: 1 }),
