@@ -131,6 +131,13 @@ ${nextPlay}`,
     differs: 'Ansible forgets the failure',
     playbook: `- hosts: all\n  tasks: [{block: [${breaksAndEnds}]}]\n${nextPlay}`,
   },
+  'order: end_batch before forced handlers': {
+    differs: 'Ansible forgets the failure',
+    playbook: `- hosts: all
+  force_handlers: true
+  tasks: [{block: [${breaks('a')}, {meta: end_batch}], always: [${say('always')}]}]
+${nextPlay}`,
+  },
   'order: end_host in a block inside a rescue': {
     differs: 'Ansible forgets the rescue',
     playbook: `- hosts: all
