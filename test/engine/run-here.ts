@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Ajv } from 'ajv';
-import { expect, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { loadFleet } from '../../src/ansible/inventory/load-fleet.ts';
 import { compilePlaybook } from '../../src/ansible/playbook/compile.ts';
 import { readArguments } from '../../src/ansible/steps/read-arguments.ts';
@@ -62,6 +62,19 @@ export async function privateRun(
   atEnd(() => ended(keeper));
   await new Promise((resolve) => keeper.stdout.once('data', resolve));
   return keeper.pid;
+}
+
+/** One `privateRun` for all tests of a suite. @returns a function that gives its namespace inside a test */
+export function privateRunOfSuite(): () => number | undefined {
+  let namespace: number | undefined;
+  let end = async (): Promise<void> => {};
+  beforeAll(async () => {
+    namespace = await privateRun((atEnd) => {
+      end = atEnd;
+    });
+  });
+  afterAll(() => end());
+  return () => namespace;
 }
 
 function ended(child: ChildProcess): Promise<void> {

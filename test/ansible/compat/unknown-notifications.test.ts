@@ -1,5 +1,5 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { isIsolated, privateRun } from '../../engine/run-here.ts';
+import { describe, expect, test } from 'vitest';
+import { isIsolated, privateRunOfSuite } from '../../engine/run-here.ts';
 import { playByFleet } from './playbooks/by-fleet.ts';
 import type { PlaybookCase } from './playbooks/playbook-case.ts';
 import { notify, role, say } from './playbooks/written-tasks.ts';
@@ -10,17 +10,10 @@ const unknown = `"{{ 'restrat' }}"`;
 
 // Ansible aborts without a recap, so these runs have no outcome to compare.
 describe.skipIf(!isIsolated)('a notification without a handler', () => {
-  let namespace: number | undefined;
-  let end = async (): Promise<void> => {};
-  beforeAll(async () => {
-    namespace = await privateRun((atEnd) => {
-      end = atEnd;
-    });
-  });
-  afterAll(() => end());
+  const namespace = privateRunOfSuite();
 
   async function played(one: PlaybookCase) {
-    const { outcome, events } = await playByFleet(one, namespace, 'other-machines');
+    const { outcome, events } = await playByFleet(one, namespace(), 'other-machines');
     const errors = events.flatMap((event) => (event.kind === 'host-failed' ? [event.error] : []));
     return { ...outcome, errors, warnings: events.filter(({ kind }) => kind === 'warning') };
   }
