@@ -6,6 +6,7 @@ import { jsonText } from '../../core/whole-number.ts';
 import { asData } from '../as-data.ts';
 import { textOf } from '../event-parts.ts';
 import type { Variables } from '../fleet.ts';
+import { isUnreachable } from '../hosts/host-error.ts';
 import type { DynamicInclude, Loop, Task } from '../play.ts';
 import type { TaskResult } from '../run-context.ts';
 import { isOutOfReach, TaskFailed } from './failed-task.ts';
@@ -196,7 +197,7 @@ export class LoopPass {
       thrown instanceof TaskFailed &&
       writtenOf(thrown.task) === writtenOf(this.task) &&
       thrown.error.code !== 'INTERRUPTED' &&
-      !isOutOfReach(thrown.error, this.host, thrown.task);
+      !isUnreachable(thrown.error, this.host);
     if (!isOfTheItem) throw thrown;
     this.#failures.push(thrown);
     this.ended(item, thrown.result);
@@ -223,8 +224,11 @@ export class LoopPass {
   }
 
   throwIfFailed(): void {
-    const [first] = this.#failures;
-    if (first !== undefined) throw new TaskFailed(first.error, this.task, this.result, this.#failures.length);
+    // As in Ansible, a failed item comes before an unreachable delegate. Only the item's own task has that delegate's name.
+    const failed = this.#failures.find(({ error, task }) => !isOutOfReach(error, this.host, task));
+    const cause = failed ?? this.#failures[0];
+    if (cause === undefined) return;
+    throw new TaskFailed(cause.error, failed ? this.task : cause.task, this.result, this.#failures.length);
   }
 }
 

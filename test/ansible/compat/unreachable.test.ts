@@ -37,6 +37,20 @@ describe.skipIf(!isIsolated)('a task whose delegate is unreachable', () => {
     expect(await messagesOf(`${say('before', 'begun')}, ${block}`)).toEqual(['begun']);
   });
 
+  test.each([
+    ['ends its host', 'true', []],
+    ['is rescued if one of them fails', 'false', ['rescue', 'always', 'after']],
+  ])('in a loop lets the other items run, and then %s', async (_result, command, later) => {
+    const loop = `{raw: "${command}", delegate_to: "{{ item }}", loop: [b, a, localhost]}`;
+    const block = `{block: [${loop}], rescue: [${say('rescue')}], ${always}}`;
+    const playbook = `- hosts: a\n  tasks: [${block}, ${say('after')}]\n`;
+    const { events } = await playByFleet({ inventory, playbook }, await privateRun());
+    const finished = events.flatMap((event) =>
+      event.kind === 'task-finished' ? [event.item ?? event.task] : [],
+    );
+    expect(finished).toEqual(['b', 'a', 'localhost', ...later]);
+  });
+
   test('is followed by no forced handler', async () => {
     const forced = `  force_handlers: true\n  handlers: [${say('h', 'handled')}]\n`;
     expect(await messagesOf(`${notify('h')}, ${delegated('')}`, forced)).toEqual(['']);
