@@ -8,7 +8,7 @@ const isLinux = process.platform === 'linux' && process.env.FLEET_TEST_PORTABLE 
 /** 1: what `npm test` runs. 2: all other tests, but those of the project `real`. Unset: no test is left out. */
 const tier = process.env.FLEET_TEST_TIER;
 
-const setupFiles = ['test/fleet/guard-tests.ts'];
+const setupFiles = ['test/fleet/guard-tests.ts', 'test/fleet/problem-equality.ts'];
 
 export default defineConfig({
   test: {

@@ -29,19 +29,22 @@ const nativeBinding: Plugin = {
 const listsAsData: Plugin = {
   name: 'lists-as-data',
   setup: ({ onLoad }) => {
-    onLoad({ filter: /[\\/](?:cli[\\/](?:step|variable)-texts|error-codes)\.ts$/ }, async ({ path }) => {
-      const outfile = join(root, '.cache/lists', `${process.pid}-${basename(path)}.mjs`);
-      await build({ ...common, entryPoints: [path], outfile, plugins: [nativeBinding] });
-      try {
-        const lists: Readonly<Record<string, unknown>> = await import(pathToFileURL(outfile).href);
-        const parts = Object.entries(lists).map(
-          ([name, list]) => `export const ${name} = ${JSON.stringify(list)};`,
-        );
-        return { contents: parts.join('\n'), loader: 'js' };
-      } finally {
-        rmSync(outfile);
-      }
-    });
+    onLoad(
+      { filter: /[\\/](?:cli[\\/](?:step|variable)-texts|error-codes[\\/]error-codes)\.ts$/ },
+      async ({ path }) => {
+        const outfile = join(root, '.cache/lists', `${process.pid}-${basename(path)}.mjs`);
+        await build({ ...common, entryPoints: [path], outfile, plugins: [nativeBinding] });
+        try {
+          const lists: Readonly<Record<string, unknown>> = await import(pathToFileURL(outfile).href);
+          const parts = Object.entries(lists).map(
+            ([name, list]) => `export const ${name} = ${JSON.stringify(list)};`,
+          );
+          return { contents: parts.join('\n'), loader: 'js' };
+        } finally {
+          rmSync(outfile);
+        }
+      },
+    );
   },
 };
 

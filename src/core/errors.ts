@@ -1,3 +1,5 @@
+import { type DeclaredProblem, declared, type ErrorCode, type Occurrence } from './declare-error.ts';
+import { fileRefused, internal } from './error-codes.ts';
 import { whyFailed } from './system-failure.ts';
 import { visible } from './terminal-text.ts';
 
@@ -19,16 +21,11 @@ export function formatPlace(place: Place): string {
  */
 export type Blame = 'usage' | 'run' | 'fleet';
 
-export interface Problem {
-  /** Stable upper-case identifier, listed in docs/reference/errors.md, e.g. `HOST_KEY_CHANGED`. */
-  readonly code: string;
-  /** One lower-case sentence that names the wrong value. */
-  readonly message: string;
-  /** The next action: an imperative sentence or a command. */
-  readonly fix?: string;
+/** An error or a warning, as data. Its code, message and fix come from a declaration: see `declare-error.ts`. */
+export interface Problem extends DeclaredProblem {
   readonly host?: string;
   readonly step?: string;
-  /** The argument of the step that is wrong, as it is written. Used to find its position, and not part of `toProblem`. */
+  /** The argument of the step that is wrong, as it is written. Used to find its position, and not part of `toFault`. */
   readonly argument?: string;
   readonly where?: Place;
   readonly blame?: Blame;
@@ -39,13 +36,14 @@ type ProblemWithCause = Problem & { readonly cause?: unknown };
 /** An error for users: a message, a position and a fix. Never shown with a stack trace. */
 export class FleetError extends Error implements Problem {
   override readonly name = 'FleetError';
-  readonly code: string;
+  readonly code: ErrorCode;
   readonly fix?: string;
   readonly host?: string;
   readonly step?: string;
   readonly argument?: string;
   readonly where?: Place;
   readonly blame: Blame;
+  readonly [declared]?: Occurrence;
 
   constructor(problem: ProblemWithCause, options: { cause?: unknown } = problem) {
     super(problem.message, options);
@@ -56,6 +54,7 @@ export class FleetError extends Error implements Problem {
     this.step = problem.step;
     this.argument = problem.argument;
     this.where = problem.where;
+    this[declared] = problem[declared];
   }
 
   /** The same error, with a host, step or position if it had none. */
@@ -74,6 +73,7 @@ export class FleetError extends Error implements Problem {
       host: this.host,
       step: this.step,
       where: this.where,
+      [declared]: this[declared],
     };
   }
 }
@@ -107,28 +107,11 @@ export function asFleetErrors(thrown: unknown): readonly [FleetError, ...FleetEr
     'code' in thrown &&
     fileSystemErrorCodes.includes(thrown.code)
   ) {
-    const what = 'path' in thrown ? String(thrown.path) : 'a file';
-    const fix =
-      'Free up disk space, correct the permissions or choose another path, then run the same command again.';
-    return [
-      new FleetError({
-        code: 'FILE_REFUSED',
-        message: `cannot access ${what} on the control node: ${whyFailed(thrown)}`,
-        fix,
-        cause: thrown,
-      }),
-    ];
+    const path = 'path' in thrown ? String(thrown.path) : undefined;
+    return [new FleetError({ ...fileRefused({ path, reason: whyFailed(thrown) }), cause: thrown })];
   }
-  const message = thrown instanceof Error ? thrown.message : String(thrown);
-  return [
-    new FleetError({
-      code: 'INTERNAL',
-      message: `there is a bug in fleet: ${message}`,
-      fix: 'Run again with FLEET_DEBUG=1 and report what it prints.',
-      blame: 'fleet',
-      cause: thrown,
-    }),
-  ];
+  const reason = thrown instanceof Error ? thrown.message : String(thrown);
+  return [new FleetError({ ...internal({ reason }), blame: 'fleet', cause: thrown })];
 }
 
 /** An error in the user's files or flags, whose text is made safe for terminals. */

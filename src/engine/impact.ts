@@ -1,12 +1,9 @@
+import type { DeclaredProblem } from '../core/declare-error.ts';
 import type { Danger } from './approval/danger.ts';
 import type { Queries } from './fact.ts';
 
-export interface Notice {
-  /** For programs: `NODE_UNKNOWN`. */
-  readonly code: string;
-  readonly message: string;
-  readonly fix?: string;
-}
+/** A warning of a step. */
+export type Notice = DeclaredProblem;
 
 /** The objects that a change removes or breaks as a side effect. */
 export interface Impact {

@@ -1,9 +1,11 @@
 import type { Static, TSchema } from '@sinclair/typebox';
+import { type DeclaredProblem, declared, type ErrorCode, type Occurrence } from '../core/declare-error.ts';
 import type { Place, Problem } from '../core/errors.ts';
 import type { Secret } from '../core/secret.ts';
 import type { Answer } from '../ssh/connection.ts';
 import type { Action } from './action.ts';
 import type { Danger } from './approval/danger.ts';
+import { refused } from './error-codes.ts';
 import type { Queries } from './fact.ts';
 import type { Fleet, Host, Variables } from './fleet.ts';
 import type { ImpactCheck, Notice } from './impact.ts';
@@ -93,7 +95,8 @@ export interface Refuse {
   readonly because: string;
   readonly fix: string;
   /** The error code. Default: `REFUSED`. */
-  readonly code?: string;
+  readonly code?: ErrorCode;
+  readonly [declared]?: Occurrence;
   /** The step that failed, if this one only reports it. */
   readonly origin?: Pick<Problem, 'step' | 'where'>;
   /** Fields of the registered result besides the message. */
@@ -163,8 +166,21 @@ export function unchangedBut(because: string, warning: Notice): Unchanged {
   return { verdict: 'unchanged', because, warning };
 }
 
-export function refuse(because: string, fix: string, code?: string): Refuse {
+/** @param code for custom steps. Built-in steps declare their codes, and use `refuseWith` */
+export function refuse(because: string, fix: string, code?: ErrorCode): Refuse {
   return { verdict: 'refuse', because, fix, code };
+}
+
+export function refuseWith(problem: DeclaredProblem): Refuse {
+  return { ...refuse(problem.message, problem.fix ?? '', problem.code), [declared]: problem[declared] };
+}
+
+/** The error that a refusal is reported as. */
+export function problemOf(refusal: Refuse): DeclaredProblem {
+  const { because, fix, code } = refusal;
+  return code === undefined
+    ? refused({ because, fix })
+    : { code, message: because, fix, [declared]: refusal[declared] };
 }
 
 export function change<Observed>(

@@ -1,3 +1,4 @@
+import { wordedForLibrary } from '../core/declare-error.ts';
 import { asFleetErrors, FleetErrors, type Problem, usageError } from '../core/errors.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import {
@@ -89,10 +90,8 @@ export function publicError(thrown: unknown, inventory: InventoryOptions): Fleet
   return new FleetError([detailsOf(first, inventory), ...more.map((error) => detailsOf(error, inventory))]);
 }
 
-export function detailsOf(
-  { code, message, fix, host, step, where }: Problem,
-  inventory: InventoryOptions,
-): ErrorDetails {
+export function detailsOf(problem: Problem, inventory: InventoryOptions): ErrorDetails {
+  const { code, message, fix, host, step, where } = wordedForLibrary(problem);
   const place = where === undefined || isInObject(where, inventory) ? undefined : where;
   return maskProblem({ code, message, fix, host, step, where: place }, inventory.redactor);
 }

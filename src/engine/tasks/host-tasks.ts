@@ -10,6 +10,7 @@ import { asHostError } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Entry, Loop, Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
+import { problemOf } from '../step.ts';
 import { ImpactAssessor } from './assess-impact.ts';
 import { CheckMode } from './check-mode.ts';
 import { again, Conclusions, type PlayCallbacks, resultInCheckMode, withWarning } from './conclude.ts';
@@ -338,8 +339,8 @@ export class HostTasks {
       case 'error':
         return this.#conclusions.failed(ready, how.error);
       case 'refuse': {
-        const { because: message, fix, code = 'REFUSED', origin, details } = how;
-        return this.#conclusions.stepFailed(ready, new FleetError({ code, message, fix, ...origin }), {
+        const { origin, details } = how;
+        return this.#conclusions.stepFailed(ready, new FleetError({ ...problemOf(how), ...origin }), {
           ...details,
         });
       }

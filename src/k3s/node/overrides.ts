@@ -40,7 +40,7 @@ export function overridesOf(
   ];
 }
 
-export function overrideNotice(overrides: readonly Override[]): Required<Notice> {
+export function overrideNotice(overrides: readonly Override[]): Notice & { readonly fix: string } {
   const effects = overrides.map(({ path, effect }) => `${path} ${effect}`).join('; ');
   const paths = listed([...new Set(overrides.map(({ path }) => path))]);
   return {

@@ -1,0 +1,133 @@
+/**
+ * Errors and warnings are declared in the `error-codes.ts` of their feature: a code, typed details, and the texts that are drawn from
+ * them. See "Add an error" in CONTRIBUTING.md.
+ */
+
+/** `cli/error-catalogue.ts`, which may import every feature, adds the property `code`. */
+// biome-ignore lint/suspicious/noEmptyInterface: it is filled by declaration merging.
+export interface ErrorRegistry {}
+
+/** A declared code. In the published types it is any string, because custom steps have codes of their own. */
+export type ErrorCode = ErrorRegistry extends { readonly code: infer Code } ? Code : string;
+
+type Text<Details> = string | ((details: Details) => string);
+
+/** The texts of an error. The first function that names the type of its parameter sets `Details` for all. */
+type Wording<Details> = {
+  /** One lower-case sentence that names the wrong value. */
+  readonly message: Text<Details>;
+  /** The next action: an imperative sentence or a command. */
+  readonly fix?: string | ((details: Details) => string | undefined);
+  /** Replaces the texts that name a flag, for users of the library, who set options. */
+  readonly library?: { readonly message?: Text<Details>; readonly fix?: Text<Details> };
+} & Example<NoInfer<Details>>;
+
+/** Details for `fleet explain` and the reference. */
+type Example<Details> = [Details] extends [NoDetails] ? unknown : { readonly example: Details };
+
+// biome-ignore lint/suspicious/noConfusingVoidType: a parameter of this type may be left out.
+type NoDetails = void;
+
+interface Texts {
+  readonly message: string;
+  readonly fix?: string;
+}
+
+/** The key of a problem's details. As a symbol it survives a spread, and stays out of JSON, where details could reveal secrets. */
+export const declared = Symbol('declared');
+
+/** The part of a problem that its declaration makes. The caller adds host, step and position. */
+export interface DeclaredProblem<Code = ErrorCode> extends Texts {
+  readonly code: Code;
+  readonly [declared]?: Occurrence;
+}
+
+/** One wording of a code. Calling it makes a problem. */
+export interface Declaration<Code, Details> {
+  (details: Details): DeclaredProblem<Code>;
+  readonly code: Code;
+  readonly explanation: string;
+  /** False for the declaration of the code itself. */
+  readonly isVariant: boolean;
+  example(): DeclaredProblem<Code>;
+  /** `undefined` unless this very wording made the problem, in this process. */
+  detailsOf(problem: { readonly [declared]?: Occurrence }): Details | undefined;
+  /** Declares another situation with the same code. */
+  variant<Other = NoDetails>(wording: Wording<Other>): Declaration<Code, Other>;
+}
+
+/** The details of one problem. They are private, so that printing a problem does not show them. */
+export class Occurrence {
+  readonly #wording: Wording<never>;
+  readonly #details: unknown;
+
+  constructor(wording: Wording<never>, details: unknown) {
+    this.#wording = wording;
+    this.#details = details;
+  }
+
+  detailsFor(wording: object): unknown {
+    return wording === this.#wording ? this.#details : undefined;
+  }
+
+  texts(audience: 'command line' | 'library'): Texts {
+    const { message, fix } = { ...this.#wording, ...(audience === 'library' && this.#wording.library) };
+    const details = this.#details as never;
+    const advice = typeof fix === 'function' ? fix(details) : fix;
+    return {
+      message: typeof message === 'function' ? message(details) : message,
+      ...(advice === undefined ? {} : { fix: advice }),
+    };
+  }
+}
+
+/** @param declaration.explanation what the code means, in one or two sentences that hold for all of its variants */
+export function declareError<const Code extends string, Details = NoDetails>(
+  code: Code,
+  declaration: { readonly explanation: string } & Wording<Details>,
+): Declaration<Code, Details> {
+  return declarationOf(code, declaration.explanation, declaration, false);
+}
+
+/** TEMPORARY: becomes `base.variant(…)` when the folders are merged. */
+export function variantOf<const Code extends string, Details = NoDetails>(
+  code: Code,
+  wording: Wording<Details>,
+): Declaration<Code, Details> {
+  return declarationOf(code, '', wording, true);
+}
+
+function declarationOf<Code, Details>(
+  code: Code,
+  explanation: string,
+  wording: Wording<Details>,
+  isVariant: boolean,
+): Declaration<Code, Details> {
+  const make = (details: Details): DeclaredProblem<Code> => {
+    const occurrence = new Occurrence(wording, details);
+    return { code, ...occurrence.texts('command line'), [declared]: occurrence };
+  };
+  return Object.assign(make, {
+    code,
+    explanation,
+    isVariant,
+    example: () => make((wording as { readonly example?: Details }).example as Details),
+    detailsOf: (problem: { readonly [declared]?: Occurrence }) =>
+      problem[declared]?.detailsFor(wording) as Details | undefined,
+    variant: <Other>(other: Wording<Other>) => declarationOf(code, explanation, other, true),
+  });
+}
+
+/** The problem with options in place of flags. A text that was replaced or masked after it was made stays, and is not masked again. */
+export function wordedForLibrary<Shown extends Texts & { readonly [declared]?: Occurrence }>(
+  problem: Shown,
+): Shown {
+  const occurrence = problem[declared];
+  if (occurrence === undefined) return problem;
+  const [usual, own] = [occurrence.texts('command line'), occurrence.texts('library')];
+  return {
+    ...problem,
+    message: problem.message === usual.message ? own.message : problem.message,
+    ...(problem.fix === usual.fix && own.fix !== undefined && { fix: own.fix }),
+  };
+}
