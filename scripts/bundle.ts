@@ -2,7 +2,6 @@ import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
-import { writeCommandScript } from './command-script.ts';
 import { bundledFiles, packagesOf } from './licenses/bundled-packages.ts';
 import { documentsOf, writeDocuments } from './licenses/documents.ts';
 
@@ -101,40 +100,34 @@ const minified = {
 } as const satisfies BuildOptions;
 
 /**
- * Makes a folder of the bundle anew: `fleet.js`, its chunks and script, the modules that users import, and the licences of all. Fleet finds its package.json and
+ * Makes a folder of the bundle anew: `fleet.js`, the modules that users import, their chunks, and the licences of all. Fleet finds its package.json and
  * playbooks in the folders above it. Returns how many files there are, and their bytes.
  */
 export async function bundle(dist: string): Promise<{ readonly files: number; readonly bytes: number }> {
   rmSync(dist, { recursive: true, force: true });
-  const plugins = [nativeBinding, listsAsData, prebuiltPageScript];
-  const script = await writeCommandScript(dist, { ...common, ...minified, plugins });
-  const modules = { ...common, ...minified, outdir: dist, splitting: true, metafile: true } as const;
-  const built = await Promise.all([
-    build({
-      ...modules,
-      entryPoints: { fleet: 'src/cli/main.ts' },
-      chunkNames: 'chunks/[name]-[hash]',
-      plugins: [script.plugin, ...plugins],
-    }),
-    build({
-      ...modules,
-      entryPoints: {
-        index: 'src/index.ts',
-        // What a user's own steps and their tests import: fleet-k3s/steps and fleet-k3s/testing.
-        steps: 'src/ansible/kit/step-kit.ts',
-        testing: 'src/ansible/kit/step-harness.ts',
-      },
-      chunkNames: 'library/[name]-[hash]',
-      plugins,
-    }),
-  ]);
-  const metafiles = [script, ...built].map(({ metafile }) => metafile);
+  // One build, so that the command and a custom step that imports the library share each class.
+  const { metafile } = await build({
+    ...common,
+    ...minified,
+    entryPoints: {
+      fleet: 'src/cli/main.ts',
+      index: 'src/index.ts',
+      // What custom steps and their tests import: fleet-k3s/steps and fleet-k3s/testing.
+      steps: 'src/ansible/kit/step-kit.ts',
+      testing: 'src/ansible/kit/step-harness.ts',
+    },
+    outdir: dist,
+    splitting: true,
+    chunkNames: 'chunks/[name]-[hash]',
+    plugins: [nativeBinding, listsAsData, prebuiltPageScript],
+    metafile: true,
+  });
   chmodSync(join(dist, 'fleet.js'), 0o755);
   // The path of the command until it became an ES module. Scripts that run the unpacked package without npm name it.
   writeFileSync(join(dist, 'fleet.cjs'), "import('./fleet.js');\n");
-  const packages = packagesOf([...metafiles.flatMap(bundledFiles), ...(await pageScriptFiles())], root);
+  const packages = packagesOf([...bundledFiles(metafile), ...(await pageScriptFiles())], root);
   writeDocuments(dist, documentsOf(packages, readFileSync(join(root, 'LICENSE'), 'utf8')));
-  const outputs = metafiles.flatMap((metafile) => Object.values(metafile.outputs));
+  const outputs = Object.values(metafile.outputs);
   return { files: outputs.length, bytes: outputs.reduce((sum, { bytes }) => sum + bytes, 0) };
 }
 

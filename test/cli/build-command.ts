@@ -35,10 +35,12 @@ export async function setup(project: TestProject): Promise<() => void> {
   const dist = path.join(folder, 'dist');
   const command = path.join(dist, 'guarded-fleet.js');
   const dialLog = path.join(folder, 'dialed.log');
+  // Node keys its compile cache by path, so each run would otherwise add a copy to the developer's cache directory.
+  process.env.NODE_COMPILE_CACHE ??= path.join(folder, 'compiled');
   const build = async (): Promise<void> => {
     try {
       await bundle(dist);
-      await buildGuard(command, path.join(folder, 'compiled'), dialLog);
+      await buildGuard(command, dialLog);
     } catch (error) {
       // Tests that do not start the command can run while the sources do not compile; the others see this error.
       mkdirSync(dist, { recursive: true });
@@ -58,7 +60,7 @@ export async function setup(project: TestProject): Promise<() => void> {
   };
 }
 
-async function buildGuard(outfile: string, codeCache: string, dialLog: string): Promise<void> {
+async function buildGuard(outfile: string, dialLog: string): Promise<void> {
   const networkNamespace = process.platform === 'linux' ? readlinkSync('/proc/self/ns/net') : undefined;
   await esbuild({
     entryPoints: [path.join(import.meta.dirname, 'guarded-command.ts')],
@@ -66,7 +68,7 @@ async function buildGuard(outfile: string, codeCache: string, dialLog: string): 
     bundle: true,
     format: 'esm',
     platform: 'node',
-    define: { TESTS: JSON.stringify({ codeCache, dialLog, networkNamespace }) },
+    define: { TESTS: JSON.stringify({ dialLog, networkNamespace }) },
   });
 }
 

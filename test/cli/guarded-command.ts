@@ -4,7 +4,6 @@ import { guardDials } from '../fleet/dial-guard.ts';
 
 /** Set by build-command.ts. */
 declare const TESTS: {
-  readonly codeCache: string;
   readonly dialLog: string;
   readonly networkNamespace: string | undefined;
 };
@@ -19,6 +18,4 @@ if (TESTS.networkNamespace === undefined || readlinkSync('/proc/self/ns/net') ==
   });
 }
 
-// Tests have their own temporary directories, but share the compiled code.
-process.env.NODE_COMPILE_CACHE ??= TESTS.codeCache;
 await import(new URL('fleet.js', import.meta.url).href);
