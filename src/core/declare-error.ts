@@ -10,16 +10,36 @@ export interface ErrorRegistry {}
 /** A declared code. In the published types it is any string, because custom steps have codes of their own. */
 export type ErrorCode = ErrorRegistry extends { readonly code: infer Code } ? Code : string;
 
-type Text<Details> = string | ((details: Details) => string);
+/** Who reads a text, and what the run has found out since the problem was made. */
+export interface TextContext {
+  readonly audience?: 'command line' | 'library';
+  /** The command to repeat, if it needs no arguments: `fleet up`. */
+  readonly command?: string;
+  /** The inventory variable that caused the problem. */
+  readonly variable?: string;
+}
+
+/** The part of the user's inventory that a problem is about, so that its line can be found. */
+export interface Subject {
+  /** Keys, flags or values of k3s settings. */
+  readonly settings?: readonly string[];
+  /** A k3s version that cannot be installed. */
+  readonly version?: string;
+  /** A URL whose file is missing or incomplete. Those of a k3s release contain its version. */
+  readonly url?: string;
+}
+
+type Text<Details> = string | ((details: Details, context: TextContext) => string);
 
 /** The texts of an error. The first function that names the type of its parameter sets `Details` for all. */
 type Wording<Details> = {
   /** One lower-case sentence that names the wrong value. */
   readonly message: Text<Details>;
   /** The next action: an imperative sentence or a command. */
-  readonly fix?: string | ((details: Details) => string | undefined);
+  readonly fix?: string | ((details: Details, context: TextContext) => string | undefined);
   /** Replaces the texts that name a flag, for users of the library, who set options. */
   readonly library?: { readonly message?: Text<Details>; readonly fix?: Text<Details> };
+  readonly about?: (details: Details) => Subject | undefined;
 } & Example<NoInfer<Details>>;
 
 /** Details for `fleet explain` and the reference. */
@@ -32,6 +52,8 @@ interface Texts {
   readonly message: string;
   readonly fix?: string;
 }
+
+type Amendment = (texts: Texts, context: TextContext) => Texts;
 
 /** The key of a problem's details. As a symbol it survives a spread, and stays out of JSON, where details could reveal secrets. */
 export const declared = Symbol('declared');
@@ -60,24 +82,49 @@ export interface Declaration<Code, Details> {
 export class Occurrence {
   readonly #wording: Wording<never>;
   readonly #details: unknown;
+  readonly #context: TextContext;
+  readonly #amendments: readonly Amendment[];
 
-  constructor(wording: Wording<never>, details: unknown) {
+  constructor(
+    wording: Wording<never>,
+    details: unknown,
+    context: TextContext = {},
+    amendments: readonly Amendment[] = [],
+  ) {
     this.#wording = wording;
     this.#details = details;
+    this.#context = context;
+    this.#amendments = amendments;
   }
 
   detailsFor(wording: object): unknown {
     return wording === this.#wording ? this.#details : undefined;
   }
 
-  texts(audience: 'command line' | 'library'): Texts {
-    const { message, fix } = { ...this.#wording, ...(audience === 'library' && this.#wording.library) };
-    const details = this.#details as never;
-    const advice = typeof fix === 'function' ? fix(details) : fix;
-    return {
-      message: typeof message === 'function' ? message(details) : message,
-      ...(advice === undefined ? {} : { fix: advice }),
+  subject(): Subject | undefined {
+    return this.#wording.about?.(this.#details as never);
+  }
+
+  within(context: TextContext): Occurrence {
+    return new Occurrence(this.#wording, this.#details, { ...this.#context, ...context }, this.#amendments);
+  }
+
+  amended(amend: Amendment): Occurrence {
+    return new Occurrence(this.#wording, this.#details, this.#context, [...this.#amendments, amend]);
+  }
+
+  texts(): Texts {
+    const context = this.#context;
+    const { message, fix } = {
+      ...this.#wording,
+      ...(context.audience === 'library' && this.#wording.library),
     };
+    const details = this.#details as never;
+    const advice = typeof fix === 'function' ? fix(details, context) : fix;
+    return this.#amendments.reduce((texts: Texts, amend) => amend(texts, context), {
+      message: typeof message === 'function' ? message(details, context) : message,
+      ...(advice === undefined ? {} : { fix: advice }),
+    });
   }
 }
 
@@ -105,7 +152,7 @@ function declarationOf<Code, Details>(
 ): Declaration<Code, Details> {
   const make = (details: Details): DeclaredProblem<Code> => {
     const occurrence = new Occurrence(wording, details);
-    return { code, ...occurrence.texts('command line'), [declared]: occurrence };
+    return { code, ...occurrence.texts(), [declared]: occurrence };
   };
   return Object.assign(make, {
     code,
@@ -118,16 +165,44 @@ function declarationOf<Code, Details>(
   });
 }
 
-/** The problem with options in place of flags. A text that was replaced or masked after it was made stays, and is not masked again. */
-export function wordedForLibrary<Shown extends Texts & { readonly [declared]?: Occurrence }>(
+/** The problem with its texts drawn again. A text that was replaced or masked after it was made stays, and is not masked again. */
+export function wordedFor<Shown extends Texts & { readonly [declared]?: Occurrence }>(
   problem: Shown,
+  context: TextContext,
 ): Shown {
-  const occurrence = problem[declared];
-  if (occurrence === undefined) return problem;
-  const [usual, own] = [occurrence.texts('command line'), occurrence.texts('library')];
+  const before = problem[declared];
+  if (before === undefined) return problem;
+  const after = before.within(context);
+  const [usual, own] = [before.texts(), after.texts()];
   return {
     ...problem,
     message: problem.message === usual.message ? own.message : problem.message,
     ...(problem.fix === usual.fix && own.fix !== undefined && { fix: own.fix }),
+    [declared]: after,
   };
+}
+
+/** The problem with options in place of flags. */
+export function wordedForLibrary<Shown extends Texts & { readonly [declared]?: Occurrence }>(
+  problem: Shown,
+): Shown {
+  return wordedFor(problem, { audience: 'library' });
+}
+
+/** Adds to the texts of a problem of any code. Unlike a spread with new texts, it keeps the wording for the library. */
+export function amended(
+  { code, message, fix, [declared]: made }: DeclaredProblem,
+  amend: Amendment,
+): DeclaredProblem {
+  const occurrence = made ?? new Occurrence({ message, fix }, undefined);
+  return { code, ...amend({ message, fix }, {}), [declared]: occurrence.amended(amend) };
+}
+
+export function subjectOf(problem: { readonly [declared]?: Occurrence }): Subject | undefined {
+  return problem[declared]?.subject();
+}
+
+/** For a fix: `run the same command again`, or `run fleet up again`. */
+export function runAgain({ command = 'the same command' }: TextContext): string {
+  return `run ${command} again`;
 }

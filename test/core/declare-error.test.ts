@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { declareError, wordedForLibrary } from '../../src/core/declare-error.ts';
+import { amended, declareError, wordedForLibrary } from '../../src/core/declare-error.ts';
 import { FleetError, usageError } from '../../src/core/errors.ts';
 
 const down = declareError('HOST_UNREACHABLE', {
@@ -47,6 +47,13 @@ describe('a declaration', () => {
 describe('for the library', () => {
   test('a fix names the option', () => {
     expect(wordedForLibrary(down({ host: 'a' })).fix).toBe('Set tolerateDown to go on without a.');
+  });
+
+  test('an amended problem keeps that fix, and its details', () => {
+    const slow = amended(down({ host: 'a' }), ({ message, fix }) => ({ message, fix: `${fix} Or wait.` }));
+    expect(slow.fix).toBe('Add --tolerate-down. Or wait.');
+    expect(wordedForLibrary(slow).fix).toBe('Set tolerateDown to go on without a. Or wait.');
+    expect(down.detailsOf(slow)).toEqual({ host: 'a' });
   });
 
   test('a text that was hidden stays hidden', () => {
