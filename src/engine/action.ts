@@ -1,4 +1,4 @@
-import type { Problem } from '../core/errors.ts';
+import type { DeclaredProblem } from '../core/declare-error.ts';
 import type { Secret } from '../core/secret.ts';
 import type { ShellScript } from '../core/shell.ts';
 import type { DangerKind } from './approval/danger.ts';
@@ -120,7 +120,10 @@ export interface UploadPace {
   readonly bytesPerSecond?: number;
 }
 
-type WaitProblem = Pick<Problem, 'code' | 'message' | 'fix' | 'host'>;
+export interface WaitProblem extends DeclaredProblem {
+  readonly host?: string;
+  readonly cause?: unknown;
+}
 
 /** Polls a fact until a condition is met. */
 export interface Wait {
@@ -158,7 +161,10 @@ export interface Wait {
   readonly isOptional?: boolean | undefined;
   /** It only paces what the next action does anyway, so plans that differ in it are equal. */
   readonly isPreparation?: true;
-  /** The error when the wait fails, instead of the default one. The evidence follows the reason, on lines of its own. */
+  /**
+   * The error when the wait fails, instead of the default one. The evidence follows the reason, on lines of its own. The details of
+   * `standard` have them separately: see `waitTimedOut` and `waitHopeless`.
+   */
   readonly fault?: (reason: string, standard: WaitProblem) => WaitProblem;
 }
 

@@ -1,4 +1,5 @@
 import { type TProperties, Type } from '@sinclair/typebox';
+import type { ErrorCode } from '../core/declare-error.ts';
 import { Secret } from '../core/secret.ts';
 import { jsonText } from '../core/whole-number.ts';
 
@@ -21,7 +22,9 @@ const place = Type.Object(
 
 export const errorSchema = Type.Object(
   {
-    code: Type.String({ description: 'Stable identifier, see docs/reference/errors.md.' }),
+    code: Type.Unsafe<ErrorCode>(
+      Type.String({ description: 'Stable identifier, see docs/reference/errors.md.' }),
+    ),
     message: Type.String(),
     fix: Type.Optional(Type.String({ description: 'What to do next.' })),
     host: Type.Optional(host),

@@ -23,6 +23,8 @@ export interface HostState extends GatheredVariables {
   /** Grows with each change of `facts`, `included` or `variables`: see `variablesChanged`. */
   revision: number;
   failed?: FleetError;
+  /** The error in `ansible_failed_result`. */
+  rescued?: FleetError;
   readonly counts: { unchanged: number; changed: number; skipped: number; failed: number; ignored: number };
 }
 

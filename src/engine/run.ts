@@ -2,6 +2,7 @@ import { asFleetErrors, type FleetError, usageError } from '../core/errors.ts';
 import { kept, oncePer } from '../core/once-per.ts';
 import { secretsIn } from '../core/secret.ts';
 import type { Approval } from './approval/approval.ts';
+import { noWaves } from './error-codes.ts';
 import { type EmitEvent, type Event, originOf, type StampedEvent } from './event.ts';
 import { ActionClock } from './facts/action-clock.ts';
 import { InitialFacts } from './facts/initial-facts.ts';
@@ -204,7 +205,7 @@ export class Run {
   }
 
   #rolling(context: RunContext, play: Play): Rolling {
-    const source = this.options.waves ?? noWaves(play);
+    const source = this.options.waves ?? refuseRolling(play);
     const { askedAt } = this.#initialFacts;
     const foreseen = this.#earlyPreviews.get(play);
     const previews = foreseen?.tick === context.clock.now ? foreseen.previews : undefined;
@@ -361,11 +362,6 @@ export class Run {
   }
 }
 
-function noWaves(play: Play): never {
-  throw usageError({
-    code: 'NO_WAVES',
-    message: `the play ${play.name} has strategy: rolling, which needs an inventory with a k3s cluster`,
-    fix: 'Use an inventory with a cluster, or serial: 1.',
-    where: play.where,
-  });
+function refuseRolling(play: Play): never {
+  throw usageError({ ...noWaves({ play: play.name }), where: play.where });
 }

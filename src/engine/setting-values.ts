@@ -2,8 +2,8 @@ import { stringify } from 'yaml';
 import { usageError } from '../core/errors.ts';
 import { Secret, withSecretsRevealed } from '../core/secret.ts';
 import { truthOf } from '../core/truth.ts';
-import { jsonText } from '../core/whole-number.ts';
 import { commaParts } from '../core/words.ts';
+import { variableType } from './error-codes.ts';
 import type { Host } from './fleet.ts';
 
 /** Reads variables of a host as typed values. @throws FleetError VARIABLE_TYPE, from every method */
@@ -90,17 +90,6 @@ export class SettingValues {
 
   #typeError(name: string, expected: string, value = this.host.vars.get(name)): Error {
     const where = this.host.vars.where(name);
-    const kind = Array.isArray(value)
-      ? 'a list'
-      : value !== null && typeof value === 'object'
-        ? 'a dict'
-        : jsonText(value);
-    return usageError({
-      code: 'VARIABLE_TYPE',
-      message: `"${name}" must be ${expected}, not ${kind}`,
-      fix: `Correct the value; \`fleet explain ${name}\` lists the valid ones.`,
-      host: this.host.name,
-      where,
-    });
+    return usageError({ ...variableType({ name, expected, value }), host: this.host.name, where });
   }
 }

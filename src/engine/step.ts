@@ -24,6 +24,8 @@ export interface HostView {
   readonly decrypt?: (ciphertext: string) => Secret;
   /** The task's `environment`, with secrets revealed. Actions get it by themselves, facts do not. Absent outside of a task. */
   readonly environment?: () => Readonly<Record<string, string>>;
+  /** For built-in steps: the error in `ansible_failed_result`, with its details. They can hold secrets, so no variable has them. */
+  readonly rescued?: Problem;
 }
 
 /** A host as steps see it, without a task around it. */

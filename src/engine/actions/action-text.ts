@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
-import { slowHostAdvice } from '../../core/timeout-factor.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { type Action, changedMeanwhile, type Remove, type Run, type Write } from '../action.ts';
+import { commandExited, targetKeptChanging } from './error-codes.ts';
 
 /** An action in one line: `write /etc/hosts (0644 root:root)`. Contains no content and no secret. */
 export function describeAction(action: Action): string {
@@ -27,26 +27,10 @@ export function describeAction(action: Action): string {
   }
 }
 
-/** How many lines of a failed command an error shows. */
-const shownLines = 12;
-
-/** How kubectl, curl, wget and fleet's scripts report a missed deadline. */
-const timeoutWords = /timed out|(?:timeout|deadline) (?:exceeded|reached)|^waited \d+ s/im;
-
 export function commandFailed(action: Run | Write | Remove, answer: Answer): FleetError {
   const what = action.kind === 'run' ? action.what : `${action.kind} ${action.path}`;
   const output = (answer.stderr.trim() === '' ? answer.stdout : answer.stderr).trim();
-  const tail = output === '' ? '' : `:\n${output.split('\n').slice(-shownLines).join('\n')}`;
   if (action.kind === 'run' && action.checksFirst === true && answer.code === changedMeanwhile)
-    return new FleetError({
-      code: 'CHANGED_MEANWHILE',
-      message: `${what}: the target kept changing after fleet checked it${tail}`,
-      fix: 'Another process is changing it too. Run the same command again when that process has finished.',
-    });
-  const advice = timeoutWords.test(tail) ? ` ${slowHostAdvice}` : '';
-  return new FleetError({
-    code: 'COMMAND_FAILED',
-    message: `${what} failed with exit status ${answer.code}${tail}`,
-    fix: `Fix the reported problem, then run the same command again: it continues where it stopped.${advice}`,
-  });
+    return new FleetError(targetKeptChanging({ what, output }));
+  return new FleetError(commandExited({ what, status: answer.code, output }));
 }

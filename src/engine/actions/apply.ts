@@ -9,6 +9,7 @@ import type { Task } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
 import { type Decider, isOnlyShown } from '../tasks/decide.ts';
 import type { TaskReport } from '../tasks/report.ts';
+import { notConverged, performedInCheckMode } from './error-codes.ts';
 import { type Outcome, type PendingChange, perform } from './perform.ts';
 import { interrupted } from './wait.ts';
 
@@ -100,11 +101,7 @@ export class Applier {
     try {
       const { plan: again } = await this.decider.decide(ready, { observed });
       if (again.verdict === 'unchanged') return undefined;
-      return new FleetError({
-        code: 'NOT_CONVERGED',
-        message: `its actions succeeded, but there is still something to change: ${again.because}`,
-        fix: 'Another process on the host reverts the change, or the change has no effect there. Check the reported difference.',
-      });
+      return new FleetError(notConverged({ because: again.because }));
     } catch (thrown) {
       return asHostError(thrown, this.host);
     }
@@ -138,8 +135,7 @@ export class Applier {
 /** Every action of a task passes here, before any lock is taken: check mode holds even if a caller forgets it. */
 function requirePerformable(context: RunContext, task: Task): void {
   if (!isOnlyShown(context, task)) return;
-  const message = `check mode was about to perform the task '${task.name}'`;
-  throw new FleetError({ code: 'INTERNAL', message, blame: 'fleet' });
+  throw new FleetError({ ...performedInCheckMode({ task: task.name }), blame: 'fleet' });
 }
 
 function changesHost({ change }: PendingChange): boolean {

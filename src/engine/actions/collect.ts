@@ -6,6 +6,7 @@ import type { Collect } from '../action.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import { resumed } from '../hosts/resume.ts';
 import { slowestBytesPerMs, throttledProgress } from '../transfer/upload.ts';
+import { fetchDamaged, fetchFailed } from './error-codes.ts';
 import { writeWhole } from './save.ts';
 
 /**
@@ -43,7 +44,11 @@ export async function collectFile(
       const { code, stderr } = await session
         .runBeside(rest, { ...options, signal: full.signal, onStdout })
         .finally(() => full.signal.throwIfAborted());
-      if (code !== 0) throw failed(session.host, source, stderr.trim() || `exit status ${code}`);
+      if (code !== 0)
+        throw new FleetError({
+          ...fetchFailed({ source, stderr: stderr.trim(), status: code }),
+          host: session.host,
+        });
     };
     await resumed(session, fetchRest, () => arrived);
     const sum = hash.digest('hex');
@@ -51,19 +56,8 @@ export async function collectFile(
     const there = await session.runBeside(sh`head -c ${arrived} -- ${source} | sha256sum`, options);
     if (there.stdout.startsWith(sum)) return;
     throw new FleetError({
-      code: 'FETCH_DAMAGED',
-      message: `${source} arrived damaged: expected sha256 ${there.stdout.slice(0, 64)}, got ${sum}`,
+      ...fetchDamaged({ source, expected: there.stdout.slice(0, 64), got: sum }),
       host: session.host,
-      fix: 'Run again when no process is writing to the file.',
     });
-  });
-}
-
-function failed(host: string, source: string, words: string): FleetError {
-  return new FleetError({
-    code: 'FETCH_FAILED',
-    message: `${source} could not be read: ${words}`,
-    host,
-    fix: 'Check the file on the host, then run again.',
   });
 }

@@ -4,6 +4,7 @@ import { usageError } from '../../core/errors.ts';
 import { isInUse } from '../../core/local-system.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { isDead, machine } from '../locks/owner.ts';
+import { fileLocked, lockFileUnwritable } from './error-codes.ts';
 
 /** Editing a file takes some milliseconds, or seconds if it is large. */
 const timeoutMs = 10_000;
@@ -46,23 +47,15 @@ async function make(lock: string): Promise<void> {
       const where = { file: lock.replace(/\.lock$/, '') };
       const exists = (cause as NodeJS.ErrnoException).code === 'EEXIST';
       if (!exists && !(isInUse(cause) && Date.now() < begin + timeoutMs))
-        throw usageError({
-          code: 'FILE_UNWRITABLE',
-          message: `cannot create ${lock}: ${whyFailed(cause)}`,
-          where,
-          fix: 'Check that the directory is writable and that the disk has free space.',
-          cause,
-        });
+        throw usageError({ ...lockFileUnwritable({ lock, reason: whyFailed(cause) }), where, cause });
       if (exists && (await removeDead(lock))) continue;
       const now = await idOf(lock);
       if (now !== holder) until = Date.now() + timeoutMs;
       holder = now;
       if (Date.now() < Math.min(until, begin + totalTimeoutMs)) continue;
       throw usageError({
-        code: 'FILE_LOCKED',
-        message: `another program has been changing the file for ${Math.round((Date.now() - begin) / 1000)} s: ${lock} exists`,
+        ...fileLocked({ lock, seconds: Math.round((Date.now() - begin) / 1000) }),
         where,
-        fix: `If no kubectl, kind or fleet is running, one was interrupted: rm ${lock}`,
         cause,
       });
     }

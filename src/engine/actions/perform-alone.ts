@@ -18,6 +18,7 @@ import { uploadFile } from '../transfer/upload.ts';
 import { type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
 import { collectFile } from './collect.ts';
+import { fileChanged, promptSkipped } from './error-codes.ts';
 import { rebootHost } from './reboot.ts';
 import { saveFile } from './save.ts';
 import { interrupted, pause, storeWaitResult, waitUntilHolds } from './wait.ts';
@@ -149,11 +150,7 @@ async function sourceFile(
   }
   const file = await localFile(source.path);
   if (source.sha256 === undefined || file.sha256 === source.sha256) return file;
-  throw new FleetError({
-    code: 'FILE_CHANGED',
-    message: `${source.path} changed since the plan: expected sha256 ${source.sha256}, got ${file.sha256}`,
-    fix: 'The file changed while fleet ran, or is damaged: run again.',
-  });
+  throw new FleetError(fileChanged({ path: source.path, expected: source.sha256, got: file.sha256 }));
 }
 
 /** The line that the user types; `undefined` without a terminal, where the run continues as in Ansible. */
@@ -163,11 +160,7 @@ async function promptedAnswer(
   { context, report }: Pick<PerformContext, 'context' | 'report'>,
 ): Promise<Answer | undefined> {
   if (context.promptInput === undefined) {
-    report.warning(ready, {
-      code: 'PROMPT_SKIPPED',
-      message: 'pause does not wait for input, because there is no terminal',
-      fix: 'Run it on a terminal, or give the value with -e and skip the task with `when`.',
-    });
+    report.warning(ready, promptSkipped());
     return undefined;
   }
   const stdout = await context.promptInput(text, isPrivate);

@@ -2,11 +2,12 @@ import { awakeMs } from '../../core/awake-clock.ts';
 import { FleetError } from '../../core/errors.ts';
 import { raw } from '../../core/shell.ts';
 import { whyFailed } from '../../core/system-failure.ts';
-import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
+import { scaled } from '../../core/timeout-factor.ts';
 import type { Reboot } from '../action.ts';
 import type { Fact } from '../fact.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { RunContext } from '../run-context.ts';
+import { rebootTimedOut } from './error-codes.ts';
 import { pause } from './wait.ts';
 
 /** Differs for each boot of a host. In a container the kernel's boot id stays the same, so the start time of process 1 is added. */
@@ -35,22 +36,19 @@ export async function rebootHost(
   const before = await identity(session);
   await locks.act(session, rebootScript, 30_000);
   const deadline = awakeMs() + scaled(reboot.deadlineMs);
-  let why = '';
   for (;;) {
     await pause(pollEveryMs, signal);
-    why = 'it has not gone down';
+    let reason: string | undefined;
     const now = await identity(session).catch((thrown) => {
-      why = whyFailed(thrown);
+      reason = whyFailed(thrown);
       return undefined;
     });
     if (now !== undefined && now !== before) break;
     if (now === undefined) await session.disconnect();
     if (awakeMs() > deadline) {
       throw new FleetError({
-        code: 'REBOOT_TIMED_OUT',
-        message: `the host did not come back within ${Math.round(scaled(reboot.deadlineMs) / 1000)} s of its reboot: ${why}`,
+        ...rebootTimedOut({ seconds: Math.round(scaled(reboot.deadlineMs) / 1000), reason }),
         host: session.host,
-        fix: `Check its console; when the host is up, run the same command again. ${slowHostAdvice}`,
       });
     }
   }

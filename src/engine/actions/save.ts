@@ -20,6 +20,7 @@ import { reveal, Secret } from '../../core/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { decodeWhole } from '../../core/user-text.ts';
 import type { Save } from '../action.ts';
+import { fileUnwritable, linkIntoMissingDirectory, linkLoop } from './error-codes.ts';
 import { withFileLock } from './file-lock.ts';
 
 export async function saveFile({ path, mode, content, backup }: Save): Promise<void> {
@@ -94,10 +95,8 @@ export async function writeWhole(
     await rm(temporary, { force: true }).catch(() => {});
     if (isOpen && cause instanceof FleetError) throw cause;
     throw usageError({
-      code: 'FILE_UNWRITABLE',
-      message: `cannot write ${path}${target === path ? '' : `, a link to ${target}`}: ${whyFailed(cause)}`,
+      ...fileUnwritable({ path, target, reason: whyFailed(cause) }),
       where: { file: path },
-      fix: 'Check that the file and its directory are writable, and that the disk has free space.',
       cause,
     });
   }
@@ -131,16 +130,9 @@ async function linkTarget(path: string): Promise<string> {
     const folder = dirname(at);
     if (!existsSync(folder))
       throw usageError({
-        code: 'LINK_BROKEN',
-        message: `${path} is a link to ${at}, but the directory ${folder} does not exist`,
+        ...linkIntoMissingDirectory({ path, target: at, directory: folder }),
         where: { file: path },
-        fix: `Mount or create that directory, or remove the link: rm ${path}`,
       });
   }
-  throw usageError({
-    code: 'LINK_BROKEN',
-    message: `${path} is part of a symlink loop`,
-    where: { file: path },
-    fix: `Remove it: rm ${path}`,
-  });
+  throw usageError({ ...linkLoop({ path }), where: { file: path } });
 }

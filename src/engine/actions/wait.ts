@@ -1,13 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { awakeMs } from '../../core/awake-clock.ts';
+import { amended, runAgain } from '../../core/declare-error.ts';
 import { FleetError } from '../../core/errors.ts';
 import type { ShellScript } from '../../core/shell.ts';
 import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
-import type { Wait } from '../action.ts';
+import type { Wait, WaitProblem } from '../action.ts';
 import type { Fact } from '../fact.ts';
 import type { Known } from '../facts/fact-store.ts';
 import { isUnreachable } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
+import { type FailedWait, runInterrupted, waitHopeless, waitTimedOut } from './error-codes.ts';
 
 const defaultEveryMs = 500;
 const probeEveryMs = 200;
@@ -76,11 +78,11 @@ async function pollUntilHolds(
       first ??= known;
       hopeless = wait.hopeless?.(known.value, first.value);
     }
-    if (hopeless !== undefined) throw await giveUp(wait, session, 'WAIT_HOPELESS', hopeless);
+    if (hopeless !== undefined) throw await hopelessError(wait, session, hopeless);
     const reached = wait.progress?.() ?? 0;
     if (reached > progress) [progress, deadline] = [reached, awakeMs() + scaled(wait.deadlineMs)];
     if (awakeMs() >= deadline && wait.isOptional === true) return known;
-    if (awakeMs() >= deadline) throw await giveUp(wait, session, 'WAIT_TIMED_OUT', verdict);
+    if (awakeMs() >= deadline) throw await timeoutError(wait, session, verdict);
     if (verdict !== lastReason) onReason(verdict);
     lastReason = verdict;
     const again = known !== undefined && 'value' in known ? wait.retry?.(known.value) : undefined;
@@ -148,38 +150,42 @@ function unreachableError(
   cause: FleetError,
   unreachableMs: number,
 ): FleetError {
+  const problem = amended(cause, ({ message }, context) => ({
+    message: `the host has been unreachable for ${Math.round(unreachableMs / 1000)} s, during the wait for ${what}: ${message}`,
+    fix: `Check the host's power, console and network. When it is up, ${runAgain(context)}: it continues where it stopped. ${slowHostAdvice}`,
+  }));
+  return new FleetError({ ...problem, host, cause });
+}
+
+async function hopelessError(wait: Wait, session: HostSession, reason: string): Promise<FleetError> {
+  const failed = { what: wait.what, reason, evidence: await evidenceOf(wait, session) };
+  return new FleetError({ host: session.host, ...problemOfWait(wait, failed, waitHopeless(failed)) });
+}
+
+async function timeoutError(wait: Wait, session: HostSession, reason: string): Promise<FleetError> {
+  const seconds = Math.round(scaled(wait.deadlineMs) / 1000);
+  const failed = { what: wait.what, reason, evidence: await evidenceOf(wait, session), seconds };
+  const problem = problemOfWait(wait, failed, waitTimedOut(failed));
   return new FleetError({
-    code: cause.code,
-    message: `the host has been unreachable for ${Math.round(unreachableMs / 1000)} s, during the wait for ${what}: ${cause.message}`,
-    host,
-    fix: `Check the host's power, console and network. When it is up, run the same command again: it continues where it stopped. ${slowHostAdvice}`,
-    cause,
+    host: session.host,
+    ...problem,
+    ...amended(problem, ({ message, fix }) => ({ message, fix: `${fix ?? ''} ${slowHostAdvice}`.trim() })),
   });
 }
 
-async function giveUp(wait: Wait, session: HostSession, code: string, reason: string): Promise<FleetError> {
-  const evidence = await evidenceOf(wait, session);
-  const timedOut = {
-    code: 'WAIT_TIMED_OUT',
-    message: `waited ${Math.round(scaled(wait.deadlineMs) / 1000)} s for ${wait.what}: ${reason}${evidence}`,
-    fix: 'Fix the reported problem, then run the same command again: it continues where it stopped.',
-  };
-  const hopeless = {
-    code: 'WAIT_HOPELESS',
-    message: `stopped waiting for ${wait.what}: ${reason}${evidence}`,
-    fix: 'Fix the reported problem, then run the same command again: it continues where it stopped.',
-  };
-  const standard = code === 'WAIT_HOPELESS' ? hopeless : timedOut;
-  const problem = wait.fault?.(`${reason}${evidence}`, standard) ?? standard;
-  const fix = code === 'WAIT_TIMED_OUT' ? `${problem.fix ?? ''} ${slowHostAdvice}`.trim() : problem.fix;
-  return new FleetError({ host: session.host, ...problem, fix });
+function problemOfWait(
+  { fault }: Wait,
+  { reason, evidence }: FailedWait,
+  standard: WaitProblem,
+): WaitProblem {
+  return fault?.(evidence === '' ? reason : `${reason}\n${evidence}`, standard) ?? standard;
 }
 
 async function evidenceOf(wait: Wait, session: HostSession): Promise<string> {
   if (wait.evidence === undefined) return '';
   session.facts.forget([wait.evidence.key]);
   const known = (await session.ask([wait.evidence])).get(wait.evidence.key);
-  return known !== undefined && 'value' in known && known.value !== '' ? `\n${String(known.value)}` : '';
+  return known !== undefined && 'value' in known ? String(known.value) : '';
 }
 
 /** @throws FleetError INTERRUPTED when the signal fires first. */
@@ -191,10 +197,5 @@ export async function pause(durationMs: number, signal: AbortSignal): Promise<vo
 
 /** The error of a host that Ctrl-C stopped, in a wait or before a task. */
 export function interrupted(nextTask?: string): FleetError {
-  const where = nextTask === undefined ? '' : ` before "${nextTask}"`;
-  return new FleetError({
-    code: 'INTERRUPTED',
-    message: `interrupted${where}`,
-    fix: 'Run the same command again: it continues where it stopped.',
-  });
+  return new FleetError(runInterrupted({ nextTask }));
 }

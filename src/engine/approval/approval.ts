@@ -1,6 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import type { Event } from '../event.ts';
 import { type Danger, isUndecided } from './danger.ts';
+import { dangerNotPlanned } from './error-codes.ts';
 
 /** The task on a host that a danger belongs to. */
 interface DangerSource {
@@ -55,9 +56,5 @@ function keyOfTask({ kind }: Danger, { play, task, host }: DangerSource): string
 }
 
 export function notPlanned(dangers: readonly Danger[]): FleetError {
-  return new FleetError({
-    code: 'DANGER_NOT_PLANNED',
-    message: `stopped before a change that the approved plan did not name: ${dangers.map(({ what }) => what).join('; ')}`,
-    fix: 'Make a new plan by running the command again: it names this change, if that is still needed.',
-  });
+  return new FleetError(dangerNotPlanned({ dangers: dangers.map(({ what }) => what) }));
 }

@@ -1,3 +1,4 @@
+import { amended } from '../../core/declare-error.ts';
 import type { Fact } from '../fact.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
@@ -143,14 +144,8 @@ export class InitialFacts {
     const error = asHostError(thrown, host);
     state.failed = error;
     if (this.isLeftOut(host)) {
-      const { code, message, fix } = error.toFault();
-      context.emit({
-        kind: 'warning',
-        code,
-        message: `left out: ${message}`,
-        host,
-        fix,
-      });
+      const warning = amended(error, ({ message, fix }) => ({ message: `left out: ${message}`, fix }));
+      context.emit({ kind: 'warning', ...warning, host });
     } else context.emit({ kind: 'host-failed', host, error: error.toFault() });
   }
 

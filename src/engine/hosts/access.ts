@@ -12,6 +12,7 @@ import type { Fact } from '../fact.ts';
 import type { Fleet } from '../fleet.ts';
 import type { TaskBecome } from '../play.ts';
 import { connectionSettingsOf, localSettingsOf } from './connection-settings.ts';
+import { hostUnknown } from './error-codes.ts';
 import type { OpenConnection } from './sessions.ts';
 
 export interface AccessOptions extends PoolOptions, ResolveOptions {
@@ -64,11 +65,7 @@ function readSettings(fleet: Fleet, name: string): ConnectionSettings {
     return fleet.hosts.has(local.name)
       ? { name, ansible_connection: 'local' }
       : { ...localSettingsOf(local), name };
-  throw usageError({
-    code: 'HOST_UNKNOWN',
-    message: `${JSON.stringify(name)} is not in the inventory`,
-    fix: 'Name a host of the inventory, or localhost.',
-  });
+  throw usageError(hostUnknown({ name }));
 }
 
 /** As in Ansible, variables override the `become` of a play or task. */

@@ -2,6 +2,7 @@ import { FleetError } from '../../core/errors.ts';
 import type { ControlFact } from '../fact.ts';
 import { type ActionClock, controlNode, type Stamp } from '../facts/action-clock.ts';
 import type { Known } from '../facts/fact-store.ts';
+import { controlFactFailed } from './error-codes.ts';
 
 /** The facts of the control node. Actions on hosts outdate them too, because a host may share a directory with it. */
 export class ControlFacts {
@@ -45,7 +46,7 @@ async function read(fact: ControlFact<unknown>): Promise<Known> {
     return { value: await fact.read() };
   } catch (thrown) {
     if (thrown instanceof FleetError) return { error: thrown };
-    const message = thrown instanceof Error ? thrown.message : String(thrown);
-    return { error: new FleetError({ code: 'FACT_UNREADABLE', message, cause: thrown }) };
+    const reason = thrown instanceof Error ? thrown.message : String(thrown);
+    return { error: new FleetError({ ...controlFactFailed({ reason }), cause: thrown }) };
   }
 }

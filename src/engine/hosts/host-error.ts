@@ -1,6 +1,7 @@
+import type { ErrorCode } from '../../core/declare-error.ts';
 import { asFleetErrors, type FleetError } from '../../core/errors.ts';
 
-const connectionProblems: ReadonlySet<string> = new Set([
+const connectionProblems: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'CONNECTION_LOST',
   'HOST_UNREACHABLE',
   'HOST_NAME_UNRESOLVED',

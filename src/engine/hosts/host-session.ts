@@ -2,7 +2,7 @@ import pLimit, { type LimitFunction } from 'p-limit';
 import { FleetError } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { retry } from '../../core/retry.ts';
-import { quote, type ShellScript } from '../../core/shell.ts';
+import type { ShellScript } from '../../core/shell.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type {
@@ -17,6 +17,7 @@ import type {
 import { type Fact, kindOf } from '../fact.ts';
 import type { ActionClock, Stamp } from '../facts/action-clock.ts';
 import { FactStore, type Known } from '../facts/fact-store.ts';
+import { factMissing, factUnparsable } from './error-codes.ts';
 import { asHostError } from './host-error.ts';
 
 const queryDeadlineMs = 120_000;
@@ -152,21 +153,15 @@ export class HostSession {
       const reason = whyFailed(thrown);
       return {
         error: new FleetError({
-          code: 'FACT_UNREADABLE',
-          message: `cannot parse the output of the query ${fact.key}: ${reason}`,
+          ...factUnparsable({ host: this.host, key: fact.key, reason }),
           host: this.host,
-          fix: `Inspect the host's facts: fleet facts --limit ${quote(this.host)} --output json`,
         }),
       };
     }
   }
 
   #noResultError(key: string): FleetError {
-    return new FleetError({
-      code: 'FACT_UNREADABLE',
-      message: `the host returned no result for the query ${key}`,
-      host: this.host,
-    });
+    return new FleetError({ ...factMissing({ key }), host: this.host });
   }
 
   /** One round trip on the open shell. @throws FleetError as `Shell.batch` does */

@@ -8,6 +8,7 @@ import { replaceFile } from '../../core/local-system.ts';
 import { makeFolder } from '../../core/make-folder.ts';
 import { kept } from '../../core/once-per.ts';
 import { localFile } from '../transfer/local-file.ts';
+import { sumMissing } from './error-codes.ts';
 import { type OnProgress, partOf, Web } from './web.ts';
 import type { WebOptions } from './web-retry.ts';
 
@@ -77,9 +78,5 @@ export function checksumIn(list: string, name: string, url: string): string {
     const match = /^([0-9a-f]{64})\s+\*?(\S+)$/.exec(line.trim());
     if (match?.[1] !== undefined && match[2] === name) return match[1];
   }
-  throw new FleetError({
-    code: 'SUM_MISSING',
-    message: `${url} lists no sha256 for ${name}`,
-    fix: 'Check that the version was published for this architecture.',
-  });
+  throw new FleetError(sumMissing({ url, name }));
 }

@@ -1,5 +1,6 @@
 import { BlockList, isIP } from 'node:net';
 import { usageError } from '../../core/errors.ts';
+import { proxyInvalid, proxyUnsupported } from './error-codes.ts';
 
 /** A proxy from the environment. */
 export interface WebProxy {
@@ -97,19 +98,10 @@ function proxyIn(address: string, variable: string): WebProxy {
     ) ?? [];
   const kind = scheme.toLowerCase();
   if (host === '' || Number(port ?? 1) > 65_535) {
-    // Without the value: it may contain a password.
-    throw usageError({
-      code: 'PROXY_ADDRESS',
-      message: `${variable} is not a valid proxy URL`,
-      fix: 'Write it like http://proxy.example.org:3128, with %40, %2F and %23 for @, / and # in a password, or unset it.',
-    });
+    throw usageError(proxyInvalid({ variable }));
   }
   if (kind !== 'http' && kind !== 'https') {
-    throw usageError({
-      code: 'PROXY_ADDRESS',
-      message: `${variable} names a ${kind} proxy, but fleet supports only HTTP proxies`,
-      fix: 'Set http_proxy and https_proxy to an HTTP proxy, or name hosts that need none in NO_PROXY.',
-    });
+    throw usageError(proxyUnsupported({ variable, scheme: kind }));
   }
   const number = port === undefined ? defaultPorts[kind] : Number(port);
   return {

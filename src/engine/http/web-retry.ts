@@ -1,8 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import { retry } from '../../core/retry.ts';
 import { withHiddenParts } from '../../core/secret.ts';
-import { quote } from '../../core/shell.ts';
-import { slowHostAdvice } from '../../core/timeout-factor.ts';
+import { downloadFailed } from './error-codes.ts';
 import { misreadEntry, proxyFor } from './proxy.ts';
 import { HttpStatusError, webFailureOf } from './web-failure.ts';
 
@@ -64,7 +63,7 @@ export async function withRetries<Result>(
   let since = Date.now();
   let failedAttempts = 0;
   return retry(attempt, async (cause) => {
-    const { reason, isTransient } = webFailureOf(cause);
+    const { isTransient, ...failure } = webFailureOf(cause);
     const { status, headers } = cause instanceof HttpStatusError ? cause : {};
     if (status === 401 && access !== undefined && !hasAuthenticated) {
       hasAuthenticated = await access.challenged(headers?.get('www-authenticate') ?? '');
@@ -91,10 +90,20 @@ export async function withRetries<Result>(
     const pauseMs = Math.min(longestPauseMs, Math.max(asked, own));
     const isTooLate = Date.now() + pauseMs - since > retryTimeoutMs;
     if (!isTransient || failedAttempts >= attempts || isTooLate) {
-      const tried = failedAttempts === 1 ? reason : `${reason} (${failedAttempts} attempts)`;
-      throw failed(url, tried, cause, options, isPlain);
+      const problem = downloadFailed({
+        ...failure,
+        url,
+        place: placeOf(url),
+        attempts: failedAttempts,
+        status,
+        isPlain,
+        caFile: options.caFiles?.[0],
+        misread: URL.canParse(url) && proxyFor(new URL(url)) ? misreadEntry(new URL(url)) : undefined,
+        advice: options.fix,
+      });
+      throw new FleetError({ ...problem, cause });
     }
-    onRetry(`${placeOf(url)}: ${reason}; the next attempt is in ${Math.ceil(pauseMs / 1000)} s`);
+    onRetry(`${placeOf(url)}: ${failure.reason}; the next attempt is in ${Math.ceil(pauseMs / 1000)} s`);
     return pauseMs;
   });
 }
@@ -104,33 +113,6 @@ function secondsOf(header: string | null | undefined): number {
   if (header == null) return 0;
   const seconds = /^\d+$/.test(header.trim()) ? Number(header) : (Date.parse(header) - Date.now()) / 1000;
   return Number.isNaN(seconds) ? 0 : Math.max(0, seconds);
-}
-
-function failed(
-  url: string,
-  reason: string,
-  cause: unknown,
-  { fix = 'Check the address, the network and HTTPS_PROXY.', caFiles: [caFile] = [] }: WebOptions,
-  isPlain: boolean,
-): FleetError {
-  const trust = caFile === undefined ? '' : `--cacert ${quote(caFile)} `;
-  const byHand =
-    isPlain && /^https?:/i.test(url) ? ` By hand: curl -fLo /dev/null ${trust}${quote(url)}` : '';
-  const misread = URL.canParse(url) && proxyFor(new URL(url)) ? misreadEntry(new URL(url)) : undefined;
-  const hint = misread === undefined ? '' : ` In NO_PROXY write ${misread[1]} instead of ${misread[0]}.`;
-  const { isTimeout, isUntrusted } = webFailureOf(cause);
-  const slow = isTimeout === true ? ` ${slowHostAdvice}` : '';
-  const ca =
-    isUntrusted === true
-      ? " If a proxy or mirror has a private CA, add it to the system's CAs, or name it with NODE_EXTRA_CA_CERTS=FILE."
-      : '';
-  const advice = `${fix}${hint}${slow}${ca}${byHand}`;
-  return new FleetError({
-    code: 'DOWNLOAD_FAILED',
-    message: `cannot fetch ${placeOf(url)}: ${reason}`,
-    fix: advice,
-    cause,
-  });
 }
 
 /** The address, with the proxy on the way to it. */

@@ -6,6 +6,7 @@ import { replaceFile } from '../../core/local-system.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { sha256Of } from '../transfer/local-file.ts';
+import { addressPassword, downloadDamaged, downloadTooLarge } from './error-codes.ts';
 import { dispatcherByEnvironment } from './proxy-dispatcher.ts';
 import { trustingContext } from './trusted-cas.ts';
 import { HttpStatusError, TruncatedResponse } from './web-failure.ts';
@@ -56,11 +57,7 @@ export class Web {
       for await (const chunk of bodyOf(response)) {
         size += chunk.length;
         if (size > largestBytes) {
-          throw new FleetError({
-            code: 'DOWNLOAD_TOO_LARGE',
-            message: `${shownAddress(url)} sent more than ${largestBytes} bytes`,
-            fix: 'Check that the address is the right one.',
-          });
+          throw new FleetError(downloadTooLarge({ url: shownAddress(url), largestBytes }));
         }
         chunks.push(chunk);
       }
@@ -94,11 +91,7 @@ export class Web {
       await rm(part, { force: true });
       // The mirror may have changed the file between two attempts: retry once from the start.
       if (resumed && !isSecond) continue;
-      throw new FleetError({
-        code: 'DOWNLOAD_DAMAGED',
-        message: `${shownAddress(url)} has sha256 ${got}, but the published checksum is ${sha256}`,
-        fix: 'The download was discarded. Check the mirror or proxy it came through.',
-      });
+      throw new FleetError(downloadDamaged({ url: shownAddress(url), got, published: sha256 }));
     }
   }
 
@@ -188,11 +181,7 @@ export function partOf(path: string): string {
 function refusePassword(url: string): void {
   const { username = '', password = '', host = '' } = URL.canParse(url) ? new URL(url) : {};
   if (username === '' && password === '') return;
-  throw usageError({
-    code: 'ADDRESS_PASSWORD',
-    message: `the address of a file on ${host} contains a password, which would appear in messages`,
-    fix: 'Use a mirror without one. fleet also takes the passwords of docker login and helm repo add.',
-  });
+  throw usageError(addressPassword({ host }));
 }
 
 async function sizeOf(path: string): Promise<number> {

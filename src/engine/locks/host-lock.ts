@@ -1,9 +1,8 @@
 import { FleetError } from '../../core/errors.ts';
 import type { ShellScript } from '../../core/shell.ts';
-import { visible } from '../../core/terminal-text.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { HostSession } from '../hosts/host-session.ts';
-import { lockDirectory } from './lock-files.ts';
+import { lockFailed } from './error-codes.ts';
 import {
   giveBackScript,
   type LeaseTerms,
@@ -50,12 +49,7 @@ export class HostLock {
     if (answer.code === lockExits.notHeld)
       return dead === '' && isDead(owner) ? this.take(validMs, owner) : { kind: 'busy', owner };
     if (answer.code !== 0) {
-      throw new FleetError({
-        code: 'LOCK_FAILED',
-        message: `cannot take the lock ${lockDirectory}: ${visible(answer.stderr.trim())}`,
-        host: this.session.host,
-        fix: 'fleet needs root on the host: check ansible_become and ansible_become_method.',
-      });
+      throw new FleetError({ ...lockFailed({ stderr: answer.stderr.trim() }), host: this.session.host });
     }
     // Taken under another name of the machine, or just before a connection was lost.
     const isOwn = owner === this.terms.owner;

@@ -1,4 +1,5 @@
 import { usageError } from '../../core/errors.ts';
+import { lockLeaseInvalid } from './error-codes.ts';
 
 /** A lock whose heartbeat is older belongs to a run that crashed or sleeps, and is taken over. */
 export const staleAfterSeconds = 90;
@@ -12,9 +13,5 @@ export function leaseSeconds(): number {
   if (text === '') return staleAfterSeconds;
   const seconds = Number(text);
   if (/^\d+$/.test(text) && seconds >= shortestSeconds && seconds <= staleAfterSeconds) return seconds;
-  throw usageError({
-    code: 'LOCK_LEASE_INVALID',
-    message: `FLEET_LOCK_LEASE must be a whole number of seconds from ${shortestSeconds} to ${staleAfterSeconds}, not ${JSON.stringify(text)}`,
-    fix: 'Set for example FLEET_LOCK_LEASE=30, or unset it.',
-  });
+  throw usageError(lockLeaseInvalid({ text, shortest: shortestSeconds, longest: staleAfterSeconds }));
 }

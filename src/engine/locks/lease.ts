@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { FleetError } from '../../core/errors.ts';
+import { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { interrupted, pause } from '../actions/wait.ts';
+import { lockLost, lockUnconfirmed } from './error-codes.ts';
 import type { HostLock, Standing } from './host-lock.ts';
-import { lockLost, lockUnconfirmed } from './lock-errors.ts';
 
 /** A run that yields needs a round trip to each leader, which may be far away. */
 export const yieldTimeoutMs = 10_000;
@@ -104,7 +104,7 @@ export class Lease {
       if (waited === undefined) this.listener.onWaiting(leaders, deadlineMs);
       waited ??= startStopwatch();
       if (waited() < deadlineMs) await pause(1000, this.listener.signal);
-      else this.#lose(lockUnconfirmed(leaders, `no answer for ${deadlineMs / 1000} s`));
+      else this.#lose(new FleetError(lockUnconfirmed({ hosts: leaders, waitedSeconds: deadlineMs / 1000 })));
     }
     if (this.#hasEnded) throw interrupted();
   }
@@ -183,7 +183,12 @@ export class Lease {
       // The other run gives a leader's lock back when it finds this run on another leader.
       const mayYield = holdsAny && losses.every(({ lock, hasEnded }) => lock.isLeader && !hasEnded);
       if (!mayYield || waited() >= scaled(yieldTimeoutMs))
-        this.#lose(lockLost(loss.lock.session.host, loss.owner));
+        this.#lose(
+          new FleetError({
+            ...lockLost({ host: loss.lock.session.host, owner: loss.owner }),
+            host: loss.lock.session.host,
+          }),
+        );
     }
     return undefined;
   }

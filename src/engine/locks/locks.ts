@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { FleetError } from '../../core/errors.ts';
+import { FleetError } from '../../core/errors.ts';
 import { kept } from '../../core/once-per.ts';
 import type { ShellScript } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
@@ -7,11 +7,12 @@ import type { Answer } from '../../ssh/connection.ts';
 import { interrupted } from '../actions/wait.ts';
 import type { ActionClock } from '../facts/action-clock.ts';
 import { type HostSession, isConnectionLost } from '../hosts/host-session.ts';
+import { locked, lockInDoubt, lockLost, lockUnconfirmed, overtaken } from './error-codes.ts';
 import { type Fence, fenceOf, type Handover, isRefusal, noFence } from './fence.ts';
 import { HostLock } from './host-lock.ts';
 import { Lease, type LeaseListener, type Stopwatch, startStopwatch, yieldTimeoutMs } from './lease.ts';
 import { leaseSeconds, staleAfterSeconds } from './lease-duration.ts';
-import { isLocked, locked, lockLost, lockUnconfirmed, overtaken } from './lock-errors.ts';
+import { isLocked } from './lock-errors.ts';
 import type { LeaseTerms } from './lock-scripts.ts';
 import { type LockState, ownerBetween } from './lock-state.ts';
 import { type LockingRun, takeOverWork } from './old-work.ts';
@@ -61,12 +62,7 @@ export class Locks {
       signal: options.signal,
       successor: options.successor,
       onWaiting: (leaders, deadlineMs) =>
-        options.emit({
-          kind: 'warning',
-          code: 'LOCK_IN_DOUBT',
-          message: `waiting up to ${deadlineMs / 1000} s for ${leaders.join(' or ')} to confirm that this run still holds the lock`,
-          fix: 'Check the connection to the servers.',
-        }),
+        options.emit({ kind: 'warning', ...lockInDoubt({ leaders, seconds: deadlineMs / 1000 }) }),
       onResumed: () => this.#outdateFacts(),
       onLost: (error) => this.#lose(error),
     });
@@ -106,7 +102,7 @@ export class Locks {
     this.#refusals.set(session, refusals);
     if (refusals > 0) this.#lease.doubt(session.host);
     if (refusals >= maxRefusals)
-      this.#lose(lockUnconfirmed([session.host], `the host has refused ${refusals} actions in a row`));
+      this.#lose(new FleetError(lockUnconfirmed({ hosts: [session.host], refusals })));
     return refusals > 0;
   }
 
@@ -210,7 +206,10 @@ export class Locks {
         // Without an owner the lock is being taken or released at this moment.
         const mayYield = owner === '' || (yieldSignal !== undefined && this.options.runId < runIdOf(owner));
         if (!mayYield || yieldSignal?.aborted === true || Date.now() >= until)
-          throw locked(session.host, owner);
+          throw new FleetError({
+            ...locked({ host: session.host, owner, staleAfterSeconds }),
+            host: session.host,
+          });
       }
     }
     throw interrupted();
@@ -226,7 +225,8 @@ export class Locks {
     if (observed === undefined) return taken;
     const owner = ownerBetween(observed, found);
     const isOfCluster = lock.isLeader || this.options.leaders?.().length === 0;
-    if (owner !== undefined && isOfCluster) throw overtaken(lock.session.host, owner);
+    const { host } = lock.session;
+    if (owner !== undefined && isOfCluster) throw new FleetError({ ...overtaken({ host, owner }), host });
     if (owner !== undefined || observed.holder?.isAbandoned === false) this.#outdateFacts();
     return taken;
   }
@@ -260,7 +260,7 @@ export class Locks {
       const standing = standings[index];
       if (standing?.kind !== 'lost' || this.#lease.lockOn(host) !== lock) continue;
       if (standing.hasEnded || !lock.isLeader || !hadLeader)
-        this.options.onLost(lockLost(host, standing.owner));
+        this.options.onLost(new FleetError({ ...lockLost({ host, owner: standing.owner }), host }));
     }
   }
 }

@@ -2,6 +2,7 @@ import { waitUntil } from '../action.ts';
 import { type ActInWait, waitUntilHolds } from '../actions/wait.ts';
 import type { EmitEvent } from '../event.ts';
 import type { HostSession } from '../hosts/host-session.ts';
+import { unfinishedJob } from './error-codes.ts';
 import { type LockState, lockState } from './lock-state.ts';
 import { endOthersScript, removeFinishedJobs } from './running-work.ts';
 
@@ -26,19 +27,15 @@ export async function takeOverWork(
   { runId, emit, signal }: LockingRun,
   act: ActInWait,
 ): Promise<void> {
-  emit({
-    kind: 'warning',
-    code: 'UNFINISHED_JOB',
-    message: `an earlier run was interrupted, and its work is still running (${processesOf(found)}); fleet ends a drain or an upload, and waits for anything else`,
-    host: session.host,
-  });
+  emit({ kind: 'warning', ...unfinishedJob({ processes: processesOf(found) }), host: session.host });
   const endOverdue = endOthersScript(runId);
   await act(endOverdue);
   const wait = waitUntil({
     what: 'the job of an earlier, interrupted run to end',
     fact: lockState(runId),
     holds: (state) =>
-      state.jobs.length + state.actions.length === 0 || `still running: ${processesOf(state)}`,
+      state.jobs.length + state.actions.length === 0 ||
+      `still running: process ${processesOf(state).join(', ')}`,
     retry: ({ actions }) => (actions.length === 0 ? undefined : endOverdue),
     deadlineMs: 900_000,
   });
@@ -46,6 +43,6 @@ export async function takeOverWork(
   await act(removeFinishedJobs);
 }
 
-function processesOf({ jobs, actions }: LockState): string {
-  return `process ${[...jobs, ...actions].join(', ')}`;
+function processesOf({ jobs, actions }: LockState): readonly string[] {
+  return [...jobs, ...actions];
 }

@@ -3,6 +3,7 @@ import { pause } from '../actions/wait.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { RunContext } from '../run-context.ts';
 import { asRoot, type BetweenWaves } from './between-waves.ts';
+import { rolloutPaused } from './error-codes.ts';
 import type { RolloutWave, WaveGate, WavePause } from './waves.ts';
 
 /** Waits for the gates of a wave, then pauses if the wave has a pause. @throws FleetError PAUSED, or the error of `settle` */
@@ -47,9 +48,5 @@ async function pauseRollout(
   context.emit({ kind: 'wave-paused', ...name, after, durationMs: isAsked ? undefined : durationMs });
   if (!isAsked && durationMs !== undefined) return pause(durationMs, context.signal).catch(() => {});
   if (isAsked && (await context.confirmPause?.(`Paused after ${after}. Continue?`))) return;
-  throw new FleetError({
-    code: 'PAUSED',
-    message: `the rollout pauses after ${after}${isAsked ? '' : ', and there is no terminal to confirm that it may continue'}`,
-    fix: 'Check that the cluster is healthy, then run the same command again: it continues with the nodes that are left.',
-  });
+  throw new FleetError(rolloutPaused({ after, wasAsked: isAsked }));
 }

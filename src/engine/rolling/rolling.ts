@@ -10,6 +10,7 @@ import type { RunContext } from '../run-context.ts';
 import { runBatch } from '../tasks/batch-run.ts';
 import { afterWave } from './after-wave.ts';
 import { asRoot, type BetweenWaves } from './between-waves.ts';
+import { hostLeftOut, hostsInNoWave, notSettled } from './error-codes.ts';
 import { type Preview, preview, replay } from './preview.ts';
 import type { Rollout, RolloutInput, RolloutWave, WaveSource } from './waves.ts';
 
@@ -188,7 +189,7 @@ export class Rolling {
   #leaveOut({ leftOut }: Rollout): void {
     for (const { host, because } of leftOut) {
       if (!this.#remaining.delete(host)) continue;
-      this.context.emit({ kind: 'warning', code: 'LEFT_OUT', message: `nothing is done: ${because}`, host });
+      this.context.emit({ kind: 'warning', ...hostLeftOut({ because }), host });
     }
   }
 
@@ -256,11 +257,7 @@ export class Rolling {
     for (const { name } of hosts) this.#remaining.delete(name);
     this.#idle = hosts.length === 0 ? this.#idle + 1 : 0;
     if (this.#idle <= maxIdleWaves) return hosts;
-    throw new FleetError({
-      code: 'NOT_SETTLED',
-      message: `${wave.hosts.join(', ')}: no changes remain, but the planner keeps scheduling these hosts: ${wave.because}`,
-      fix: 'Check why their state keeps changing, then run the same command again: it continues where it stopped.',
-    });
+    throw new FleetError(notSettled({ hosts: wave.hosts, because: wave.because }));
   }
 
   /** @returns whether the play's failure limits let the run continue. The source decides how a failure affects other hosts */
@@ -277,8 +274,7 @@ export class Rolling {
     const forgotten = left.filter(({ intents }) => intents.some(({ changes }) => changes));
     if (forgotten.length > 0) {
       throw new FleetError({
-        code: 'INTERNAL',
-        message: `hosts with pending changes are in no wave: ${forgotten.map(({ host }) => host.name).join(', ')}`,
+        ...hostsInNoWave({ hosts: forgotten.map(({ host }) => host.name) }),
         blame: 'fleet',
       });
     }

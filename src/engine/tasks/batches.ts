@@ -1,6 +1,6 @@
 import { usageError } from '../../core/errors.ts';
-import { jsonText } from '../../core/whole-number.ts';
 import type { Play } from '../play.ts';
+import { batchSizeInvalid } from './error-codes.ts';
 
 /**
  * Divides hosts into the batches of `serial`: numbers, or percentages of all hosts. The last size repeats. Without `serial` there
@@ -23,11 +23,7 @@ export function batchSize(size: number | string, total: number): number {
   const text = String(size).trim();
   const match = /^(\d+(?:\.\d+)?)(%?)$/.exec(text);
   if (match === null) {
-    throw usageError({
-      code: 'BATCH_SIZE',
-      message: `serial: ${jsonText(size)} is neither a number nor a percentage`,
-      fix: 'Write a number of hosts (2) or a percentage ("25%").',
-    });
+    throw usageError(batchSizeInvalid({ size }));
   }
   const value = Number(match[1]);
   if (value === 0) return Math.max(1, total);

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../core/declare-error.ts';
 import { FleetError } from '../../core/errors.ts';
 import { withSecretArgumentsMasked } from '../../core/given-secrets.ts';
 import { orElse } from '../../core/or-else.ts';
@@ -10,6 +11,7 @@ import { asHostError } from '../hosts/host-error.ts';
 import type { Play, Task } from '../play.ts';
 import type { RunContext, TaskResult } from '../run-context.ts';
 import type { AnyChange, Notice } from '../step.ts';
+import { failedWhen, untilInVain } from './error-codes.ts';
 import { isOutOfReach, isRescuable, TaskFailed } from './failed-task.ts';
 import type { NamedTask, ReadyTask } from './prepare.ts';
 import type { Registered } from './register.ts';
@@ -33,8 +35,19 @@ export interface PlayCallbacks {
 }
 
 /** Errors that `failed_when` cannot override: the step did not run, or did not finish. */
-const notOverridable =
-  /^(?:INTERRUPTED|INTERNAL|LOCKED|LOCK_FAILED|COMMAND_TIMED_OUT|COMMAND_ABORTED|BECOME_\w+|SHELL_\w+)$/;
+const notOverridable: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'INTERRUPTED',
+  'INTERNAL',
+  'LOCKED',
+  'LOCK_FAILED',
+  'COMMAND_TIMED_OUT',
+  'COMMAND_ABORTED',
+  'BECOME_FAILED',
+  'BECOME_PASSWORD_MISSING',
+  'BECOME_PASSWORD_WRONG',
+  'SHELL_ENDED',
+  'SHELL_UNUSABLE',
+]);
 
 /** Finishes tasks: evaluates `until`, `changed_when` and `failed_when` on a result, and reports it. */
 export class Conclusions {
@@ -117,7 +130,7 @@ export class Conclusions {
     ending: Ending = {},
   ): TaskResult | typeof again {
     const failure = { msg: error.message, changed: false, ...result, failed: true };
-    if (!isOutOfReach(error, this.host, ready.task) && !notOverridable.test(error.code))
+    if (!isOutOfReach(error, this.host, ready.task) && !notOverridable.has(error.code))
       return this.#conclude(ready, failure, error.message, ending, error);
     if (error.code !== 'INTERRUPTED' && shouldRetry(ready, failure)) return again;
     return this.failed(ready, error, failure, ending);
@@ -273,23 +286,15 @@ function withResult(task: Task, scope: Variables, result: TaskResult): Variables
 }
 
 function retriesExhausted({ task, attempt }: ReadyTask): FleetError {
-  const condition = task.until?.conditions.map(({ expression }) => String(expression)).join(' and ') ?? '';
-  return new FleetError({
-    code: 'UNTIL_IN_VAIN',
-    message: `after ${attempt} attempts the until condition is still not met: ${condition === '' ? 'success' : condition}`,
-    fix: 'Raise retries or delay, or check why the condition is not met.',
-  });
+  const conditions = task.until?.conditions.map(({ expression }) => String(expression)) ?? [];
+  return new FleetError(untilInVain({ attempts: attempt, conditions }));
 }
 
 function failedByCondition(result: TaskResult): FleetError {
   const output = [result.stderr, result.stdout, result.msg].find(
-    (text) => typeof text === 'string' && text !== '',
+    (text): text is string => typeof text === 'string' && text !== '',
   );
-  return new FleetError({
-    code: 'FAILED_WHEN',
-    message: `failed_when is true${output === undefined ? '' : `: ${String(output)}`}`,
-    fix: 'Check the failed_when condition of the task.',
-  });
+  return new FleetError(failedWhen({ output }));
 }
 
 /** As Ansible counts: never more than `retries`. */

@@ -18,6 +18,7 @@ import type { HostSession } from '../hosts/host-session.ts';
 import type { Task } from '../play.ts';
 import type { RunContext } from '../run-context.ts';
 import type { AnyChange, AnyPlan } from '../step.ts';
+import { factNeverQueried } from './error-codes.ts';
 import type { ReadyTask } from './prepare.ts';
 
 /** The verdict of a step, with guards for the facts that it rests on. */
@@ -345,8 +346,7 @@ function answersTo(
   shared = noneShared,
 ): Record<string, unknown> {
   const valueIn = (known: Known | undefined, key: string): unknown => {
-    if (known === undefined)
-      throw new FleetError({ code: 'INTERNAL', message: `${key} was never queried`, blame: 'fleet' });
+    if (known === undefined) throw new FleetError({ ...factNeverQueried({ key }), blame: 'fleet' });
     if ('error' in known) throw known.error;
     return known.value;
   };

@@ -1,8 +1,7 @@
 import { type FleetError, usageError } from '../../core/errors.ts';
-import { meant } from '../../core/nearest.ts';
-import { nameList } from '../../core/wording.ts';
 import type { Variables } from '../fleet.ts';
 import type { Handler, Task } from '../play.ts';
+import { handlerUnknown } from './error-codes.ts';
 import type { HandlerScope, HandlerTable } from './handler-table.ts';
 import type { Position } from './position.ts';
 import { hiddenText } from './report.ts';
@@ -31,15 +30,8 @@ export class Handlers {
   unknownIn(task: Task, scope: Variables): FleetError | undefined {
     const name = notificationsOf(task, scope).find((one) => this.table.find(one, this.scopeOf).length === 0);
     if (name === undefined) return undefined;
-    const known = this.table.notifications();
-    const advice = 'Correct the name in notify, add the handler, or include its role before this task.';
-    const listed = known.length === 0 ? advice : `${advice} There are ${nameList(known, 8)}.`;
-    return usageError({
-      code: 'PLAYBOOK_HANDLER_UNKNOWN',
-      message: `no handler is called '${task.noLog ? hiddenText : name}', and none listens to it`,
-      fix: task.noLog ? advice : meant(name, known, listed),
-      where: task.where,
-    });
+    const shown = task.noLog ? { name: hiddenText, known: [] } : { name, known: this.table.notifications() };
+    return usageError({ ...handlerUnknown(shown), where: task.where });
   }
 
   notify(task: Task, scope: Variables, isPresumed: boolean): void {

@@ -7,6 +7,7 @@ import { type HostState, type RunContext, variablesChanged } from '../run-contex
 import { actsForAll, type Batch, mayBeFatal } from './batch.ts';
 import { exceedsMaxFailPercentage } from './batches.ts';
 import { someEntry, withLoopVars } from './entries.ts';
+import { flushInHandler } from './error-codes.ts';
 import { failureVariables, isOutOfReach, isRescuable, TaskFailed } from './failed-task.ts';
 import { Handlers } from './handlers.ts';
 import { HostTasks, pending } from './host-tasks.ts';
@@ -307,6 +308,7 @@ export class HostRun {
   #setFailureVariables(thrown: unknown): void {
     if (!(thrown instanceof TaskFailed) || this.#rescueDepth === 0) return;
     Object.assign(this.#state.variables, failureVariables(thrown, this.#scopeOf(thrown.task)));
+    this.#state.rescued = thrown.error;
     variablesChanged(this.context, this.host.name);
   }
 
@@ -490,15 +492,7 @@ export class HostRun {
     if (!this.#tasks.checkMode.begin(task, scope)) return this.#tasks.inDoubt(task, scope);
     if (firstUnmet(task.when, scope) !== undefined) return;
     if (this.#handlers.isRunning) {
-      this.#endRun(
-        usageError({
-          code: 'PLAYBOOK_META',
-          message: "'meta: flush_handlers' cannot be a handler",
-          fix: 'Notify the other handlers from this one, and write them below it.',
-          host: this.host.name,
-          where: task.where,
-        }),
-      );
+      this.#endRun(usageError({ ...flushInHandler(), host: this.host.name, where: task.where }));
     }
     await (task.isImplicit === true ? this.#endSection(at) : this.#runHandlers(at));
   }

@@ -2,13 +2,13 @@ import { isDict } from '../../core/dict.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { orElse } from '../../core/or-else.ts';
 import { withFloats } from '../../core/whole-float.ts';
-import { jsonText } from '../../core/whole-number.ts';
 import { asData } from '../as-data.ts';
 import { textOf } from '../event-parts.ts';
 import type { Variables } from '../fleet.ts';
 import { isUnreachable } from '../hosts/host-error.ts';
 import type { DynamicInclude, Loop, Task } from '../play.ts';
 import type { TaskResult } from '../run-context.ts';
+import { loopNotAList } from './error-codes.ts';
 import { isOutOfReach, TaskFailed } from './failed-task.ts';
 import { firstUnmet, renderedLoop } from './task-keywords.ts';
 import { conditionReads, readsAny } from './task-reads.ts';
@@ -18,11 +18,7 @@ export function itemsOf(loop: Loop, scope: Variables): readonly unknown[] {
   const items = scope.template(loop.skipsUndefined ? withoutUndefined(loop.over, scope) : loop.over);
   if (loop.expand !== undefined) return loop.expand(withFloats(items));
   if (Array.isArray(items)) return withFloats(items) as readonly unknown[];
-  throw usageError({
-    code: 'LOOP_NOT_A_LIST',
-    message: `loop needs a list, not ${jsonText(items) ?? 'undefined'}`,
-    fix: 'Give a list; for a mapping use "{{ name | dict2items }}".',
-  });
+  throw usageError(loopNotAList({ value: items }));
 }
 
 function withoutUndefined(terms: unknown, scope: Variables): unknown {

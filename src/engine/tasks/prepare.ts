@@ -44,7 +44,7 @@ const keepsFloats: ReadonlySet<string> = new Set(['set_fact', 'debug']);
 export function prepare(
   named: NamedTask,
   host: Host,
-  context: Pick<RunContext, 'fleet' | 'checkArgs' | 'decrypt'>,
+  context: Pick<RunContext, 'fleet' | 'checkArgs' | 'decrypt' | 'knownStateOf'>,
   scope: Variables,
   attempt = 1,
   loopItem?: LoopItem,
@@ -63,6 +63,7 @@ export function prepare(
     searchPath,
     decrypt,
     environment: () => environmentOf(named.task, scope),
+    rescued: context.knownStateOf(host.name)?.rescued?.toFault(),
   };
   const forPaths = pathFacts(step, args);
   return {

@@ -2,9 +2,9 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
 import { truthOf } from '../../core/truth.ts';
-import { jsonText } from '../../core/whole-number.ts';
 import type { Host, Variables } from '../fleet.ts';
 import type { Condition, DynamicInclude, Loop, Task, TaskBecome } from '../play.ts';
+import { keywordNotANumber } from './error-codes.ts';
 
 /** Renders the template of a keyword. `undefined` for none, `omit` and None. */
 type Fill = (written: string | undefined) => unknown;
@@ -148,12 +148,7 @@ function numberOf(value: unknown, { where }: Pick<Task, 'where'>): number | unde
   if (value === undefined || value === unknownYet) return undefined;
   const number = Number(value);
   if (!Number.isNaN(number)) return number;
-  throw usageError({
-    code: 'PLAYBOOK_VALUE',
-    message: `a keyword of this task needs a number, not ${jsonText(value)}`,
-    fix: 'Correct the template of retries, delay, timeout, throttle or pause.',
-    where,
-  });
+  throw usageError({ ...keywordNotANumber({ value }), where });
 }
 
 /** Returns the first condition that is false, as written. */

@@ -7,6 +7,7 @@ import { FleetError } from '../../core/errors.ts';
 import { makeFolder } from '../../core/make-folder.ts';
 import { kept } from '../../core/once-per.ts';
 import { whyFailed } from '../../core/system-failure.ts';
+import { sourceUnreadable } from './error-codes.ts';
 
 /** Reads of this size reach 306 MB/s over one channel where 64 KiB reads reach 235. */
 export const readSize = 1024 * 1024;
@@ -56,10 +57,8 @@ export async function cachedStringsIn(
 async function identityOf(path: string): Promise<{ readonly size: number; readonly identity: string }> {
   const found = await stat(path, { bigint: true }).catch((cause) => {
     throw new FleetError({
-      code: 'FILE_UNREADABLE',
-      message: `cannot read ${path}: ${whyFailed(cause)}`,
+      ...sourceUnreadable({ path, reason: whyFailed(cause) }),
       where: { file: path },
-      fix: 'Check that the file exists and may be read.',
       cause,
     });
   });

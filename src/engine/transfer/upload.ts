@@ -1,5 +1,6 @@
 import { open } from 'node:fs/promises';
 import { Readable } from 'node:stream';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { deferred } from '../../core/deferred.ts';
 import { FleetError } from '../../core/errors.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
@@ -8,6 +9,13 @@ import type { Upload, UploadPace } from '../action.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import { resumed } from '../hosts/resume.ts';
 import type { Fence, SendFenced } from '../locks/fence.ts';
+import {
+  uploadDamaged,
+  uploadIncomplete,
+  uploadNoSpace,
+  uploadRefused,
+  uploadUnwritable,
+} from './error-codes.ts';
 import { fetchScript, noToolExit } from './file-server-script.ts';
 import { type LocalFile, readSize } from './local-file.ts';
 import { type Fetched, isSpread, type Offer, spreadFile } from './spread.ts';
@@ -164,7 +172,8 @@ async function sendWithResume(sending: Sending): Promise<void> {
       }),
     );
     if (answer.code === 0) return;
-    if (answer.code !== exits.damaged || begun === 0 || isSecond) throw uploadFailed(sending, answer);
+    if (answer.code !== exits.damaged || begun === 0 || isSecond)
+      throw new FleetError({ ...uploadProblem(sending, answer), host: sending.session.host });
     // The partial file may be corrupt, if the script of a lost connection was still writing to it: retry once from the start.
     isSecond = true;
     await attempt();
@@ -198,43 +207,18 @@ async function send(sending: Sending, fence: Fence, onBegin: (have: number) => v
   }
 }
 
-function uploadFailed({ session: { host }, upload, file }: Sending, answer: Answer): FleetError {
+function uploadProblem({ upload: { path }, file }: Sending, answer: Answer): DeclaredProblem {
   const output = answer.stdout.trim() || answer.stderr.trim() || `exit status ${answer.code}`;
   switch (answer.code) {
     case exits.damaged:
-      return new FleetError({
-        code: 'UPLOAD_DAMAGED',
-        message: `${upload.path} arrived damaged: ${output}, expected ${file.sha256}`,
-        host,
-        fix: 'Run again; if it happens again, check the network and the memory of both machines.',
-      });
+      return uploadDamaged({ path, output, expected: file.sha256 });
     case exits.full:
-      return new FleetError({
-        code: 'UPLOAD_NO_SPACE',
-        message: `not enough disk space for ${upload.path}: ${output}`,
-        host,
-        fix: 'Free disk space on the host, then run again. Nothing was sent.',
-      });
+      return uploadNoSpace({ path, output });
     case exits.invalid:
-      return new FleetError({
-        code: 'UPLOAD_REFUSED',
-        message: `${file.path} was not put at ${upload.path}: ${output}`,
-        host,
-        fix: 'Provide a valid file, then run again. The existing file on the host is unchanged.',
-      });
+      return uploadRefused({ source: file.path, path, output });
     case exits.incomplete:
-      return new FleetError({
-        code: 'UPLOAD_FAILED',
-        message: `${file.path} ended before its ${file.size} bytes were sent`,
-        host,
-        fix: 'Run again when no process is writing to the file: the upload resumes where it stopped.',
-      });
+      return uploadIncomplete({ source: file.path, sizeBytes: file.size });
     default:
-      return new FleetError({
-        code: 'UPLOAD_FAILED',
-        message: `${upload.path} could not be written: ${output}`,
-        host,
-        fix: `Check free space and permissions of ${upload.path} on the host.`,
-      });
+      return uploadUnwritable({ path, output });
   }
 }

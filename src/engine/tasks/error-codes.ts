@@ -1,0 +1,70 @@
+import { declareError } from '../../core/declare-error.ts';
+import { internal } from '../../core/error-codes.ts';
+import { meant } from '../../core/nearest.ts';
+import { jsonText } from '../../core/whole-number.ts';
+import { nameList } from '../../core/wording.ts';
+
+export const failedWhen = declareError('FAILED_WHEN', {
+  explanation: 'The `failed_when` condition of a task is true for its result.',
+  message: ({ output }: { output?: string }) =>
+    `failed_when is true${output === undefined ? '' : `: ${output}`}`,
+  fix: 'Check the failed_when condition of the task.',
+  example: { output: 'FAILED: 2 checks' },
+});
+
+export const untilInVain = declareError('UNTIL_IN_VAIN', {
+  explanation: 'A task has used up its `retries` without meeting its `until` condition.',
+  message: ({ attempts, conditions }: { attempts: number; conditions: readonly string[] }) =>
+    `after ${attempts} attempts the until condition is still not met: ${conditions.join(' and ') || 'success'}`,
+  fix: 'Raise retries or delay, or check why the condition is not met.',
+  example: { attempts: 4, conditions: ['health.status == 200'] },
+});
+
+export const loopNotAList = declareError('LOOP_NOT_A_LIST', {
+  explanation: 'The value of `loop` is not a list after its templates are rendered.',
+  message: ({ value }: { value: unknown }) => `loop needs a list, not ${jsonText(value) ?? 'undefined'}`,
+  fix: 'Give a list; for a mapping use "{{ name | dict2items }}".',
+  example: { value: { http: 80 } },
+});
+
+export const batchSizeInvalid = declareError('BATCH_SIZE', {
+  explanation: 'The keyword `serial` of a play does not give a number of hosts.',
+  message: ({ size }: { size: number | string }) =>
+    `serial: ${jsonText(size)} is neither a number nor a percentage`,
+  fix: 'Write a number of hosts (2) or a percentage ("25%").',
+  example: { size: 'half' },
+});
+
+const notifyAdvice = 'Correct the name in notify, add the handler, or include its role before this task.';
+
+export const handlerUnknown = declareError('PLAYBOOK_HANDLER_UNKNOWN', {
+  explanation:
+    'A task notifies a name that is neither the name nor the `listen` topic of a handler of its play.',
+  /** @param known the names and topics of the handlers that may be shown */
+  message: ({ name }: { name: string; known: readonly string[] }) =>
+    `no handler is called '${name}', and none listens to it`,
+  fix: ({ name, known }) =>
+    known.length === 0
+      ? notifyAdvice
+      : meant(name, known, `${notifyAdvice} There are ${nameList(known, 8)}.`),
+  example: { name: 'restart nginx', known: ['reload systemd'] },
+});
+
+export const keywordNotANumber = declareError('PLAYBOOK_VALUE', {
+  explanation: 'A keyword of a play or a task has a value that it does not accept.',
+  message: ({ value }: { value: unknown }) => `a keyword of this task needs a number, not ${jsonText(value)}`,
+  fix: 'Correct the template of retries, delay, timeout, throttle or pause.',
+  example: { value: 'often' },
+});
+
+export const flushInHandler = declareError('PLAYBOOK_META', {
+  explanation:
+    'A `meta` task has an action that fleet does not support, or that is not allowed in its place.',
+  message: "'meta: flush_handlers' cannot be a handler",
+  fix: 'Notify the other handlers from this one, and write them below it.',
+});
+
+export const factNeverQueried = internal.variant({
+  message: ({ key }: { key: string }) => `${key} was never queried`,
+  example: { key: 'k3s:nodes' },
+});
