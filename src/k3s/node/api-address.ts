@@ -10,6 +10,7 @@ import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import { configOf } from '../rules/config-text.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
+import { noServerToJoin } from './error-codes.ts';
 import type { K3sNodeView } from './node-view.ts';
 import { k3sSetting } from './written-settings.ts';
 
@@ -123,12 +124,7 @@ export function serverAddresses(node: K3sNodeView): readonly string[] {
 function firstServer(node: K3sNodeView): Host {
   const [first] = node.cluster.servers;
   if (first !== undefined) return first;
-  throw new FleetError({
-    code: 'NO_SERVER',
-    message: 'the cluster has no server',
-    fix: 'Put at least one host into the server group.',
-    blame: 'usage',
-  });
+  throw new FleetError({ ...noServerToJoin(), blame: 'usage' });
 }
 
 /**

@@ -3,7 +3,7 @@ import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, type HostView, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { change, type HostView, type Refuse, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type AirgapFile, binaryIn } from '../facts/airgap-folder.ts';
 import {
   type InstalledBinary,
@@ -23,6 +23,7 @@ import {
   whyNotUpgrade,
 } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
+import { versionRefused } from './error-codes.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { askAirgapFolder, askRelease, askServerData, askService } from './queries.ts';
@@ -136,7 +137,7 @@ export function whyNotRelease(
   const isMember = k3sNode(host).role === 'server' && data.datastore !== 'none';
   const refusal =
     isMember && installed.version !== undefined ? whyNotUpgrade(installed.version, wanted) : undefined;
-  return refusal && refuse(refusal.because, refusal.fix);
+  return refusal && refuseWith(versionRefused({ ...refusal, version: wanted.text }));
 }
 
 /** The action that copies the desired binary to a path on the host, or a refusal. */

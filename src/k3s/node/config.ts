@@ -1,6 +1,7 @@
-import { refuse } from '../../engine/step.ts';
+import { refuseWith } from '../../engine/step.ts';
 import { settingProblems } from '../rules/check-settings.ts';
 import { configPath } from '../rules/paths.ts';
+import { settingRejected } from './error-codes.ts';
 import { nodeStep } from './node-step.ts';
 import { ownedFileQueries, planManagedFile } from './owned-file.ts';
 import { askRelease } from './queries.ts';
@@ -19,8 +20,7 @@ export const k3sConfigStep = nodeStep({
   plan(observed, node) {
     const { role, configText } = node;
     const problem = settingProblems(writtenForK3s(node), observed.wanted).find(({ isFatal }) => isFatal);
-    if (problem !== undefined)
-      return refuse(`${problem.setting} ${problem.because}`, problem.fix, 'K3S_SETTING');
+    if (problem !== undefined) return refuseWith(settingRejected(problem));
     return planManagedFile(observed, { path: configPath, text: configText, variable: `${role}_config_yaml` });
   },
 });

@@ -1,12 +1,13 @@
 import { Secret } from '../../core/secret.ts';
 import type { HostView } from '../../engine/step.ts';
-import { type Change, change } from '../../engine/step.ts';
+import { type Change, change, type Refuse, refuse, refuseWith } from '../../engine/step.ts';
 import { type InUse, withNewer } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/env-file.ts';
 import { passwordOf } from '../rules/membership.ts';
+import { noTokenYet } from './error-codes.ts';
 import { agentJoinUrl } from './join-url.ts';
 import type { K3sNodeView } from './node.ts';
 import { rootFile } from './root-files.ts';
@@ -16,14 +17,12 @@ interface Observed {
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
 }
 
-type DesiredEnv =
-  | { readonly variables: ReadonlyMap<string, string> }
-  | { readonly refused: string; readonly fix: string };
+type DesiredEnv = { readonly variables: ReadonlyMap<string, string> } | Refuse;
 
 /** The environment variables of k3s: the join URL, the token, and the user's variables. */
 export function desiredEnv(node: K3sNodeView, host: HostView, observed: Observed): DesiredEnv {
   const token = desiredToken(node, host, observed);
-  if (typeof token === 'object' && 'refused' in token) return token;
+  if (typeof token === 'object') return token;
   const variables = new Map<string, string>();
   if (token !== undefined) variables.set('K3S_TOKEN', token);
   if (node.role === 'agent') {
@@ -36,11 +35,11 @@ export function desiredEnv(node: K3sNodeView, host: HostView, observed: Observed
   for (const assignment of node.settings.extraServiceEnvs) {
     const pair = splitAssignment(assignment);
     if (pair === undefined) {
-      return {
+      return refuse(
         // The text after the name may be a password.
-        refused: `extra_service_envs contains ${JSON.stringify(assignment.split('=')[0])}, which is not NAME=value`,
-        fix: 'Write each entry as NAME=value.',
-      };
+        `extra_service_envs contains ${JSON.stringify(assignment.split('=')[0])}, which is not NAME=value`,
+        'Write each entry as NAME=value.',
+      );
     }
     variables.set(...pair);
   }
@@ -90,26 +89,22 @@ export function differingVariables(
  * The token of a running cluster is never replaced. Agents and joining servers get it with its CA hash, so that they
  * cannot join another cluster that answers at the same address.
  */
-function desiredToken(
-  node: K3sNodeView,
-  host: HostView,
-  observed: Observed,
-): string | undefined | { readonly refused: string; readonly fix: string } {
+function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): string | undefined | Refuse {
   const live = [...observed.servers.values()].find((server) => server?.token !== undefined)?.token;
   const { token, isTokenForNew } = node.settings;
   const given = isTokenForNew && live !== undefined ? undefined : token;
   if (live !== undefined && given !== undefined && passwordOf(live) !== passwordOf(given)) {
-    return {
-      refused: 'the token in the inventory does not match the cluster token',
-      fix: 'Set token to the cluster token, or remove it: fleet reads the current one. To replace the cluster token, run fleet rotate token, which then shows how to update the inventory.',
-    };
+    return refuse(
+      'the token in the inventory does not match the cluster token',
+      'Set token to the cluster token, or remove it: fleet reads the current one. To replace the cluster token, run fleet rotate token, which then shows how to update the inventory.',
+    );
   }
   const different = serversOfAnotherToken(observed.servers);
   if (different.length > 0) {
-    return {
-      refused: `${different.join(' and ')} have different tokens: a rotation was interrupted`,
-      fix: 'Finish it: fleet rotate token.',
-    };
+    return refuse(
+      `${different.join(' and ')} have different tokens: a rotation was interrupted`,
+      'Finish it: fleet rotate token.',
+    );
   }
   const has = observed.there.env.get('K3S_TOKEN');
   const own = observed.servers.get(host.name);
@@ -131,10 +126,7 @@ function desiredToken(
   }
   if (live !== undefined) return keepForm(has, live);
   if (node.servers.length === 0) return keepForm(has, given);
-  return {
-    refused: 'no server of the cluster has a token yet',
-    fix: 'Install the servers first: run fleet up without --limit, or with the servers in it.',
-  };
+  return refuseWith(noTokenYet());
 }
 
 /** The servers with a database, if their tokens differ: then only some of them know about a rotation. */

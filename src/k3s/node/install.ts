@@ -69,7 +69,7 @@ export const k3sInstallStep = nodeStep<Observed>({
       );
     }
     const env = desiredEnv(node, host, observed);
-    if ('refused' in env) return refuse(env.refused, env.fix);
+    if ('verdict' in env) return env;
     const script = scriptSource(node, observed);
     if (script === undefined) {
       return refuse(

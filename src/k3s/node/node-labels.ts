@@ -4,6 +4,7 @@ import { type K3sNode, type LabelsAndTaints, marksAnnotation } from '../facts/no
 import { type NodeMarks, taintIdentity, taintText } from '../rules/node-marks.ts';
 import { kubectl } from '../rules/paths.ts';
 import { withNode } from './cluster-nodes.ts';
+import { labelsNeedServer } from './error-codes.ts';
 import { nodeStep } from './node-step.ts';
 import { type ObservedNodes, ownNode } from './own-node.ts';
 import { askNodes } from './queries.ts';
@@ -50,11 +51,10 @@ export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
 function withoutServer(name: string, work: Work): Unchanged {
   if (Object.keys(work.labels).length + work.taints.length === 0)
     return unchanged(`${name} has the desired labels and taints`);
-  return unchangedBut('only a server can set labels and taints', {
-    code: 'NEEDS_SERVER',
-    message: `fleet cannot set node_labels and node_taints of ${name}, because the inventory has no server: ${shown(work)}`,
-    fix: 'Set them with kubectl label and kubectl taint. A new agent registers with node-label and node-taint of agent_config_yaml.',
-  });
+  return unchangedBut(
+    'only a server can set labels and taints',
+    labelsNeedServer({ node: name, changes: shown(work) }),
+  );
 }
 
 /** The changes to a node, and its labels and taints afterwards. */

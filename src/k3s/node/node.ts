@@ -12,6 +12,7 @@ import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting, isSet, type SettingSources } from '../rules/effective-setting.ts';
 import { defaultDataFolder, type Role } from '../rules/paths.ts';
 import { listenPortFrom } from './api-address.ts';
+import { extraArgsUnclosedQuote, notAK3sNode } from './error-codes.ts';
 import type { K3sNodeView } from './node-view.ts';
 import { derivedConfig, k3sSetting, writtenSettings } from './written-settings.ts';
 
@@ -35,12 +36,7 @@ const nodeOfVariables = oncePer((_vars: HostView['vars'], host: HostView): K3sNo
   const cluster = clusterContaining(host.fleet, host.name);
   const isServer = cluster?.servers.some(({ name }) => name === host.name) === true;
   if (cluster === undefined) {
-    throw new FleetError({
-      code: 'NOT_A_K3S_NODE',
-      message: `${host.name} is in neither the server nor the agent group of a cluster`,
-      fix: 'Put the host into the group server or agent of the inventory.',
-      blame: 'usage',
-    });
+    throw new FleetError({ ...notAK3sNode({ host: host.name }), blame: 'usage' });
   }
   const written = settingsOf(host);
   const role: Role = isServer ? 'server' : 'agent';
@@ -88,13 +84,7 @@ function wordsOf(args: string, host: string): readonly string[] {
   const words = splitWords(args, 'sh');
   // k3s-ansible writes them to the unit unchanged, so that inventories contain `%%40` for `%40`.
   if (words !== undefined) return words.map(unescapedFromUnit);
-  throw new FleetError({
-    code: 'ARGS_QUOTES',
-    message: 'the extra flags of k3s contain a quote that is not closed',
-    host,
-    fix: 'Close the quote in extra_server_args or extra_agent_args.',
-    blame: 'usage',
-  });
+  throw new FleetError({ ...extraArgsUnclosedQuote(), host, blame: 'usage' });
 }
 
 /** The Node name that the inventory gives a host with this name. For a host that may have joined, see `observedNodeName`. */

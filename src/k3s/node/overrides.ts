@@ -1,4 +1,5 @@
 import { basename } from 'node:path/posix';
+import type { ErrorCode } from '../../core/declare-error.ts';
 import { Secret } from '../../core/secret.ts';
 import { listed } from '../../core/words.ts';
 import type { Notice } from '../../engine/step.ts';
@@ -12,6 +13,7 @@ import { type MergedUnit, withVariables } from '../rules/merged-unit.ts';
 import { binaryPath, configPath, fleetConfigPath, nodeNamePath } from '../rules/paths.ts';
 import { longName, readFlags } from '../rules/read-flags.ts';
 import { desiredUnit, managedVariables } from './effective-unit.ts';
+import { inventoryOverridden } from './error-codes.ts';
 import type { K3sNodeView } from './node-view.ts';
 
 /** A file on the host that takes precedence over the inventory. fleet never edits it. */
@@ -25,7 +27,10 @@ export interface Override {
 }
 
 /** Warnings of a plan that count as drift of their host, although `fleet up` changes nothing for them. */
-export const hostDriftCodes: ReadonlySet<string> = new Set(['INVENTORY_OVERRIDDEN', 'RESTART_PENDING']);
+export const hostDriftCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'INVENTORY_OVERRIDDEN',
+  'RESTART_PENDING',
+]);
 
 export function overridesOf(
   node: K3sNodeView,
@@ -41,13 +46,8 @@ export function overridesOf(
 }
 
 export function overrideNotice(overrides: readonly Override[]): Notice & { readonly fix: string } {
-  const effects = overrides.map(({ path, effect }) => `${path} ${effect}`).join('; ');
-  const paths = listed([...new Set(overrides.map(({ path }) => path))]);
-  return {
-    code: 'INVENTORY_OVERRIDDEN',
-    message: `the inventory is overridden: ${effects}`,
-    fix: `fleet does not edit ${paths}. Move the settings that you need to the inventory, remove them on the host, and run fleet up. If that does not restart k3s, run fleet restart.`,
-  };
+  const notice = inventoryOverridden({ overrides });
+  return { ...notice, fix: notice.fix ?? '' };
 }
 
 function commandOverrides(node: K3sNodeView, there: Installation, unit: MergedUnit): readonly Override[] {

@@ -10,7 +10,7 @@ import {
   nodeNamed,
   unreportedNode,
 } from '../facts/nodes.ts';
-import { lastLogLines, type StartState, startState } from '../facts/start.ts';
+import { type StartState, startState } from '../facts/start.ts';
 import {
   answeringServer,
   type NodesByServer,
@@ -23,8 +23,8 @@ import { mayBeReady } from './facts/start-probes.ts';
 import { withProcess } from './facts/with-process.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { inDataFolder } from './queries.ts';
-import { brief, startFailureReason, startProgress } from './start-failure.ts';
-import { startFault } from './start-fault.ts';
+import { brief, startFailure, startProgress } from './start-failure.ts';
+import { failsWithK3s } from './start-fault.ts';
 import { k3sSetting } from './written-settings.ts';
 
 /** The nodes as each server reports them, and the state of k3s on the servers. */
@@ -120,11 +120,11 @@ export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wai
         : startProgress(process),
     glance: mayBeReady(role),
     tells: role === 'server' ? { fact: k3sNodes, from: ({ value }) => value } : undefined,
-    // k3s may be in a crash loop.
-    hopeless: (now, first) => startFailureReason(now.process, first.process),
     deadlineMs: settings.nodeReadyTimeoutS * 1000,
-    evidence: lastLogLines(role),
-    fault: startFault('k3s failed before the node was Ready'),
+    // k3s may be in a crash loop.
+    ...failsWithK3s<{ readonly process: StartState }>(role, 'ready', (now, first) =>
+      startFailure(now.process, first.process),
+    ),
   });
 }
 

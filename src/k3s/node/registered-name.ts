@@ -1,6 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
-import { type Refuse, refuse } from '../../engine/step.ts';
+import { type Refuse, refuseWith } from '../../engine/step.ts';
 import type { Installation } from '../facts/installation.ts';
 import { configPartsFolder } from '../facts/kept.ts';
 import { kubeletCertificatePath, type NodeIdentity } from '../facts/node-identity.ts';
@@ -8,9 +8,11 @@ import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting, isSet, type SettingSources } from '../rules/effective-setting.ts';
 import { configFolder, configPath, nodeNamePath } from '../rules/paths.ts';
 import { desiredUnit, installedUnit } from './effective-unit.ts';
+import { nodeNameChanged } from './error-codes.ts';
 import { type ConfigFiles, desiredSettings, installedSettings, readsOtherConfig } from './host-settings.ts';
 import { nodeNameFrom } from './node.ts';
 import type { K3sNodeView } from './node-view.ts';
+import { renameAdvice } from './rename-advice.ts';
 import { k3sSetting } from './written-settings.ts';
 
 /** The facts that decide the name under which k3s registers at its next start. */
@@ -52,25 +54,24 @@ export function nameToPin(
   const canPin = !hasNodeId(installed) && !hasNodeId(next) && !readsOtherConfig(next);
   const isConfigured = effectiveSetting('node-name', next) !== undefined;
   if (other !== undefined && (isConfigured || !canPin)) {
-    const cause = isConfigured ? `node-name in ${placeOfName(node, facts, next, start)}` : 'its host name';
-    return refuse(
-      `the host is the node ${registered}, and would register as a second node, ${other}, because of ${cause}`,
-      `Set node-name to ${registered}${hasNodeId(next) ? ', without with-node-id' : ''}. To rename the node, run fleet remove first. ${newNodeAdvice(node, name)}`,
-      'NODE_NAME_CHANGED',
-    );
+    const setIn = isConfigured ? placeOfName(node, facts, next, start) : undefined;
+    const files = filesWithName(node, name);
+    return refuseWith(nodeNameChanged({ registered, other, setIn, hasNodeId: hasNodeId(next), files }));
   }
   // A rollback starts k3s with the installed settings.
   const isAtRisk = (other ?? otherName(installed) ?? name.pinned) !== undefined;
   return canPin && isAtRisk && name.pinned !== registered ? registered : undefined;
 }
 
-/** How to make a host give up its registered name. */
-export function newNodeAdvice({ settings }: K3sNodeView, { pinned }: NodeIdentity): string {
-  const files = [
+export function newNodeAdvice(node: K3sNodeView, name: NodeIdentity): string {
+  return renameAdvice(filesWithName(node, name));
+}
+
+function filesWithName({ settings }: K3sNodeView, { pinned }: NodeIdentity): readonly string[] {
+  return [
     kubeletCertificatePath(settings.k3sServerLocation),
     ...(pinned === undefined ? [] : [nodeNamePath]),
   ];
-  return `To register the host under another name and leave its Node behind, stop k3s and delete ${files.join(' and ')}.`;
 }
 
 function hasNodeId(sources: SettingSources): boolean {

@@ -11,7 +11,7 @@ import { nodeStep } from './node-step.ts';
 import type { ObservedNodes } from './own-node.ts';
 import { askNodes, askServerData, askService } from './queries.ts';
 import { startAction } from './service.ts';
-import { startFailureReason, startProgress } from './start-failure.ts';
+import { failureReason, startFailure, startProgress } from './start-failure.ts';
 
 interface Observed extends ObservedNodes {
   readonly service: InUse;
@@ -48,7 +48,7 @@ export const k3sRemovedMemberStep = nodeStep<Observed>({
       holds: ({ process, value }) =>
         value.left === true || (process.state === 'active' && !isOld(process)) || startProgress(process),
       hopeless: (now, first) =>
-        isOld(now.process) ? undefined : startFailureReason(now.process, first.process),
+        isOld(now.process) ? undefined : failureReason(startFailure(now.process, first.process)),
       deadlineMs: node.settings.k3sStartTimeoutS * 1000,
       evidence: lastLogLines(node.role),
     });

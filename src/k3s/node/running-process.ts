@@ -1,5 +1,3 @@
-import { quote } from '../../core/shell.ts';
-import { listed } from '../../core/words.ts';
 import type { Notice } from '../../engine/step.ts';
 import type { InstalledBinary } from '../facts/binary.ts';
 import type { Installation } from '../facts/installation.ts';
@@ -9,6 +7,7 @@ import { binaryPath } from '../rules/paths.ts';
 import { readFlags, switches } from '../rules/read-flags.ts';
 import { compareVersions, parseVersion } from '../rules/version.ts';
 import { installedUnit } from './effective-unit.ts';
+import { restartPending } from './error-codes.ts';
 import { readsOtherConfig } from './host-settings.ts';
 
 /**
@@ -42,12 +41,7 @@ export function staleFlagsNotice(
     return before !== now && before !== '********' && !/[%$\\]/.test(now);
   });
   if (stale.length === 0) return undefined;
-  const flags = listed(stale.map((name) => `--${name}`));
-  return {
-    code: 'RESTART_PENDING',
-    message: `the running k3s differs from its unit and config files in ${flags}`,
-    fix: `A file was removed or replaced after k3s started. Restart k3s: fleet restart --limit ${quote(host)}.`,
-  };
+  return restartPending({ host, flags: stale });
 }
 
 /** The annotation has `--debug=true` as two words. */

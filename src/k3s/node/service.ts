@@ -19,7 +19,7 @@ import type { Installation } from '../facts/installation.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { k3sDomain, type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
 import type { ServerData } from '../facts/server-data.ts';
-import { lastLogLines, type StartState, startState } from '../facts/start.ts';
+import { type StartState, startState } from '../facts/start.ts';
 import { membersAmong, whyNotRestart } from '../planner/may-server-stop.ts';
 import { binaryPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
 import { nodeListWithVotes } from './cluster-nodes.ts';
@@ -34,8 +34,8 @@ import { askInstallation, askNodes, askServerData, askService } from './queries.
 import { holdsEtcd, nodeWait, serverToAsk, withReadyNode } from './readiness.ts';
 import { runsOtherVersion, staleFlagsNotice } from './running-process.ts';
 import { restoreLabels } from './selinux-labels.ts';
-import { startFailureReason, startProgress } from './start-failure.ts';
-import { startFault } from './start-fault.ts';
+import { startFailure, startProgress } from './start-failure.ts';
+import { failsWithK3s } from './start-fault.ts';
 
 interface Observed extends ObservedNodes, ConfigFiles {
   readonly there: Installation;
@@ -242,11 +242,10 @@ export function startWait(node: K3sNodeView, before: InUse, continues = false): 
       (now.state === 'active' && now.ending === undefined && (continues || !isOld(now))) ||
       startProgress(now),
     glance: hasFinishedStarting(node.role),
-    hopeless: (now, first) =>
-      isOld(now) && now.restarts === first.restarts ? undefined : startFailureReason(now, first),
     deadlineMs: node.settings.k3sStartTimeoutS * 1000,
-    evidence: lastLogLines(node.role),
-    fault: startFault('k3s failed to start'),
+    ...failsWithK3s<StartState>(node.role, 'started', (now, first) =>
+      isOld(now) && now.restarts === first.restarts ? undefined : startFailure(now, first),
+    ),
   });
 }
 

@@ -24,11 +24,20 @@ export function brief(text: string): string {
   return text.length > 100 ? `${text.slice(0, 100)}…` : text;
 }
 
+/** Why k3s will not start. */
+export interface StartFailure {
+  /** Otherwise k3s runs, and keeps logging the message. */
+  readonly hasExited: boolean;
+  /** The message in the k3s log. */
+  readonly logged: string;
+  readonly cause?: LogCause;
+}
+
 /**
  * Why k3s will not start however long it is waited for; `undefined` while it still may.
  * @param first the first answer of the wait: earlier ends may have had a cause that this run has fixed
  */
-export function startFailureReason(now: StartState, first: StartState): string | undefined {
+export function startFailure(now: StartState, first: StartState): StartFailure | undefined {
   // A k3s that is stopped for a restart may have had its reason to end, too.
   if (now.state === 'deactivating') return undefined;
   // systemd counts from 0 again after a start by hand.
@@ -36,16 +45,16 @@ export function startFailureReason(now: StartState, first: StartState): string |
   const earlier = restarts > 0 ? (now.earlier ?? []).slice(-restarts) : [];
   const endings = [...earlier, ...(now.ending === undefined ? [] : [now.ending])];
   const last = endings.at(-1);
-  if (now.state === 'failed') return `k3s exited${because(last ?? now.lastLog)}`;
+  if (now.state === 'failed') return failureOf(last ?? now.lastLog, true);
   if (last !== undefined) {
     const alike = endings.length - 1 - endings.findLastIndex((one) => !isSame(one, last));
     return alike >= exitsBeforeGivingUp(causeOf(last)) || endings.length >= maxExits
-      ? `k3s exited${because(last)}`
+      ? failureOf(last, true)
       : undefined;
   }
   const { complaint } = now;
   if (complaint === undefined || causeOf(complaint.text)?.stays !== true) return undefined;
-  return complaint.times >= repeatsBeforeGivingUp ? `k3s keeps logging${because(complaint.text)}` : undefined;
+  return complaint.times >= repeatsBeforeGivingUp ? failureOf(complaint.text, false) : undefined;
 }
 
 /** systemd waits 5 s between two starts. */
@@ -60,7 +69,16 @@ const maxExits = 8;
 /** k3s tries again every 2 to 10 s. A server that is starting can refuse it a few times. */
 const repeatsBeforeGivingUp = 5;
 
-function because(message: string): string {
-  const cause = causeOf(message);
-  return `: ${message}${cause === undefined ? '' : ` (likely: ${cause.cause})`}`;
+function failureOf(logged: string, hasExited: boolean): StartFailure {
+  return { hasExited, logged, cause: causeOf(logged) };
+}
+
+export function failureText({ hasExited, logged }: StartFailure): string {
+  return `k3s ${hasExited ? 'exited' : 'keeps logging'}: ${logged}`;
+}
+
+/** A failure with its likely cause, in one line. */
+export function failureReason(failure: StartFailure | undefined): string | undefined {
+  const cause = failure?.cause === undefined ? '' : ` (likely: ${failure.cause.cause})`;
+  return failure && `${failureText(failure)}${cause}`;
 }

@@ -1,47 +1,57 @@
 import type { Wait } from '../../engine/action.ts';
+import { waitHopeless, waitTimedOut } from '../../engine/actions/error-codes.ts';
+import type { Fact } from '../../engine/fact.ts';
 import { messageOf } from '../facts/log-endings.ts';
-import { isSame } from '../facts/start.ts';
-import { causeOf } from '../rules/log-causes.ts';
-
-/** How the fix of a failed start begins. `withInventoryPlace` names the variable instead, if it finds one. */
-export const correctTheCause = 'Correct the cause';
+import { isSame, lastLogLines } from '../facts/start.ts';
+import type { Role } from '../rules/paths.ts';
+import { type LogExcerpt, type StartStage, startFailed, startTimedOut } from './error-codes.ts';
+import { failureReason, type StartFailure } from './start-failure.ts';
 
 /**
- * The error of a wait for k3s: what failed, k3s' reason once, and its likely cause. The log is quoted only if it adds to the reason.
- * @param failure `k3s failed to start`
+ * The parts of a wait for k3s that end it and make its error: what failed, k3s' reason once, and its likely cause. The log is quoted only
+ * if it adds to the reason.
+ * @param failureIn gets the latest and the first result of the wait
  */
-export function startFault(failure: string): NonNullable<Wait['fault']> {
-  return (text, { code, message }) => {
-    const [first = '', heading, ...log] = text.split('\n');
-    const [, reason = first, cause] = /^(.*) \((likely: .*)\)$/.exec(first) ?? [];
-    const isTimeout = code === 'WAIT_TIMED_OUT';
-    const more = isTimeout || causeOf(reason)?.isInLog === true ? otherMessages(log, reason) : [];
-    const logCommand = /\((.*)\)/.exec(heading ?? '')?.[1];
-    return {
-      code,
-      message: [
-        ...(isTimeout ? message.split('\n', 1) : [failure, reason, ...(cause === undefined ? [] : [cause])]),
-        ...(more.length === 0 ? [] : ['the last lines of the k3s log:', ...more.map((line) => `| ${line}`)]),
-      ].join('\n'),
-      fix: `${correctTheCause}, then run the same command again.${logCommand === undefined ? '' : ` For the k3s log, run on the host: ${logCommand}.`}`,
-    };
+export function failsWithK3s<Value>(
+  role: Role,
+  stage: StartStage,
+  failureIn: (now: Value, first: Value) => StartFailure | undefined,
+): Pick<Wait, 'evidence' | 'fault'> & {
+  readonly hopeless: (now: Value, first: Value) => string | undefined;
+} {
+  let failure: StartFailure | undefined;
+  return {
+    hopeless: (now, first) => {
+      failure = failureIn(now, first);
+      return failureReason(failure);
+    },
+    evidence: logOutput(role),
+    fault: (_reason, standard) => {
+      const timeout = waitTimedOut.detailsOf(standard);
+      if (timeout !== undefined)
+        return startTimedOut({ ...timeout, log: excerptOf(timeout.evidence, timeout.reason) });
+      if (failure === undefined) return standard;
+      const log = excerptOf(waitHopeless.detailsOf(standard)?.evidence ?? '', failure.logged);
+      return startFailed({
+        stage,
+        failure,
+        log: failure.cause?.isInLog === true ? log : { ...log, messages: [] },
+      });
+    },
   };
 }
 
-/** k3s repeats its messages at each start and each retry. */
-function otherMessages(log: readonly string[], reason: string): readonly string[] {
-  return log
+/** The command that shows the k3s log, and below it the last lines of the log. */
+function logOutput(role: Role): Fact<string> {
+  return { ...lastLogLines(role), key: `k3s:log-output:${role}`, parse: ({ stdout }) => stdout.trimEnd() };
+}
+
+/** Drops duplicates: k3s repeats its messages at each start and each retry, and the error already has those in `shown`. */
+function excerptOf(output: string, shown: string): LogExcerpt {
+  const [command, ...lines] = output.split('\n');
+  const messages = lines
     .map(messageOf)
-    .filter((one) => !reason.includes(one))
+    .filter((one) => !shown.includes(one))
     .filter((one, index, all) => all.findLastIndex((other) => isSame(one, other)) === index);
-}
-
-/** The last line of the error `ROLLED_BACK`. */
-export function rolledBackLine(paths: readonly string[], version: string): string {
-  return `rolled back: ${paths.join(', ')}; k3s ${version} runs as before, and the node is Ready`;
-}
-
-/** The files that the message of `ROLLED_BACK` lists. */
-export function restoredIn(message: string): readonly string[] {
-  return /\nrolled back: (.*); k3s .*$/.exec(message)?.[1]?.split(', ') ?? [];
+  return { command: command || undefined, messages };
 }

@@ -3,7 +3,15 @@ import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { argumentsOf, choice, flag } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import {
+  change,
+  defineStep,
+  type HostView,
+  type Plan,
+  refuse,
+  refuseWith,
+  unchanged,
+} from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { startState } from '../facts/start.ts';
@@ -14,6 +22,7 @@ import {
   whyNotStop,
 } from '../planner/may-server-stop.ts';
 import { killallPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
+import { stopLosesQuorum } from './error-codes.ts';
 import { placesOf, uninstallExclusionsOf } from './k3s-places.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { askIdentity, askService } from './queries.ts';
@@ -97,7 +106,7 @@ function stopped(
   if (isStopped(service)) return unchanged(`${unit} is ${service.state}`);
   const refusal = stopRefusal(observed, host);
   if (refusal !== undefined) {
-    return refuse(refusal, 'Stop all servers (fleet stop without --limit), or fewer of them.');
+    return refuseWith(stopLosesQuorum({ because: refusal }));
   }
   return change(
     `${unit} is ${service.state}`,

@@ -1,11 +1,11 @@
 import type { Danger } from '../../engine/approval/danger.ts';
 import { askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
-import type { Notice } from '../../engine/step.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import { selectsNode } from '../rules/selectors.ts';
 import type { ServerAnswer } from './cluster-nodes.ts';
+import { volumesUnknown, volumeWithoutNode } from './error-codes.ts';
 
 /**
  * Names the PersistentVolumes that no node can mount once these Nodes are deleted. Each has its own danger, so that an approved run
@@ -19,9 +19,11 @@ export function strandedVolumes(
 ): ImpactCheck {
   return impactCheck({ volumes: askEach([server], pinnedVolumes) }, (observed) => {
     const volumes = observed.volumes.get(server);
-    if (volumes === undefined) return { warnings: [notListed(leaving)] };
+    if (volumes === undefined) return { warnings: [volumesUnknown({ nodes: leaving })] };
     const stranded = volumes.flatMap((volume) => described(volume, leaving, nodes) ?? []);
-    return as === 'dangers' ? { dangers: stranded.map(danger) } : { warnings: stranded.map(warning) };
+    return as === 'dangers'
+      ? { dangers: stranded.map(danger) }
+      : { warnings: stranded.map((volume) => volumeWithoutNode({ volume })) };
   });
 }
 
@@ -42,20 +44,4 @@ function described(
 
 function danger(volume: string): Danger {
   return { kind: 'removes', what: `lose access to ${volume}`, cluster: true };
-}
-
-function warning(volume: string): Notice {
-  return {
-    code: 'VOLUME_WITHOUT_NODE',
-    message: `no remaining node can mount ${volume}`,
-    fix: 'Its pods stay Pending until a node with that name joins, or you recreate the claim. Restore its data from a backup.',
-  };
-}
-
-function notListed(leaving: readonly string[]): Notice {
-  return {
-    code: 'VOLUMES_UNKNOWN',
-    message: `the PersistentVolumes could not be listed, so some may be tied to ${leaving.join(', ')}`,
-    fix: 'Check their node affinity: kubectl describe persistentvolumes.',
-  };
 }

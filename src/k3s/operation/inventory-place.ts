@@ -1,12 +1,14 @@
 import { dirname } from 'node:path';
 import { isBundledFolder } from '../../ansible/playbook/bundled.ts';
-import { FleetError, type Place } from '../../core/errors.ts';
+import { type ErrorCode, subjectOf, wordedFor } from '../../core/declare-error.ts';
+import { FleetError, type Place, type Problem } from '../../core/errors.ts';
 import { escapeRegExp } from '../../core/glob.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
 import { positionInValue } from '../inventory/position-in-value.ts';
-import { correctTheCause, restoredIn } from '../node/start-fault.ts';
+import { rolledBack, startFailed } from '../node/error-codes.ts';
+import { causeOf, type LogCause } from '../rules/log-causes.ts';
 import { binaryPath, configPath, type Role, registriesPath } from '../rules/paths.ts';
 
 /** A variable that caused an error, and the position in its value if the error names a setting. */
@@ -23,16 +25,38 @@ interface Source {
   readonly isIn: (path: string) => boolean;
 }
 
-const startCodes: ReadonlySet<string> = new Set(['WAIT_HOPELESS', 'WAIT_TIMED_OUT', 'ROLLED_BACK']);
+const startCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'WAIT_HOPELESS',
+  'WAIT_TIMED_OUT',
+  'ROLLED_BACK',
+]);
 /** How systemd reports a program that the host cannot execute. */
 const brokenBinary = /Exec format error|status=\d+\/(?:ILL|SEGV)/;
-const settingCodes = /^(?:K3S_SETTING|SETTING_FIXED|DATASTORE_\w+)$/;
 const releaseSteps = /^k3s_(?:release|upgrade_path|upgradable|airgap|stage|images|binary)$/;
-const variableByCode: Readonly<Record<string, string>> = {
+const variableByCode: Readonly<Partial<Record<ErrorCode, string>>> = {
   TOKEN_DIFFERS: 'token',
   CONTEXT_TAKEN: 'cluster_context',
   CHANNEL_OFFLINE: 'k3s_version',
 };
+
+/** The setting that a likely cause blames. Each cause is identified by a line that k3s logs for it. */
+const settingByCause: ReadonlyMap<LogCause | undefined, string> = new Map(
+  Object.entries({
+    'unable to find interface': 'flannel-iface',
+    'default runtime crun was not found': 'default-runtime',
+    'invalid kernel flag': 'protect-kernel-defaults',
+    'password authentication failed': 'datastore-endpoint',
+    'failed to ping database connection': 'datastore-endpoint',
+    'creating storage endpoint': 'datastore-endpoint',
+    'snapshotter cannot be enabled': 'fuse-overlayfs',
+    'bootstrap data already found and encrypted with different token': 'token',
+    'not authorized': 'token',
+  }).map(([line, setting]) => [causeOf(line), setting]),
+);
+
+/** The words of a setting: keys, flags without their dashes, and values. */
+const settingWord = /[\w/][\w./@-]*/g;
+const commentOrWord = new RegExp(`(?<=^|\\s)#.*|${settingWord.source}`, 'g');
 
 /**
  * The error of a built-in step, with the line of the inventory that caused it, if there is one. fleet's own playbooks are never the place:
@@ -50,53 +74,49 @@ export function withInventoryPlace(
   const place = cause && (cause.where ?? host.vars.where(cause.variable));
   // A flag such as --to has no line.
   const where = place?.line === undefined ? undefined : place;
-  let { fix } = error;
-  if (cause !== undefined && where !== undefined)
-    fix = fix?.replace(new RegExp(`^(?:${correctTheCause}|Correct \\w+),`), `Correct ${cause.variable},`);
-  // Other commands need their arguments.
-  if ((isStart || isRollback) && (command === 'up' || command === 'upgrade'))
-    fix = fix?.replace('the same command', `fleet ${command}`);
+  const worded = wordedFor(error.toFault(), {
+    ...(cause !== undefined && where !== undefined && { variable: cause.variable }),
+    // Other commands need their arguments.
+    ...((isStart || isRollback) &&
+      (command === 'up' || command === 'upgrade') && { command: `fleet ${command}` }),
+  });
   const known =
     error.where === undefined || isBundledFolder(dirname(error.where.file)) ? undefined : error.where;
-  return new FleetError({ ...error.toFault(), fix, where: where ?? known, cause: error.cause });
+  return new FleetError({ ...worded, where: where ?? known, cause: error.cause });
 }
 
-function causeOfStart({ message }: FleetError, host: Host, role: Role): Cause | undefined {
-  const restored = restoredIn(message);
+function causeOfStart(error: FleetError, host: Host, role: Role): Cause | undefined {
+  const { failure = error, restored = [] } = rolledBack.detailsOf(error) ?? {};
   const hasNewBinary = restored.includes(binaryPath);
   const all = sourcesOf(host, role);
   const changed = all.filter(({ isIn }) => restored.some(isIn));
   // A new version may reject a setting that has not changed.
   const suspects = restored.length === 0 || hasNewBinary ? all : changed;
-  const reason = /^k3s (?:exited|keeps logging): (.*)$/m.exec(message)?.[1] ?? '';
-  const likely = /^likely: (.*)$/m.exec(message)?.[1] ?? '';
-  const named = namedSetting(reason, suspects, host) ?? namedSetting(likely, suspects, host);
-  if (named !== undefined) return named;
+  const start = startFailed.detailsOf(failure)?.failure;
+  // If the start after a rollback has timed out, the start before it has the reason.
+  const reason = (start ?? startFailed.detailsOf((error.cause ?? {}) as Problem)?.failure)?.logged ?? '';
+  const logged = longestWord(suspects, host, (word) => isNamedIn(reason, word));
+  if (logged !== undefined) return logged;
+  const blamed = start?.cause && settingByCause.get(start.cause);
   // The user's own settings override the variable.
-  if (/^the token\b/.test(likely))
-    return namedSetting('K3S_TOKEN --token', all, host) ?? { variable: 'token' };
+  if (blamed === 'token') return placeOfSettings(['K3S_TOKEN', 'token'], all, host) ?? { variable: 'token' };
+  const likely = blamed && placeOfSettings([blamed], suspects, host);
+  if (likely) return likely;
   const registries = suspects.find(({ isIn }) => isIn(registriesPath));
   if (registries !== undefined && /registr(?:y|ies)/i.test(reason)) return registries;
   if (hasNewBinary || brokenBinary.test(reason)) return { variable: 'k3s_version' };
   return changed.length === 1 ? changed[0] : undefined;
 }
 
-function causeOfRefusal(
-  { code, step, message, where }: FleetError,
-  host: Host,
-  role: Role,
-): Cause | undefined {
-  if (where !== undefined) return undefined;
-  const variable = variableByCode[code];
+function causeOfRefusal(error: FleetError, host: Host, role: Role): Cause | undefined {
+  if (error.where !== undefined) return undefined;
+  const variable = variableByCode[error.code];
   if (variable !== undefined) return { variable };
-  if (settingCodes.test(code)) return namedSetting(message, sourcesOf(host, role), host);
-  // A download can also fail because of the network.
-  const isAboutVersion =
-    code === 'DOWNLOAD_FAILED'
-      ? /\b404\b/.test(message)
-      : /^(?:REFUSED|SUM_MISSING|ETCD_PATH|AGENT_NEWER|NOT_UPGRADABLE)$/.test(code);
-  const version = ifReadable(() => new SettingValues(host).text('k3s_version'))?.split('+')[0];
-  return isAboutVersion && releaseSteps.test(step ?? '') && version !== undefined && message.includes(version)
+  const { settings, version, url } = subjectOf(error) ?? {};
+  if (settings !== undefined) return placeOfSettings(settings, sourcesOf(host, role), host);
+  // It may be a minor version, and a URL has `%2B` for the plus sign.
+  const written = ifReadable(() => new SettingValues(host).text('k3s_version'))?.split('+')[0];
+  return releaseSteps.test(error.step ?? '') && written !== undefined && (version ?? url)?.includes(written)
     ? { variable: 'k3s_version' }
     : undefined;
 }
@@ -129,24 +149,37 @@ function sourcesOf(host: Host, role: Role): readonly Source[] {
   ].filter(({ text }) => text.trim() !== '');
 }
 
-/** The longest key or value of the user's settings that a message repeats. */
-function namedSetting(message: string, sources: readonly Source[], host: Host): Cause | undefined {
+function placeOfSettings(
+  settings: readonly string[],
+  sources: readonly Source[],
+  host: Host,
+): Cause | undefined {
+  const words = new Set(settings.flatMap((setting) => setting.match(settingWord) ?? []));
+  return longestWord(sources, host, (word) => words.has(word));
+}
+
+/** The longest key or value of the user's settings that matches. Comments are skipped. */
+function longestWord(
+  sources: readonly Source[],
+  host: Host,
+  matches: (word: string) => boolean,
+): Cause | undefined {
   const [best] = sources
     .flatMap((source) =>
-      Array.from(source.text.matchAll(/(?<=^|\s)#.*|[\w/][\w./@-]*/g), ({ 0: word, index }) => ({
+      Array.from(source.text.matchAll(commentOrWord), ({ 0: word, index }) => ({
         source,
         word,
         index,
       })),
     )
-    .filter(({ word }) => isNamedIn(message, word))
+    .filter(({ word }) => matches(word))
     .toSorted((one, other) => other.word.length - one.word.length);
   if (best === undefined) return undefined;
   const { variable, text } = best.source;
   return { variable, where: positionInValue(host, variable, text, best.index) };
 }
 
-/** Ordinary words and numbers count only if the message quotes them. Addresses are in every message about a connection. */
+/** For a message of k3s. Ordinary words and numbers count only if it quotes them. Addresses are in every message about a connection. */
 function isNamedIn(message: string, word: string): boolean {
   if (word.startsWith('#') || word.length < 2) return false;
   if (/^[\d.]+$/.test(word) && /dial tcp|https?:\/\//.test(message)) return false;

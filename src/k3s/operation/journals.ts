@@ -5,6 +5,7 @@ import { usageError } from '../../core/errors.ts';
 import { orElse } from '../../core/or-else.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { StampedEvent } from '../../engine/event.ts';
+import { journalLineInvalid, journalUnreadable, noJournal } from './error-codes.ts';
 
 /** Relative to the working directory. */
 export const journalFolder = '.fleet/journal';
@@ -14,11 +15,7 @@ export function lastJournals(): readonly string[] {
   const names = journals();
   const last = names.at(-1);
   if (last === undefined) {
-    throw usageError({
-      code: 'NO_JOURNAL',
-      message: `there is no run in ${journalFolder}`,
-      fix: 'Run this where `fleet up` was run, or name a journal file.',
-    });
+    throw usageError(noJournal({ directory: journalFolder }));
   }
   const invocation = invocationIn(last);
   // An invocation begins with its time, like the names of the journals, and its runs start later.
@@ -49,11 +46,7 @@ export function readJournal(path: string): StampedEvent[] {
   try {
     text = readFileSync(path, 'utf8');
   } catch (error) {
-    throw usageError({
-      code: 'JOURNAL_UNREADABLE',
-      message: `the journal ${path} cannot be read: ${whyFailed(error)}`,
-      fix: `Journals are in ${journalFolder}.`,
-    });
+    throw usageError(journalUnreadable({ path, reason: whyFailed(error), directory: journalFolder }));
   }
   const lines = text.split('\n').filter((line) => line.trim() !== '');
   return lines.flatMap((line, index) => {
@@ -61,12 +54,7 @@ export function readJournal(path: string): StampedEvent[] {
     if (event !== undefined) return [event];
     // A killed run may leave an incomplete last line.
     if (index === lines.length - 1 && index > 0) return [];
-    throw usageError({
-      code: 'JOURNAL_UNREADABLE',
-      message: 'this line is not an event',
-      where: { file: path, line: index + 1 },
-      fix: 'Name a .jsonl file that fleet wrote.',
-    });
+    throw usageError({ ...journalLineInvalid(), where: { file: path, line: index + 1 } });
   });
 }
 

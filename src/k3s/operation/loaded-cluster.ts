@@ -2,6 +2,7 @@ import type { SearchPaths } from '../../ansible/config/search-paths.ts';
 import type { InventoryFiles } from '../../ansible/inventory/inventory-files.ts';
 import type { AskPassword } from '../../ansible/inventory/vault-passwords.ts';
 import type { StepLibrary } from '../../ansible/playbook/step-library.ts';
+import type { ErrorCode } from '../../core/declare-error.ts';
 import { type FleetError, type Place, usageError } from '../../core/errors.ts';
 import type { Redactor, Secret } from '../../core/secret.ts';
 import { visible } from '../../core/terminal-text.ts';
@@ -14,6 +15,7 @@ import type { Checkout } from '../checkout/checkout.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import type { OperationContext } from './context.ts';
+import { limitMeaningless, type WholeClusterOperation } from './error-codes.ts';
 import type { SharedLogins } from './shared-logins.ts';
 
 /** Which inventory is loaded, and how its hosts are reached. */
@@ -122,7 +124,7 @@ export interface LoadedCluster {
 export type Decrypt = (ciphertext: string, where?: Place) => Secret;
 
 /** Error codes that do not keep an existing cluster from being stopped or removed. */
-export const toleratedByExisting: readonly string[] = ['K3S_NETWORK'];
+export const toleratedByExisting: readonly ErrorCode[] = ['K3S_NETWORK'];
 
 /** The nodes of the cluster within the limit, servers first. */
 export function selectedNodes(loaded: LoadedCluster): readonly Host[] {
@@ -135,8 +137,8 @@ export function nodeViewOf({ fleet }: Pick<LoadedCluster, 'fleet'>, host: Host):
 }
 
 /** @throws FleetError LIMIT_MEANINGLESS */
-export function refuseLimit({ options }: LoadedCluster, message: string, fix = 'Leave out --limit.'): void {
-  if (options.limit !== undefined) throw usageError({ code: 'LIMIT_MEANINGLESS', message, fix });
+export function refuseLimit({ options }: LoadedCluster, whole: WholeClusterOperation): void {
+  if (options.limit !== undefined) throw usageError(limitMeaningless(whole));
 }
 
 export function varsNearbyText(folder: string): string {

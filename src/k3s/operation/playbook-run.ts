@@ -10,6 +10,7 @@ import type { TaskBecome } from '../../engine/play.ts';
 import { connectionsTo } from './connect.ts';
 import { type OperationContext, warn } from './context.ts';
 import { earlierTaskNames } from './earlier-task-names.ts';
+import { tagsUnknown } from './error-codes.ts';
 import type { InventoryOptions, LoadedCluster } from './loaded-cluster.ts';
 import type { ApprovalOptions, PreparedRun } from './run.ts';
 
@@ -158,11 +159,7 @@ function requireTagged(plays: readonly CompiledPlay[], tags: readonly string[]):
     !step.tags.includes('always') ||
     tags.some((tag) => tag === 'all' || tag === 'tagged' || step.tags.includes(tag));
   if (steps.some(isChosen)) return;
-  throw usageError({
-    code: 'TAGS_UNKNOWN',
-    message: `no step has the tag ${tags.map((tag) => JSON.stringify(tag)).join(' or ')}`,
-    fix: 'See --list-tags for the available tags.',
-  });
+  throw usageError(tagsUnknown({ tags }));
 }
 
 /** Ansible's variables about the run. `ansible_limit` and `ansible_forks` are defined only if the option is set. */

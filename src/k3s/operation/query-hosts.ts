@@ -1,9 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { startDeadline } from '../../core/deadline.ts';
 import { deferred } from '../../core/deferred.ts';
-import { formatDeadline } from '../../core/duration-text.ts';
 import { FleetError } from '../../core/errors.ts';
-import { slowHostAdvice } from '../../core/timeout-factor.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Known } from '../../engine/facts/fact-store.ts';
 import type { Host } from '../../engine/fleet.ts';
@@ -12,6 +10,7 @@ import { Sessions } from '../../engine/hosts/sessions.ts';
 import type { TaskBecome } from '../../engine/play.ts';
 import { connectionsTo } from './connect.ts';
 import { type OperationContext, unlessAborted } from './context.ts';
+import { queryFailed, queryTimedOut } from './error-codes.ts';
 import type { LoadedCluster } from './loaded-cluster.ts';
 
 /** The facts that one host has returned. */
@@ -167,12 +166,7 @@ async function withTimeout(
 ): Promise<QueryResult> {
   const timedOut = deferred<QueryResult>();
   const cancelDeadline = startDeadline(timeoutMs, () => {
-    const error = new FleetError({
-      code: 'HOST_UNREACHABLE',
-      message: `${host} has not answered for ${formatDeadline(timeoutMs)}`,
-      fix: `Check that it is up (fleet ping ${host}). ${slowHostAdvice}`,
-      host,
-    });
+    const error = new FleetError({ ...queryTimedOut({ host, timeoutMs }), host });
     timedOut.resolve(new QueryResult(host, new Map(), timeoutMs, error));
   });
   try {
@@ -184,6 +178,6 @@ async function withTimeout(
 
 function unreachable(host: string, thrown: unknown): FleetError {
   if (thrown instanceof FleetError) return thrown.within({ host });
-  const message = thrown instanceof Error ? thrown.message : String(thrown);
-  return new FleetError({ code: 'HOST_UNREACHABLE', message, host, cause: thrown });
+  const reason = thrown instanceof Error ? thrown.message : String(thrown);
+  return new FleetError({ ...queryFailed({ reason }), host, cause: thrown });
 }

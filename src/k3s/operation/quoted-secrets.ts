@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import type { ErrorCode } from '../../core/declare-error.ts';
 import type { Problem } from '../../core/errors.ts';
 import { orElse } from '../../core/or-else.ts';
 import type { Redactor } from '../../core/secret.ts';
@@ -6,7 +7,19 @@ import { isSecretName, MASK, secretSpans } from '../../core/secret-places.ts';
 import { originOf } from '../../engine/event.ts';
 
 /** Syntax errors, which quote the file. All others come later, and quote variables without their secrets. */
-const quoting = /^(?:INI|YAML)_|_YAML$/;
+const quoting: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'CONFIG_YAML',
+  'INI_COMMENT_IN_VALUE',
+  'INI_QUOTES',
+  'INI_SECTION',
+  'INI_VARIABLE',
+  'PLAYBOOK_YAML',
+  'YAML_DUPLICATE_KEY',
+  'YAML_EMPTY_BLOCK',
+  'YAML_SEVERAL_DOCUMENTS',
+  'YAML_SYNTAX',
+  'YAML_VALUE',
+]);
 
 /**
  * Masks the secrets that a syntax error quotes. A password with an unclosed quote, a space or a brace ends up in the message before
@@ -14,7 +27,7 @@ const quoting = /^(?:INI|YAML)_|_YAML$/;
  */
 function withoutQuotedSecrets(problem: Problem): Problem {
   const { code, message, where } = problem;
-  if (where?.line === undefined || !quoting.test(code)) return problem;
+  if (where?.line === undefined || !quoting.has(code)) return problem;
   const [before, secret] = secretIn(where.file, where.line);
   if (before === undefined || secret === undefined) return problem;
   const isInside = where.column !== undefined && where.column > before.length;

@@ -16,6 +16,7 @@ import {
   unlessAborted,
   warn,
 } from './context.ts';
+import { clusterNameNeeded, journalIncomplete, nobodyToConfirm, wrongCluster } from './error-codes.ts';
 import { journalFolder } from './journals.ts';
 import { summarizeChange } from './summarize-change.ts';
 
@@ -75,11 +76,7 @@ export async function confirmAndApply(
   if (options.approved || options.dryRun) return applyRun(prepared, options, context);
   const { confirm } = context;
   if (confirm === undefined) {
-    throw usageError({
-      code: 'NOBODY_TO_ASK',
-      message: `fleet ${prepared.command} needs confirmation, but there is no terminal to ask on`,
-      fix: `Add --yes to act, or run \`fleet ${prepared.command} --check\` to see what would change.`,
-    });
+    throw usageError(nobodyToConfirm({ command: prepared.command }));
   }
   return applyIfConfirmed(
     prepared,
@@ -114,11 +111,7 @@ export async function confirmByNameAndApply(
   }
   const { confirm } = context;
   if (options.approved || confirm === undefined) {
-    throw usageError({
-      code: 'NOBODY_TO_ASK',
-      message: `${texts.summary}, so it needs the name of the cluster`,
-      fix: `Add --yes --confirm ${clusterName}`,
-    });
+    throw usageError(clusterNameNeeded({ summary: texts.summary, clusterName }));
   }
   return applyIfConfirmed(prepared, context, async (request) => {
     requireName(prepared, await confirm({ ...request, question, clusterName }));
@@ -128,11 +121,7 @@ export async function confirmByNameAndApply(
 
 function requireName({ clusterName, clusterContext }: ClusterNames, answer: string | boolean): void {
   if (answer === clusterName || answer === clusterContext) return;
-  throw usageError({
-    code: 'WRONG_CLUSTER',
-    message: `the cluster is called ${JSON.stringify(clusterName)}, not ${JSON.stringify(answer)}; nothing was changed`,
-    fix: 'Check that this is the right inventory.',
-  });
+  throw usageError(wrongCluster({ clusterName, answer }));
 }
 
 /** Plans, and applies without confirmation unless `verify` throws because the plan is not the approved one. */
@@ -232,11 +221,7 @@ async function withRun(
 /** A journal that cannot be written does not stop the run. */
 function startJournal(runId: string, context: OperationContext): Journal | undefined {
   const onError = (error: unknown): void =>
-    warn(context, {
-      code: 'NO_JOURNAL',
-      message: `the journal of this run is incomplete: ${whyFailed(error)}`,
-      fix: `Run fleet where it may write ${journalFolder}.`,
-    });
+    warn(context, journalIncomplete({ directory: journalFolder, reason: whyFailed(error) }));
   try {
     return openJournal(journalFolder, runId, onError);
   } catch (error) {

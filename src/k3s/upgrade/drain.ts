@@ -1,7 +1,7 @@
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import type { Danger } from '../../engine/approval/danger.ts';
 import { askEach } from '../../engine/fact.ts';
-import { change, defineStep, type Notice, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { change, defineStep, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { K3sNode } from '../facts/nodes.ts';
@@ -15,6 +15,7 @@ import { unitName } from '../rules/paths.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { newestRecord, type RecordReading, rolloutRecord } from '../workloads/facts/rollout-record.ts';
 import { withReplicasMoved } from '../workloads/move-replicas.ts';
+import { drainDeletesPods, drainNeedsServer } from './error-codes.ts';
 
 const args = argumentsOf([], {
   reboot: flag(
@@ -66,7 +67,8 @@ export const k3sDrainStep = defineStep<typeof args, Observed>({
     if (own === undefined) return unchanged(`the cluster has no node ${name}`);
     const kept = whyPodsStay(node, own, nodes, wanted);
     if (kept !== undefined) return unchanged(kept);
-    if (node.servers.length === 0) return unchangedBut('only a server can drain it', notDrained(name));
+    if (node.servers.length === 0)
+      return unchangedBut('only a server can drain it', drainNeedsServer({ node: name }));
     const purpose = wanted?.text ?? forReboot;
     const lost = (observed.barePods.get(server) ?? []).filter((pod) => pod.node === name);
     return change(
@@ -80,7 +82,12 @@ export const k3sDrainStep = defineStep<typeof args, Observed>({
         newestRecord(observed.records.values())?.rollout,
       ),
       {
-        ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
+        ...(lost.length === 0
+          ? {}
+          : {
+              warning: drainDeletesPods({ node: name, pods: lost.map((pod) => pod.name) }),
+              dangers: [podsLost(name, lost)],
+            }),
         after: {
           nodes: withNode(observed.nodes, {
             ...own,
@@ -100,22 +107,6 @@ export function podsLost(node: string, pods: readonly BarePod[]): Danger {
     kind: 'removes',
     what: `delete ${pods.map(({ name }) => name).join(', ')} of ${node} for good`,
     cluster: true,
-  };
-}
-
-function notDrained(node: string): Notice {
-  return {
-    code: 'NEEDS_SERVER',
-    message: `fleet cannot drain ${node}, because the inventory has no server: its pods are not moved first`,
-    fix: `Drain it before, where the servers are managed: kubectl drain ${node} --ignore-daemonsets, and afterwards kubectl uncordon ${node}. drain: never turns this warning off.`,
-  };
-}
-
-function losesPods(node: string, pods: readonly BarePod[]): Notice {
-  return {
-    code: 'DRAIN_DELETES_PODS',
-    message: `draining ${node} deletes ${pods.map(({ name }) => name).join(', ')} permanently: no controller recreates them`,
-    fix: 'Give them a Deployment or another controller, or set drain_force: false.',
   };
 }
 

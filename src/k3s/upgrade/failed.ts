@@ -1,14 +1,16 @@
 import type { Static, TUnsafe } from '@sinclair/typebox';
 import { anything, argumentsOf } from '../../ansible/steps/arguments.ts';
+import { amended, declared, type ErrorCode, runAgain } from '../../core/declare-error.ts';
 import type { Place } from '../../core/errors.ts';
-import { defineStep, type Plan, refuse } from '../../engine/step.ts';
-import { rolledBackLine } from '../node/start-fault.ts';
+import { reveal } from '../../core/secret.ts';
+import { defineStep, type Plan, refuseWith } from '../../engine/step.ts';
+import { rolledBack } from '../node/error-codes.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { rejectedFolder } from './rollback.ts';
 
 /** The content of `ansible_failed_result.error` in a `rescue`. */
 interface RescuedError {
-  readonly code: string;
+  readonly code: ErrorCode;
   readonly message: string;
   readonly fix?: string;
   readonly step?: string;
@@ -33,20 +35,24 @@ export const k3sFailedStep = defineStep<typeof args, Record<never, never>>({
 `,
   ],
   look: () => ({}),
-  plan(_observed, { error, rollback }: Static<typeof args>): Plan<Record<never, never>> {
+  plan(_observed, { error, rollback }: Static<typeof args>, { rescued }): Plan<Record<never, never>> {
     const { changed, put_back: paths, version } = (rollback ?? {}) as Readonly<Record<string, unknown>>;
-    const fix = error.fix ?? 'Fix the reported cause, then run the same command again.';
+    // The argument is plain data, and a playbook may pass another error than the rescued one.
+    const isRescued = rescued?.code === error.code && rescued.message === reveal(error.message);
+    const failure = amended(
+      { ...error, [declared]: isRescued ? rescued[declared] : undefined },
+      ({ message, fix }, context) => ({
+        message,
+        fix: fix ?? `Fix the reported cause, then ${runAgain(context)}.`,
+      }),
+    );
     const origin = { step: error.step, where: error.where };
     // That error comes before k3s restarts, and stops the rollout by its code.
     if (changed !== true || !Array.isArray(paths) || error.code === 'WORKLOAD_UNAVAILABLE')
-      return { ...refuse(error.message, fix, error.code), origin };
-    const hasRejected = paths.some((path) => path !== binaryPath);
+      return { ...refuseWith(failure), origin };
+    const rejectedIn = paths.some((path) => path !== binaryPath) ? rejectedFolder : undefined;
     return {
-      ...refuse(
-        `${error.message}\n${rolledBackLine(paths, String(version))}`,
-        `${fix}${hasRejected ? ` The rejected files are in ${rejectedFolder}.` : ''}`,
-        'ROLLED_BACK',
-      ),
+      ...refuseWith(rolledBack({ failure, restored: paths, version: String(version), rejectedIn })),
       origin,
     };
   },

@@ -1,4 +1,6 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
+import { amended } from '../../core/declare-error.ts';
+import type { Problem } from '../../core/errors.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
@@ -75,8 +77,8 @@ ${restoreLabels(node.settings)} || :`,
         ? [
             putBack,
             startAction(node, true),
-            afterFailure(startWait(node, service), failure),
-            afterFailure(nodeWait(node, name), failure),
+            afterFailure(startWait(node, service), failure, host.rescued),
+            afterFailure(nodeWait(node, name), failure, host.rescued),
           ]
         : [putBack],
       {
@@ -93,19 +95,21 @@ ${restoreLabels(node.settings)} || :`,
 });
 
 /** Adds the original failure to the error of a wait, and not to the lines that are shown while waiting. */
-function afterFailure(wait: Action, failure: string | undefined): Action {
+function afterFailure(wait: Action, failure: string | undefined, cause: Problem | undefined): Action {
   if (wait.kind !== 'wait' || failure === undefined) return wait;
   return {
     ...wait,
     what: `${wait.what} as before the change`,
     fault: (reason, standard) => {
-      const { message, ...problem } = wait.fault?.(reason, standard) ?? standard;
-      const known = message.split('\n');
-      const original = failure.split('\n', 2).filter((line, index) => index === 0 || !known.includes(line));
-      return {
-        ...problem,
-        message: `the previous files were restored, but ${message}\nthe change had failed: ${original.join('\n')}`,
-      };
+      const problem = amended(wait.fault?.(reason, standard) ?? standard, ({ message, fix }) => {
+        const known = message.split('\n');
+        const original = failure.split('\n', 2).filter((line, index) => index === 0 || !known.includes(line));
+        return {
+          message: `the previous files were restored, but ${message}\nthe change had failed: ${original.join('\n')}`,
+          fix,
+        };
+      });
+      return { ...problem, cause };
     },
   };
 }

@@ -6,7 +6,7 @@ import { desiredRelease, releaseAt } from '../../k3s/facts/release.ts';
 import { serverData } from '../../k3s/facts/server-data.ts';
 import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
-import { type UpgradePath, upgradePath } from '../../k3s/rules/upgrade-path.ts';
+import { upgradePath } from '../../k3s/rules/upgrade-path.ts';
 import {
   compareVersions,
   isChannel,
@@ -24,9 +24,14 @@ import { queryHosts } from '../operation/query-hosts.ts';
 import { confirmAndApply, succeeded } from '../operation/run.ts';
 import { isUnfinished, progressFacts, type UpgradeProgress } from '../preflight/unfinished-upgrade.ts';
 import { isHealthy } from '../preflight/upgradable.ts';
-import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
 import { siteVars, type UpOptions } from '../up/up.ts';
 import { applyUntilUsable, type UpOutcome } from '../up/usable-cluster.ts';
+import {
+  downgradeRefused,
+  intermediateVersionsNeeded,
+  runningVersionUnknown,
+  unsuitableIntermediateVersion,
+} from './error-codes.ts';
 
 export interface UpgradeOptions extends UpOptions {
   /** A version or channel. Default: `k3s_version`. */
@@ -120,47 +125,27 @@ async function versionsToInstall(
   // The run resolves the channel again for each node, and never downgrades.
   if (isChannel(k3sVersion) && running.some((from) => compareVersions(from, to) >= 0)) return [k3sVersion];
   const backwards = running.map((from) => whyNotUpgrade(from, to)).find((why) => why?.isBackwards);
-  if (backwards !== undefined)
-    throw new FleetError({ code: 'UPGRADE_PATH', message: backwards.because, fix: backwards.fix });
+  if (backwards !== undefined) throw new FleetError(downgradeRefused(backwards));
   const requestedPath = options.upgradePath;
   // Only with a path or a channel can the same command have been installing another version than `to`.
   const first =
     unfinished !== undefined && (requestedPath !== undefined || isChannel(k3sVersion)) ? [unfinished] : [];
   const path = upgradePath(first.length > 0 ? first : running, to, hasEtcd);
   if (path.between.length === 0) return [...first, to].map(({ text }) => text);
-  if (requestedPath === undefined) throw intermediateVersionsNeeded(path);
+  if (requestedPath === undefined) {
+    const { from, between } = path;
+    const minorsAhead = to.minor - from.minor;
+    throw new FleetError(intermediateVersionsNeeded({ from: from.text, to: to.text, minorsAhead, between }));
+  }
   const named = requestedPath === 'auto' ? [] : requestedPath;
   const stops = path.between.map(async (stop) => {
     const name = named.find((text) => text === stop.minor || text.startsWith(`${stop.minor}.`));
     if (name === undefined || name === stop.minor) return releaseAt(stop, channelsUrl, airgapDir);
     const release = mustParseVersion(name);
     if (stop.etcd === undefined || stop.accepts(release)) return release;
-    throw usageError({
-      code: 'UPGRADE_PATH',
-      message: `the upgrade to ${to.text} cannot go through ${name}: ${etcdUpgradeReason(stop.etcd)}`,
-      fix: `Specify another version instead: ${suitableReleases(stop.etcd)}.`,
-    });
+    throw usageError(unsuitableIntermediateVersion({ to: to.text, through: name, etcd: stop.etcd }));
   });
   return [...first, ...(await Promise.all(stops)), to].map(({ text }) => text);
-}
-
-function etcdUpgradeReason({ needs, harm }: EtcdUpgrade): string {
-  return `etcd must first run as ${needs}; otherwise ${harm}`;
-}
-
-function intermediateVersionsNeeded({ from, between, to }: UpgradePath): FleetError {
-  const releases = [...between.map(({ minor, release }) => release ?? minor), to.text].join(', ');
-  const ahead = to.minor - from.minor;
-  const upgrades = between.flatMap(({ etcd }) => etcd ?? []);
-  const why = upgrades.map((etcd) => ` (${suitableReleases(etcd)}: ${etcdUpgradeReason(etcd)})`).join('');
-  return new FleetError({
-    code: 'UPGRADE_PATH',
-    message:
-      ahead > 1
-        ? `the servers run ${from.text}, and ${to.text} is ${ahead} minor versions ahead; a control plane is upgraded one minor version at a time: ${releases}${why}`
-        : `the servers run ${from.text}, and the upgrade to ${to.text} needs an intermediate version${why}`,
-    fix: `Let fleet do them one after the other with --upgrade-path auto, or specify the versions: --upgrade-path ${upgrades[0]?.through ?? `${between[0]?.minor}.2+k3s1`}.`,
-  });
 }
 
 function limitedTo(loaded: LoadedCluster, hosts: readonly string[]): LoadedCluster {
@@ -244,12 +229,5 @@ async function observeCluster(
     };
   }
   const [failed] = servers.flatMap(({ result }) => result.failed ?? []);
-  throw (
-    failed ??
-    new FleetError({
-      code: 'NOT_UPGRADABLE',
-      message: 'no server answers, so the running version is unknown',
-      fix: 'Bring the cluster up first: fleet up.',
-    })
-  );
+  throw failed ?? new FleetError(runningVersionUnknown());
 }

@@ -1,0 +1,230 @@
+import {
+  type DeclaredProblem,
+  declareError,
+  runAgain,
+  type TextContext,
+  variantOf,
+  wordedFor,
+} from '../../core/declare-error.ts';
+import { quote } from '../../core/shell.ts';
+import { listed } from '../../core/words.ts';
+import { waitHopeless, waitTimedOut } from '../../engine/actions/error-codes.ts';
+import { refused } from '../../engine/error-codes.ts';
+import { exampleVersion } from '../rules/example-version.ts';
+import { configPath } from '../rules/paths.ts';
+import { renameAdvice } from './rename-advice.ts';
+import { failureText, type StartFailure } from './start-failure.ts';
+
+/** The part of the k3s log that an error quotes. */
+export interface LogExcerpt {
+  /** Shows the whole log on the host. Absent if the host did not answer. */
+  readonly command?: string;
+  readonly messages: readonly string[];
+}
+
+function withLog(lines: readonly string[], { messages }: LogExcerpt): string {
+  const quoted =
+    messages.length === 0 ? [] : ['the last lines of the k3s log:', ...messages.map((line) => `| ${line}`)];
+  return [...lines, ...quoted].join('\n');
+}
+
+function startAdvice({ log: { command } }: { log: LogExcerpt }, context: TextContext): string {
+  const forLog = command === undefined ? '' : ` For the k3s log, run on the host: ${command}.`;
+  return `Correct ${context.variable ?? 'the cause'}, then ${runAgain(context)}.${forLog}`;
+}
+
+/** What a wait for k3s waits for: its service, or its Node. */
+export type StartStage = 'started' | 'ready';
+
+export const startFailed = waitHopeless.variant({
+  message: ({ stage, failure, log }: { stage: StartStage; failure: StartFailure; log: LogExcerpt }) =>
+    withLog(
+      [
+        stage === 'started' ? 'k3s failed to start' : 'k3s failed before the node was Ready',
+        failureText(failure),
+        ...(failure.cause === undefined ? [] : [`likely: ${failure.cause.cause}`]),
+      ],
+      log,
+    ),
+  fix: startAdvice,
+  example: {
+    stage: 'started',
+    failure: { hasExited: true, logged: 'kubelet exited: unknown flag: --max-pod' },
+    log: { command: 'journalctl -u k3s', messages: [] },
+  },
+});
+
+export const startTimedOut = waitTimedOut.variant({
+  message: ({
+    seconds,
+    what,
+    reason,
+    log,
+  }: {
+    seconds: number;
+    what: string;
+    reason: string;
+    log: LogExcerpt;
+  }) => withLog([`waited ${seconds} s for ${what}: ${reason}`], log),
+  fix: startAdvice,
+  example: {
+    seconds: 300,
+    what: 'k3s to start',
+    reason: 'it is activating',
+    log: { command: 'journalctl -u k3s', messages: ['Waiting for containerd startup'] },
+  },
+});
+
+interface Rollback {
+  readonly failure: DeclaredProblem;
+  readonly restored: readonly string[];
+  /** The k3s version that runs again. */
+  readonly version: string;
+  /** Where the rejected files are kept; absent if only the binary was restored. */
+  readonly rejectedIn?: string;
+}
+
+export const rolledBack = declareError('ROLLED_BACK', {
+  explanation:
+    'k3s did not become ready on a node after a change or an upgrade, so fleet restored the previous files and version there. The error names the line of the inventory that caused it, if fleet finds one.',
+  message: ({ failure, restored, version }: Rollback, context) =>
+    `${wordedFor(failure, context).message}\nrolled back: ${restored.join(', ')}; k3s ${version} runs as before, and the node is Ready`,
+  fix: ({ failure, rejectedIn }, context) =>
+    `${wordedFor(failure, context).fix}${rejectedIn === undefined ? '' : ` The rejected files are in ${rejectedIn}.`}`,
+  example: { failure: startFailed.example(), restored: [configPath], version: exampleVersion },
+});
+
+export const notAK3sNode = declareError('NOT_A_K3S_NODE', {
+  explanation:
+    'A step or a command for k3s nodes was given a host that is not a server or an agent of the cluster.',
+  message: ({ host }: { host: string }) =>
+    `${host} is in neither the server nor the agent group of a cluster`,
+  fix: 'Put the host into the group server or agent of the inventory.',
+  example: { host: 'node1' },
+});
+
+export const nodeNameChanged = declareError('NODE_NAME_CHANGED', {
+  explanation:
+    'At its next start k3s would register the host under another name, and leave its pods and local volumes on the old Node.',
+  message: (name: {
+    registered: string;
+    other: string;
+    /** Where `node-name` is set; absent if the host name decides. */
+    setIn?: string;
+    hasNodeId: boolean;
+    /** The files that hold the registered name. */
+    files: readonly string[];
+  }) =>
+    `the host is the node ${name.registered}, and would register as a second node, ${name.other}, because of ${name.setIn === undefined ? 'its host name' : `node-name in ${name.setIn}`}`,
+  fix: ({ registered, hasNodeId, files }) =>
+    `Set node-name to ${registered}${hasNodeId ? ', without with-node-id' : ''}. To rename the node, run fleet remove first. ${renameAdvice(files)}`,
+  example: {
+    registered: 'node1',
+    other: 'node2',
+    setIn: 'the inventory',
+    hasNodeId: false,
+    files: ['/var/lib/rancher/k3s/agent/client-kubelet.crt'],
+  },
+});
+
+export const labelsNeedServer = declareError('NEEDS_SERVER', {
+  explanation:
+    'The inventory has only agents, so fleet skips work that needs the API rights of a server: labels, taints and drains.',
+  /** @param changes in the syntax of `kubectl label` and `kubectl taint` */
+  message: ({ node, changes }: { node: string; changes: string }) =>
+    `fleet cannot set node_labels and node_taints of ${node}, because the inventory has no server: ${changes}`,
+  fix: 'Set them with kubectl label and kubectl taint. A new agent registers with node-label and node-taint of agent_config_yaml.',
+  example: { node: 'node1', changes: 'zone=a' },
+});
+
+export const inventoryOverridden = declareError('INVENTORY_OVERRIDDEN', {
+  explanation:
+    'A file on a node that fleet does not manage, such as a systemd drop-in or a file in config.yaml.d, takes precedence over the inventory.',
+  message: ({ overrides }: { overrides: readonly { path: string; effect: string }[] }) =>
+    `the inventory is overridden: ${overrides.map(({ path, effect }) => `${path} ${effect}`).join('; ')}`,
+  fix: ({ overrides }) =>
+    `fleet does not edit ${listed([...new Set(overrides.map(({ path }) => path))])}. Move the settings that you need to the inventory, remove them on the host, and run fleet up. If that does not restart k3s, run fleet restart.`,
+  example: {
+    overrides: [
+      { path: '/etc/rancher/k3s/config.yaml.d/99-local.yaml', effect: 'sets node-ip to another value' },
+    ],
+  },
+});
+
+export const restartPending = declareError('RESTART_PENDING', {
+  explanation: 'k3s runs with other flags than its next start would use.',
+  message: ({ flags }: { host: string; flags: readonly string[] }) =>
+    `the running k3s differs from its unit and config files in ${listed(flags.map((name) => `--${name}`))}`,
+  fix: ({ host }) =>
+    `A file was removed or replaced after k3s started. Restart k3s: fleet restart --limit ${quote(host)}.`,
+  library: {
+    fix: ({ host }) =>
+      `A file was removed or replaced after k3s started. Restart k3s on ${host} with fleet restart.`,
+  },
+  example: { host: 'node1', flags: ['node-ip'] },
+});
+
+export const volumeWithoutNode = declareError('VOLUME_WITHOUT_NODE', {
+  explanation: 'The node affinity of a PersistentVolume matches only Nodes that are deleted.',
+  message: ({ volume }: { volume: string }) => `no remaining node can mount ${volume}`,
+  fix: 'Its pods stay Pending until a node with that name joins, or you recreate the claim. Restore its data from a backup.',
+  example: { volume: 'the PersistentVolume pvc-7d1c (claim shop/db), which is tied to node1' },
+});
+
+export const volumesUnknown = declareError('VOLUMES_UNKNOWN', {
+  explanation: 'Nodes are deleted, and fleet could not check whether PersistentVolumes depend on them.',
+  message: ({ nodes }: { nodes: readonly string[] }) =>
+    `the PersistentVolumes could not be listed, so some may be tied to ${nodes.join(', ')}`,
+  fix: 'Check their node affinity: kubectl describe persistentvolumes.',
+  example: { nodes: ['node1'] },
+});
+
+export const settingRejected = variantOf('K3S_SETTING', {
+  message: ({ setting, because }: { setting: string; because: string; fix: string }) =>
+    `${setting} ${because}`,
+  fix: ({ fix }) => fix,
+  about: ({ setting }) => ({ settings: [setting] }),
+  example: {
+    setting: 'no-flannel',
+    because: 'was removed in v1.26',
+    fix: 'Write `flannel-backend: none` instead.',
+  },
+});
+
+export const extraArgsUnclosedQuote = variantOf('ARGS_QUOTES', {
+  message: 'the extra flags of k3s contain a quote that is not closed',
+  fix: 'Close the quote in extra_server_args or extra_agent_args.',
+});
+
+export const noServerToJoin = variantOf('NO_SERVER', {
+  message: 'the cluster has no server',
+  fix: 'Put at least one host into the server group.',
+});
+
+export const versionRefused = refused.variant({
+  /** @param because with `fix`, from `whyNotUpgrade` */
+  message: ({ because }: { version: string; because: string; fix: string }) => because,
+  fix: ({ fix }) => fix,
+  about: ({ version }) => ({ version }),
+  example: {
+    version: 'v1.36.4+k3s1',
+    because: 'v1.34.1+k3s1 runs, and v1.36.4+k3s1 would skip a minor version of the control plane',
+    fix: 'Set k3s_version to a v1.35 release first and run fleet up, then continue with the next minor version.',
+  },
+});
+
+export const noTokenYet = refused.variant({
+  message: 'no server of the cluster has a token yet',
+  fix: 'Install the servers first: run fleet up without --limit, or with the servers in it.',
+  library: {
+    fix: 'Install the servers first: call apply without the option limit of loadCluster, or with the servers in it.',
+  },
+});
+
+export const stopLosesQuorum = refused.variant({
+  /** @param because from `whyNotStop` */
+  message: ({ because }: { because: string }) => because,
+  fix: 'Stop all servers (fleet stop without --limit), or fewer of them.',
+  library: { fix: 'Stop all servers, or fewer of them.' },
+  example: { because: 'etcd would lose its quorum without server1 and server2' },
+});

@@ -1,0 +1,113 @@
+import { declareError, variantOf } from '../../core/declare-error.ts';
+import { formatDeadline } from '../../core/duration-text.ts';
+import { slowHostAdvice } from '../../core/timeout-factor.ts';
+
+export const nobodyToConfirm = declareError('NOBODY_TO_ASK', {
+  explanation:
+    'fleet needs a confirmation or an answer, and has no terminal to ask on, as in CI or behind a pipe.',
+  message: ({ command }: { command: string }) =>
+    `fleet ${command} needs confirmation, but there is no terminal to ask on`,
+  fix: ({ command }) => `Add --yes to act, or run \`fleet ${command} --check\` to see what would change.`,
+  library: { fix: 'Set the option confirm to act, or call plan to see what would change.' },
+  example: { command: 'up' },
+});
+
+export const clusterNameNeeded = nobodyToConfirm.variant({
+  /** @param summary what the operation destroys */
+  message: ({ summary }: { summary: string; clusterName: string }) =>
+    `${summary}, so it needs the name of the cluster`,
+  fix: ({ clusterName }) => `Add --yes --confirm ${clusterName}`,
+  library: { fix: ({ clusterName }) => `Set the option clusterName to ${JSON.stringify(clusterName)}.` },
+  example: { summary: 'fleet reset destroys a cluster', clusterName: 'shop' },
+});
+
+export const wrongCluster = declareError('WRONG_CLUSTER', {
+  explanation: 'An operation that destroys data was confirmed with another name than that of the cluster.',
+  message: ({ clusterName, answer }: { clusterName: string; answer: string | boolean }) =>
+    `the cluster is called ${JSON.stringify(clusterName)}, not ${JSON.stringify(answer)}; nothing was changed`,
+  fix: 'Check that this is the right inventory.',
+  example: { clusterName: 'shop', answer: 'staging' },
+});
+
+/** An operation that cannot be limited to some hosts. */
+export type WholeClusterOperation =
+  | { readonly operation: 'remove' | 'restore' }
+  | { readonly operation: 'rotate'; readonly reason: string };
+
+function whyNoLimit(whole: WholeClusterOperation, removal: string): string {
+  if (whole.operation === 'rotate') return `this needs the whole cluster: ${whole.reason}`;
+  return whole.operation === 'restore' ? 'a restore applies to the whole cluster' : removal;
+}
+
+export const limitMeaningless = declareError('LIMIT_MEANINGLESS', {
+  explanation:
+    'A removal, a restore or a rotation of the token, the CAs or the encryption keys cannot be limited to some hosts.',
+  message: (whole: WholeClusterOperation) => whyNoLimit(whole, 'fleet remove does not take --limit'),
+  fix: ({ operation }) =>
+    ({
+      remove: 'Name the hosts as arguments.',
+      restore: 'Leave out --limit; name machines that are permanently lost with --gone.',
+      rotate: 'Leave out --limit.',
+    })[operation],
+  library: {
+    message: (whole) =>
+      whyNoLimit(whole, 'removeNodes does not take a cluster that was loaded with the option limit'),
+    fix: ({ operation }) =>
+      ({
+        remove: 'Leave out the option limit of loadCluster, and name the hosts in the option hosts.',
+        restore:
+          'Leave out the option limit of loadCluster; name machines that are permanently lost in the option gone.',
+        rotate: 'Leave out the option limit of loadCluster.',
+      })[operation],
+  },
+  example: { operation: 'restore' },
+});
+
+export const tagsUnknown = declareError('TAGS_UNKNOWN', {
+  explanation:
+    'The tags select no step. fleet stops, because a mistyped tag would look like a cluster without changes.',
+  message: ({ tags }: { tags: readonly string[] }) =>
+    `no step has the tag ${tags.map((tag) => JSON.stringify(tag)).join(' or ')}`,
+  fix: 'See --list-tags for the available tags.',
+  example: { tags: ['firewal'] },
+});
+
+export const noJournal = declareError('NO_JOURNAL', {
+  explanation:
+    'fleet records each run that applies changes in a journal below the working directory. A journal is missing, or could not be written.',
+  message: ({ directory }: { directory: string }) => `there is no run in ${directory}`,
+  fix: 'Run this where `fleet up` was run, or name a journal file.',
+  example: { directory: '.fleet/journal' },
+});
+
+export const journalIncomplete = noJournal.variant({
+  message: ({ reason }: { directory: string; reason: string }) =>
+    `the journal of this run is incomplete: ${reason}`,
+  fix: ({ directory }) => `Run fleet where it may write ${directory}.`,
+  example: { directory: '.fleet/journal', reason: 'permission denied' },
+});
+
+export const journalUnreadable = declareError('JOURNAL_UNREADABLE', {
+  explanation: 'The file that was named as the journal of a run is missing, or is not a journal.',
+  message: ({ path, reason }: { path: string; reason: string; directory: string }) =>
+    `the journal ${path} cannot be read: ${reason}`,
+  fix: ({ directory }) => `Journals are in ${directory}.`,
+  example: { path: 'run.jsonl', reason: 'no such file or directory', directory: '.fleet/journal' },
+});
+
+export const journalLineInvalid = journalUnreadable.variant({
+  message: 'this line is not an event',
+  fix: 'Name a .jsonl file that fleet wrote.',
+});
+
+export const queryTimedOut = variantOf('HOST_UNREACHABLE', {
+  message: ({ host, timeoutMs }: { host: string; timeoutMs: number }) =>
+    `${host} has not answered for ${formatDeadline(timeoutMs)}`,
+  fix: ({ host }) => `Check that it is up (fleet ping ${host}). ${slowHostAdvice}`,
+  example: { host: 'node1', timeoutMs: 30_000 },
+});
+
+export const queryFailed = variantOf('HOST_UNREACHABLE', {
+  message: ({ reason }: { reason: string }) => reason,
+  example: { reason: 'read ECONNRESET' },
+});
