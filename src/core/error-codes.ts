@@ -1,4 +1,5 @@
 import { declareError } from './declare-error.ts';
+import type { NotText } from './user-text.ts';
 
 export const fileRefused = declareError('FILE_REFUSED', {
   explanation: 'A file system of the control node is full, read-only, or denies access.',
@@ -13,4 +14,51 @@ export const internal = declareError('INTERNAL', {
   message: ({ reason }: { reason: string }) => `there is a bug in fleet: ${reason}`,
   fix: 'Run again with FLEET_DEBUG=1 and report what it prints.',
   example: { reason: 'Cannot read properties of undefined' },
+});
+
+export const fileUnreadable = declareError('FILE_UNREADABLE', {
+  explanation:
+    'A file or directory on the control node is missing, cannot be read, or does not have the expected format or encoding.',
+  message: ({ path, reason }: { path: string; reason: string; fix?: string }) =>
+    `cannot read ${path}: ${reason}`,
+  fix: ({ fix = 'Check that the file exists and is readable.' }) => fix,
+  example: { path: 'certs/ca.pem', reason: 'no such file or directory' },
+});
+
+export const fileNotText = fileUnreadable.variant({
+  message: ({ path, cause }: { path: string; cause: Pick<NotText, 'message' | 'fix'> }) =>
+    `cannot read ${path}: it is ${cause.message}`,
+  fix: ({ cause }) => cause.fix,
+  example: { path: 'images.txt', cause: { message: 'a PDF document', fix: 'Save it as plain text.' } },
+});
+
+export const directoryNotCreated = declareError('FOLDER_UNMAKABLE', {
+  explanation: 'fleet needs a directory on the control node, and the file system does not allow creating it.',
+  message: ({ path, reason }: { path: string; reason: string }) =>
+    `the directory ${path} cannot be created: ${reason}`,
+  fix: 'Choose a path in a writable location.',
+  example: { path: '/srv/airgap', reason: 'permission denied' },
+});
+
+export const invalidTar = declareError('TAR_WRONG', {
+  explanation: 'A tar archive is damaged or incomplete, or has entries that fleet does not unpack.',
+  message: ({ path = 'the archive', reason }: { path?: string; reason: string }) =>
+    `${path} cannot be unpacked: ${reason}`,
+  fix: 'Copy the archive from fleet airgap pack again, with all its parts.',
+  example: { path: 'k3s.tar', reason: 'it ends too early; a part is missing or truncated' },
+});
+
+export const invalidTimeoutFactor = declareError('TIMEOUT_FACTOR_INVALID', {
+  explanation: 'The environment variable that multiplies all deadlines has an invalid value.',
+  message: ({ value, largest }: { value: string | undefined; largest: number }) =>
+    `FLEET_TIMEOUT_FACTOR must be a whole number from 1 to ${largest}, not ${JSON.stringify(value)}`,
+  fix: 'Set for example FLEET_TIMEOUT_FACTOR=5, or unset it.',
+  example: { value: '1.5', largest: 100 },
+});
+
+export const yamlSyntax = declareError('YAML_SYNTAX', {
+  explanation: 'An inventory or a file of variables is not valid YAML.',
+  message: ({ reason }: { reason: string }) => `not YAML: ${reason}`,
+  fix: 'Check the indentation and the quotes of the line that the error names.',
+  example: { reason: 'All mapping items must start at the same column' },
 });

@@ -1,3 +1,4 @@
+import { yamlSyntax } from './error-codes.ts';
 import { FleetError } from './errors.ts';
 import type { SourceText } from './source-text.ts';
 
@@ -89,21 +90,17 @@ export function explainedError(error: FleetError, source: SourceText): FleetErro
   // `key:` followed by a non-ASCII space is a scalar for YAML, which then does not expect the next key.
   const before = all.slice(0, row - 1).findLastIndex((text) => !isBlankOrComment(text));
   const text = syntaxOf(all[before] ?? '');
-  const above =
-    error.code.endsWith('YAML_SYNTAX') && !/:(?:[ \t]|$)/.test(text) ? lookAlikeIn(text) : undefined;
+  const above = error.code === yamlSyntax.code && !/:(?:[ \t]|$)/.test(text) ? lookAlikeIn(text) : undefined;
   const lookAlike = lookAlikeIn(syntaxOf(line)) ?? below ?? above;
-  if (lookAlike === undefined || error.message.includes(lookAlike.what)) return error;
-  const { code, message, blame, host, step, cause } = error;
+  // An error about the character itself already gives its fix.
+  if (lookAlike === undefined || error.fix === lookAlike.fix) return error;
   const rows = lookAlike === below ? lines + 1 : lookAlike === above ? before + 1 - row : 0;
   return new FleetError({
-    code,
-    message: `there is ${lookAlike.what} in this line, so ${message}`,
+    ...error.toFault(),
+    message: `there is ${lookAlike.what} in this line, so ${error.message}`,
     fix: lookAlike.fix,
     where: { ...where, line: where.line + rows, column: lookAlike.at + 1 },
-    blame,
-    host,
-    step,
-    cause,
+    cause: error.cause,
   });
 }
 

@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { directoryNotCreated } from './error-codes.ts';
 import { usageError } from './errors.ts';
 import { whyFailed } from './system-failure.ts';
 
@@ -17,12 +18,7 @@ export function makeFolder(path: string, mode?: number): void {
       makeFolder(above, mode);
       makeFolder(path, mode);
     } else if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) {
-      throw usageError({
-        code: 'FOLDER_UNMAKABLE',
-        message: `the directory ${path} cannot be created: ${whyFailed(error)}`,
-        fix: 'Choose a path in a writable location.',
-        cause: error,
-      });
+      throw usageError({ ...directoryNotCreated({ path, reason: whyFailed(error) }), cause: error });
     }
   }
 }

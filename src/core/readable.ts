@@ -1,6 +1,7 @@
 import { constants, openSync } from 'node:fs';
 import { open, readFile, stat } from 'node:fs/promises';
 import { startDeadline } from './deadline.ts';
+import { fileNotText, fileUnreadable } from './error-codes.ts';
 import { usageError } from './errors.ts';
 import { kept } from './once-per.ts';
 import { whyFailed } from './system-failure.ts';
@@ -11,21 +12,15 @@ import { decodeText, NotText } from './user-text.ts';
  * @param fix what to do if it cannot be read
  * @throws FleetError FILE_UNREADABLE
  */
-export async function readNamedFile(
-  path: string,
-  fix = 'Check that the file exists and is readable.',
-): Promise<string> {
+export async function readNamedFile(path: string, fix?: string): Promise<string> {
   try {
     return decodeText(await readFileOrPipe(path));
   } catch (cause) {
-    const isNotText = cause instanceof NotText;
-    throw usageError({
-      code: 'FILE_UNREADABLE',
-      message: `cannot read ${path}: ${isNotText ? `it is ${cause.message}` : whyFailed(cause)}`,
-      where: { file: path },
-      fix: isNotText ? cause.fix : fix,
-      cause,
-    });
+    const problem =
+      cause instanceof NotText
+        ? fileNotText({ path, cause })
+        : fileUnreadable({ path, reason: whyFailed(cause), fix });
+    throw usageError({ ...problem, where: { file: path }, cause });
   }
 }
 

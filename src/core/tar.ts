@@ -1,6 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import { invalidTar } from './error-codes.ts';
 import { FleetError } from './errors.ts';
 
 /** A regular file in a tar. */
@@ -138,11 +139,6 @@ export class TarError extends FleetError {
     readonly reason: string,
     path?: string,
   ) {
-    super({
-      code: 'TAR_WRONG',
-      message: `${path ?? 'the archive'} cannot be unpacked: ${reason}`,
-      where: path === undefined ? undefined : { file: path },
-      fix: 'Copy the archive from fleet airgap pack again, with all its parts.',
-    });
+    super({ ...invalidTar({ path, reason }), where: path === undefined ? undefined : { file: path } });
   }
 }

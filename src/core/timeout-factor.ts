@@ -1,3 +1,4 @@
+import { invalidTimeoutFactor } from './error-codes.ts';
 import { usageError } from './errors.ts';
 
 const largestFactor = 100;
@@ -21,11 +22,7 @@ export function scaled(deadline: number): number {
 /** Separate from `scaled`, which runs while modules load, before errors can be reported. @throws FleetError TIMEOUT_FACTOR_INVALID */
 export function checkTimeoutFactor(text: string | undefined): void {
   if (parseFactor(text) !== undefined) return;
-  throw usageError({
-    code: 'TIMEOUT_FACTOR_INVALID',
-    message: `FLEET_TIMEOUT_FACTOR must be a whole number from 1 to ${largestFactor}, not ${JSON.stringify(text)}`,
-    fix: 'Set for example FLEET_TIMEOUT_FACTOR=5, or unset it.',
-  });
+  throw usageError(invalidTimeoutFactor({ value: text, largest: largestFactor }));
 }
 
 /** Whole numbers only, because shell arithmetic and the `timeout` of some BusyBox builds take no fractions. */
