@@ -1,12 +1,31 @@
 import { FleetError } from '../core/errors.ts';
 import { quote } from '../core/shell.ts';
-import { slowHostAdvice } from '../core/timeout-factor.ts';
-import { outputSuffix } from './errors.ts';
+import {
+  type AuthReport,
+  closedBeforeLogin,
+  type Destination,
+  forwardingProhibited,
+  hostKeyChanged,
+  hostKeyRevoked,
+  hostKeyUnknown,
+  hostKnownByCaOnly,
+  hostNameUnresolved,
+  hostUnreachable,
+  type LoginStage,
+  loginRefused,
+  loginTimedOut,
+  noCommonAlgorithm,
+  proxyCommandFailed,
+  unreachableFromJumpHost,
+} from './error-codes.ts';
 import { fingerprint, type HostKeyVerdict, keyTypeOf, knownName } from './known-hosts.ts';
 import { formatAddress, jumpChainKey, knownAs, type Target } from './target.ts';
 
-/** The equivalent ssh command, for the user to try. */
-export function sshCommand(target: Target): string {
+export function destinationOf(target: Target): Destination {
+  return { host: target.name, address: formatAddress(target), command: sshCommand(target) };
+}
+
+function sshCommand(target: Target): string {
   const words = ['ssh', ...target.sshArgs];
   if (
     target.jumps.length > 0 &&
@@ -22,57 +41,35 @@ export function sshCommand(target: Target): string {
 
 /** A socket or DNS failure before the first byte of SSH. */
 export function socketError(target: Target, error: NodeJS.ErrnoException): FleetError {
-  const address = formatAddress(target);
+  const { name: host, hostName, port } = target;
   switch (error.code) {
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
     case 'EAI_NONAME':
     case 'ENODATA':
       return new FleetError({
-        code: 'HOST_NAME_UNRESOLVED',
-        host: target.name,
-        message: `the name ${JSON.stringify(target.hostName)} of ${target.name} does not resolve${error.code === 'EAI_AGAIN' ? ' (the DNS server does not respond)' : ''}`,
-        fix: `Set ansible_host of ${target.name} to its address, or correct the name.`,
+        ...hostNameUnresolved({ host, name: hostName, isTemporary: error.code === 'EAI_AGAIN' }),
+        host,
         cause: error,
       });
     case 'ETIMEDOUT':
-      return connectTimedOut(target, 'the network did not answer');
+      return connectTimedOut(target, 'dial');
     case 'ECONNRESET':
     case 'EPIPE':
       return connectionDropped(target, error);
     default:
       return new FleetError({
-        code: 'HOST_UNREACHABLE',
-        host: target.name,
-        message: `${target.name} cannot be reached at ${address}: ${reasonOf(error)}`,
-        fix:
-          error.code === 'ECONNREFUSED'
-            ? `Start sshd on the host, or correct ansible_port of ${target.name} (now ${target.port}).`
-            : `Check that the host is up and on the network; test with \`${sshCommand(target)}\`.`,
+        ...hostUnreachable({ ...destinationOf(target), port, errno: error.code, reason: error.message }),
+        host,
         cause: error,
       });
   }
 }
 
-function reasonOf(error: NodeJS.ErrnoException): string {
-  switch (error.code) {
-    case 'ECONNREFUSED':
-      return 'nothing listens on that port';
-    case 'EHOSTUNREACH':
-      return 'no route to the host';
-    case 'ENETUNREACH':
-      return 'no route to its network';
-    default:
-      return error.message === '' ? (error.code ?? 'unknown') : error.message;
-  }
-}
-
-export function connectTimedOut(target: Target, where: string): FleetError {
+export function connectTimedOut(target: Target, stage: LoginStage): FleetError {
   return new FleetError({
-    code: 'CONNECT_TIMED_OUT',
+    ...loginTimedOut({ ...destinationOf(target), timeoutMs: target.connectTimeoutMs, stage }),
     host: target.name,
-    message: `the login to ${target.name} (${formatAddress(target)}) timed out after ${target.connectTimeoutMs / 1000} s: ${where}`,
-    fix: `Check whether a firewall drops the packets (test with \`${sshCommand(target)}\`), or set ansible_ssh_timeout (seconds). ${slowHostAdvice}`,
   });
 }
 
@@ -82,21 +79,14 @@ export function connectTimedOut(target: Target, where: string): FleetError {
  */
 export function connectionDropped(target: Target, error: Error, greeting = ''): FleetError {
   return new FleetError({
-    code: 'CONNECT_DROPPED',
+    ...closedBeforeLogin({ ...destinationOf(target), reason: error.message, greeting }),
     host: target.name,
-    message: `${target.name} (${formatAddress(target)}) closed the connection before login: ${error.message}${outputSuffix(greeting)}`,
-    fix: `sshd may be overloaded (MaxStartups), or be blocking this address temporarily after refused logins (PerSourcePenalties): see \`journalctl -u ssh\` on the host, and test with \`${sshCommand(target)}\`.`,
     cause: error,
   });
 }
 
-export function proxyCommandError(target: Target, stderrText: string): FleetError {
-  return new FleetError({
-    code: 'PROXY_COMMAND_FAILED',
-    host: target.name,
-    message: `the ProxyCommand to ${target.name} ended before login${outputSuffix(stderrText)}`,
-    fix: `Try it by hand: \`${target.proxyCommand ?? ''}\`.`,
-  });
+export function proxyCommandError({ name: host, proxyCommand = '' }: Target, output: string): FleetError {
+  return new FleetError({ ...proxyCommandFailed({ host, proxyCommand, output }), host });
 }
 
 export function jumpRefused(
@@ -106,50 +96,28 @@ export function jumpRefused(
 ): FleetError {
   // SSH_OPEN_ADMINISTRATIVELY_PROHIBITED (RFC 4254, 5.1); sshd's message is only "open failed".
   const prohibited = error.reason === 1 || /prohibited/i.test(`${error.message} ${error.reason}`);
-  return new FleetError({
-    code: prohibited ? 'JUMP_REFUSED' : 'HOST_UNREACHABLE',
-    host: target.name,
-    message: `the jump host ${jump.alias} did not connect to ${formatAddress(target)}: ${error.message}`,
-    fix: prohibited
-      ? `Allow forwarding on ${jump.alias} (AllowTcpForwarding, PermitOpen in its sshd_config).`
-      : `Check from ${jump.alias} whether ${target.name} is up and sshd listens on port ${target.port}.`,
-    cause: error,
-  });
+  const { name: host, port } = target;
+  const forwarding = { jump: jump.alias, address: formatAddress(target), reason: error.message };
+  const problem = prohibited
+    ? forwardingProhibited(forwarding)
+    : unreachableFromJumpHost({ ...forwarding, host, port });
+  return new FleetError({ ...problem, host, cause: error });
 }
 
-export function authFailed(
-  target: Target,
-  tried: readonly string[],
-  hints: readonly string[],
-  cause: Error,
-): FleetError {
-  const tooMany = /too many authentication failures/i.test(cause.message);
-  return new FleetError({
-    code: 'AUTH_FAILED',
-    host: target.name,
-    message: `${target.name} refused the login of ${target.user}; tried ${tried.length === 0 ? 'nothing, because there is no key, no agent and no password' : tried.join(', ')}${tooMany ? ' (the server disconnected after too many attempts)' : ''}`,
-    fix: [
-      `Try \`${sshCommand(target)}\`.`,
-      tooMany ? 'Set the right key (ansible_ssh_private_key_file) and set IdentitiesOnly=yes.' : '',
-      ...hints,
-      target.transport === 'openssh' || target.mayUseOpenssh
-        ? ''
-        : 'Certificates and FIDO keys need ssh_transport: openssh.',
-    ]
-      .filter((part) => part !== '')
-      .join(' '),
-    cause,
+export function authFailed(target: Target, report: AuthReport, cause: Error): FleetError {
+  const problem = loginRefused({
+    ...destinationOf(target),
+    ...report,
+    user: target.user,
+    hasTooManyAttempts: /too many authentication failures/i.test(cause.message),
+    mayUseOpenssh: target.transport === 'openssh' || target.mayUseOpenssh,
   });
+  return new FleetError({ ...problem, host: target.name, cause });
 }
 
-export function algorithmsUnsupported(target: Target, error: Error): FleetError {
-  return new FleetError({
-    code: 'ALGORITHMS_UNSUPPORTED',
-    host: target.name,
-    message: `${target.name} and fleet's built-in SSH client have no algorithm in common (${error.message.replace(/^Handshake failed: /, '')})`,
-    fix: `Set ssh_transport: openssh for ${target.name}: the system's ssh supports post-quantum and other algorithms.`,
-    cause: error,
-  });
+export function algorithmsUnsupported({ name: host }: Target, error: Error): FleetError {
+  const reason = error.message.replace(/^Handshake failed: /, '');
+  return new FleetError({ ...noCommonAlgorithm({ host, reason }), host, cause: error });
 }
 
 /** Why a host key is refused, with the line of known_hosts and the command that corrects it. `key` is base64. */
@@ -158,40 +126,17 @@ export function hostKeyError(
   verdict: Exclude<HostKeyVerdict, { kind: 'known' }>,
   key: string,
 ): FleetError {
-  const name = knownName(...knownAs(target));
-  const shown = `${keyTypeOf(key)} ${fingerprint(key)}`;
-  const context = { host: target.name } as const;
-  switch (verdict.kind) {
-    case 'unknown':
-      return new FleetError({
-        ...context,
-        code: 'HOST_KEY_UNKNOWN',
-        message: `the host key of ${target.name} (${name}, ${shown}) is not in known_hosts`,
-        fix: `Compare the fingerprint and log in once with \`${sshCommand(target)}\`, or run with --host-key-checking accept-new.`,
-      });
-    case 'changed':
-      return new FleetError({
-        ...context,
-        code: 'HOST_KEY_CHANGED',
-        where: { file: verdict.entry.file, line: verdict.entry.line },
-        message: `the host key of ${target.name} (${name}) is now ${shown}, not the ${verdict.entry.keyType} key at ${verdict.entry.file}:${verdict.entry.line}; another machine may be intercepting the connection`,
-        fix: `If the host was reinstalled: \`ssh-keygen -R ${quote(name)} -f ${quote(verdict.entry.file)}\`, then run again with --host-key-checking accept-new.`,
-      });
-    case 'revoked':
-      return new FleetError({
-        ...context,
-        code: 'HOST_KEY_REVOKED',
-        where: { file: verdict.entry.file, line: verdict.entry.line },
-        message: `the host key of ${target.name} (${name}, ${shown}) is marked @revoked at ${verdict.entry.file}:${verdict.entry.line}`,
-        fix: 'Give the host a new key (`ssh-keygen -A` after removing the old one); a revoked one must not be trusted again.',
-      });
-    case 'authority-only':
-      return new FleetError({
-        ...context,
-        code: 'HOST_KEY_UNKNOWN',
-        where: { file: verdict.entry.file, line: verdict.entry.line },
-        message: `${target.name} (${name}) is known by a certificate authority only (${verdict.entry.file}:${verdict.entry.line}), and fleet's built-in SSH client does not support certificates`,
-        fix: `Set ssh_transport: openssh for ${target.name}, or add its plain key (${shown}) to known_hosts.`,
-      });
-  }
+  const host = target.name;
+  const hostKey = { host, name: knownName(...knownAs(target)), key: `${keyTypeOf(key)} ${fingerprint(key)}` };
+  if (verdict.kind === 'unknown')
+    return new FleetError({ ...hostKeyUnknown({ ...hostKey, command: sshCommand(target) }), host });
+  const { kind, entry } = verdict;
+  const refusal = { changed: hostKeyChanged, revoked: hostKeyRevoked, 'authority-only': hostKnownByCaOnly }[
+    kind
+  ];
+  return new FleetError({
+    ...refusal({ ...hostKey, entry }),
+    host,
+    where: { file: entry.file, line: entry.line },
+  });
 }

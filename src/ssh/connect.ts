@@ -1,9 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import pLimit, { type LimitFunction } from 'p-limit';
+import type { ErrorCode } from '../core/declare-error.ts';
 import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
 import { retry } from '../core/retry.ts';
 import type { Connection, Notice } from './connection.ts';
+import { connectRetried, sshOptionIgnored } from './error-codes.ts';
 import { commandAborted } from './errors.ts';
 import { LocalConnection } from './local-connection.ts';
 import { OpensshConnection } from './openssh-connection.ts';
@@ -20,6 +22,9 @@ const OPENING_AT_ONCE = 50;
 
 /** Backoff after a dropped connection; the last delay repeats. Up to 50 % jitter is added, so that hosts do not retry at the same moment. */
 const RETRY_PAUSES_MS = [100, 250, 500, 1000];
+
+/** After these errors of the system's ssh, the error of the built-in client is reported. */
+const opensshDidNotHelp: ReadonlySet<ErrorCode> = new Set(['AUTH_FAILED', 'SSH_CLIENT_MISSING']);
 
 /** Process-wide, because clusters that run in parallel can share a jump host. */
 const throughJumps = new Map<string, LimitFunction>();
@@ -66,8 +71,8 @@ export class ConnectionPool {
    * @throws FleetError naming the host; see docs/reference/errors.md for the codes.
    */
   async connect(target: Target, signal?: AbortSignal): Promise<Connection> {
-    for (const message of target.transport === 'ssh2' ? target.warnings : []) {
-      this.#announce({ code: 'SSH_OPTION_IGNORED', host: target.name, message });
+    for (const option of target.transport === 'ssh2' ? target.ignoredOptions : []) {
+      this.#announce({ ...sshOptionIgnored({ option }), host: target.name });
     }
     const open = () => this.#opening(() => this.#attempt(target, signal));
     const connection = await (target.jumps.length === 0 ? open() : limitThrough(target.jumps)(open));
@@ -97,7 +102,7 @@ export class ConnectionPool {
     } catch (problem) {
       if (!(await shouldTryOpenssh(target, problem))) throw problem;
       const connection = await byOpenssh().catch((other) => {
-        const isSame = other instanceof FleetError && /^(AUTH_FAILED|SSH_CLIENT_MISSING)$/.test(other.code);
+        const isSame = other instanceof FleetError && opensshDidNotHelp.has(other.code);
         throw isSame ? problem : other;
       });
       this.#byOpenssh.add(target.name);
@@ -118,7 +123,7 @@ export class ConnectionPool {
           (RETRY_PAUSES_MS[Math.min(retries, RETRY_PAUSES_MS.length - 1)] ?? 0) * (1 + Math.random() / 2);
         const transient = error instanceof FleetError && error.code === 'CONNECT_DROPPED';
         if (!transient || Date.now() + delayMs >= deadline) throw error;
-        this.#announce({ code: 'CONNECT_RETRIED', host: target.name, message: error.message });
+        this.#announce({ ...connectRetried({ cause: error }), host: target.name });
         return delayMs;
       },
       (delayMs) =>

@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream';
+import type { DeclaredProblem } from '../core/declare-error.ts';
 import type { Secret } from '../core/secret.ts';
 import type { AskedOfMany, ShellScript } from '../core/shell.ts';
 
@@ -75,8 +76,6 @@ export interface Connection {
 }
 
 /** A warning for the user. */
-export interface Notice {
-  readonly code: 'HOST_KEY_ACCEPTED' | 'HOST_KEY_UNCHECKED' | 'SSH_OPTION_IGNORED' | 'CONNECT_RETRIED';
+export interface Notice extends DeclaredProblem {
   readonly host: string;
-  readonly message: string;
 }

@@ -1,8 +1,10 @@
 import type { SpawnOptions } from 'node:child_process';
 import { join } from 'node:path';
+import type { DeclaredProblem } from '../core/declare-error.ts';
 import { usageError } from '../core/errors.ts';
 import { expandHome, homeFolder, passwdName, userName } from '../core/local-system.ts';
 import { quote } from '../core/shell.ts';
+import { localConnectionOnWindows, noLoginUser, opensshOnWindows } from './error-codes.ts';
 
 /**
  * The control node. This file has all SSH differences between Linux, macOS and Windows. Its facts about
@@ -47,11 +49,7 @@ export function isCygwinAgent(agent: string, platform = process.platform): boole
 export function localUserName({ platform }: Pick<ControlNode, 'platform'>): string {
   const name = passwdName();
   if (name !== '') return platform === 'win32' ? name.toLowerCase() : name;
-  throw usageError({
-    code: 'LOGIN_USER',
-    message: `no SSH user is set, and the local user (${userName()}) has no name to use as the default`,
-    fix: 'Set ansible_user in the inventory, or name the user with -u.',
-  });
+  throw usageError(noLoginUser({ localUser: userName() }));
 }
 
 /** Whether `ssh -G` prints this user if none is set. Windows' ssh puts the domain before the name. */
@@ -79,18 +77,9 @@ export function printedPaths(line: string, { platform }: ControlNode): readonly 
 export function unsupportedTransport(
   transport: 'ssh2' | 'openssh' | 'local',
   { platform }: ControlNode,
-): { readonly message: string; readonly fix: string } | undefined {
+): DeclaredProblem | undefined {
   if (platform !== 'win32' || transport === 'ssh2') return undefined;
-  return transport === 'local'
-    ? {
-        message: 'fleet cannot run tasks on the control node, because Windows has no POSIX shell',
-        fix: 'Run fleet in WSL, or target a Linux host over SSH.',
-      }
-    : {
-        message:
-          'ssh_transport: openssh does not work on Windows, whose ssh cannot multiplex connections (no ControlMaster)',
-        fix: "Remove ssh_transport to use fleet's built-in SSH client, or run fleet in WSL.",
-      };
+  return transport === 'local' ? localConnectionOnWindows() : opensshOnWindows();
 }
 
 /** A program with its arguments, for `spawn`. */

@@ -2,6 +2,7 @@ import type { ServerHostKeyAlgorithm } from 'ssh2';
 import { FleetError } from '../core/errors.ts';
 import { hostKeyError } from './connect-errors.ts';
 import type { Notice } from './connection.ts';
+import { hostKeyAccepted, hostKeyUnchecked, knownHostsUnwritable } from './error-codes.ts';
 import { hostKeyAlgorithms, type KnownHost, type KnownHosts, verifyHostKey } from './known-hosts.ts';
 import { knownAs, type Target } from './target.ts';
 
@@ -50,11 +51,7 @@ export function hostKeyRefusal(
   if (verdict.kind === 'revoked') return refusal;
   if (target.hostKeyMode === 'no') {
     if (verdict.kind === 'changed') onChangedKey();
-    context.announce({
-      code: 'HOST_KEY_UNCHECKED',
-      host: target.name,
-      message: `host key checking is off: ${refusal.message}`,
-    });
+    context.announce({ ...hostKeyUnchecked({ refusal }), host: target.name });
     return undefined;
   }
   if (target.hostKeyMode !== 'accept-new' || verdict.kind !== 'unknown') return refusal;
@@ -63,18 +60,12 @@ export function hostKeyRefusal(
     context.knownHosts.accept(file, name, port, key, target.hashKnownHosts);
   } catch (error) {
     return new FleetError({
-      code: 'KNOWN_HOSTS_UNWRITABLE',
+      ...knownHostsUnwritable({ host: target.name, file, reason: (error as Error).message }),
       host: target.name,
-      message: `the new host key of ${target.name} cannot be written to ${file}: ${(error as Error).message}`,
-      fix: `Make ${file} writable, or set another UserKnownHostsFile.`,
       cause: error,
     });
   }
-  context.announce({
-    code: 'HOST_KEY_ACCEPTED',
-    host: target.name,
-    message: `a new host key was accepted and written to ${file}: ${refusal.message}`,
-  });
+  context.announce({ ...hostKeyAccepted({ file, refusal }), host: target.name });
   return undefined;
 }
 

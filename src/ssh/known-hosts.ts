@@ -5,6 +5,7 @@ import { FleetError } from '../core/errors.ts';
 import { makeFolder } from '../core/make-folder.ts';
 import { kept, oncePer } from '../core/once-per.ts';
 import { whyFailed } from '../core/system-failure.ts';
+import { knownHostsUnreadable } from './error-codes.ts';
 import { matchesGlob } from './ssh-config-scan.ts';
 
 /** One line of a known_hosts file; see sshd(8), "SSH_KNOWN_HOSTS FILE FORMAT". */
@@ -231,10 +232,8 @@ function readIfThere(file: string): string {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return '';
     throw new FleetError({
-      code: 'KNOWN_HOSTS_UNREADABLE',
-      message: `the host keys in ${file} cannot be read: ${whyFailed(error)}`,
+      ...knownHostsUnreadable({ file, reason: whyFailed(error) }),
       where: { file },
-      fix: 'Make sure that it is a file and that the user who runs fleet can read it.',
       cause: error,
     });
   }

@@ -5,6 +5,7 @@ import { userName } from '../core/local-system.ts';
 import type { Channel, ChannelEnd } from './channel.ts';
 import { ChannelConnection } from './channel-connection.ts';
 import { terminalStart } from './control-node.ts';
+import { channelProgramNotStarted } from './error-codes.ts';
 
 /** `ansible_connection: local`: runs commands on the control node, as child processes. */
 export class LocalConnection extends ChannelConnection {
@@ -49,11 +50,7 @@ export function spawnChannel(
   const ended = new Promise<ChannelEnd>((resolve) => {
     child.on('error', (error) =>
       resolve({
-        lost: new FleetError({
-          code: 'CHANNEL_REFUSED',
-          host,
-          message: `${file} cannot be started: ${error.message}`,
-        }),
+        lost: new FleetError({ ...channelProgramNotStarted({ program: file, reason: error.message }), host }),
       }),
     );
     child.on('close', (code, signal) => {

@@ -12,11 +12,19 @@ import {
   authFailed,
   connectionDropped,
   connectTimedOut,
+  destinationOf,
   socketError,
-  sshCommand,
 } from './connect-errors.ts';
 import type { Notice } from './connection.ts';
-import { commandAborted, connectionLost, outputSuffix } from './errors.ts';
+import {
+  hostKeyAcceptedByOpenssh,
+  hostKeyChangedForOpenssh,
+  hostKeyRevokedForOpenssh,
+  hostKeyUnknownToOpenssh,
+  opensshFailed,
+  sshClientMissing,
+} from './error-codes.ts';
+import { commandAborted, connectionLost } from './errors.ts';
 import { spawnChannel } from './local-connection.ts';
 import { withoutConflictingArgs } from './ssh-args.ts';
 import type { Target } from './target.ts';
@@ -67,7 +75,7 @@ export class OpensshConnection extends ChannelConnection {
       const master = await startMaster(target, dir, socket, signal);
       for (const line of master.stderrText().split('\n')) {
         if (/^Warning: Permanently added/.test(line)) {
-          announce({ code: 'HOST_KEY_ACCEPTED', host: target.name, message: line.trim() });
+          announce({ ...hostKeyAcceptedByOpenssh({ output: line.trim() }), host: target.name });
         }
       }
       master.ended.then(() => rmSync(dir, { recursive: true, force: true }));
@@ -181,7 +189,7 @@ function startMaster(
   });
   return new Promise((resolve, reject) => {
     const cancelDeadline = startDeadline(target.connectTimeoutMs, () =>
-      fail(connectTimedOut(target, 'ssh is still connecting')),
+      fail(connectTimedOut(target, 'openssh')),
     );
     const onAbort = () => fail(commandAborted(target.name));
     const settle = () => {
@@ -199,10 +207,8 @@ function startMaster(
     child.on('error', (error: NodeJS.ErrnoException) => {
       fail(
         new FleetError({
-          code: 'SSH_CLIENT_MISSING',
+          ...sshClientMissing({ host: target.name, reason: error.message }),
           host: target.name,
-          message: `the openssh transport of ${target.name} needs the system's ssh, which cannot be started: ${error.message}`,
-          fix: 'Install the OpenSSH client, or remove ssh_transport.',
         }),
       );
     });
@@ -231,51 +237,36 @@ function askPass(dir: string, password: string): Record<string, string> {
 
 function errorFrom(target: Target, text: string): FleetError {
   const cause = new Error(text.trim());
-  const hostKey = (code: string, message: string, fix: string, where?: { file: string; line: number }) =>
-    new FleetError({ code, host: target.name, message, fix, where, cause });
+  const host = target.name;
   if (/REMOTE HOST IDENTIFICATION HAS CHANGED|Offending .*key/.test(text)) {
     const match = /Offending .* in (.*):(\d+)/.exec(text);
-    const remove = /ssh-keygen -f .*/.exec(text)?.[0]?.trim();
+    const removeCommand = /ssh-keygen -f .*/.exec(text)?.[0]?.trim() ?? `ssh-keygen -R ${target.alias}`;
     const where = match === null ? undefined : { file: match[1] ?? '', line: Number(match[2]) };
-    return hostKey(
-      'HOST_KEY_CHANGED',
-      `the host key of ${target.name} is not the one at ${where === undefined ? 'known_hosts' : `${where.file}:${where.line}`}; another machine may be intercepting the connection`,
-      `If the host was reinstalled: \`${remove ?? `ssh-keygen -R ${target.alias}`}\`, then run again with --host-key-checking accept-new.`,
+    return new FleetError({
+      ...hostKeyChangedForOpenssh({ host, entry: where, removeCommand }),
+      host,
       where,
-    );
+      cause,
+    });
   }
   if (/REVOKED HOST KEY|marked as revoked/i.test(text)) {
-    return hostKey(
-      'HOST_KEY_REVOKED',
-      `the host key of ${target.name} is marked @revoked`,
-      'Give the host a new key.',
-    );
+    return new FleetError({ ...hostKeyRevokedForOpenssh({ host }), host, cause });
   }
   if (/Host key verification failed|No .* host key is known/i.test(text)) {
-    return hostKey(
-      'HOST_KEY_UNKNOWN',
-      `the host key of ${target.name} is not in known_hosts`,
-      'Log in once by hand and compare the fingerprint, or run with --host-key-checking accept-new.',
-    );
+    return new FleetError({ ...hostKeyUnknownToOpenssh({ host }), host, cause });
   }
   if (/Permission denied|Too many authentication failures/i.test(text)) {
-    return authFailed(target, [`the credentials of the system's ssh${outputSuffix(text)}`], [], cause);
+    return authFailed(target, { tried: [{ kind: 'openssh', output: text }] }, cause);
   }
   if (/Could not resolve hostname/i.test(text))
     return socketError(target, Object.assign(cause, { code: 'ENOTFOUND' }));
   if (/Connection refused/i.test(text))
     return socketError(target, Object.assign(cause, { code: 'ECONNREFUSED' }));
-  if (/timed out/i.test(text)) return connectTimedOut(target, 'the network did not answer');
+  if (/timed out/i.test(text)) return connectTimedOut(target, 'dial');
   if (/No route to host/i.test(text))
     return socketError(target, Object.assign(cause, { code: 'EHOSTUNREACH' }));
   if (/no matching .* found/i.test(text)) return algorithmsUnsupported(target, cause);
   if (/kex_exchange_identification|Connection (closed|reset) by/i.test(text))
     return connectionDropped(target, cause);
-  return new FleetError({
-    code: 'HOST_UNREACHABLE',
-    host: target.name,
-    message: `ssh could not log in on ${target.name}${outputSuffix(text)}`,
-    fix: `Try \`${sshCommand(target)}\`; add -v for details.`,
-    cause,
-  });
+  return new FleetError({ ...opensshFailed({ ...destinationOf(target), output: text }), host, cause });
 }

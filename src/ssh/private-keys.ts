@@ -6,6 +6,7 @@ import { kept } from '../core/once-per.ts';
 import type { Secret } from '../core/secret.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { sshAddArguments } from './control-node.ts';
+import { keyNeedsPassphrase, keyOnFidoToken, keyUnreadable, keyUnusable } from './error-codes.ts';
 import { keyTypeOf } from './known-hosts.ts';
 
 /** Asks the user for a secret, e.g. on the terminal; `undefined` if the user enters none. */
@@ -92,11 +93,7 @@ async function read(path: string): Promise<LoadedKey> {
     }
     return {
       kind: 'unusable',
-      error: new FleetError({
-        code: 'KEY_UNREADABLE',
-        message: `the private key ${path} cannot be read: ${whyFailed(error)}`,
-        fix: `Make it readable to the user who runs fleet: \`chmod 600 ${path}\` and \`chown\` it, or use \`icacls\` on Windows.`,
-      }),
+      error: new FleetError(keyUnreadable({ path, reason: whyFailed(error) })),
     };
   }
 }
@@ -187,27 +184,15 @@ function locked(path: string, text: string): LoadedKey {
   return {
     kind: 'locked',
     publicKey: publicHalf(text),
-    error: new FleetError({
-      code: 'KEY_PASSPHRASE',
-      message: `the private key ${path} has a passphrase, which was not given`,
-      fix: `Add it to the agent (\`ssh-add ${sshAddArguments(path)}\`), or run fleet in a terminal to be prompted for the passphrase.`,
-    }),
+    error: new FleetError(keyNeedsPassphrase({ path, sshAddArguments: sshAddArguments(path) })),
   };
 }
 
-function unusable(path: string, text: string, why: string): LoadedKey {
+function unusable(path: string, text: string, reason: string): LoadedKey {
   const hardware = publicHalf(text)?.includes('sk-') === true;
   return {
     kind: 'unusable',
-    error: new FleetError({
-      code: hardware ? 'KEY_UNSUPPORTED' : 'KEY_UNREADABLE',
-      message: hardware
-        ? `the private key ${path} is on a FIDO token, which fleet's built-in SSH client cannot use`
-        : `${path} does not contain a usable private key: ${why}`,
-      fix: hardware
-        ? "Set ssh_transport: openssh, which uses the system's ssh."
-        : `Check it with \`ssh-keygen -y -f ${path}\`.`,
-    }),
+    error: new FleetError(hardware ? keyOnFidoToken({ path }) : keyUnusable({ path, reason })),
   };
 }
 

@@ -3,12 +3,13 @@ import { startDeadline } from '../core/deadline.ts';
 import { deferred } from '../core/deferred.ts';
 import { FleetError } from '../core/errors.ts';
 import { quote } from '../core/shell.ts';
-import { scaled, slowHostAdvice } from '../core/timeout-factor.ts';
+import { scaled } from '../core/timeout-factor.ts';
 import { becomeCommand } from './become-command.ts';
 import { becomeError, maskPassword } from './become-errors.ts';
 import type { Channel, ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Become } from './connection.ts';
-import { connectionLost, noShell, outputSuffix } from './errors.ts';
+import { loginShellHangs } from './error-codes.ts';
+import { connectionLost, noShell } from './errors.ts';
 import { FrameSplitter, newNonce } from './frames.ts';
 import { PasswordPrompt } from './password-prompt.ts';
 import { SudoPrompt, withoutPromptText } from './sudo-prompt.ts';
@@ -190,14 +191,15 @@ function pipeUntil(
   stream.resume();
 }
 
-function loginHangs(opener: ChannelOpener, become: Become | undefined, text: string): FleetError {
-  const { host, loginUser } = opener;
-  const means = become === undefined ? '' : `, or ${become.method},`;
+function loginHangs(
+  { host, loginUser }: ChannelOpener,
+  become: Become | undefined,
+  output: string,
+): FleetError {
+  const timeoutMs = scaled(START_DEADLINE_MS);
   return new FleetError({
-    code: 'LOGIN_HANGS',
+    ...loginShellHangs({ host, loginUser, method: become?.method, timeoutMs, output }),
     host,
-    message: `the login shell of ${loginUser} on ${host}${means} did not run the command within ${scaled(START_DEADLINE_MS) / 1000} s${outputSuffix(text)}`,
-    fix: `Log in as ${loginUser} by hand and check why the login hangs: a prompt in a shell profile, a directory service, a stale network mount. ${slowHostAdvice}`,
   });
 }
 

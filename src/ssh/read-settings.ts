@@ -1,8 +1,8 @@
-import { type FleetError, usageError } from '../core/errors.ts';
+import { usageError } from '../core/errors.ts';
 import { Secret } from '../core/secret.ts';
-import { jsonText } from '../core/whole-number.ts';
 import { splitWords } from '../core/words.ts';
 import type { Become } from './connection.ts';
+import { invalidConnectionVariable, invalidJumpHost, unclosedQuoteInSshArgs } from './error-codes.ts';
 import { type HostKeyMode, hostKeyMode, portNumber } from './ssh-args.ts';
 
 export type Transport = 'ssh2' | 'openssh' | 'local';
@@ -36,7 +36,7 @@ export function transportOf(settings: ConnectionSettings): Transport {
   const connection = settings.ansible_connection ?? 'ssh';
   const transport = settings.fleet_ssh_transport ?? 'ssh2';
   if (transport !== 'ssh2' && transport !== 'openssh') {
-    throw invalidSetting(`ssh_transport is ${jsonText(transport)}`, 'Write ssh2 or openssh.');
+    throw usageError(invalidConnectionVariable({ variable: 'ssh_transport', value: transport }));
   }
   switch (connection.replace(/^ansible\.builtin\./, '')) {
     case 'local':
@@ -49,7 +49,7 @@ export function transportOf(settings: ConnectionSettings): Transport {
     case 'paramiko_ssh':
       return transport;
     default:
-      throw invalidSetting(`ansible_connection is ${jsonText(connection)}`, 'Write ssh, openssh or local.');
+      throw usageError(invalidConnectionVariable({ variable: 'ansible_connection', value: connection }));
   }
 }
 
@@ -64,21 +64,13 @@ export function timeoutOf(settings: ConnectionSettings): number | undefined {
   if (value === undefined) return undefined;
   const seconds = Number(value);
   if (Number.isFinite(seconds) && seconds > 0) return seconds * 1000;
-  throw invalidSetting(`ansible_ssh_timeout is ${jsonText(value)}`, 'Write a number of seconds.');
+  throw usageError(invalidConnectionVariable({ variable: 'ansible_ssh_timeout', value }));
 }
 
 export function words(text: string): readonly string[] {
   const split = splitWords(text, 'python');
   if (split !== undefined) return split;
-  throw usageError({
-    code: 'SSH_ARGS_INVALID',
-    message: `a quote is not closed in the ssh arguments ${jsonText(text)}`,
-    fix: 'Close the quote.',
-  });
-}
-
-export function invalidSetting(message: string, fix: string): FleetError {
-  return usageError({ code: 'CONNECTION_SETTING_INVALID', message, fix });
+  throw usageError(unclosedQuoteInSshArgs({ args: text }));
 }
 
 export function secretOf(value: string | Secret | undefined): Secret | undefined {
@@ -91,11 +83,7 @@ export function parseHop(spec: string): { host: string; user?: string; port?: nu
       spec,
     );
   const host = match?.[2] ?? match?.[3];
-  if (host === undefined)
-    throw invalidSetting(
-      `${jsonText(spec)} is not a jump host`,
-      'Write it as user@host:port, IPv6 in brackets.',
-    );
+  if (host === undefined) throw usageError(invalidJumpHost({ spec }));
   return {
     host,
     user: match?.[1],
@@ -121,7 +109,7 @@ export function becomeOf(settings: Omit<ConnectionSettings, 'name'>): Become | u
     '',
   );
   if (method !== 'sudo' && method !== 'doas' && method !== 'su') {
-    throw invalidSetting(`ansible_become_method is ${jsonText(method)}`, 'Write sudo, doas or su.');
+    throw usageError(invalidConnectionVariable({ variable: 'ansible_become_method', value: method }));
   }
   const password = secretOf(settings.ansible_become_password);
   return {

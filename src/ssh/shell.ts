@@ -4,6 +4,7 @@ import { bytesOf } from '../core/user-text.ts';
 import { BatchReader } from './batch-reader.ts';
 import type { ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Answer, BatchOptions, Become, Item, Shell } from './connection.ts';
+import { scriptUnsendable, shellEnded } from './error-codes.ts';
 import { commandAborted, connectionLost, OUTPUT_LIMIT_BYTES, outputTooLarge } from './errors.ts';
 import { batchScript, forStdin, newNonce } from './frames.ts';
 import { type Program, startProgram } from './program.ts';
@@ -126,13 +127,7 @@ class FramedShell implements Shell {
 
   #shellEnded({ signal, code }: ChannelEnd): FleetError {
     const { host } = this.opener;
-    const how = signal ?? `status ${code ?? '?'}`;
-    return new FleetError({
-      code: 'SHELL_ENDED',
-      host,
-      message: `the shell on ${host} ended (${how}) while a script was running`,
-      fix: 'The shell was killed on the host (a reboot, the OOM killer, a script that kills its parent): check the system journal, then run again.',
-    });
+    return new FleetError({ ...shellEnded({ host, signal, status: code }), host });
   }
 }
 
@@ -143,9 +138,8 @@ function composeBatch(host: string, nonce: string, items: readonly Item[], gathe
     return batchScript(nonce, items, gathered);
   } catch (error) {
     throw new FleetError({
-      code: 'SCRIPT_UNSENDABLE',
+      ...scriptUnsendable({ host, reason: whyFailed(error) }),
       host,
-      message: `a script for ${host} cannot be sent: ${whyFailed(error)}`,
       blame: 'fleet',
       cause: error,
     });

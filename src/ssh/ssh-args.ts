@@ -1,7 +1,7 @@
 import { usageError } from '../core/errors.ts';
 import { truthOf } from '../core/truth.ts';
-import { jsonText } from '../core/whole-number.ts';
 import { splitWords } from '../core/words.ts';
+import { invalidPort } from './error-codes.ts';
 
 /** Settings of ssh's command line or config for one host. Those that are not set are absent. */
 export interface SshSettings {
@@ -202,11 +202,7 @@ export function hostKeyMode(value: string): HostKeyMode {
 export function portNumber(value: string | number): number {
   const port = typeof value === 'number' ? value : /^\s*\d+\s*$/.test(value) ? Number(value) : Number.NaN;
   if (Number.isInteger(port) && port >= 1 && port <= 65535) return port;
-  throw usageError({
-    code: 'SSH_ARGS_INVALID',
-    message: `${jsonText(value)} is not a port`,
-    fix: 'Write a number from 1 to 65535.',
-  });
+  throw usageError(invalidPort({ value }));
 }
 
 /** OpenSSH time formats: `30`, `30s`, `2m`, `1h30m`. */

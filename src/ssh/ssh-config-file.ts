@@ -7,7 +7,6 @@ import SSHConfig from 'ssh-config';
 import { usageError } from '../core/errors.ts';
 import { homeFolder, passwdHome } from '../core/local-system.ts';
 import { cacheByString, kept } from '../core/once-per.ts';
-import { quote } from '../core/shell.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import {
   type ControlNode,
@@ -16,6 +15,7 @@ import {
   printedPaths,
   systemSshDirectory,
 } from './control-node.ts';
+import { sshConfigRefused, sshConfigTimedOut } from './error-codes.ts';
 import { collect, type SshSettings } from './ssh-args.ts';
 import { ConfigScan } from './ssh-config-scan.ts';
 
@@ -122,16 +122,11 @@ export class SshConfigFile {
     } catch (error) {
       const failure = error as { code?: unknown; killed?: boolean; stderr?: string; message: string };
       if (failure.code === 'ENOENT') return this.#withoutClient(host);
-      const why =
+      const problem =
         failure.killed === true
-          ? `\`ssh -G\` timed out after ${SSH_G_TIMEOUT_MS / 1000} s (a DNS lookup or a \`Match exec\` command may hang)`
-          : (failure.stderr || failure.message).trim();
-      throw usageError({
-        code: 'SSH_CONFIG_INVALID',
-        message: `ssh cannot read its config for ${host}: ${why}`,
-        fix: `Correct the ssh config; \`${['ssh', ...args].map(quote).join(' ')}\` shows how ssh reads it.`,
-        cause: error,
-      });
+          ? sshConfigTimedOut({ host, args, timeoutMs: SSH_G_TIMEOUT_MS })
+          : sshConfigRefused({ host, args, output: (failure.stderr || failure.message).trim() });
+      throw usageError({ ...problem, cause: error });
     }
   }
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { hostname } from 'node:os';
 import { usageError } from '../core/errors.ts';
-import { jsonText } from '../core/whole-number.ts';
 import { type ControlNode, defaultAgent, localPath, localUserName } from './control-node.ts';
+import { sshConfigVariableUnset, sshTokenUnsupported } from './error-codes.ts';
 
 /** The values for the %-tokens of an ssh config. */
 export interface Tokens extends ControlNode {
@@ -57,11 +57,7 @@ export function expandPath(keyword: string, path: string, tokens: Tokens): strin
   const expanded = withoutTokens.replace(/\$\{([^}]*)\}/g, (_all, name: string) => {
     const value = tokens.env[name];
     if (value !== undefined) return value;
-    throw usageError({
-      code: 'SSH_CONFIG_INVALID',
-      message: `${keyword} ${jsonText(path)} needs the environment variable ${name}, which is not set`,
-      fix: `Set ${name}, or write the path without it.`,
-    });
+    throw usageError(sshConfigVariableUnset({ keyword, path, variable: name }));
   });
   return localPath(expanded, tokens);
 }
@@ -70,11 +66,7 @@ function expand(keyword: string, text: string, allowed: string, tokens: Tokens):
   return text.replace(/%(.?)/g, (_all, token: string) => {
     const value = token !== '' && allowed.includes(token) ? VALUES[token]?.(tokens) : undefined;
     if (value !== undefined) return value;
-    throw usageError({
-      code: 'SSH_CONFIG_INVALID',
-      message: `${keyword} ${jsonText(text)} has the token %${token}, which ssh does not support in this option`,
-      fix: `Write one of ${[...allowed].map((one) => `%${one}`).join(' ')}; %% stands for a percent sign.`,
-    });
+    throw usageError(sshTokenUnsupported({ keyword, value: text, token, allowed: [...allowed] }));
   });
 }
 

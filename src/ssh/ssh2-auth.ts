@@ -1,10 +1,10 @@
 import type { AnyAuthMethod, ParsedKey } from 'ssh2';
 import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
-import { count } from '../core/wording.ts';
 import { agentIdentities, narrowedAgent } from './agent.ts';
 import { authFailed } from './connect-errors.ts';
 import { agentEnvPrefix } from './control-node.ts';
+import { type Credential, keyMissing, keyNeedsAgent, keyNotInAgent } from './error-codes.ts';
 import type { PrivateKeys } from './private-keys.ts';
 import type { Target } from './target.ts';
 
@@ -16,7 +16,7 @@ export interface SharedKeys {
 }
 
 interface Attempt {
-  readonly label: string;
+  readonly credential: Credential;
   readonly method: 'publickey' | 'password' | 'keyboard-interactive';
   /** Returns `undefined` if there is no usable key that was not offered yet. */
   readonly make: () => Promise<AnyAuthMethod | undefined> | AnyAuthMethod | undefined;
@@ -24,8 +24,8 @@ interface Attempt {
 
 /** The methods to try, in order, and their results. Starts with publickey, without ssh2's `none` request: that saves a round trip. */
 export class AuthAttempts {
-  readonly #tried: string[] = [];
-  readonly #hints: string[] = [];
+  readonly #tried: Credential[] = [];
+  readonly #agentErrors: string[] = [];
   readonly #offered = new Set<string>();
   #mayShowPassword = true;
   #queue: Promise<Attempt[]> | undefined;
@@ -47,16 +47,20 @@ export class AuthAttempts {
   }
 
   recordAgentError(error: Error): void {
-    this.#hints.push(`The agent did not sign: ${error.message}.`);
+    this.#agentErrors.push(error.message);
   }
 
   error(cause: Error): FleetError {
     // If nothing was tried, the unusable key is the reason.
     if (this.#keyError !== undefined && !this.begun) return this.#keyError.within({ host: this.target.name });
-    const hints = this.#keyError === undefined ? [] : [`Also: ${this.#keyError.message}.`];
-    if (this.#methods !== undefined) hints.push(`The server accepts: ${this.#methods.join(', ')}.`);
-    if (!this.#mayShowPassword) hints.push('No password was sent, because the host key has changed.');
-    return authFailed(this.target, this.#tried, [...this.#hints, ...hints], cause);
+    const report = {
+      tried: [...this.#tried],
+      agentErrors: [...this.#agentErrors],
+      keyError: this.#keyError,
+      methods: this.#methods,
+      isPasswordWithheld: !this.#mayShowPassword,
+    };
+    return authFailed(this.target, report, cause);
   }
 
   /** @param methods the methods that the server accepts; `null` before it has answered */
@@ -69,7 +73,7 @@ export class AuthAttempts {
       if (attempt.method !== 'publickey' && !this.#mayShowPassword) continue;
       const made = await attempt.make();
       if (made === undefined) continue;
-      this.#tried.push(attempt.label);
+      this.#tried.push(attempt.credential);
       return made;
     }
     if (this.#methods !== undefined || this.begun) return undefined;
@@ -87,7 +91,7 @@ export class AuthAttempts {
         ? []
         : [
             {
-              label: `the agent (${count(agentKeys.length, 'key')})`,
+              credential: { kind: 'agent', keys: agentKeys.length },
               method: 'publickey',
               make: () => this.#byAgent(agentKeys),
             },
@@ -100,12 +104,12 @@ export class AuthAttempts {
     if (password === undefined) return [];
     return [
       {
-        label: 'the password',
+        credential: { kind: 'password' },
         method: 'password',
         make: () => ({ type: 'password', username: user, password: password.reveal() }),
       },
       {
-        label: 'the password (keyboard-interactive)',
+        credential: { kind: 'keyboard-interactive' },
         method: 'keyboard-interactive',
         make: () => {
           let rounds = 0;
@@ -128,7 +132,7 @@ export class AuthAttempts {
   #keyFile(path: string, agentKeys: readonly ParsedKey[]): Attempt {
     const { hasExplicitIdentities, user } = this.target;
     return {
-      label: `the key ${path}`,
+      credential: { kind: 'key', path },
       method: 'publickey',
       make: async () => {
         let loaded = await this.shared.keys.load(path);
@@ -149,11 +153,7 @@ export class AuthAttempts {
           if (hasExplicitIdentities) this.#keyError ??= this.#privateHalfMissing(path);
         } else if (loaded.kind !== 'missing') this.#keyError ??= loaded.error;
         else if (hasExplicitIdentities) {
-          this.#keyError ??= new FleetError({
-            code: 'KEY_UNREADABLE',
-            message: `there is no private key at ${path}`,
-            fix: 'Correct ansible_ssh_private_key_file (or IdentityFile in the ssh config).',
-          });
+          this.#keyError ??= new FleetError(keyMissing({ path }));
         }
         return undefined;
       },
@@ -162,17 +162,11 @@ export class AuthAttempts {
 
   #privateHalfMissing(path: string): FleetError {
     const { agentSocket } = this.target;
-    return new FleetError({
-      code: 'KEY_UNREADABLE',
-      message:
-        agentSocket === undefined
-          ? `only the public half of the key ${path} exists, and no SSH agent is configured to provide the private key`
-          : `only the public half of the key ${path} exists, and the agent at ${agentSocket} does not hold the private key`,
-      fix:
-        agentSocket === undefined
-          ? 'Start ssh-agent or the password manager and set SSH_AUTH_SOCK (or IdentityAgent), or name the file of the private key.'
-          : `Unlock the password manager, plug in the token or add the key with ssh-add; \`${agentEnvPrefix(agentSocket)} ssh-add -l\` lists the agent's keys.`,
-    });
+    return new FleetError(
+      agentSocket === undefined
+        ? keyNeedsAgent({ path })
+        : keyNotInAgent({ path, agent: agentSocket, envPrefix: agentEnvPrefix(agentSocket) }),
+    );
   }
 
   #byAgent(keys: readonly ParsedKey[]): AnyAuthMethod | undefined {

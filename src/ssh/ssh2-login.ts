@@ -13,6 +13,7 @@ import {
   proxyCommandError,
   socketError,
 } from './connect-errors.ts';
+import type { LoginStage } from './error-codes.ts';
 import { commandAborted, REFUSED_FOR_MS } from './errors.ts';
 import { desiredHostKeys, type HostKeyContext, hostKeyRefusal } from './host-key.ts';
 import { ProxyCommandStream } from './proxy-command.ts';
@@ -134,7 +135,7 @@ async function loginOver(
   signal: AbortSignal | undefined,
   open: () => Promise<Duplex>,
 ): Promise<Client> {
-  let stage = 'no connection';
+  let stage: LoginStage = 'proxy';
   const { promise: aborted, reject: abort } = deferred<never>();
   aborted.catch(() => {});
   const cancelDeadline = startDeadline(target.connectTimeoutMs, () => abort(connectTimedOut(target, stage)));
@@ -161,7 +162,7 @@ async function loginOver(
     );
     socket = await Promise.race([opening, aborted]);
     const sock = socket;
-    stage = 'the server sent nothing';
+    stage = 'banner';
     if (sock instanceof Socket && sock.connecting) {
       const { dialTimeoutMs } = target;
       const startDialDeadline = (connectTimeoutMs: number): void => {
@@ -170,10 +171,10 @@ async function loginOver(
           abort(connectTimedOut({ ...target, connectTimeoutMs }, stage)),
         );
       };
-      stage = 'the network did not answer';
+      stage = 'dial';
       if (dialTimeoutMs !== undefined) startDialDeadline(dialTimeoutMs);
       sock.once('connect', () => {
-        stage = 'the server sent nothing';
+        stage = 'banner';
         // The kernel of a hung host still accepts connections. A busy sshd needs some time (measured: 2.5 s at a load of 25 per processor).
         if (dialTimeoutMs !== undefined) startDialDeadline(2 * dialTimeoutMs);
       });
@@ -181,7 +182,7 @@ async function loginOver(
     const ready = new Promise<void>((resolve, reject) => {
       client.on('ready', resolve);
       client.on('handshake', () => {
-        stage = 'the login did not finish';
+        stage = 'authentication';
       });
       client.on('error', (error: Error & { level?: string; code?: string }) => {
         if (error.level === 'agent') attempts.recordAgentError(error);
@@ -217,7 +218,7 @@ async function loginOver(
         attempts.next(methods as readonly string[] | null).then(
           (attempt) => next(attempt === undefined ? (false as never) : attempt),
           (error: unknown) => {
-            abort(error instanceof FleetError ? error : authFailed(target, [], [], error as Error));
+            abort(error instanceof FleetError ? error : authFailed(target, { tried: [] }, error as Error));
           },
         );
       },

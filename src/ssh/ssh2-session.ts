@@ -1,6 +1,7 @@
 import type { Client, ClientChannel } from 'ssh2';
 import { FleetError } from '../core/errors.ts';
 import type { Channel, ChannelEnd } from './channel.ts';
+import { channelRefused } from './error-codes.ts';
 import { connectionLost } from './errors.ts';
 
 /**
@@ -47,11 +48,5 @@ function adapt(channel: ClientChannel): Channel {
 function refused(host: string, error: Error & { reason?: unknown }): FleetError {
   // When the socket closes, ssh2 gives `No response from server` to every channel that is being opened.
   if (/no response from server|not connected/i.test(error.message)) return connectionLost(host, error);
-  return new FleetError({
-    code: 'CHANNEL_REFUSED',
-    host,
-    message: `sshd on ${host} refused to open another channel: ${error.message}`,
-    fix: `Raise MaxSessions (default 10) in sshd_config on ${host}, or log in there and see \`journalctl -u ssh\`.`,
-    cause: error,
-  });
+  return new FleetError({ ...channelRefused({ host, reason: error.message }), host, cause: error });
 }

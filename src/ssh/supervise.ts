@@ -1,9 +1,11 @@
 import { startDeadline } from '../core/deadline.ts';
 import { deferred } from '../core/deferred.ts';
+import { FleetError } from '../core/errors.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import type { ChannelOpener } from './channel.ts';
 import type { RunOptions } from './connection.ts';
-import { commandAborted, commandTimedOut } from './errors.ts';
+import { commandTimedOut } from './error-codes.ts';
+import { commandAborted } from './errors.ts';
 import type { Program } from './program.ts';
 
 /** How long killing a program on the host may take before its connection is abandoned. */
@@ -40,7 +42,9 @@ export async function supervise(
     isOver = true;
     resolve(error);
   };
-  const cancelDeadline = startDeadline(deadlineMs, () => finish(commandTimedOut(host, deadlineMs)));
+  const cancelDeadline = startDeadline(deadlineMs, () =>
+    finish(new FleetError({ ...commandTimedOut({ host, deadlineMs }), host })),
+  );
   const onAbort = () => finish(commandAborted(host));
   signal?.addEventListener('abort', onAbort, { once: true });
 

@@ -1,11 +1,10 @@
 import { join } from 'node:path';
-import { FleetError } from '../core/errors.ts';
+import { FleetError, usageError } from '../core/errors.ts';
 import { urlHost } from '../core/host-address.ts';
 import { expandVariables, userName } from '../core/local-system.ts';
 import { kept, oncePer } from '../core/once-per.ts';
 import type { Secret } from '../core/secret.ts';
 import { scaled } from '../core/timeout-factor.ts';
-import { jsonText } from '../core/whole-number.ts';
 import type { Become } from './connection.ts';
 import {
   type ControlNode,
@@ -15,12 +14,12 @@ import {
   systemSshDirectory,
   unsupportedTransport,
 } from './control-node.ts';
+import { jumpHostLoop } from './error-codes.ts';
 import {
   becomeOf,
   type ConnectionSettings,
   enabledProxy,
   hostKeyCheckingOf,
-  invalidSetting,
   lastHop,
   parseHop,
   secretOf,
@@ -82,8 +81,8 @@ export interface Target {
   readonly sshArgs: readonly string[];
   /** The host's name in the ssh config: ansible_host, or the inventory name. */
   readonly alias: string;
-  /** Warnings about settings that the ssh2 transport ignores. */
-  readonly warnings: readonly string[];
+  /** The inventory's ssh options that the ssh2 transport ignores. */
+  readonly ignoredOptions: readonly string[];
 }
 
 /** Tests override the platform, environment and home directory. */
@@ -145,8 +144,8 @@ async function resolve(settings: ConnectionSettings, options: ResolveOptions): P
       ? (options.sshConfig ?? new SshConfigFile())
       : configFile(inventory.configFile, options);
   const transport = transportOf(settings);
-  const why = unsupportedTransport(transport, machine);
-  if (why !== undefined) throw invalidSetting(why.message, why.fix);
+  const problem = unsupportedTransport(transport, machine);
+  if (problem !== undefined) throw usageError(problem);
   const target = await complete(settings.name, alias, inventory, transport, config, options, []);
   return {
     ...target,
@@ -155,10 +154,7 @@ async function resolve(settings: ConnectionSettings, options: ResolveOptions): P
     sshArgs: args,
     mayUseOpenssh:
       settings.fleet_ssh_transport === undefined && unsupportedTransport('openssh', machine) === undefined,
-    warnings: parsed.unknown.map(
-      (unknown) =>
-        `fleet's built-in SSH client ignores the ssh option ${jsonText(unknown)}; ssh_transport: openssh honours it`,
-    ),
+    ignoredOptions: parsed.unknown,
   };
 }
 
@@ -238,7 +234,7 @@ async function complete(
     addressFamily: merged.addressFamily ?? 'any',
     sshArgs: [],
     alias,
-    warnings: [],
+    ignoredOptions: [],
   };
 }
 
@@ -256,10 +252,7 @@ async function resolveJumps(
     const hop = parseHop(spec.trim());
     // Only the first hop can have its own ProxyJump: the others are reached through the hop before.
     if (index === 0 && via.includes(hop.host))
-      throw invalidSetting(
-        `ProxyJump ${text} loops back to ${hop.host}`,
-        'Remove the loop from the ssh config.',
-      );
+      throw usageError(jumpHostLoop({ proxyJump: text, hop: hop.host }));
     const target = await complete(
       `${name} (jump host ${hop.host})`,
       hop.host,
