@@ -5,6 +5,7 @@ import { partOf } from '../engine/http/web.ts';
 import { type AirgapBundle, type BundleFile, bundleListName } from '../k3s/facts/airgap-bundle.ts';
 import { bundleOf } from '../k3s/facts/airgap-inspection.ts';
 import { compareVersions, type K3sArch, mustParseVersion } from '../k3s/rules/version.ts';
+import { bundleListMissing } from './error-codes.ts';
 
 /** Writes a file so that it is complete or absent, also after a power cut. */
 export async function writeWhole(path: string, content: string | Buffer, mode = 0o644): Promise<void> {
@@ -38,10 +39,5 @@ export async function writeList(folder: string, bundle: AirgapBundle): Promise<s
 export async function requireBundleList(folder: string): Promise<AirgapBundle> {
   const bundle = await bundleOf(folder);
   if (bundle !== undefined) return bundle;
-  throw usageError({
-    code: 'NO_BUNDLE',
-    message: `${folder} has no ${bundleListName}`,
-    where: { file: folder },
-    fix: 'Specify a directory created by fleet airgap pull.',
-  });
+  throw usageError({ ...bundleListMissing({ folder }), where: { file: folder } });
 }

@@ -9,6 +9,15 @@ import { chosenVersion } from '../k3s/rules/chart-version.ts';
 import { parseImageName } from '../k3s/rules/image-name.ts';
 import { writeWhole } from './bundle-list.ts';
 import { type ChartEntry, chartEntries } from './chart-index.ts';
+import {
+  artifactNotAChart,
+  chartVersionNotFound,
+  chartWithoutChecksum,
+  chartWithoutUrl,
+  invalidChartReference,
+  notAChartIndex,
+  notAChartUrl,
+} from './error-codes.ts';
 import { type HelmRepository, helmRepository } from './helm-settings.ts';
 import {
   type OnBytes,
@@ -62,11 +71,7 @@ export function parseChart(text: string): ChartRequest {
   if (source.startsWith('oci://')) return { name, version, oci: `${source.slice('oci://'.length)}/${name}` };
   if (isUrl) return { name, version, repository: source };
   if (source !== '' && !/[:/]/.test(source)) return { name, version, alias: source };
-  throw usageError({
-    code: 'CHART_NAME',
-    message: `${JSON.stringify(text)} does not name a chart and its version`,
-    fix: 'Write for example https://charts.example.org/stable/traefik@27.0.2, oci://registry.example.org/charts/traefik@27.0.2, or REPO/traefik@27.0.2 with a REPO of helm repo list.',
-  });
+  throw usageError(invalidChartReference({ reference: text }));
 }
 
 /**
@@ -99,11 +104,7 @@ async function fromUrl(
   { limit, onNote }: PullContext,
 ): Promise<FoundChart> {
   const name = addressedFileName(url);
-  if (!isChartFile(name))
-    throw chartNotFound(
-      `${shownAddress(url)} is not the URL of a chart archive`,
-      'Use a URL that ends in .tgz.',
-    );
+  if (!isChartFile(name)) throw new FleetError(notAChartUrl({ url: shownAddress(url) }));
   const access = credentials && passwordAccess(credentials);
   const { bytes } = await limit(() =>
     webTrusting(caFile, options).answer(url, { largestBytes: largestChartBytes, access }),
@@ -152,11 +153,7 @@ async function artifact(
 ): Promise<FoundChart> {
   const { repository, manifest } = await pull.limit(() => registries.find(parseImageName(reference), login));
   const layer = manifest.content.layers?.find(({ mediaType }) => mediaType === chartLayer);
-  if (layer === undefined)
-    throw chartNotFound(
-      `${repository.url} is not a Helm chart`,
-      'Check the name, or use --images for images.',
-    );
+  if (layer === undefined) throw new FleetError(artifactNotAChart({ url: repository.url }));
   const { digest } = manifest;
   const sha256 = hexOf(layer.digest);
   // helm does not compare them, and some publishers repackage a chart for the registry.
@@ -191,10 +188,7 @@ async function fromRepository(
   }
   const { sha256 } = entry;
   if (sha256 === undefined) {
-    throw chartNotFound(
-      `${shownAddress(indexUrl)} has no sha256 for ${chart.name} ${version}`,
-      'Create the index with helm repo index, which writes the checksums, or copy the chart into the charts/ directory yourself.',
-    );
+    throw new FleetError(chartWithoutChecksum({ url: shownAddress(indexUrl), name: chart.name, version }));
   }
   // The password is for the repository; its charts can be on other hosts.
   const isSame = repository.sharesPassword === true || new URL(from).origin === new URL(indexUrl).origin;
@@ -229,10 +223,7 @@ function entryIn(
   try {
     all = chartEntries(index, name, isVersion(requested) ? requested : undefined);
   } catch {
-    throw chartNotFound(
-      `${url} is not a Helm repository index`,
-      'Check the URL: it must be the directory that contains index.yaml.',
-    );
+    throw new FleetError(notAChartIndex({ url }));
   }
   const chosen = chosenIn(
     all.map((entry) => String(entry.version)),
@@ -244,10 +235,7 @@ function entryIn(
   const version = isVersion(requested) ? requested : chosen;
   const [first] = Array.isArray(found.urls) ? (found.urls as unknown[]) : [];
   if (typeof first !== 'string' || !URL.canParse(first, 'https://host')) {
-    throw chartNotFound(
-      `${url} has no valid URL for ${name} ${version}`,
-      'Report it to the owner of the repository.',
-    );
+    throw new FleetError(chartWithoutUrl({ url, name, version }));
   }
   const sum = typeof found.digest === 'string' ? found.digest.replace(/^sha256:/, '').toLowerCase() : '';
   return { version, url: first, sha256: /^[0-9a-f]{64}$/.test(sum) ? sum : undefined };
@@ -257,21 +245,10 @@ function entryIn(
 function chosenIn(versions: readonly string[], { name, version }: NamedChart, where: string): string {
   const chosen = chosenVersion(versions, version);
   if (chosen !== undefined) return chosen;
-  throw chartNotFound(
-    version === undefined
-      ? `${where} has no version of ${name}`
-      : `${where} has no chart ${name} in version ${version}`,
-    versions.length === 0
-      ? 'Check the name of the chart.'
-      : `Available versions include ${versions.slice(0, 5).join(', ')}.`,
-  );
+  throw new FleetError(chartVersionNotFound({ url: where, name, version, available: versions }));
 }
 
 /** Whether the string is an exact version rather than a range. */
 function isVersion(requested: string | undefined): requested is string {
   return requested !== undefined && /^v?\d+\.\d+\.\d+(?:[-+][\w.+-]+)?$/.test(requested);
-}
-
-function chartNotFound(message: string, fix: string): FleetError {
-  return new FleetError({ code: 'CHART_NOT_FOUND', message, fix });
 }

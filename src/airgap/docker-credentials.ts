@@ -1,9 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type FleetError, usageError } from '../core/errors.ts';
+import { usageError } from '../core/errors.ts';
 import { runProgram } from '../core/local-program.ts';
 import { homeFolder } from '../core/local-system.ts';
 import { Secret } from '../core/secret.ts';
+import { credentialHelperFailed, dockerConfigUnreadable } from './error-codes.ts';
 import { helmConfigPath } from './helm-settings.ts';
 import { type Credentials, credentialsOf } from './registry-access.ts';
 
@@ -45,7 +46,7 @@ export async function dockerCredentials(registry: string): Promise<Credentials |
 async function credentialsIn(path: string, registry: string): Promise<Credentials | undefined> {
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return undefined;
-    throw dockerConfigError(path, error.message, error);
+    throw usageError({ ...dockerConfigUnreadable({ source: path, reason: error.message }), cause: error });
   });
   if (text === undefined) return undefined;
   let config: DockerConfig;
@@ -53,7 +54,7 @@ async function credentialsIn(path: string, registry: string): Promise<Credential
     config = JSON.parse(text) as DockerConfig;
   } catch (error) {
     // The parser's message can quote the text, which has passwords.
-    throw dockerConfigError(path, 'it is not JSON', error);
+    throw usageError({ ...dockerConfigUnreadable({ source: path }), cause: error });
   }
   const keys = dockerHubNames.includes(registry) ? [dockerHubKey, ...dockerHubNames] : [registry];
   for (const key of keys) {
@@ -78,7 +79,7 @@ async function queryHelper(helper: string, key: string): Promise<Credentials | u
   const program = `docker-credential-${helper}`;
   const { stdout, failure } = await runProgram(program, ['get'], { input: key, timeoutMs: helperTimeoutMs });
   if (failure?.kind === 'not-found' || failure?.kind === 'not-started')
-    throw dockerConfigError(program, failure.reason);
+    throw usageError(credentialHelperFailed({ source: program, reason: failure.reason }));
   // The helper fails if it has nothing for this registry, whose images can be public.
   if (failure !== undefined) return undefined;
   try {
@@ -87,15 +88,6 @@ async function queryHelper(helper: string, key: string): Promise<Credentials | u
       ? { identityToken: new Secret(secret) }
       : { username: Username, password: new Secret(secret) };
   } catch (error) {
-    throw dockerConfigError(program, 'its output is not JSON', error);
+    throw usageError({ ...credentialHelperFailed({ source: program }), cause: error });
   }
-}
-
-function dockerConfigError(what: string, reason: string, cause?: unknown): FleetError {
-  return usageError({
-    code: 'DOCKER_CONFIG',
-    message: `cannot read the Docker credentials: ${what}: ${reason}`,
-    fix: 'Run docker login again, or set DOCKER_CONFIG to an empty directory to use no credentials.',
-    cause,
-  });
 }

@@ -3,6 +3,7 @@ import { parse } from 'yaml';
 import { FleetError } from '../core/errors.ts';
 import { homeFolder } from '../core/local-system.ts';
 import { readNamedFile } from '../core/readable.ts';
+import { invalidHelmRepositories, unknownHelmRepository } from './error-codes.ts';
 import { type Password, passwordIn } from './registry-access.ts';
 
 /** A repository of `helm repo list`. */
@@ -44,19 +45,13 @@ export async function helmRepository(alias: string): Promise<HelmRepository> {
   try {
     repositories = (parse(text) as { repositories?: typeof repositories })?.repositories ?? [];
   } catch {
-    throw new FleetError({
-      code: 'CHART_NOT_FOUND',
-      message: `${path} is not a list of repositories`,
-      fix: 'Specify the URL of the repository instead of its name.',
-    });
+    throw new FleetError(invalidHelmRepositories({ path }));
   }
   const found = repositories.find(({ name }) => name === alias);
   if (typeof found?.url !== 'string') {
-    throw new FleetError({
-      code: 'CHART_NOT_FOUND',
-      message: `helm has no repository named ${alias}`,
-      fix: `${path} has ${repositories.map(({ name }) => String(name)).join(', ') || 'none'}. Add it with helm repo add.`,
-    });
+    throw new FleetError(
+      unknownHelmRepository({ alias, path, names: repositories.map(({ name }) => String(name)) }),
+    );
   }
   const { username, password, caFile } = found;
   return {

@@ -7,6 +7,7 @@ import { partOf } from '../engine/http/web.ts';
 import { readSize } from '../engine/transfer/local-file.ts';
 import { type ImageName, imageText } from '../k3s/rules/image-name.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
+import { blobSizeDiffers, imageLacksArchitecture } from './error-codes.ts';
 import { archiveIndex } from './image-lookup.ts';
 import { type Descriptor, hexOf, type Manifest, type Repository } from './registry.ts';
 
@@ -61,12 +62,8 @@ export function checkConfig(image: ImageName, config: string, arch: K3sArch): vo
   throw wrongArch(image, arch, [`${String(value.os)}/${String(value.architecture)}`]);
 }
 
-function wrongArch(image: ImageName, arch: K3sArch, available: readonly string[]): FleetError {
-  return new FleetError({
-    code: 'IMAGE_ARCH',
-    message: `${imageText(image)} is not for linux/${arch}, but for ${[...new Set(available)].join(', ') || 'nothing'}`,
-    fix: 'Limit --arch to the architectures of the image, or use a multi-architecture image.',
-  });
+function wrongArch(image: ImageName, arch: K3sArch, platforms: readonly string[]): FleetError {
+  return new FleetError(imageLacksArchitecture({ image: imageText(image), arch, platforms }));
 }
 
 /**
@@ -109,18 +106,13 @@ export async function writeImageArchive(
       yield header(blobPath(digest), size);
       const blob = createReadStream(blobAt(digest), { highWaterMark: readSize });
       yield* blob;
-      if (blob.bytesRead !== size) throw wrongSize(image, digest, size, blob.bytesRead);
+      if (blob.bytesRead !== size)
+        throw new FleetError(
+          blobSizeDiffers({ image: imageText(image), digest, expected: size, found: blob.bytesRead }),
+        );
       yield tarPadding(size);
     }
     yield tarEnd;
   }
   await writeAtomically(path, tar(), 0o644, partOf(path));
-}
-
-function wrongSize(image: ImageName, digest: string, expected: number, found: number): FleetError {
-  return new FleetError({
-    code: 'IMAGE_DAMAGED',
-    message: `${digest} of ${imageText(image)} has ${found} bytes, but its manifest says ${expected}`,
-    fix: 'The image in the registry is damaged: push it again.',
-  });
 }

@@ -1,4 +1,5 @@
 import { hostFacts } from '../ansible/facts/host.ts';
+import type { ErrorCode } from '../core/declare-error.ts';
 import type { Host } from '../engine/fleet.ts';
 import { SettingValues } from '../engine/setting-values.ts';
 import { viewOf } from '../engine/step.ts';
@@ -43,7 +44,7 @@ export interface InventoryNeeds {
 export const pullDialTimeoutMs = 5000;
 
 /** Settings of unreachable hosts may need their facts, and most settings do not matter for a bundle. */
-export const toleratedByPull: readonly string[] = ['TEMPLATE_NEEDS_FACTS'];
+export const toleratedByPull: readonly ErrorCode[] = ['TEMPLATE_NEEDS_FACTS'];
 
 /** @param queries whether the hosts are queried for their architecture, system and k3s version */
 export async function needsOfInventory(

@@ -1,4 +1,5 @@
 import { FleetError } from '../core/errors.ts';
+import { bundleFailedVerification } from './error-codes.ts';
 import { packBundle } from './pack.ts';
 import { verifyFolder } from './verify.ts';
 
@@ -10,12 +11,6 @@ export async function packVerified(
 ): Promise<readonly string[]> {
   const { isRight, files } = await verifyFolder(folder);
   if (isRight) return packBundle(folder, out, partBytes);
-  const damaged = files
-    .filter(({ state }) => state !== 'right')
-    .map(({ path, because }) => `${path}: ${because}`);
-  throw new FleetError({
-    code: 'BUNDLE_DAMAGED',
-    message: `${folder} failed verification: ${damaged.join('; ')}`,
-    fix: 'Nothing was packed. Repeat the fleet airgap pull command, then pack again.',
-  });
+  const damaged = files.filter(({ state }) => state !== 'right');
+  throw new FleetError(bundleFailedVerification({ folder, files: damaged }));
 }

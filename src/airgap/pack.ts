@@ -10,6 +10,7 @@ import { partOf } from '../engine/http/web.ts';
 import { readSize } from '../engine/transfer/local-file.ts';
 import { bundleListName } from '../k3s/facts/airgap-bundle.ts';
 import { requireBundleList } from './bundle-list.ts';
+import { archivePartMissing, bundleFileMissing } from './error-codes.ts';
 import { signatureNames } from './signature.ts';
 
 /**
@@ -33,12 +34,7 @@ export async function packBundle(
     for (const name of [...files.map((file) => file.path), ...extra, bundleListName]) {
       const source = join(folder, name);
       const found = await stat(source).catch((cause) => {
-        throw new FleetError({
-          code: 'BUNDLE_DAMAGED',
-          message: `${source} is listed in ${bundleListName}, but does not exist`,
-          fix: `Check the bundle: fleet airgap verify ${folder}`,
-          cause,
-        });
+        throw new FleetError({ ...bundleFileMissing({ folder, path: source }), cause });
       });
       await out.write(
         tarHeader(
@@ -96,11 +92,7 @@ async function partsOf(path: string): Promise<readonly string[]> {
   const parts = await partsBeside(stem);
   const missing = parts.findIndex((part, index) => part !== partName(stem, index));
   if (parts.length === 0 || missing >= 0) {
-    throw usageError({
-      code: 'FILE_UNREADABLE',
-      message: `cannot read ${parts.length === 0 ? path : partName(stem, missing)}`,
-      fix: 'Specify the archive written by fleet airgap pack; all parts must be in one directory.',
-    });
+    throw usageError(archivePartMissing({ path: parts.length === 0 ? path : partName(stem, missing) }));
   }
   return parts;
 }

@@ -2,6 +2,7 @@ import { rm, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { usageError } from '../core/errors.ts';
 import { listOf, requireBundleList, writeList } from './bundle-list.ts';
+import { invalidKeepCount } from './error-codes.ts';
 import { signatureNames } from './signature.ts';
 
 /**
@@ -11,11 +12,7 @@ import { signatureNames } from './signature.ts';
  */
 export async function pruneBundle(folder: string, keep: number): Promise<readonly string[]> {
   if (!Number.isInteger(keep) || keep < 1) {
-    throw usageError({
-      code: 'FLAG_VALUE',
-      message: '--keep takes a whole number from 1',
-      fix: 'Write for example --keep 2.',
-    });
+    throw usageError(invalidKeepCount());
   }
   const bundle = await requireBundleList(folder);
   const pruned = bundle.versions.slice(0, Math.max(0, bundle.versions.length - keep));

@@ -18,6 +18,15 @@ import type { K3sArch } from '../k3s/rules/version.ts';
 import { k3sArchitectures } from '../k3s/rules/version.ts';
 import { parseChart } from './charts.ts';
 import { chartsOf, imagesOfClusters, uniqueCharts } from './cluster-content.ts';
+import {
+  chartImagesUnknown,
+  chartNeedsInternet,
+  invalidRpmRepoFlag,
+  rpmRepoWithoutTarget,
+  selinuxFlagMissing,
+  unknownArchitecture,
+  unknownSelinuxTarget,
+} from './error-codes.ts';
 import { type InventoryNeeds, needsOfInventory } from './inventory-needs.ts';
 import { type PullRequest, pullBundle } from './pull.ts';
 import type { PullProgress } from './pull-context.ts';
@@ -175,19 +184,10 @@ function noteAssumptions(
 
 function missingImages({ unknown, online }: Pick<ClusterNeeds, 'unknown' | 'online'>): readonly Problem[] {
   return [
-    ...unknown.map(({ by, because }) => ({
-      code: 'AIRGAP_IMAGES',
-      message: `the images of ${by} are not known: ${because}`,
-      fix:
-        because === helmMissing
-          ? 'Install helm and run the same command again, or list the images with --images.'
-          : 'List the images with --images.',
-    })),
-    ...online.map(({ by, chart }) => ({
-      code: 'AIRGAP_CHART_ONLINE',
-      message: `${by} makes k3s install ${chart}, which nodes without internet cannot reach`,
-      fix: 'List the chart under charts in the inventory instead, so that the bundle includes it.',
-    })),
+    ...unknown.map(({ by, because }) =>
+      chartImagesUnknown({ by, because, isHelmMissing: because === helmMissing }),
+    ),
+    ...online.map(({ by, chart }) => chartNeedsInternet({ by, chart })),
   ];
 }
 
@@ -220,20 +220,15 @@ function selinuxRequest(options: PullOptions, given: InventoryNeeds | undefined)
   const distribution = new Map<SelinuxTarget, readonly string[]>();
   for (const text of options.rpmRepositories) {
     const [, system = '', repository = ''] = /^([^=]+)=(https?:\/\/.+)$/.exec(text) ?? [];
-    if (repository === '')
-      throw misuse(
-        `--rpm-repo takes a system and a repository URL, not ${JSON.stringify(text)}`,
-        '--rpm-repo el9=https://mirror.example.org/rocky/9/AppStream/x86_64/os',
-      );
+    if (repository === '') throw usageError(invalidRpmRepoFlag({ value: text }));
     const target = targetNamed(system);
     distribution.set(target, [...(distribution.get(target) ?? []), repository]);
   }
   const without = [...distribution.keys()].find((target) => !targets.includes(target));
-  if (without !== undefined)
-    throw misuse(`--rpm-repo names ${without}, but --selinux does not`, `--selinux ${without}`);
+  if (without !== undefined) throw usageError(rpmRepoWithoutTarget({ target: without }));
   if (targets.length === 0) {
     if (options.selinuxUrl === undefined && options.rpmKeys.length === 0) return undefined;
-    throw misuse('--selinux-url or --rpm-key is set, but --selinux is missing', '--selinux el9');
+    throw usageError(selinuxFlagMissing());
   }
   return {
     targets: [...new Set(targets)],
@@ -250,10 +245,7 @@ function selinuxRequest(options: PullOptions, given: InventoryNeeds | undefined)
 function targetNamed(name: string): SelinuxTarget {
   const target = selinuxTargets.find((each) => each === name);
   if (target !== undefined) return target;
-  throw misuse(
-    `k3s has no SELinux policy for ${JSON.stringify(name)}, only for ${selinuxTargets.join(', ')}`,
-    '--selinux el9,slemicro',
-  );
+  throw usageError(unknownSelinuxTarget({ name }));
 }
 
 function architecturesOf(
@@ -263,11 +255,7 @@ function architecturesOf(
 ): Pick<PullRequest, 'architectures' | 'areArchitecturesAssumed'> {
   const chosen = named.map((name) => {
     const arch = k3sArchitectures.find((each) => each === name);
-    if (arch === undefined)
-      throw misuse(
-        `k3s is not released for the architecture ${JSON.stringify(name)}`,
-        '--arch amd64,arm64,arm',
-      );
+    if (arch === undefined) throw usageError(unknownArchitecture({ name }));
     return arch;
   });
   if (chosen.length > 0) return { architectures: [...new Set(chosen)] };

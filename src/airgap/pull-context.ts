@@ -7,6 +7,7 @@ import type { Web } from '../engine/http/web.ts';
 import { localFile } from '../engine/transfer/local-file.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { writeWhole } from './bundle-list.ts';
+import { duplicateBundlePath } from './error-codes.ts';
 
 export interface PullProgress {
   readonly path: string;
@@ -98,11 +99,7 @@ export async function saveText(
 export function rejectDuplicatePaths(paths: readonly string[]): void {
   const duplicate = paths.find((path, index) => paths.indexOf(path) !== index);
   if (duplicate === undefined) return;
-  throw usageError({
-    code: 'BUNDLE_TWICE',
-    message: `two files would have the same path ${duplicate} in the bundle`,
-    fix: 'Leave one of them out, or rename it.',
-  });
+  throw usageError(duplicateBundlePath({ path: duplicate }));
 }
 
 /** `totalBytes` is `undefined` without a Content-Length. */

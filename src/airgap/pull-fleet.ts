@@ -7,6 +7,7 @@ import { checksumIn } from '../engine/http/download.ts';
 import { partOf, type Web } from '../engine/http/web.ts';
 import { localFile } from '../engine/transfer/local-file.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
+import { invalidFleetFileName } from './error-codes.ts';
 import {
   type PlannedFile,
   type PullContext,
@@ -32,11 +33,7 @@ export function parseFleet(source: string): FleetRequest {
   const [, found] = /^fleet-([a-z]+-[a-z0-9]+)(?:\.exe|\.tar\.xz|\.zip)?$/.exec(name) ?? [];
   const platform = fleetPlatforms.find((each) => each === found);
   if (platform !== undefined) return { source, name, platform };
-  throw usageError({
-    code: 'FLEET_FILE_NAME',
-    message: `${source} is not named like a fleet release file`,
-    fix: `Keep the published file name, for example fleet-linux-x64.tar.xz. There are files for ${fleetPlatforms.join(', ')}.`,
-  });
+  throw usageError(invalidFleetFileName({ source }));
 }
 
 /** Copies fleet binaries into fleet/, and verifies downloads against their published checksums. */

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import type { ErrorCode } from '../core/declare-error.ts';
 import { asFleetErrors, FleetError, FleetErrors } from '../core/errors.ts';
 import { makeFolder } from '../core/make-folder.ts';
 import { textInTar } from '../core/tar.ts';
@@ -67,6 +68,8 @@ export async function pullImages(
   return files.flat();
 }
 
+const unavailableImageCodes: ReadonlySet<ErrorCode> = new Set(['IMAGE_NOT_FOUND', 'IMAGE_ARCH']);
+
 /** Fetches images that pods may need. A missing image is not an error. */
 export async function pullOptionalImages(
   images: readonly ImageName[],
@@ -77,7 +80,7 @@ export async function pullOptionalImages(
     images.map((image) =>
       pullImages([image], ...rest).catch((error: unknown) => {
         const errors = asFleetErrors(error);
-        if (errors.some(({ code }) => !['IMAGE_NOT_FOUND', 'IMAGE_ARCH'].includes(code))) throw error;
+        if (errors.some(({ code }) => !unavailableImageCodes.has(code))) throw error;
         pull.onNote(
           `skipped an image that may not be needed: ${errors.map(({ message }) => message).join('; ')}`,
         );

@@ -6,6 +6,14 @@ import type { Web } from '../engine/http/web.ts';
 import type { BundleFile } from '../k3s/facts/airgap-bundle.ts';
 import { addressedFileName } from '../k3s/facts/airgap-charts.ts';
 import { policyKeyUrl, policyRepository, type SelinuxTarget } from '../k3s/rules/selinux-source.ts';
+import {
+  invalidRpmFileName,
+  invalidRpmKey,
+  policyPackageMissing,
+  rpmNotSigned,
+  rpmRequirementUnmet,
+  rpmSignatureWrong,
+} from './error-codes.ts';
 import { type PullContext, pullFile, saveText, settled, textFrom } from './pull-context.ts';
 import { newestOf, packagesOf, type RpmPackage, satisfies } from './rpm-repository.ts';
 import { rpmSignature, signingKeys } from './rpm-signature.ts';
@@ -59,18 +67,9 @@ async function checkSigners(
   for (const { path } of packages) {
     const name = basename(path);
     const signature = await rpmSignature(join(pull.folder, path), known);
-    if (signature.verdict === 'none')
-      throw unusable(
-        target,
-        `${name} is not signed, but nodes only accept signed packages if the bundle has a key`,
-        'Sign it (rpmsign --addsign), or use a repository with a signed one.',
-      );
+    if (signature.verdict === 'none') throw new FleetError(rpmNotSigned({ target, file: name }));
     if (signature.verdict === 'wrong')
-      throw unusable(
-        target,
-        `${name} does not match its signature: ${signature.because}`,
-        'Check the repository.',
-      );
+      throw new FleetError(rpmSignatureWrong({ target, file: name, reason: signature.because }));
     if (signature.verdict === 'foreign')
       pull.onNote(
         `${target}: ${name} is signed with key ${signature.keyId.toUpperCase()}, which was not given (--rpm-key): the nodes check it with the keys of their distribution`,
@@ -94,11 +93,7 @@ async function pullPackages(
   );
   const newest = newestOf(lists.flat().filter(({ arch }) => arch === 'noarch'));
   if (!newest.has(policy)) {
-    throw unusable(
-      target,
-      `${policyRepo} has no ${policy}`,
-      'Check the name of the system, and --selinux-url.',
-    );
+    throw new FleetError(policyPackageMissing({ target, repository: policyRepo, name: policy }));
   }
   checkRelations(target, newest);
   const missing = dependencies.filter((name) => !newest.has(name));
@@ -120,7 +115,7 @@ async function pullPackages(
 function fileNameIn(target: SelinuxTarget, url: string): string {
   const name = orElse(() => addressedFileName(url), '');
   if (/^\w[\w.+~^-]{0,200}\.rpm$/.test(name)) return name;
-  throw unusable(target, `${url} does not end in a valid RPM file name`, 'Check the repository.');
+  throw new FleetError(invalidRpmFileName({ target, url }));
 }
 
 /** Checks that the packages fulfil each other's requirements. Otherwise the nodes would refuse all of them. */
@@ -129,12 +124,7 @@ function checkRelations(target: SelinuxTarget, packages: ReadonlyMap<string, Rpm
     for (const requirement of each.requires) {
       const matches = [...packages.values()].map((other) => satisfies(other, requirement));
       if (matches.includes(true) || !matches.includes(false)) continue;
-      const { version, release } = requirement.version;
-      throw unusable(
-        target,
-        `${each.name} ${each.version}-${each.release} needs ${requirement.name} ${requirement.comparison} ${version}${release === '' ? '' : `-${release}`}, which none of its repositories has`,
-        `Add a repository that has it: --rpm-repo ${target}=URL.`,
-      );
+      throw new FleetError(rpmRequirementUnmet({ target, rpm: each, needs: requirement }));
     }
   }
 }
@@ -164,18 +154,10 @@ async function pullKeys(
     keys.map(async (from, index): Promise<PulledKey> => {
       const text = await textFrom(from, web, pull);
       if (publicKeysOf(dearmored(text)).length === 0)
-        throw unusable(
-          target,
-          `${from} is not an OpenPGP public key, or it is damaged`,
-          'Use the output of gpg --export --armor.',
-        );
+        throw new FleetError(invalidRpmKey({ target, source: from }));
       const path = `selinux/${target}/RPM-GPG-KEY-${index + 1}.asc`;
       const file = { path, kind: 'rpm-key', system: target, origin: from } as const;
       return { file: await saveText(pull, file, text), text };
     }),
   );
-}
-
-function unusable(target: SelinuxTarget, reason: string, fix: string): FleetError {
-  return new FleetError({ code: 'SELINUX_PACKAGES', message: `${target}: ${reason}`, fix });
 }

@@ -14,6 +14,7 @@ import { type ImageName, imageText } from '../k3s/rules/image-name.ts';
 import { binaryName, type K3sArch, type K3sVersion } from '../k3s/rules/version.ts';
 import { listOf, writeList, writeWhole } from './bundle-list.ts';
 import { type ChartRequest, pullCharts } from './charts.ts';
+import { notAManifestName } from './error-codes.ts';
 import {
   type PlannedFile,
   type PullContext,
@@ -180,11 +181,7 @@ async function pullManifests(
 function manifestName(from: string): string {
   const name = basename(/^https?:/.test(from) ? decodeURIComponent(new URL(from).pathname) : from);
   if (isManifest(name)) return name;
-  throw usageError({
-    code: 'MANIFEST_NAME',
-    message: `${from} does not have the file extension of a manifest`,
-    fix: 'k3s applies files that end in .yaml, .yml or .json.',
-  });
+  throw usageError(notAManifestName({ source: from }));
 }
 
 async function pullScript(origin: string, web: Web, pull: PullContext): Promise<BundleFile> {

@@ -5,6 +5,7 @@ import { type FleetError, type Place, usageError } from '../core/errors.ts';
 import { readNamedFile } from '../core/readable.ts';
 import { schemaProblem } from '../k3s/facts/schema-problem.ts';
 import type { ImageName } from '../k3s/rules/image-name.ts';
+import { invalidMirrorEndpoint, invalidRegistriesFile } from './error-codes.ts';
 import { type Credentials, credentialsOf } from './registry-access.ts';
 
 const nothing = Type.Null();
@@ -54,19 +55,14 @@ export async function readRegistriesFile(path: string): Promise<RegistriesFile> 
  * @throws FleetError REGISTRIES_FILE with the first problem
  */
 export function registriesIn(text: string, name: string, where?: Place): RegistriesFile {
-  const invalid = (reason: string): FleetError =>
-    usageError({
-      code: 'REGISTRIES_FILE',
-      message: `${name} is not a registries.yaml: ${reason}`,
-      where,
-      fix: 'Use the keys mirrors and configs: https://docs.k3s.io/installation/private-registry',
-    });
+  const invalid = (reason?: string): FleetError =>
+    usageError({ ...invalidRegistriesFile({ source: name, reason }), where });
   let value: unknown;
   try {
     value = parse(text) ?? {};
   } catch {
     // The parser's message can quote the text, which has passwords.
-    throw invalid('it is not YAML');
+    throw invalid();
   }
   const problem = schemaProblem(schema, value);
   if (problem !== undefined) throw invalid(problem);
@@ -97,11 +93,7 @@ export function endpointsOf(file: RegistriesFile, image: ImageName): readonly En
 function endpoint(written: string, registry: string, repository: string): Endpoint {
   const url = URL.canParse(written) ? new URL(written) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol) || url.username !== '') {
-    throw usageError({
-      code: 'REGISTRIES_FILE',
-      message: `the mirror of ${registry} has an endpoint that is not a plain http or https address`,
-      fix: 'Write a URL such as https://mirror.example.org, and put passwords under configs.',
-    });
+    throw usageError(invalidMirrorEndpoint({ registry }));
   }
   const path = url.pathname.replace(/\/+$/, '');
   return { url: `${url.origin}${path === '' ? '/v2' : path}`, host: url.host, repository, isMirror: true };

@@ -6,6 +6,13 @@ import { HttpStatusError } from '../engine/http/web-failure.ts';
 import type { WebOptions } from '../engine/http/web-retry.ts';
 import { type ImageName, imageText } from '../k3s/rules/image-name.ts';
 import { dockerCredentials } from './docker-credentials.ts';
+import {
+  digestNotSha256,
+  imageNotFound,
+  manifestDigestDiffers,
+  notAnImageManifest,
+  tagsNotListed,
+} from './error-codes.ts';
 import type { OnBytes } from './pull-context.ts';
 import {
   caFileIn,
@@ -109,11 +116,7 @@ export class Registries {
         if (endpoint.isMirror && !(error.cause instanceof HttpStatusError)) this.#silent.add(endpoint.host);
       }
     }
-    throw new FleetError({
-      code: 'IMAGE_NOT_FOUND',
-      message: `cannot fetch ${imageText(image)}: ${errors.join('; ')}`,
-      fix: 'Check the name. For private images run docker login first; for mirrors use --registries.',
-    });
+    throw new FleetError(imageNotFound({ image: imageText(image), failures: errors }));
   }
 
   async #repository(endpoint: Endpoint, image: ImageName, login: RegistryLogin): Promise<Repository> {
@@ -159,11 +162,7 @@ export class Repository {
     });
     const digest = `sha256:${sha256Of(bytes)}`;
     if (reference.startsWith('sha256:') && digest !== reference) {
-      throw new FleetError({
-        code: 'IMAGE_DAMAGED',
-        message: `${url} has the digest ${digest}`,
-        fix: 'The download was discarded. Check the mirror or proxy.',
-      });
+      throw new FleetError(manifestDigestDiffers({ url, digest }));
     }
     const content = manifestIn(bytes, url);
     return { bytes, digest, mediaType: content.mediaType ?? mediaType, content };
@@ -200,22 +199,14 @@ export class Repository {
 export function hexOf(digest: string): string {
   const [, hex] = /^sha256:([0-9a-f]{64})$/.exec(digest) ?? [];
   if (hex !== undefined) return hex;
-  throw new FleetError({
-    code: 'IMAGE_FORM',
-    message: `${JSON.stringify(digest)} is not a sha256 digest`,
-    fix: 'Use another tool (skopeo copy) to fetch the image into the images/ directory.',
-  });
+  throw new FleetError(digestNotSha256({ digest }));
 }
 
 function tagsIn(text: string, url: string): readonly string[] {
   try {
     return (JSON.parse(text) as { readonly tags: readonly string[] | null }).tags ?? [];
   } catch {
-    throw new FleetError({
-      code: 'IMAGE_FORM',
-      message: `${url} does not list its tags`,
-      fix: 'Specify an exact version, so that the tag list is not needed.',
-    });
+    throw new FleetError(tagsNotListed({ url }));
   }
 }
 
@@ -227,9 +218,5 @@ function manifestIn(bytes: Buffer, url: string): ManifestContent {
   } catch {
     // The error below covers this too.
   }
-  throw new FleetError({
-    code: 'IMAGE_FORM',
-    message: `${url} is not an image manifest in the format of OCI or Docker 2.2`,
-    fix: 'Check the URL of the mirror, or push the image again with a recent tool.',
-  });
+  throw new FleetError(notAnImageManifest({ url }));
 }

@@ -4,6 +4,7 @@ import type { WebOptions } from '../engine/http/web-retry.ts';
 import { type Channels, parseChannels, releaseOn } from '../k3s/rules/channels.ts';
 import { type Stop, upgradePath } from '../k3s/rules/upgrade-path.ts';
 import { compareVersions, isChannel, type K3sVersion, mustParseVersion } from '../k3s/rules/version.ts';
+import { upgradePathNeedsTwoVersions } from './error-codes.ts';
 
 /** `desiredReleases` with the current channels. Queries the channel server only if these versions need it. */
 export async function resolveVersions(
@@ -46,9 +47,5 @@ function stopsBetween(named: readonly K3sVersion[]): readonly Stop[] {
   const [oldest, newest] = [named[0], named.at(-1)];
   if (named.length > 1 && oldest !== undefined && newest !== undefined && oldest.major === newest.major)
     return upgradePath([oldest], newest, true).between;
-  throw usageError({
-    code: 'UPGRADE_PATH',
-    message: 'an upgrade path needs a first and a last version',
-    fix: 'Give both: --version OLDEST,NEWEST --upgrade-path',
-  });
+  throw usageError(upgradePathNeedsTwoVersions());
 }

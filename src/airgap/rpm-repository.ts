@@ -5,6 +5,7 @@ import { whyFailed } from '../core/system-failure.ts';
 import { unpacked } from '../core/unpacked.ts';
 import type { Web } from '../engine/http/web.ts';
 import { HttpStatusError } from '../engine/http/web-failure.ts';
+import { invalidRpmMetadata, type MetadataFlaw } from './error-codes.ts';
 import { packagesInDatabase } from './rpm-database.ts';
 import { algorithmOf, isSumOf, type Mirror, mirrorsIn } from './rpm-mirrors.ts';
 import {
@@ -53,7 +54,7 @@ export async function packagesOf(
   const mirrors = await web.text(repository).then(mirrorsIn, (error: unknown) => {
     throw failure ?? error;
   });
-  if (mirrors === undefined) throw failure ?? metadataError(repository, 'it is not a list of mirrors');
+  if (mirrors === undefined) throw failure ?? metadataError(repository, { kind: 'not-mirror-list' });
   for (const mirror of mirrors) {
     try {
       return await packagesAt(web, mirror, names);
@@ -61,7 +62,7 @@ export async function packagesOf(
       failure = error;
     }
   }
-  throw failure ?? metadataError(repository, 'it lists no http or https address');
+  throw failure ?? metadataError(repository, { kind: 'no-mirror' });
 }
 
 async function packagesAt(
@@ -72,29 +73,28 @@ async function packagesAt(
   const repomdUrl = new URL('repodata/repomd.xml', base).href;
   const { bytes: index } = await web.answer(repomdUrl);
   if (repomd !== undefined && !repomd.some((sum) => isSumOf(sum, index)))
-    throw metadataError(repomdUrl, 'it is not the file that the metalink describes');
+    throw metadataError(repomdUrl, { kind: 'not-as-metalink' });
   const { location, checksum, isDatabase } = listIn(index.toString('utf8'), repomdUrl);
   const url = addressOf(location, base, repomdUrl);
   const { bytes } = await web.answer(url, { largestBytes: largestMetadataBytes });
-  if (!isSumOf(checksum, bytes))
-    throw metadataError(url, `its ${checksum.type} is not ${checksum.hex}, as repomd.xml says`);
+  if (!isSumOf(checksum, bytes)) throw metadataError(url, { kind: 'list-checksum', ...checksum });
   let listed: readonly ListedPackage[];
   try {
     listed = await (isDatabase ? packagesInDatabase(bytes, names) : packagesInXml(bytes, names));
   } catch (error) {
-    throw metadataError(url, whyFailed(error));
+    throw metadataError(url, { kind: 'unparsable', reason: whyFailed(error) });
   }
   const newest = newestOf(listed.map((each) => ({ ...each, name: `${each.name}.${each.arch}` })));
   const packages = listed.map(async ({ location: at, checksum: sum, ...each }) => {
     const address = addressOf(at, base, url);
     if (sum.type === 'sha256' && !/^[0-9a-f]{64}$/.test(sum.hex))
-      throw metadataError(url, `its sha256 of ${each.name} is not valid`);
+      throw metadataError(url, { kind: 'invalid-sha256', name: each.name });
     if (sum.type === 'sha256') return { ...each, url: address, sha256: sum.hex };
     // A bundle needs the sha256, so compute it, but only for the newest package: older ones are never used.
     const { version, release } = newest.get(`${each.name}.${each.arch}`) ?? {};
     if (version !== each.version || release !== each.release) return undefined;
     const file = await web.answer(address, { largestBytes: largestPackageBytes });
-    if (!isSumOf(sum, file.bytes)) throw metadataError(address, `its ${sum.type} is not ${sum.hex}`);
+    if (!isSumOf(sum, file.bytes)) throw metadataError(address, { kind: 'package-checksum', ...sum });
     return { ...each, url: address, sha256: sha256Of(file.bytes) };
   });
   return (await Promise.all(packages)).filter((each) => each !== undefined);
@@ -114,10 +114,7 @@ function addressOf({ href, base }: Location, repository: string, list: string): 
     const folder = base === undefined ? repository : new URL(`${base.replace(/\/+$/, '')}/`, repository);
     return new URL(href, folder).href;
   } catch {
-    throw metadataError(
-      list,
-      `it has the invalid location ${JSON.stringify([base, href].filter(Boolean).join(' '))}`,
-    );
+    throw metadataError(list, { kind: 'invalid-location', base, href });
   }
 }
 
@@ -176,19 +173,14 @@ function listIn(
   try {
     parser.write(text).close();
   } catch (error) {
-    throw metadataError(url, whyFailed(error));
+    throw metadataError(url, { kind: 'unparsable', reason: whyFailed(error) });
   }
   const { location, type = '', hex } = lists.get('primary') ?? lists.get('primary_db') ?? { hex: '' };
-  if (location === undefined) throw metadataError(url, 'it has no list of packages');
-  if (algorithmOf(type) === undefined)
-    throw metadataError(url, `its checksums are ${type || 'missing'}, not sha256`);
+  if (location === undefined) throw metadataError(url, { kind: 'no-package-list' });
+  if (algorithmOf(type) === undefined) throw metadataError(url, { kind: 'checksum-type', type });
   return { location, checksum: { type, hex }, isDatabase: !lists.has('primary') };
 }
 
-function metadataError(url: string, reason: string): FleetError {
-  return new FleetError({
-    code: 'RPM_METADATA',
-    message: `${url} cannot be used: ${reason}`,
-    fix: 'Check the URL, and the mirror or proxy.',
-  });
+function metadataError(url: string, flaw: MetadataFlaw): FleetError {
+  return new FleetError(invalidRpmMetadata({ url, flaw }));
 }

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type FleetError, usageError } from '../core/errors.ts';
 import { bundleListName } from '../k3s/facts/airgap-bundle.ts';
+import { type ExpectedKey, invalidSigningKey } from './error-codes.ts';
 
 /**
  * The signature of bundle.json, in base64 or in the format of `cosign sign-blob --bundle`. `openssl pkeyutl -verify -rawin` can check the
@@ -23,7 +24,7 @@ export async function signerBy(keyFile: string): Promise<(list: string) => strin
     const hash = hashFor(key);
     return (list) => `${sign(hash, Buffer.from(list), key).toString('base64')}\n`;
   } catch (cause) {
-    throw invalidKey(keyFile, 'an Ed25519 or P-256 private key in PEM', cause);
+    throw invalidKey(keyFile, 'private', cause);
   }
 }
 
@@ -47,7 +48,7 @@ export async function listSignature(folder: string, list: string, keyFile: strin
     if (signature === undefined) return 'missing';
     return verify(hash, Buffer.from(list), key, signatureIn(signature)) ? 'right' : 'wrong';
   } catch (cause) {
-    throw invalidKey(keyFile, 'a public key (Ed25519 or P-256 in PEM, or minisign)', cause);
+    throw invalidKey(keyFile, 'public', cause);
   }
 }
 
@@ -100,16 +101,10 @@ function isSignedByMinisign(list: string, signature: string, { id, key }: Minisi
 
 async function keyText(path: string): Promise<string> {
   return readFile(path, 'utf8').catch((cause) => {
-    throw invalidKey(path, 'a readable key file', cause);
+    throw invalidKey(path, 'readable', cause);
   });
 }
 
-function invalidKey(path: string, what: string, cause: unknown): FleetError {
-  return usageError({
-    code: 'SIGN_KEY',
-    message: `${path} is not ${what}`,
-    where: { file: path },
-    fix: 'Create a key pair: openssl genpkey -algorithm ed25519 -out bundle.key; openssl pkey -in bundle.key -pubout -out bundle.pub. Private keys of minisign and cosign only work with these tools: minisign -S -m, cosign sign-blob.',
-    cause,
-  });
+function invalidKey(path: string, expected: ExpectedKey, cause: unknown): FleetError {
+  return usageError({ ...invalidSigningKey({ path, expected }), where: { file: path }, cause });
 }

@@ -106,7 +106,8 @@ async function withContent(
   if (file === undefined) return verdict;
   const problem = isImageArchive(file)
     ? archiveProblemIn(present, file, await archiveContent(file.path))?.because
-    : (otherFileProblem(file, inspection)?.replace(`${file.name}: `, '') ??
+    : (inspection.files.get(file.name)?.damage ??
+      otherFileProblem(file, inspection) ??
       ignoredArchivesIn(present).get(file.name)?.because);
   if (problem === undefined) return verdict;
   const because = verdict.state === 'damaged' ? `${verdict.because}; ${problem}` : problem;
