@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { type FleetError, usageError } from '../core/errors.ts';
 import { orElse } from '../core/or-else.ts';
 import { Secret } from '../core/secret.ts';
+import { invalidQueueUrl, type UrlFlaw } from './error-codes.ts';
 
 export interface QueueAddress {
   /** Without user and password. */
@@ -19,19 +20,14 @@ const DEFAULT_PORT = 6379;
 
 /** @param origin the flag or variable that has the URL. @throws FleetError QUEUE_ADDRESS, which quotes no part of the URL */
 export function parseQueueAddress(text: string, origin: string): QueueAddress {
-  const wrong = (why: string): FleetError =>
-    usageError({
-      code: 'QUEUE_ADDRESS',
-      message: `${origin} is not the URL of a Redis server: ${why}`,
-      fix: 'Write redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS. In a password, write / ? # % as %2F %3F %23 %25.',
-    });
-  if (!/^rediss?:\/\//i.test(text.trim())) throw wrong('it begins with neither redis:// nor rediss://');
+  const wrong = (flaw: UrlFlaw): FleetError => usageError(invalidQueueUrl({ origin, flaw }));
+  if (!/^rediss?:\/\//i.test(text.trim())) throw wrong('scheme');
   const url = orElse(() => new URL(text.trim()), undefined);
-  if (url === undefined || url.hostname === '') throw wrong('its host or port is missing or invalid');
-  if (url.search !== '' || url.hash !== '') throw wrong('it has a "?" or "#"');
-  if (!/^(?:\/\d{0,5})?$/.test(url.pathname)) throw wrong('its path is not the number of a database');
+  if (url === undefined || url.hostname === '') throw wrong('host');
+  if (url.search !== '' || url.hash !== '') throw wrong('query');
+  if (!/^(?:\/\d{0,5})?$/.test(url.pathname)) throw wrong('path');
   const login = orElse(() => [url.username, url.password].map(decodeURIComponent), undefined);
-  if (login === undefined) throw wrong('a "%" in its user or password begins no escape');
+  if (login === undefined) throw wrong('escape');
   // As for redis-cli, a single word before the @ is the password.
   const [user = '', password = ''] = url.password === '' ? ['', ...login] : login;
   const host = url.hostname.replace(/^\[|\]$/g, '');

@@ -6,9 +6,9 @@ import { asFleetErrors, FleetError, usageError } from '../core/errors.ts';
 import { orElse } from '../core/or-else.ts';
 import { retry } from '../core/retry.ts';
 import { jsonText } from '../core/whole-number.ts';
-import { oneLine } from '../core/wording.ts';
 import { git, worktreeRootOf } from '../k3s/checkout/git.ts';
 import { type OperationContext, warn } from '../k3s/operation/context.ts';
+import { branchMissing, branchUnreachable, commitNotOnBranch } from './error-codes.ts';
 import type { Tip } from './job.ts';
 import { currentBranch, remoteOf, repositoryNames, type Source } from './source.ts';
 
@@ -45,11 +45,11 @@ export class Checkout {
     const top = await worktreeRootOf(process.cwd());
     const branch = named ?? (await currentBranch(top));
     if (branch === undefined || (await git(top, 'check-ref-format', `refs/heads/${branch}`)) === undefined)
-      throw noBranch(top, named);
+      throw usageError(branchMissing({ clone: top, branch: named }));
     const checkout = new Checkout(top, branch, await remoteOf(top, branch), context);
     await checkout.#fetch();
     if ((await git(top, 'rev-parse', '--verify', '--quiet', checkout.#ref)) === undefined)
-      throw noBranch(top, branch);
+      throw usageError(branchMissing({ clone: top, branch }));
     return checkout;
   }
 
@@ -75,21 +75,13 @@ export class Checkout {
   async tipAfter(commit: string): Promise<Tip> {
     const { commits, failure } = await this.#fetched();
     if (failure !== undefined)
-      throw new FleetError({
-        code: 'BRANCH_UNREACHABLE',
-        message: `the worker cannot check the branch ${oneLine(this.branch)} for newer commits: ${failure.message}`,
-        fix: 'Restore its access to the git remote, then run the same command again.',
-      });
+      throw new FleetError(branchUnreachable({ branch: this.branch, cause: failure }));
     if (!commits.includes(commit)) throw this.#notOnBranch(commit);
     return { branch: this.branch, commit: commits[0] ?? commit };
   }
 
   #notOnBranch(commit: string): FleetError {
-    return new FleetError({
-      code: 'COMMIT_NOT_ON_BRANCH',
-      message: `the worker takes only commits of the branch ${oneLine(this.branch)}, and ${commit.slice(0, 12)} is none`,
-      fix: `Push the commit to ${oneLine(this.branch)}, or check that branch out and pull it.`,
-    });
+    return new FleetError(commitNotOnBranch({ branch: this.branch, commit }));
   }
 
   /** Jobs share a fetch only if it begins after they have asked: a running one may have missed a push. */
@@ -181,15 +173,4 @@ export function withRelativePaths<Data>(data: Data, { root, folder }: Tree): Dat
     .replaceAll(inJson(folder), '')
     .replaceAll(inJson(root), () => inJson(relative(folder, root)));
   return JSON.parse(text) as Data;
-}
-
-function noBranch(top: string, branch: string | undefined): FleetError {
-  return usageError({
-    code: 'GIT_BRANCH',
-    message:
-      branch === undefined
-        ? `no branch is checked out in ${top}`
-        : `there is no branch ${JSON.stringify(branch)} in ${top}`,
-    fix: 'Name the branch whose commits the worker takes: --branch main.',
-  });
 }

@@ -4,9 +4,10 @@ import type { ClusterSet } from '../clusters/load-clusters.ts';
 import { usageError } from '../core/errors.ts';
 import { expandHome, portablePath } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
-import { nameList, oneLine } from '../core/wording.ts';
+import { oneLine } from '../core/wording.ts';
 import { loadClustersSince } from '../gitops/since/since.ts';
 import { git, worktreeRootOf } from '../k3s/checkout/git.ts';
+import { filesNotCommitted, inventoryNotInGit } from './error-codes.ts';
 import { type Source, sourcesOfHead } from './source.ts';
 
 /** The commit whose files the workers use. */
@@ -33,11 +34,7 @@ export async function commitOf({ command, inventory, chosen }: ClusterSet): Prom
   const touched = chosen.filter(({ name, isUnread }) => !isUnread && Object.hasOwn(comparison.touched, name));
   if (id !== undefined && touched.length === 0) return { id, pathOf, sources: await sourcesOfHead(top) };
   const files = new Set(touched.map(({ name }) => oneLine(comparison.touched[name] ?? '')));
-  throw usageError({
-    code: 'NOT_COMMITTED',
-    message: `workers use only what is committed, and these files are not: ${nameList([...files])}`,
-    fix: 'Commit them, and push the commit to the branch of the workers.',
-  });
+  throw usageError(filesNotCommitted({ files: [...files] }));
 }
 
 /** Makes paths relative to the root of a working tree. The function throws FleetError INVENTORY_NOT_IN_GIT. */
@@ -49,10 +46,6 @@ export function pathsIn(top: string): (path: string) => string {
     const folder = kept(folders, dirname(full), () => realPath(dirname(full)));
     const inside = portablePath(relative(top, join(folder, basename(full))));
     if (!`${inside}/`.startsWith('../') && !isAbsolute(inside) && !path.includes(',')) return inside || '.';
-    throw usageError({
-      code: 'INVENTORY_NOT_IN_GIT',
-      message: `the inventory ${path} is not a file or directory of the git repository ${top}`,
-      fix: 'Keep all inventories in one repository, and start `fleet worker` in a clone of it.',
-    });
+    throw usageError(inventoryNotInGit({ path, repository: top }));
   };
 }

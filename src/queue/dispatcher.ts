@@ -9,15 +9,14 @@ import {
 import type { Redis } from 'ioredis';
 import pLimit, { type LimitFunction } from 'p-limit';
 import { deferred } from '../core/deferred.ts';
-import { formatDeadline } from '../core/duration-text.ts';
 import { FleetError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
-import { nameList, oneLine } from '../core/wording.ts';
 import { staleAfterSeconds } from '../engine/locks/lease-duration.ts';
+import { clusterBusy, jobNotTaken, jobUnfinished, noWorker } from './error-codes.ts';
 import { failureOf, interruptedJob, type Job, type JobResult, type LogRow, PROGRESS_QUEUE } from './job.ts';
 import { BEAT_MS, openQueue, queueOptions } from './redis.ts';
 import type { Roster } from './roster.ts';
-import { type Source, sourcesMatch, sourceText } from './source.ts';
+import { sourcesMatch, sourceText } from './source.ts';
 import type { Route, Wave } from './wave.ts';
 
 const LOCKED_RETRY_SECONDS = 10;
@@ -211,17 +210,7 @@ export class Dispatcher {
     const isDeclined = state === 'completed' && result === null;
     if (this.options.removes || isDeclined) await this.#remove(queue, errand.id);
     if (isDeclined) return again;
-    return (
-      result ??
-      this.#fail(
-        errand,
-        new FleetError({
-          code: 'WORKER_LOST',
-          message: `no worker has finished the job: ${oneLine(finished.failedReason)}`,
-          fix: 'Read the logs of the workers, then run the same command again.',
-        }),
-      )
-    );
+    return result ?? this.#fail(errand, new FleetError(jobUnfinished({ reason: finished.failedReason })));
   }
 
   async #remove(queue: string, id: string): Promise<boolean> {
@@ -237,35 +226,27 @@ export class Dispatcher {
 
   #noWorker({ cluster, operation, inventory }: Job): FleetError {
     const { source } = this.roster;
-    const on = (one: Source | undefined): string => (one === undefined ? '' : ` on ${sourceText(one)}`);
-    const others = [...this.roster.pools].flatMap(([queue, pool]) =>
-      this.roster.staffOf(queue) === undefined
-        ? []
-        : oneLine(
-            `${pool.clusters} in ${pool.inventories.join(' ')} (${pool.operations.join(' ')})${sourcesMatch(pool.source, source) ? '' : on(pool.source)}`,
-          ),
+    const pools = [...this.roster.pools]
+      .filter(([queue]) => this.roster.staffOf(queue) !== undefined)
+      .map(([, pool]) => ({
+        ...pool,
+        source:
+          pool.source === undefined || sourcesMatch(pool.source, source)
+            ? undefined
+            : sourceText(pool.source),
+      }));
+    const { timeoutMs } = this.options;
+    return new FleetError(
+      noWorker({ operation, cluster, inventory, timeoutMs, source: source && sourceText(source), pools }),
     );
-    return new FleetError({
-      code: 'NO_WORKER',
-      message: `no worker for ${operation} on ${oneLine(cluster)} in ${oneLine(inventory)} was there within ${formatDeadline(this.options.timeoutMs)}`,
-      fix: `Start \`fleet worker\`${on(source)} where it reaches the cluster, or raise --queue-timeout.${others.length === 0 ? '' : ` There are workers for: ${nameList(others)}.`}`,
-    });
   }
 
   #notTaken({ cluster }: Job, queue: string): FleetError {
-    return new FleetError({
-      code: 'NO_WORKER',
-      message: `the workers did not take the job for ${oneLine(cluster)} within ${formatDeadline(this.options.timeoutMs)}, although they are idle`,
-      fix: `Check whether the queue ${queue} is paused, and read the logs of its workers.`,
-    });
+    return new FleetError(jobNotTaken({ cluster, queue, timeoutMs: this.options.timeoutMs }));
   }
 
   #busy({ cluster }: Job): FleetError {
-    return new FleetError({
-      code: 'CLUSTER_BUSY',
-      message: `another job on ${oneLine(cluster)} did not end within ${formatDeadline(this.options.timeoutMs)}`,
-      fix: 'Run the same command again when that job has ended, or raise --queue-timeout.',
-    });
+    return new FleetError(clusterBusy({ cluster, timeoutMs: this.options.timeoutMs }));
   }
 }
 

@@ -29,6 +29,7 @@ import { note, warn } from '../k3s/operation/context.ts';
 import type { QueueAddress } from './address.ts';
 import type { Commit } from './commit.ts';
 import { Dispatcher, type Errand } from './dispatcher.ts';
+import { redisLostData, redisTimedOut } from './error-codes.ts';
 import { failureOf, JOB_FORMAT, type Job, type JobResult } from './job.ts';
 import { wavesQueueOf } from './pools.ts';
 import { asQueueError, BEAT_MS, connect, openQueue } from './redis.ts';
@@ -292,12 +293,7 @@ class QueuedWorkers implements Workers {
 
   #report(hasLostData: boolean): void {
     const { address, timeoutMs } = this.options;
-    if (hasLostData)
-      warn(this.context, {
-        code: 'QUEUE_DATA_LOST',
-        message: `Redis at ${address.shown} has lost its data; the open jobs are made anew`,
-        fix: 'Set `appendonly yes` in redis.conf, and keep the directory of Redis over restarts.',
-      });
+    if (hasLostData) warn(this.context, redisLostData({ url: address.shown }));
     const waits = [
       [this.#unserved, 'a worker for'],
       [this.#busy, 'another job on'],
@@ -326,11 +322,9 @@ class QueuedWorkers implements Workers {
     this.#silentSince ??= Date.now();
     if (Date.now() < this.#silentSince + timeoutMs) return;
     this.#lost.reject(
-      new FleetError({
-        code: 'QUEUE_UNREACHABLE',
-        message: `Redis at ${address.shown} has not answered for ${formatDeadline(timeoutMs)}${error ? `: ${oneLine(whyFailed(error))}` : ''}`,
-        fix: 'Start Redis, and run the same command again: it continues. Until then, workers finish the wave in work.',
-      }),
+      new FleetError(
+        redisTimedOut({ url: address.shown, timeoutMs, reason: error ? whyFailed(error) : undefined }),
+      ),
     );
   }
 }

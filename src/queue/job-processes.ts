@@ -5,6 +5,7 @@ import { kept } from '../core/once-per.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Checkout, Tree } from './checkout.ts';
+import { jobProcessEnded } from './error-codes.ts';
 import { changesClusters, failureOf, type JobResult, type PerformJob } from './job.ts';
 import type { FromChild, ToChild } from './job-server.ts';
 
@@ -139,9 +140,5 @@ class JobProcess {
 }
 
 function crashed(reason: string): FleetError {
-  return new FleetError({
-    code: 'WORKER_LOST',
-    message: `the worker's process for this job has ended: ${reason}`,
-    fix: 'Read the log of the worker, and check its memory. The same command continues.',
-  });
+  return new FleetError(jobProcessEnded({ reason }));
 }

@@ -9,6 +9,7 @@ import { baselineSchema } from '../gitops/drift/report-file.ts';
 import { clusterSchema } from '../gitops/saved-plan/format.ts';
 import { schemaProblem } from '../k3s/facts/schema-problem.ts';
 import type { OperationNotice } from '../k3s/operation/context.ts';
+import { jobFormatUnknown, jobInvalid, operationNotServed, unknownOperation } from './error-codes.ts';
 
 const operations = ['up', 'upgrade', 'plan', 'status', 'drift'] as const;
 export type Operation = (typeof operations)[number];
@@ -86,30 +87,18 @@ export const PROGRESS_QUEUE = 'progress';
 export function operationsNamed(names: readonly string[]): Operation[] {
   const wrong = names.find((name) => !operations.some((one) => one === name));
   if (wrong === undefined) return operations.filter((name) => names.length === 0 || names.includes(name));
-  throw usageError({
-    code: 'FLAG_VALUE',
-    message: `--operations takes some of ${operations.join(', ')}, not ${JSON.stringify(wrong)}`,
-    fix: 'Write for example --operations plan,status,drift.',
-  });
+  throw usageError(unknownOperation({ name: wrong, operations }));
 }
 
 /** @throws FleetError JOB_REFUSED */
 export function checkedJob(data: unknown, allowed: readonly Operation[]): Job {
   if (!isDict(data) || data.format !== JOB_FORMAT)
-    throw jobRefused(
-      `it reads only jobs of format ${JOB_FORMAT}`,
-      `Use the same version of fleet everywhere: the worker has ${version}.`,
-    );
+    throw new FleetError(jobFormatUnknown({ format: JOB_FORMAT, version }));
   const problem = schemaProblem(jobSchema, data);
-  if (problem !== undefined)
-    throw jobRefused(problem, `Use the same version of fleet everywhere: the worker has ${version}.`);
+  if (problem !== undefined) throw new FleetError(jobInvalid({ reason: problem, version }));
   const job = data as Job;
   if (allowed.includes(job.operation)) return job;
-  throw jobRefused(`it was not started for ${job.operation}`, `Add ${job.operation} to its --operations.`);
-}
-
-export function jobRefused(reason: string, fix: string): FleetError {
-  return new FleetError({ code: 'JOB_REFUSED', message: `the worker refuses the job: ${reason}`, fix });
+  throw new FleetError(operationNotServed({ operation: job.operation }));
 }
 
 /** The result of a job that ended with an error outside of its operation. */

@@ -1,12 +1,10 @@
-import { relative, resolve } from 'node:path';
-import { FleetError } from '../core/errors.ts';
-import { expandHome, portablePath } from '../core/local-system.ts';
-import { oneLine } from '../core/wording.ts';
+import { resolve } from 'node:path';
+import { expandHome } from '../core/local-system.ts';
 import { ChangedFiles, differencesIn } from '../k3s/checkout/changed-files.ts';
 import { git } from '../k3s/checkout/git.ts';
 import { filesOfOptions, type InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import type { Tree } from './checkout.ts';
-import type { Job, Tip } from './job.ts';
+import type { Tip } from './job.ts';
 
 /** The files of a tree that are different at the tip of the branch. */
 export async function changesUpTo({ commit }: Tip, { root }: Tree): Promise<ChangedFiles> {
@@ -32,12 +30,4 @@ export function changedCommonFile(inventory: InventoryOptions, changed: ChangedF
   return ['ansible.cfg', ...filesOfOptions(inventory)].flatMap(
     (file) => changed.at(resolve(expandHome(file))) ?? [],
   )[0];
-}
-
-export function commitOutdated({ cluster, commit }: Job, tip: Tip, file: string): FleetError {
-  return new FleetError({
-    code: 'COMMIT_OUTDATED',
-    message: `the commit ${commit.slice(0, 12)} is outdated for ${oneLine(cluster)}: the branch ${oneLine(tip.branch)} is at ${tip.commit.slice(0, 12)}, where ${oneLine(portablePath(relative('.', file)))} has changed`,
-    fix: 'Pull the branch, and run the command again. To go back, revert the newer commits and push.',
-  });
 }

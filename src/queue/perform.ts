@@ -1,12 +1,13 @@
+import { relative } from 'node:path';
 import { clusterMatcher } from '../clusters/choose.ts';
 import type { Member } from '../clusters/member.ts';
 import { statusOfMember } from '../clusters/member-status.ts';
 import { type Inventory, inventoriesIn, membersIn, type ReadOptions } from '../clusters/read-members.ts';
 import { type MemberOperation, runOnMember } from '../clusters/run-on-member.ts';
-import { FleetErrors } from '../core/errors.ts';
+import { FleetError, FleetErrors } from '../core/errors.ts';
+import { portablePath } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
 import { Redactor } from '../core/secret.ts';
-import { oneLine } from '../core/wording.ts';
 import { Approval } from '../engine/approval/approval.ts';
 import { originOf } from '../engine/event.ts';
 import { driftOfMember } from '../gitops/drift/check-drift.ts';
@@ -22,8 +23,9 @@ import { applyCluster, planChanges, type UpOptions } from '../k3s/up/up.ts';
 import { upgradeCluster } from '../k3s/upgrade/upgrade.ts';
 import type { Tree } from './checkout.ts';
 import { pathsIn } from './commit.ts';
-import { failureOf, type Job, jobRefused, type PerformJob, type Tip } from './job.ts';
-import { changedCommonFile, changesUpTo, commitOutdated } from './outdated.ts';
+import { clusterNotServed, commitOutdated } from './error-codes.ts';
+import { failureOf, type Job, type PerformJob, type Tip } from './job.ts';
+import { changedCommonFile, changesUpTo } from './outdated.ts';
 
 /** Runs jobs on the inventories of a tree, which is the working directory. @param options the worker's own */
 export function performerIn(tree: Tree, inventory: InventoryOptions, options: UpOptions): PerformJob {
@@ -48,10 +50,7 @@ export function performerIn(tree: Tree, inventory: InventoryOptions, options: Up
       ({ name }) => name === job.cluster,
     );
     if (member !== undefined) return member;
-    throw jobRefused(
-      `${oneLine(job.cluster)} in ${oneLine(job.inventory)} is not one of its clusters`,
-      'Check -i and --cluster of the worker.',
-    );
+    throw new FleetError(clusterNotServed({ cluster: job.cluster, inventory: job.inventory }));
   };
 
   /** @throws FleetError COMMIT_OUTDATED if a file of the cluster is different at the tip */
@@ -60,8 +59,9 @@ export function performerIn(tree: Tree, inventory: InventoryOptions, options: Up
     const changed = await kept(changesByTip, tip.commit, () => changesUpTo(tip, tree));
     const member = await memberOf(job, changed);
     const file = member.changedFile ?? changedCommonFile(inventory, changed);
-    if (file !== undefined) throw commitOutdated(job, tip, file);
-    return member;
+    if (file === undefined) return member;
+    const { cluster, commit } = job;
+    throw new FleetError(commitOutdated({ cluster, commit, tip, file: portablePath(relative('.', file)) }));
   };
 
   return async (job, { emit, signal, tip }) => {

@@ -11,6 +11,15 @@ import { oneLine } from '../core/wording.ts';
 import { trustingContext } from '../engine/http/trusted-cas.ts';
 import { type OperationContext, warn } from '../k3s/operation/context.ts';
 import type { QueueAddress } from './address.ts';
+import {
+  redisCommandRefused,
+  redisEvictsKeys,
+  redisLoginRefused,
+  redisNotPersistent,
+  redisNotPrimary,
+  redisTooOld,
+  redisUnreachable,
+} from './error-codes.ts';
 
 /** Begins every key, also those of BullMQ. */
 export const PREFIX = 'fleet';
@@ -76,32 +85,20 @@ function isFromReplica(error: unknown): boolean {
 }
 
 function unreachable({ shown, tls }: QueueAddress, cause: unknown): FleetError {
-  const isCertificate = /certificate|altnames/i.test(whyFailed(cause));
-  return new FleetError({
-    code: 'QUEUE_UNREACHABLE',
-    message: `cannot connect to Redis at ${shown}: ${oneLine(whyFailed(cause))}`,
-    fix: isCertificate
-      ? 'Use a name that the certificate has, and name a private CA with NODE_EXTRA_CA_CERTS=FILE.'
-      : `Check that Redis runs there, and whether it needs ${tls ? 'redis:// without' : 'rediss:// for'} TLS.`,
-  });
+  const reason = whyFailed(cause);
+  const isCertificate = /certificate|altnames/i.test(reason);
+  return new FleetError(redisUnreachable({ url: shown, reason, usesTls: tls !== undefined, isCertificate }));
 }
 
 /** An error that Redis has answered with, for users. It has no `cause`, because ioredis attaches the arguments of AUTH. */
 export function asQueueError(error: unknown, { shown }: QueueAddress): FleetError | undefined {
   if (error instanceof FleetError) return error;
   if (!(error instanceof Error) || error.name !== 'ReplyError') return undefined;
-  if (/^(?:NOAUTH|WRONGPASS)/.test(error.message))
-    return new FleetError({
-      code: 'QUEUE_LOGIN',
-      message: `Redis at ${shown} refuses the login: the user or password is missing or wrong`,
-      fix: 'Put both into the URL: FLEET_QUEUE=redis://USER:PASSWORD@HOST.',
-    });
-  if (isFromReplica(error)) return notPrimary(shown, 'a replica');
-  return new FleetError({
-    code: 'QUEUE_REFUSED',
-    message: `Redis at ${shown} refuses a command: ${oneLine(error.message).replace(/, with args.*/, '')}`,
-    fix: 'Check the memory and disk of Redis, and that the user has the ACL rules ~fleet:* +@all -@dangerous +info +client|setname.',
-  });
+  if (/^(?:NOAUTH|WRONGPASS)/.test(error.message)) return new FleetError(redisLoginRefused({ url: shown }));
+  if (isFromReplica(error)) return new FleetError(redisNotPrimary({ url: shown, isReplica: true }));
+  return new FleetError(
+    redisCommandRefused({ url: shown, reply: oneLine(error.message).replace(/, with args.*/, '') }),
+  );
 }
 
 /**
@@ -114,36 +111,13 @@ export function checkServer(info: string, shown: string): readonly Problem[] {
   // Valkey reports the version of Redis that it is compatible with.
   const version = coerce(field('redis_version'));
   if (version !== null && lt(version, OLDEST_VERSION))
-    throw new FleetError({
-      code: 'QUEUE_VERSION',
-      message: `Redis at ${shown} has version ${version}, and fleet needs 6.2 or newer`,
-      fix: 'Upgrade Redis, or use Valkey.',
-    });
+    throw new FleetError(redisTooOld({ url: shown, version: String(version) }));
   const policy = field('maxmemory_policy') ?? 'noeviction';
-  if (policy !== 'noeviction')
-    throw new FleetError({
-      code: 'QUEUE_SETTING',
-      message: `Redis at ${shown} may delete jobs when its memory is full: maxmemory-policy is ${oneLine(policy)}`,
-      fix: 'Set `maxmemory-policy noeviction` in redis.conf, and restart Redis.',
-    });
+  if (policy !== 'noeviction') throw new FleetError(redisEvictsKeys({ url: shown, policy }));
   if (field('cluster_enabled') === '1' || field('role') === 'slave')
-    throw notPrimary(shown, field('role') === 'slave' ? 'a replica' : 'part of a Redis Cluster');
+    throw new FleetError(redisNotPrimary({ url: shown, isReplica: field('role') === 'slave' }));
   if (field('aof_enabled') !== '0') return [];
-  return [
-    {
-      code: 'QUEUE_NOT_PERSISTENT',
-      message: `Redis at ${shown} loses its recent jobs when it restarts: appendonly is off`,
-      fix: 'Run `CONFIG SET appendonly yes`, and set `appendonly yes` in redis.conf.',
-    },
-  ];
-}
-
-function notPrimary(shown: string, role: string): FleetError {
-  return new FleetError({
-    code: 'QUEUE_SETTING',
-    message: `Redis at ${shown} is ${role}`,
-    fix: 'Use the address of a primary with `cluster-enabled no`.',
-  });
+  return [redisNotPersistent({ url: shown })];
 }
 
 /** For every object of BullMQ. They share the connection. */

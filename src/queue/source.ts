@@ -4,9 +4,10 @@ import { type Static, Type } from '@sinclair/typebox';
 import { realPath } from '../ansible/inventory/control-machine.ts';
 import { usageError } from '../core/errors.ts';
 import { orElse } from '../core/or-else.ts';
-import { nameList, oneLine } from '../core/wording.ts';
+import { oneLine } from '../core/wording.ts';
 import { git } from '../k3s/checkout/git.ts';
 import { repositoryName } from '../k3s/checkout/repository-name.ts';
+import { branchAmbiguous } from './error-codes.ts';
 
 export const sourceSchema = Type.Object({
   /** Clones of one repository have one of these names in common. The first is for users; none has credentials. */
@@ -113,12 +114,7 @@ export function chooseSource(candidates: readonly Source[], ofWorkers: readonly 
   for (const candidate of candidates) {
     const branches = branchesOf(ofWorkers.filter((source) => sourcesMatch(source, candidate)));
     if (branches.length === 1) return { repository, branches };
-    if (branches.length > 1)
-      throw usageError({
-        code: 'GIT_BRANCH',
-        message: `HEAD may belong to several branches with workers: ${nameList(branches.map(oneLine))}`,
-        fix: 'Check out the branch whose workers should run the jobs.',
-      });
+    if (branches.length > 1) throw usageError(branchAmbiguous({ branches }));
   }
   return { repository, branches: branchesOf(candidates) };
 }

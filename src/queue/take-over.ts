@@ -1,7 +1,8 @@
 import type { Redis } from 'ioredis';
 import { FleetError } from '../core/errors.ts';
-import { count, nameList, oneLine } from '../core/wording.ts';
+import { nameList, oneLine } from '../core/wording.ts';
 import { note, type OperationContext, warn } from '../k3s/operation/context.ts';
+import { type FailedCluster, rolloutRunning, waveHadFailures } from './error-codes.ts';
 import { BEAT_MS } from './redis.ts';
 import type { Roster } from './roster.ts';
 import { sourcesMatch } from './source.ts';
@@ -26,30 +27,23 @@ export async function takeOverWaves(
   for (const { wave, head } of waves) {
     note(context, `Found an unfinished wave of ${oneLine(head.owner)}.`);
     if (await isCommandAlive(wave, roster))
-      throw new FleetError({
-        code: 'ROLLOUT_RUNNING',
-        message: `${oneLine(head.owner)} is changing ${nameList(head.clusters.filter((name) => wanted.has(name)).map(oneLine))}`,
-        fix: 'Wait until it has ended, or stop it with Ctrl-C.',
-      });
+      throw new FleetError(
+        rolloutRunning({ owner: head.owner, clusters: head.clusters.filter((name) => wanted.has(name)) }),
+      );
   }
   const completed = new Map<string, Date>();
   for (const { wave, head } of waves) {
     await wave.close();
     await untilIdle(head, roster, context);
-    const failed: string[] = [];
+    const failed: FailedCluster[] = [];
     for (const name of head.clusters) {
       const { result, at = 0 } = (await wave.progressOf(name)) ?? {};
       const { state, fault } = result?.row ?? {};
-      if (state === 'failed') failed.push(oneLine(`${name} (${fault?.code})`));
+      if (state === 'failed') failed.push({ name, code: fault?.code });
       if (head.rollout === rollout && (state === 'well' || state === 'changed'))
         completed.set(name, new Date(at));
     }
-    if (failed.length > 0)
-      warn(context, {
-        code: 'WAVE_HAD_FAILURES',
-        message: `${count(failed.length, 'cluster')} failed in the wave that ${oneLine(head.owner)} left to the workers: ${nameList(failed, 20)}`,
-        fix: 'Nothing: this run tries them again if it selects them.',
-      });
+    if (failed.length > 0) warn(context, waveHadFailures({ owner: head.owner, failed }));
     await wave.remove();
   }
   return completed;

@@ -12,6 +12,7 @@ import type { StampedEvent } from '../engine/event.ts';
 import { problemIn } from '../engine/event-error.ts';
 import { note, type OperationContext, unlessAborted, warn } from '../k3s/operation/context.ts';
 import type { QueueAddress } from './address.ts';
+import { workerLostRedis } from './error-codes.ts';
 import { finishWave } from './finish-wave.ts';
 import {
   changesClusters,
@@ -276,11 +277,7 @@ class QueueWorker {
     this.#lastError = reason;
     warn(
       this.context,
-      asQueueError(error, address)?.toFault() ?? {
-        code: 'QUEUE_UNREACHABLE',
-        message: `the worker has a problem with Redis at ${address.shown}: ${reason}`,
-        fix: 'Check Redis and the network. The worker keeps trying.',
-      },
+      asQueueError(error, address)?.toFault() ?? workerLostRedis({ url: address.shown, reason }),
     );
   };
 }
