@@ -1,9 +1,9 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatDuration } from '../core/duration-text.ts';
 import { FleetError } from '../core/errors.ts';
-import { scaled, slowHostAdvice } from '../core/timeout-factor.ts';
+import { scaled } from '../core/timeout-factor.ts';
 import { docker } from './docker.ts';
+import { machineExited, sshdNotAnswering } from './error-codes.ts';
 
 const bootMs = 120_000;
 /** A port forwarder may accept a connection that it never passes on. */
@@ -29,12 +29,7 @@ export async function waitForSshd(container: string, port: number, deadlineMs = 
       await checkRunning(container);
       nextStateCheck = performance.now() + stateCheckMs;
     }
-    if (isLate)
-      throw new FleetError({
-        code: 'MACHINE_NOT_STARTED',
-        message: `the sshd of ${container} did not answer on 127.0.0.1:${port} within ${formatDuration(timeoutMs)}`,
-        fix: `Run it again with --timeout 10m, or read: docker exec ${container} journalctl -b. ${slowHostAdvice}`,
-      });
+    if (isLate) throw new FleetError(sshdNotAnswering({ container, port, timeoutMs }));
     await sleep(pauseMs);
   }
 }
@@ -43,11 +38,7 @@ async function checkRunning(container: string): Promise<void> {
   const format = '{{.State.Status}} {{.State.ExitCode}}';
   const [status, code] = (await docker(['container', 'inspect', '--format', format, container])).split(' ');
   if (status !== 'exited' && status !== 'dead') return;
-  throw new FleetError({
-    code: 'MACHINE_NOT_STARTED',
-    message: `${container} exited with code ${code} before its sshd answered`,
-    fix: `Read its output: docker logs ${container}. An image for --image must be built as docs/try.md shows.`,
-  });
+  throw new FleetError(machineExited({ container, exitCode: code }));
 }
 
 /** Whether an SSH banner arrives before the timeout. */

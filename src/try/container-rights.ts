@@ -1,4 +1,5 @@
 import { type ContainerPrivileges, machinePrivileges } from './machine-container.ts';
+import { dockerOutputOf } from './retry-docker.ts';
 
 /** The privileges as arguments of `docker run`. */
 export function privilegeArguments(rights: ContainerPrivileges): readonly string[] {
@@ -23,7 +24,8 @@ export async function withMostPrivileges<Result>(
     try {
       return await run(rights);
     } catch (error) {
-      if (!/operation not permitted|permission denied|not supported/i.test(String(error))) throw error;
+      if (!/operation not permitted|permission denied|not supported/i.test(dockerOutputOf(error)))
+        throw error;
       await cleanUp?.();
     }
   }

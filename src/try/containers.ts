@@ -5,6 +5,7 @@ import { type ShellScript, sh } from '../core/shell.ts';
 import { waitForSshd } from './boot.ts';
 import { privilegeArguments, withMostPrivileges } from './container-rights.ts';
 import { docker, runIn } from './docker.ts';
+import { noFreePort } from './error-codes.ts';
 import { loadModulesScript, modulesMount } from './kernel-modules.ts';
 import {
   addressIn,
@@ -13,6 +14,7 @@ import {
   restartPolicy,
   runFolder,
 } from './machine-container.ts';
+import { dockerOutputOf } from './retry-docker.ts';
 import { releasesFolder } from './supply.ts';
 
 /** On containers, networks and volumes: the name of the cluster that they belong to. */
@@ -109,11 +111,7 @@ async function freePort(first: number, taken: Set<number>): Promise<number> {
     taken.add(port);
     return port;
   }
-  throw new FleetError({
-    code: 'NO_PORT',
-    message: `no port from ${first} to ${first + 999} is free on 127.0.0.1`,
-    fix: 'Remove clusters that you do not need: fleet try down --name NAME.',
-  });
+  throw new FleetError(noFreePort({ first, last: first + 999 }));
 }
 
 function isFree(port: number): Promise<boolean> {
@@ -259,7 +257,7 @@ export async function removeCluster(cluster: string): Promise<{ readonly network
       await docker(['network', 'rm', ...networks.split('\n')], { retriesMs: networkFreedMs });
     return { networkStays: false };
   } catch (error) {
-    if (!/has active endpoints/.test(String(error))) throw error;
+    if (!/has active endpoints/.test(dockerOutputOf(error))) throw error;
     return { networkStays: true };
   }
 }

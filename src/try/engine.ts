@@ -1,8 +1,18 @@
-import { FleetError } from '../core/errors.ts';
+import type { FleetError } from '../core/errors.ts';
 import { orElse } from '../core/or-else.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
 import { k3sArchitectures } from '../k3s/rules/version.ts';
-import { docker, isRemoteEndpoint, podmanUnsupported, unsupported, useDocker } from './docker.ts';
+import { docker, isRemoteEndpoint, unusableEngine } from './docker.ts';
+import {
+  containersNotLinux,
+  dockerArchUnsupported,
+  dockerIsRemote,
+  dockerRemapsUsers,
+  dockerTooOld,
+  noDockerEngine,
+  podmanUnsupported,
+  rootlessDocker,
+} from './error-codes.ts';
 
 /** Docker on this machine. */
 export interface DockerEngine {
@@ -36,21 +46,15 @@ export async function findDocker(): Promise<DockerEngine> {
   const engine = parseEngine(version);
   const endpoint = process.env.DOCKER_HOST || context;
   if (!isRemoteEndpoint(endpoint)) return engine;
-  throw new FleetError({
-    code: 'NO_DOCKER',
-    message: `Docker runs on another machine, ${endpoint}, whose containers cannot be reached from here`,
-    fix: 'Run fleet try there, or choose Docker on this machine: docker context use default, with DOCKER_HOST not set.',
-    blame: 'usage',
-  });
+  throw unusableEngine(dockerIsRemote({ endpoint }));
 }
 
 /** @param output of `docker version`, in JSON @throws FleetError DOCKER_UNSUPPORTED if the client is not Docker's */
 export function parseEngine(output: string): DockerEngine {
   const { Client, Server }: VersionOutput = orElse(() => JSON.parse(output) ?? {}, {});
-  if (Client?.OsArch !== undefined) throw podmanUnsupported();
+  if (Client?.OsArch !== undefined) throw unusableEngine(podmanUnsupported());
   const { Arch: arch, Os: os, Version: version, Components: components } = Server ?? {};
-  if (arch === undefined || os === undefined || version === undefined)
-    throw unsupported('this docker command: `docker version` reports no Docker Engine', useDocker);
+  if (arch === undefined || os === undefined || version === undefined) throw unusableEngine(noDockerEngine());
   const isPodman = components?.some(({ Name }) => /podman/i.test(Name ?? '')) === true;
   return { arch, os, version, isPodman };
 }
@@ -64,27 +68,15 @@ export async function checkEngine(engine: DockerEngine): Promise<void> {
 
 /** @param securityOptions of `docker info`: `["name=seccomp,profile=builtin","name=rootless"]` */
 export function whyUnsupported(engine: DockerEngine, securityOptions: string): FleetError | undefined {
-  if (engine.isPodman) return podmanUnsupported();
-  if (engine.os !== 'linux')
-    return unsupported(`${engine.os} containers`, 'Switch Docker Desktop to Linux containers.');
+  if (engine.isPodman) return unusableEngine(podmanUnsupported());
+  if (engine.os !== 'linux') return unusableEngine(containersNotLinux({ os: engine.os }));
   if (!k3sArchitectures.some((arch) => arch === engine.arch))
-    return unsupported(
-      `Docker on ${engine.arch}: k3s is released for ${k3sArchitectures.join(', ')}`,
-      'Run fleet try on a machine with one of these processors.',
-    );
+    return unusableEngine(dockerArchUnsupported({ arch: engine.arch }));
   // --cgroupns came with 20.10, which followed 19.03.
   if (/^(?:1\.|1[789]\.)/.test(engine.version))
-    return unsupported(`Docker ${engine.version}`, 'Upgrade Docker to 20.10 or newer.');
-  if (/\bname=rootless\b/.test(securityOptions))
-    return unsupported(
-      'rootless Docker: its containers cannot load kernel modules, and by default lack the cpuset controller that k3s needs',
-      "Use the system's Docker daemon: docker context use default, with DOCKER_HOST not set.",
-    );
-  if (/\bname=userns\b/.test(securityOptions))
-    return unsupported(
-      'Docker with userns-remap, which allows no privileged containers',
-      'Remove userns-remap from /etc/docker/daemon.json and restart Docker, or run fleet try in a virtual machine.',
-    );
+    return unusableEngine(dockerTooOld({ version: engine.version }));
+  if (/\bname=rootless\b/.test(securityOptions)) return unusableEngine(rootlessDocker());
+  if (/\bname=userns\b/.test(securityOptions)) return unusableEngine(dockerRemapsUsers());
   return undefined;
 }
 

@@ -3,8 +3,8 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FleetError } from '../core/errors.ts';
 import { packageRoot } from '../core/package-root.ts';
-import { slowHostAdvice } from '../core/timeout-factor.ts';
 import { docker } from './docker.ts';
+import { machineImageNotBuilt } from './error-codes.ts';
 
 const buildTimeoutMs = 15 * 60_000;
 
@@ -21,16 +21,7 @@ export async function machineImage(note: (text: string) => void): Promise<string
     await docker(['build', '--tag', tag, folder], { timeoutMs: buildTimeoutMs });
   } catch (cause) {
     if (!(cause instanceof FleetError) || cause.code !== 'DOCKER_FAILED') throw cause;
-    throw new FleetError({
-      code: 'MACHINE_IMAGE',
-      message: `the machine image cannot be built: ${lastLines(cause.message)}`,
-      fix: `The build needs debian:12-slim and a Debian mirror. Without them, build the image from another base, as docs/try.md shows, and pass it with --image. ${slowHostAdvice}`,
-      cause,
-    });
+    throw new FleetError({ ...machineImageNotBuilt({ output: cause.message }), cause });
   }
   return tag;
-}
-
-function lastLines(text: string): string {
-  return text.trim().split('\n').slice(-5).join('\n');
 }

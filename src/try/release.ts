@@ -6,6 +6,7 @@ import { usageError } from '../core/errors.ts';
 import { bundleOf } from '../k3s/facts/airgap-inspection.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
+import { bundleWithoutK3s } from './error-codes.ts';
 
 /** A k3s version and the `airgap_dir` that contains it. */
 export interface Release {
@@ -18,11 +19,7 @@ export async function releaseFrom(folder: string, version: string | undefined): 
   const bundle = await bundleOf(folder);
   const found = version ?? bundle?.versions.at(-1);
   if (found !== undefined) return { folder: resolve(folder), version: found };
-  throw usageError({
-    code: 'NO_BUNDLE',
-    message: `${folder} has no bundle.json that lists a k3s version`,
-    fix: 'Specify a directory created by fleet airgap pull, or give its version with --k3s-version.',
-  });
+  throw usageError(bundleWithoutK3s({ folder }));
 }
 
 /** A k3s version in the cache, fetched if it is not there yet. @param desired a version or a channel */

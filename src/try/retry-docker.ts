@@ -1,5 +1,7 @@
+import { FleetError } from '../core/errors.ts';
 import { retry } from '../core/retry.ts';
 import { raisedByFactor, scaled } from '../core/timeout-factor.ts';
+import { containerScriptFailed, dockerFailed } from './error-codes.ts';
 
 /** Temporary errors of Docker, from the sources of moby and runc. */
 const temporaryErrors: readonly RegExp[] = [
@@ -17,6 +19,17 @@ const temporaryErrors: readonly RegExp[] = [
   /Pool overlaps with other one/,
 ];
 
+/** Its cause is the last error of Docker. */
+class RetriesExhausted extends Error {}
+
+/** What Docker printed or responded, in an error of `docker`, of `retryDocker` or of a client of the Docker API. */
+export function dockerOutputOf(error: unknown): string {
+  if (error instanceof RetriesExhausted) return dockerOutputOf(error.cause);
+  if (error instanceof FleetError)
+    return (dockerFailed.detailsOf(error) ?? containerScriptFailed.detailsOf(error))?.reason ?? '';
+  return error instanceof Error ? error.message : String(error);
+}
+
 /**
  * Repeats a request to Docker while it fails with a temporary error. The request must be safe to repeat, because a failed try may have
  * done part of it.
@@ -31,9 +44,9 @@ export async function retryDocker<Result>(
   const end = Date.now() + scaled(deadlineMs);
   return retry(request, (error) => {
     const message = error instanceof Error ? error.message.trim() : String(error);
-    if (!temporaryErrors.some((each) => each.test(message))) throw error;
+    if (!temporaryErrors.some((each) => each.test(dockerOutputOf(error)))) throw error;
     if (Date.now() >= end)
-      throw new Error(
+      throw new RetriesExhausted(
         `Docker could not ${what} within ${scaled(deadlineMs) / 1000} s ${raisedByFactor}; last error: ${message}`,
         { cause: error },
       );

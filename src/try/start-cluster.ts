@@ -27,6 +27,7 @@ import {
   startMachines,
 } from './containers.ts';
 import { checkEngine, findDocker, k3sArchOf } from './engine.ts';
+import { clusterCannotShrink, invalidServerCount, inventoryNotOfTry } from './error-codes.ts';
 import { machineImage } from './image.ts';
 import { inotifyParameter, raiseInotifyLimit } from './inotify-limit.ts';
 import { inventoryOf, isTryInventory, machinesIn, releaseIn, withMachines } from './inventory.ts';
@@ -68,12 +69,7 @@ export async function startTryCluster(options: TryOptions, context: OperationCon
   const folder = existing[0]?.folder ?? resolve(cluster);
   const path = join(folder, clusterFiles.inventory);
   const before = existsSync(path) ? await readNamedFile(path) : undefined;
-  if (before !== undefined && !isTryInventory(before))
-    throw usageError({
-      code: 'FILE_EXISTS',
-      message: `${path} is an inventory that fleet try has not written`,
-      fix: 'Choose another name with --name, or run fleet try in another directory.',
-    });
+  if (before !== undefined && !isTryInventory(before)) throw usageError(inventoryNotOfTry({ path }));
   const known = before === undefined ? existing : machinesIn(before);
   const counts = machineCounts(options, known);
   const release = await releaseFor(options, arch, before, context);
@@ -138,16 +134,12 @@ function machineCounts(
     const existing = known.filter((machine) => machine.role === role).length;
     const requested = options[`${role}s`] ?? Math.max(existing, byDefault);
     if (requested >= existing) return requested;
-    throw usageError({
-      code: 'TOO_MANY_MACHINES',
-      message: `the cluster already has ${count(existing, role)} and cannot shrink to ${requested}`,
-      fix: 'Recreate the cluster: fleet try down, then fleet try.',
-    });
+    throw usageError(clusterCannotShrink({ role, existing, requested }));
   };
   const counts = { server: numberOf('server', 1), agent: numberOf('agent', 0) };
   const problem = serverCountProblem(counts.server);
   if (problem === undefined) return counts;
-  throw usageError({ code: 'SERVER_COUNT', message: problem, fix: 'Choose 1, 3 or 5 with --servers.' });
+  throw usageError(invalidServerCount({ reason: problem }));
 }
 
 /** The version in the options, or else the one in the inventory. */
