@@ -4,8 +4,8 @@ import type { Place, Problem } from '../../core/errors.ts';
 import { IniError, type IniSection, parseIni } from '../../core/ini.ts';
 import { type Environment, expandPath } from '../../core/local-system.ts';
 import { orElse } from '../../core/or-else.ts';
-import { quote } from '../../core/shell.ts';
 import { decodeText, NotText } from '../../core/user-text.ts';
+import { ansibleCfgInvalid, ansibleCfgUnsafe } from './error-codes.ts';
 
 /** The names of a setting, highest precedence first: environment variables, then `section.key` of ansible.cfg. */
 export interface SettingNames {
@@ -74,9 +74,7 @@ export function readAnsibleConfig(
   } catch (error) {
     if (!(error instanceof IniError || error instanceof NotText)) throw error;
     warn({
-      code: 'ANSIBLE_CFG_INVALID',
-      message: `the file is invalid, so none of its settings is used: ${error.message}`,
-      fix: 'Correct the file; Ansible refuses it too.',
+      ...ansibleCfgInvalid({ reason: error.message }),
       where: error instanceof IniError ? { file, line: error.line } : { file },
       blame: 'usage',
     });
@@ -91,13 +89,7 @@ function findConfigFile(env: Environment, cwd: string, warn: (warning: Problem) 
   const local = join(cwd, 'ansible.cfg');
   if (isReadableFile(local)) {
     if (!isWorldWritable(cwd)) return local;
-    warn({
-      code: 'ANSIBLE_CFG_UNSAFE',
-      message: 'ansible.cfg is not read, because the current directory is world-writable',
-      fix: `Run chmod o-w ${quote(cwd)}, or set ANSIBLE_CONFIG=${quote(local)} if you trust the file.`,
-      where: { file: local },
-      blame: 'usage',
-    });
+    warn({ ...ansibleCfgUnsafe({ directory: cwd, file: local }), where: { file: local }, blame: 'usage' });
   }
   return [expandPath('~/.ansible.cfg', env), '/etc/ansible/ansible.cfg'].find(isReadableFile);
 }

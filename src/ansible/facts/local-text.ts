@@ -3,6 +3,7 @@ import { FleetError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { ControlFact } from '../../engine/fact.ts';
+import { localTextUnreadable } from './error-codes.ts';
 
 /** The text of a file on the control node that may hold secrets; `undefined` if there is none. */
 export function localSecretText(path: string): ControlFact<Secret | undefined> {
@@ -14,10 +15,8 @@ export function localSecretText(path: string): ControlFact<Secret | undefined> {
       } catch (cause) {
         if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
         throw new FleetError({
-          code: 'FILE_UNREADABLE',
-          message: `cannot read ${path}: ${whyFailed(cause)}`,
+          ...localTextUnreadable({ path, reason: whyFailed(cause) }),
           where: { file: path },
-          fix: 'Check its permissions.',
           cause,
         });
       }

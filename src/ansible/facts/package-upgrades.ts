@@ -2,6 +2,7 @@ import { FleetError } from '../../core/errors.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
 import { linesOf } from './answer-lines.ts';
+import { packagesUnreadable } from './error-codes.ts';
 import { parsePackageLock } from './package-lock.ts';
 
 /** A newer version of an installed package. */
@@ -86,11 +87,5 @@ export function parseUpgrades(stdout: string): readonly Upgrade[] {
 export function throwIfFailed(stdout: string, manager: string): void {
   const failed = linesOf(stdout, 'failed');
   if (failed.length === 0) return;
-  const lock = parsePackageLock(stdout);
-  const held = lock?.holder === undefined ? '' : `\n${lock.holder} holds ${lock.file}`;
-  throw new FleetError({
-    code: 'PACKAGES_UNREADABLE',
-    message: `${manager} failed to query packages:\n${failed.join('\n')}${held}`,
-    fix: 'Fix the reported problem, such as a broken repository or the network, then run the command again.',
-  });
+  throw new FleetError(packagesUnreadable({ manager, output: failed, lock: parsePackageLock(stdout) }));
 }

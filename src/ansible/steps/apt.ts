@@ -13,7 +13,7 @@ import { parseUpgrades, throwIfFailed, upgradesOf } from '../facts/package-upgra
 import { marksQuery, type ObservedMarks, withManualMarks } from './apt-marks.ts';
 import { anything, argumentsOf, choice, flag, list, path, text, whole } from './arguments.ts';
 import { downloadScript, fileNameInUrl } from './download.ts';
-import { ignoredArgument } from './ignored-argument.ts';
+import { aptCleanupIgnored } from './error-codes.ts';
 import { transactionResult } from './package-change.ts';
 import { needsRefresh, withRefresh } from './package-refresh.ts';
 import { aptGet, type PackageOptions, transactionMinutes } from './package-scripts.ts';
@@ -173,10 +173,7 @@ function planMaintenance(observed: Observed, args: AptArgs): Plan<Observed> {
   if (!cleans) return planPackageStep(observed, args, options);
   if (args.update_cache === true || (args.cache_valid_time ?? 0) > 0) {
     const plan = planPackageStep<Observed>(observed, args, options);
-    const warning = ignoredArgument(
-      args.autoclean === true ? 'autoclean' : 'autoremove',
-      'as in Ansible, a task without packages only updates the cache',
-    );
+    const warning = aptCleanupIgnored({ argument: args.autoclean === true ? 'autoclean' : 'autoremove' });
     return plan.verdict === 'refuse' ? plan : { ...plan, warning };
   }
   if (args.autoclean === true) {

@@ -10,7 +10,7 @@ import {
   runAlways,
   withChdirAndStdin,
 } from './command-outcome.ts';
-import { ignoredArgument } from './ignored-argument.ts';
+import { executableIgnored } from './error-codes.ts';
 
 const args = argumentsOf([], {
   cmd: secretText('The command with its arguments. It is not run through a shell.', {
@@ -56,6 +56,6 @@ export const commandStep = defineStep({
     const script = withChdirAndStdin(execScript(words, args.expand_argument_vars !== false), args);
     const plan = planSkippedCommand(observed, args, command) ?? runAlways(shown, script, command, args);
     if (args.executable === undefined || plan.verdict === 'refuse') return plan;
-    return { ...plan, warning: ignoredArgument('executable', 'command uses no shell; the step shell does') };
+    return { ...plan, warning: executableIgnored() };
   },
 });

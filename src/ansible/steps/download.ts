@@ -9,7 +9,7 @@ import type { ChecksumAlgorithm } from '../facts/checksum.ts';
 import { modifiedSince, publishedSum } from '../facts/download.ts';
 import { sha256Of } from '../facts/file.ts';
 import type { Identity } from '../facts/identity.ts';
-import { ignoredArgument } from './ignored-argument.ts';
+import { forceBasicAuthIgnored } from './error-codes.ts';
 import { runToEnd } from './run-action.ts';
 import { type StagedFile, stagedScript } from './staged-file.ts';
 
@@ -176,6 +176,6 @@ export function basicAuthWarning(args: {
   readonly url_username?: string;
 }): Notice | undefined {
   return args.force_basic_auth === false && args.url_username !== undefined
-    ? ignoredArgument('force_basic_auth', 'the user name and password are sent with the first request')
+    ? forceBasicAuthIgnored()
     : undefined;
 }

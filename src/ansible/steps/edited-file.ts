@@ -3,6 +3,7 @@ import { change, type Plan, type Refuse, refuse, unchanged } from '../../engine/
 import { touchesOfPath } from '../facts/file.ts';
 import { TemplateError } from '../jinja/error.ts';
 import { type Given, path } from './arguments.ts';
+import { linkModeIgnored } from './error-codes.ts';
 import { attributeArguments, attributeChange, defaultMode } from './file-attributes.ts';
 import { attributePairs, type Result, resultDiff, withResult } from './file-result.ts';
 import {
@@ -13,7 +14,6 @@ import {
   writeArguments,
   writeOptionsOf,
 } from './file-write.ts';
-import { ignoredArgument } from './ignored-argument.ts';
 import { run } from './run-action.ts';
 
 export const editedPath = path('The file.', { aliases: ['dest', 'destfile', 'name'] });
@@ -138,10 +138,7 @@ function withLinkAttributes(plan: Plan<FileTarget>, observed: FileTarget, args: 
   const { path } = args;
   const { self } = observed.file;
   if (plan.verdict === 'refuse' || self === undefined) return plan;
-  const warning =
-    args.mode === undefined
-      ? undefined
-      : ignoredArgument('mode', `${path} is a link; give the path of its target`);
+  const warning = args.mode === undefined ? undefined : linkModeIgnored({ path });
   const { because, scripts, after } = attributeChange(path, self, args);
   if (scripts.length === 0) return { ...plan, warning };
   const action = run(`set ${because.join(', ')} of ${path}`, lines(sh`set -e`, ...scripts));

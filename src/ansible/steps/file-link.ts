@@ -2,11 +2,11 @@ import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { type Plan, refuse } from '../../engine/step.ts';
 import { type FileStat, type FileState, noFile, touchesOfPath } from '../facts/file.ts';
+import { danglingLinkAttributesIgnored } from './error-codes.ts';
 import type { FileArgs, ObservedFile } from './file-arguments.ts';
 import { chown } from './file-attributes.ts';
 import { created, planFileChange } from './file-change.ts';
 import { followedPath, pathIn, stateOf } from './file-state.ts';
-import { ignoredArgument } from './ignored-argument.ts';
 
 const FORCE_FIX = 'Remove it first, or set force: true to replace it.';
 
@@ -28,10 +28,7 @@ export function planLink(observed: ObservedFile, args: FileArgs): Plan<ObservedF
   const setsAttributes = [args.mode, args.owner, args.group].some((value) => value !== undefined);
   const warning =
     follow && setsAttributes && source.followed === undefined
-      ? ignoredArgument(
-          'owner, group or mode',
-          `the target of ${path} does not exist, and follow is not false`,
-        )
+      ? danglingLinkAttributesIgnored({ path })
       : undefined;
   const common = {
     names: { dest: path, src: args.src ?? (follow && source.followed !== undefined ? src : null) },

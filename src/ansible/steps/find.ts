@@ -6,6 +6,7 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { type FoundFile, type FoundFiles, foundFiles } from '../facts/found-files.ts';
 import { pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, choice, flag, list, text, whole } from './arguments.ts';
+import { pathSkipped } from './error-codes.ts';
 import { fileResult } from './stat.ts';
 
 const args = argumentsOf(
@@ -112,14 +113,7 @@ export const findStep = defineStep<typeof args, Readonly<Record<string, FoundFil
       skipped_paths: Object.fromEntries(skipped.map(([path, reason]) => [path, `'${path}' ${reason}`])),
     });
     if (skipped.length === 0) return plan;
-    return {
-      ...plan,
-      warning: {
-        code: 'PATH_SKIPPED',
-        message: `find skipped paths: ${skipped.map((one) => one.join(' ')).join('; ')}`,
-        fix: 'Correct paths, or use become.',
-      },
-    };
+    return { ...plan, warning: pathSkipped({ skipped }) };
   },
 });
 

@@ -19,6 +19,7 @@ import {
   type Request,
 } from './download.ts';
 import { destQueries, downloadTarget, innerPath, type ObservedDest } from './download-dest.ts';
+import { decompressIgnored, tmpDestIgnored } from './error-codes.ts';
 import {
   attributeArguments,
   attributeChange,
@@ -28,7 +29,6 @@ import {
 } from './file-attributes.ts';
 import { pathInfo, type Result, withResult } from './file-result.ts';
 import { finalAttributes, writeArguments } from './file-write.ts';
-import { ignoredArgument } from './ignored-argument.ts';
 
 const args = argumentsOf(
   ['url', 'dest'],
@@ -184,9 +184,7 @@ function requestOf(args: UrlArgs): Request {
 }
 
 function warningOf(args: UrlArgs): Notice | undefined {
-  if (args.tmp_dest !== undefined)
-    return ignoredArgument('tmp_dest', 'the temporary file is created next to dest');
-  if (args.decompress === true)
-    return ignoredArgument('decompress', 'the file is stored as the server sends it');
+  if (args.tmp_dest !== undefined) return tmpDestIgnored();
+  if (args.decompress === true) return decompressIgnored();
   return basicAuthWarning(args);
 }

@@ -12,7 +12,7 @@ import {
   tableFunction,
 } from '../facts/iptables-rules.ts';
 import { anything, argumentsOf, choice, flag, text } from './arguments.ts';
-import { ignoredArgument } from './ignored-argument.ts';
+import { chainIgnored } from './error-codes.ts';
 import { ruleArguments, ruleRefusal, ruleWords } from './iptables-rule.ts';
 import { option, run } from './run-action.ts';
 
@@ -118,8 +118,7 @@ function planChain({ exists }: IptablesEntry, chain: string, args: Args): Plan<O
   const because = `the chain ${chain} ${exists ? 'exists' : 'is missing'}`;
   const idle = unchanged(because, resultOf(args));
   if (exists === (args.state !== 'absent')) return idle;
-  if (args.chain_management !== true)
-    return { ...idle, warning: ignoredArgument('chain', 'the task has neither a rule nor chain_management') };
+  if (args.chain_management !== true) return { ...idle, warning: chainIgnored() };
   return change(because, [iptablesAction(args, [exists ? '-X' : '-N', chain], exists ? 'removes' : 'none')], {
     after: { entry: { exists: !exists } },
     result: () => resultOf(args),

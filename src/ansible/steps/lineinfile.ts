@@ -1,8 +1,9 @@
 import type { Static } from '@sinclair/typebox';
-import { defineStep, type Notice, refuse, unchanged } from '../../engine/step.ts';
+import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
 import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts';
+import { patternEmpty } from './error-codes.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { fileTargetQueries } from './file-write.ts';
 import { insertArguments, type Placement, placement } from './insert-place.ts';
@@ -71,15 +72,9 @@ export const lineinfileStep = defineStep({
     const edit = (text: string): Edit => withLine(text, line, args, matches, place);
     const plan = planEdit(observed, args, { create: args.create === true, edit, result });
     const matchesAll = (args.regexp ?? args.search_string) === '';
-    return matchesAll && plan.verdict !== 'refuse' ? { ...plan, warning: emptyPattern } : plan;
+    return matchesAll && plan.verdict !== 'refuse' ? { ...plan, warning: patternEmpty() } : plan;
   },
 });
-
-const emptyPattern: Notice = {
-  code: 'PATTERN_EMPTY',
-  message: 'regexp or search_string is empty, so it matches every line, and one of them is replaced',
-  fix: "Check the variable in it. To match every line on purpose, write regexp: '^'.",
-};
 
 type Matches = (line: string) => RegExpExecArray | boolean | null;
 

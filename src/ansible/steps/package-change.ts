@@ -1,18 +1,11 @@
 import { globMatcher, wildcardRegExp } from '../../core/glob.ts';
 import type { Run } from '../../engine/action.ts';
-import {
-  type Change,
-  change,
-  type Notice,
-  type Plan,
-  refuse,
-  unchanged,
-  unchangedBut,
-} from '../../engine/step.ts';
+import { type Change, change, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { type PackageManager, type PackageState, packageEffects } from '../facts/package.ts';
 import { manualInstallHint } from '../facts/read-only-system.ts';
 import { outputResult } from './command-outcome.ts';
+import { repositoriesSkipped } from './error-codes.ts';
 import {
   installScript,
   type PackageOptions,
@@ -193,13 +186,7 @@ function packageChange(
   });
 }
 
-export function repositoriesSkipped(repositories: readonly string[]): Notice {
-  return {
-    code: 'REPOSITORIES_SKIPPED',
-    message: `the package manager skipped repositories with errors, which may have newer packages: ${repositories.join(', ')}`,
-    fix: 'Repair or disable them on the host.',
-  };
-}
+export { repositoriesSkipped };
 
 /** `curl, jq are`. */
 function namesWithVerb(packages: readonly PackageName[]): string {

@@ -1,5 +1,5 @@
-import type { ErrorObject } from 'ajv';
 import { builtinSchemaValidator, undecided } from '../../core/builtin-schemas.ts';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { isDict } from '../../core/dict.ts';
 import { asFleetErrors, FleetError, FleetErrors, type Place } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
@@ -7,7 +7,6 @@ import { jsonOf, Secret, withSecretsAs } from '../../core/secret.ts';
 import { isSecretName } from '../../core/secret-places.ts';
 import { truthOf } from '../../core/truth.ts';
 import { withFloats } from '../../core/whole-float.ts';
-import { jsonText } from '../../core/whole-number.ts';
 import { commaParts } from '../../core/words.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { type FreeForm, parseFreeForm } from '../jinja/free-form.ts';
@@ -17,6 +16,14 @@ import { hasTemplate } from '../jinja/template-text.ts';
 import { WholeFloat } from '../jinja/value.ts';
 import { isFloatAt } from '../jinja/written-floats.ts';
 import type { ArgumentSchema } from './arguments.ts';
+import {
+  argumentGivenTwice,
+  argumentsNotMapping,
+  invalidArgument,
+  missingArgument,
+  unknownArgument,
+  unsupportedArgument,
+} from './error-codes.ts';
 
 /*
  * Converts the arguments of a playbook to the types that a step declares: a boolean may be written as `yes`, `"true"` or
@@ -54,10 +61,8 @@ export function checkArguments(step: AnyStep, written: unknown): readonly FleetE
 function readAll(step: AnyStep, written: unknown, where: Place | undefined, untemplated: boolean): unknown {
   const schema = step.args as unknown as ObjectSchema;
   const problems: FleetError[] = [];
-  const problem = (code: string, message: string, fix: string, argument?: string) =>
-    problems.push(
-      new FleetError({ code, message: `${step.name}: ${message}`, fix, argument, blame: 'usage', where }),
-    );
+  const report = (problem: DeclaredProblem, argument?: string) =>
+    problems.push(new FleetError({ ...problem, argument, blame: 'usage', where }));
   let given: Readonly<Record<string, unknown>>;
   if (written === undefined || written === null) given = {};
   else if (typeof written === 'string' || written instanceof Secret) {
@@ -73,11 +78,7 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
     given = written as Readonly<Record<string, unknown>>;
   } else if (step.freeForm !== undefined) given = { [step.freeForm]: written };
   else {
-    problem(
-      'INVALID_ARGUMENT',
-      `takes a map of arguments, not ${describe(written)}`,
-      `Write its arguments as \`name: value\`; see \`fleet doc ${step.name}\`.`,
-    );
+    report(argumentsNotMapping({ step: step.name, value: written }));
     given = {};
   }
 
@@ -93,22 +94,20 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
         read[key] = value;
         continue;
       }
-      const instead = documentedAlternative(schema, key);
-      const near = instead === undefined ? nearestName(schema, key) : undefined;
+      const documentation = documentedAlternative(schema, key);
+      const near = documentation === undefined ? nearestName(schema, key) : undefined;
       if (near !== undefined) reported.add(near);
-      problem(
-        'UNKNOWN_ARGUMENT',
-        `has no argument ${key}`,
-        near === undefined
-          ? (instead ?? `It takes ${Object.keys(schema.properties).join(', ') || 'none'}.`)
-          : `Write ${near} instead of ${key}.`,
+      report(
+        documentation === undefined
+          ? unknownArgument({ step: step.name, argument: key, near, known: Object.keys(schema.properties) })
+          : unsupportedArgument({ step: step.name, argument: key, documentation }),
         key,
       );
       continue;
     }
     if (value === undefined || value === null || isOmitted(value)) continue;
     if (name in read) {
-      problem('INVALID_ARGUMENT', `${name} is given twice (${key} is an alias)`, 'Keep one of them.', key);
+      report(argumentGivenTwice({ step: step.name, argument: name, alias: key }), key);
       continue;
     }
     if (untemplated && hasTemplate(value)) templated.add(name);
@@ -135,16 +134,22 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
       const missing = (error.params as { missingProperty: string }).missingProperty;
       if (reported.has(missing)) continue;
       reported.add(missing);
-      problem(
-        'MISSING_ARGUMENT',
-        `needs ${missing}`,
-        `Add ${missing}: ${schema.properties[missing]?.description ?? ''}`,
+      report(
+        missingArgument({
+          step: step.name,
+          argument: missing,
+          description: schema.properties[missing]?.description,
+        }),
       );
     } else {
-      problem(
-        'INVALID_ARGUMENT',
-        `${name ?? 'its arguments'} ${violationText(error, secret.has(name ?? '') || isSecretName(name ?? ''))}`,
-        hintOf(schema, name),
+      report(
+        invalidArgument({
+          step: step.name,
+          argument: name,
+          description: name === undefined ? undefined : schema.properties[name]?.description,
+          violation: error,
+          isSecret: secret.has(name ?? '') || isSecretName(name ?? ''),
+        }),
         writtenAs.get(name ?? ''),
       );
     }
@@ -171,35 +176,6 @@ function nearestName({ properties }: ObjectSchema, key: string): string | undefi
     key,
     Object.entries(properties).flatMap(([name, { aliases = [] }]) => [name, ...aliases]),
   );
-}
-
-function violationText(error: ErrorObject, isSecret: boolean): string {
-  const shown = isSecret ? 'a secret' : describe(error.data);
-  const params = error.params as Record<string, unknown>;
-  switch (error.keyword) {
-    case 'enum':
-      return `is ${shown}, but must be one of ${(params.allowedValues as string[]).join(', ')}`;
-    case 'type':
-      return `is ${shown}, but must be ${String(params.type)}`;
-    case 'minLength':
-      if (params.limit === 1) return 'is empty';
-      return `is ${shown}, but must have at least ${String(params.limit)} characters`;
-    case 'pattern':
-      return `is ${shown}, which is not valid`;
-    default:
-      return `is ${shown}: ${error.message ?? 'not valid'}`;
-  }
-}
-
-function hintOf(schema: ObjectSchema, name: string | undefined): string {
-  const property = name === undefined ? undefined : schema.properties[name];
-  return property?.description === undefined ? 'Correct it.' : `${name}: ${property.description}`;
-}
-
-function describe(value: unknown): string {
-  if (value instanceof Secret) return 'a secret';
-  const shown = jsonText(value) ?? String(value);
-  return shown.length > 60 ? `${shown.slice(0, 57)}…` : shown;
 }
 
 function readValue(schema: ArgumentSchema, value: unknown): unknown {

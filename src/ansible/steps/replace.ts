@@ -2,9 +2,9 @@ import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, text } from './arguments.ts';
 import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts';
+import { encodingIgnored } from './error-codes.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { fileTargetQueries } from './file-write.ts';
-import { ignoredArgument } from './ignored-argument.ts';
 
 const args = argumentsOf(
   ['path', 'regexp'],
@@ -51,10 +51,7 @@ export const replaceStep = defineStep({
     if (plan.verdict === 'refuse' || /^utf[-_]?8$/i.test(args.encoding ?? 'utf8')) return plan;
     return {
       ...plan,
-      warning: ignoredArgument(
-        'encoding',
-        'patterns and new text are UTF-8, and other bytes stay as they are',
-      ),
+      warning: encodingIgnored(),
     };
   },
 });

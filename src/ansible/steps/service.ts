@@ -1,6 +1,6 @@
 import { defineStep, type Plan, refuse } from '../../engine/step.ts';
 import { anything, argumentsOf, text } from './arguments.ts';
-import { ignoredArgument } from './ignored-argument.ts';
+import { runlevelIgnored } from './error-codes.ts';
 import { planService, serviceArguments } from './service-change.ts';
 import { type ObservedUnit, systemdArguments, systemdStep } from './systemd.ts';
 
@@ -31,7 +31,7 @@ export const serviceStep = defineStep<typeof args, ObservedUnit>({
     if (name === undefined || service === undefined || service.manager === 'systemd') {
       const plan = systemdStep.plan({ service }, args, host);
       if (plan.verdict === 'refuse' || runlevel === undefined) return plan;
-      return { ...plan, warning: ignoredArgument('runlevel', 'the host runs systemd') };
+      return { ...plan, warning: runlevelIgnored() };
     }
     const forSystemd = Object.keys(systemdArguments).find((argument) => argument in args);
     if (forSystemd !== undefined)

@@ -6,6 +6,7 @@ import { hostFacts } from '../facts/host.ts';
 import { localFacts } from '../facts/local-facts.ts';
 import { setupFacts } from '../facts/setup-facts.ts';
 import { anything, argumentsOf, list, text } from './arguments.ts';
+import { localFactInvalid } from './error-codes.ts';
 
 const args = argumentsOf([], {
   filter: list('Only facts whose names match one of these shell patterns.'),
@@ -49,13 +50,6 @@ export const setupStep = defineStep({
       },
     );
     if (errors.length === 0) return plan;
-    return {
-      ...plan,
-      warning: {
-        code: 'LOCAL_FACT_INVALID',
-        message: `a local fact cannot be read: ${errors.join('; ')}`,
-        fix: 'Correct the file on the host; until then its entry in ansible_local holds this error.',
-      },
-    };
+    return { ...plan, warning: localFactInvalid({ reasons: errors }) };
   },
 });

@@ -18,6 +18,7 @@ import {
 import { argumentsOf, choice, flag, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { unreadable } from './edited-file.ts';
+import { sysctlNotAtBoot, sysctlReplacedAtBoot } from './error-codes.ts';
 import { fileTargetQueries, planFileWrite } from './file-write.ts';
 import { run } from './run-action.ts';
 
@@ -107,20 +108,9 @@ function warningOf(
   value: string,
   file: string,
 ): Notice | undefined {
-  if (!isReadAtBoot(files, file))
-    return {
-      code: 'SYSCTL_NOT_AT_BOOT',
-      message: `${name} is ${value} only until the next boot, because ${file} is not read at boot`,
-      fix: 'Choose a sysctl_file in /etc/sysctl.d whose name ends in .conf.',
-    };
+  if (!isReadAtBoot(files, file)) return sysctlNotAtBoot({ name, value, file });
   const later = laterSetting(files, settings, file, value);
-  return later === undefined
-    ? undefined
-    : {
-        code: 'SYSCTL_REPLACED_AT_BOOT',
-        message: `${name} is ${value} only until the next boot, because ${later.path} then sets it to ${later.value}, after ${file}`,
-        fix: `Remove the line from ${later.path}, or choose a sysctl_file whose name sorts later.`,
-      };
+  return later === undefined ? undefined : sysctlReplacedAtBoot({ name, value, file, later });
 }
 
 /** Sets a parameter in a sysctl file, or removes it if `value` is undefined. Of duplicate lines, only the last is kept. */

@@ -3,13 +3,14 @@ import { expandPath } from '../../core/local-system.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
-import { change, defineStep, type Notice, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { linesOf } from '../facts/answer-lines.ts';
 import { type ControlFile, controlFile } from '../facts/control-file.ts';
 import { type Content, digestOf, type FileState, fileAt, sha256Of, touchesOfPath } from '../facts/file.ts';
 import { type Identity, identity } from '../facts/identity.ts';
 import { type UnpackedArchive, unpackedArchive } from '../facts/unpacked-archive.ts';
 import { checksumFileQuery, type DesiredSum, desiredSum, downloadScript, longRun } from './download.ts';
+import { downloadUnverified } from './error-codes.ts';
 import { pathInfo, withResult } from './file-result.ts';
 import { pathIn } from './file-state.ts';
 import { isVault, missingSource } from './local-source.ts';
@@ -108,7 +109,7 @@ export const unarchiveStep = defineStep<typeof unarchiveArguments, Observed>({
               touches: touchesOfPath(dest, 'below'),
               // Only root can write the record, so for other users the archive is compared on every run.
               imperative: observed.me.uid === 0 ? undefined : true,
-              warning: isUrl(src) && sum === undefined ? unverified(src) : undefined,
+              warning: isUrl(src) && sum === undefined ? downloadUnverified({ url: src }) : undefined,
             },
           );
     const acts = plan.verdict === 'change';
@@ -149,14 +150,6 @@ function unpackActions(
       danger: 'none',
     },
   ];
-}
-
-function unverified(address: string): Notice {
-  return {
-    code: 'DOWNLOAD_UNVERIFIED',
-    message: `${address} is unpacked without verification: 'unarchive' has no checksum`,
-    fix: "Add 'checksum: sha256:HEX', or 'checksum: sha256:URL' with the URL of a checksum file.",
-  };
 }
 
 function isUrl(src: string): boolean {

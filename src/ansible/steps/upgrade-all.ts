@@ -5,7 +5,8 @@ import { type Change, change, type Plan, unchanged, unchangedBut } from '../../e
 import { type PackageManager, packageManagers } from '../facts/package.ts';
 import type { PackageLock } from '../facts/package-lock.ts';
 import type { SystemUpgrades } from '../facts/system-upgrades.ts';
-import { repositoriesSkipped, transactionResult, unknownManager } from './package-change.ts';
+import { repositoriesSkipped } from './error-codes.ts';
+import { transactionResult, unknownManager } from './package-change.ts';
 import {
   aptGet,
   dnf,

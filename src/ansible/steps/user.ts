@@ -20,8 +20,8 @@ import {
   whole,
 } from './arguments.ts';
 import { outputResult } from './command-outcome.ts';
+import { expiresIgnored, passwordNotHashed } from './error-codes.ts';
 import type { Result } from './file-result.ts';
-import { ignoredArgument } from './ignored-argument.ts';
 import { option, run } from './run-action.ts';
 import { keyArguments, keyFileOf, keyResult, keyScript } from './user-key.ts';
 
@@ -128,12 +128,7 @@ function planUser(observed: Observed, args: UserArgs): Plan<Observed> {
   if (now === undefined) {
     return change(`user ${name} does not exist`, [run(`add user ${name}`, addScript(args, password))], {
       touches: touchesOf(args.home ?? `/home/${name}`),
-      warning: ignoresExpiry(args)
-        ? ignoredArgument(
-            'expires',
-            'as with useradd, a new system account does not expire; the next run sets it',
-          )
-        : undefined,
+      warning: ignoresExpiry(args) ? expiresIgnored() : undefined,
       // An account without a password stays locked.
       imperative: args.password_lock === false || ignoresExpiry(args) || replacesKeys(args) || undefined,
       result: ([answer]) => ({
@@ -155,11 +150,7 @@ function passwordWarning({ name, password, state }: UserArgs): Notice | undefine
   const [, method = '', digest = ''] = /^\$(\w+)\$(?:\S*\$)?([./\w]+)$/.exec(hash) ?? [];
   const isHash = method !== '' && digest.length === (HASH_LENGTHS[method] ?? digest.length);
   if (hash === '' || isHash || state === 'absent') return undefined;
-  return {
-    code: 'PASSWORD_NOT_HASHED',
-    message: `the password of ${name} does not look like a hash, and is stored as it is`,
-    fix: "Use openssl passwd -6, or Jinja's password_hash('sha512').",
-  };
+  return passwordNotHashed({ user: name });
 }
 
 function planExisting(
