@@ -1,10 +1,12 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
+import type { ErrorCode } from '../../core/declare-error.ts';
 import { usageError } from '../../core/errors.ts';
 import { expandHome } from '../../core/local-system.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import { TemplateError } from '../jinja/error.ts';
 import { entriesOf, isFolder, realPath, stateOf } from './control-machine.ts';
+import { directoryTooLarge, programNotRun, symlinkOutside } from './error-codes.ts';
 import type { InventoryFiles } from './inventory-files.ts';
 
 /** Symlinks can make a small directory tree infinite. */
@@ -31,11 +33,7 @@ export class Confinement {
       read: async (path) => inner.read(this.#checked(path)),
       list: async (folder) => inner.list(this.#checked(folder)),
       run: async (program, _args, purpose) => {
-        throw usageError({
-          code: 'PROGRAM_NOT_RUN',
-          message: `${purpose} ${program} is not run`,
-          fix: 'To check its output, run `fleet validate` without --no-programs where you trust it.',
-        });
+        throw usageError(programNotRun({ purpose, program }));
       },
     };
   }
@@ -79,11 +77,7 @@ export class Confinement {
         for (const name of entriesOf(real))
           if (name !== '.git' || stateOf(join(real, name)).isLink) paths.push(join(real, name));
       if (paths.length > MAX_ENTRIES)
-        throw usageError({
-          code: 'FILE_UNREADABLE',
-          message: `${found} has more than ${MAX_ENTRIES} entries, or links in a loop`,
-          fix: 'Use a directory that contains only the required files.',
-        });
+        throw usageError(directoryTooLarge({ path: found, limit: MAX_ENTRIES }));
     }
     return false;
   }
@@ -92,12 +86,7 @@ export class Confinement {
   #checked(path: string): string {
     const full = resolve(path);
     if (!this.#isBelowProject(full) || this.#isInside(realPath(full))) return path;
-    throw usageError({
-      code: 'FILE_OUTSIDE',
-      message: `${path} is a symlink that points outside the project, and is not read`,
-      fix: 'Replace the symlink with the file, or run `fleet validate` without --no-programs where you trust it.',
-      where: { file: path },
-    });
+    throw usageError({ ...symlinkOutside({ path }), where: { file: path } });
   }
 
   /** `.git` contains the credentials with which a CI pipeline cloned the project. */
@@ -128,7 +117,15 @@ function projectOf(start: string): string {
 }
 
 /** Errors for a file that was skipped entirely, so its hosts and variables are unknown. */
-const unreadFiles = ['PROGRAM_NOT_RUN', 'FILE_OUTSIDE', 'SOPS_FAILED', 'VAULT_PASSWORD_MISSING'];
+const unreadFiles: readonly ErrorCode[] = [
+  'PROGRAM_NOT_RUN',
+  'FILE_OUTSIDE',
+  'SOPS_FAILED',
+  'VAULT_PASSWORD_MISSING',
+];
 
 /** Errors that only report unread input. The rest of the inventory can still be validated. */
-export const unreadCodes: ReadonlySet<string> = new Set([...unreadFiles, 'TEMPLATE_NEEDS_MACHINE']);
+export const unreadCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  ...unreadFiles,
+  'TEMPLATE_NEEDS_MACHINE',
+]);

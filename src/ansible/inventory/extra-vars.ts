@@ -3,6 +3,7 @@ import { beforeSecret } from '../../core/secret-places.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { splitWords } from '../../core/words.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';
+import { extraVarsNotObject, extraVarsNotPair } from './error-codes.ts';
 import type { InventoryReader } from './inventory-reader.ts';
 import { readVarsFile, type VarLayer } from './vars-files.ts';
 
@@ -23,11 +24,7 @@ async function readOne(argument: string, reader: InventoryReader): Promise<VarLa
   if (argument.startsWith('{') || argument.startsWith('[')) return readBraces(argument, reader);
   const vars = new Map<string, WrittenValue>();
   const wrong = (what: string): undefined =>
-    reader.findings.error({
-      code: 'EXTRA_VARS',
-      message: `"${beforeSecret(argument, what)}" given by -e is not key=value`,
-      fix: 'Write -e \'key=value other="a b"\', -e \'{"key": 5}\' or -e @file.yml.',
-    });
+    reader.findings.error(extraVarsNotPair({ word: beforeSecret(argument, what) }));
   const split = splitWords(argument, 'python');
   if (split === undefined) wrong(argument);
   for (const word of split ?? []) {
@@ -41,11 +38,7 @@ async function readOne(argument: string, reader: InventoryReader): Promise<VarLa
 function readBraces(argument: string, reader: InventoryReader): VarLayer {
   const file = reader.yaml(new SourceText(FLAG, argument));
   if (file !== undefined && file.entries === undefined) {
-    reader.findings.error({
-      code: 'EXTRA_VARS',
-      message: `${beforeSecret(argument).slice(0, 60)} given by -e is not an object of variables`,
-      fix: `Write -e '{"key": "value"}'.`,
-    });
+    reader.findings.error(extraVarsNotObject({ argument: beforeSecret(argument) }));
   }
   return new Map(
     file?.entries?.map(({ key, node }) => [

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../core/declare-error.ts';
 import { FleetError, type Problem, usageError } from '../../core/errors.ts';
 
 /** Errors and warnings of an inventory. Errors stop the run. */
@@ -6,7 +7,7 @@ export class Findings {
   readonly warnings: FleetError[] = [];
 
   /** @param tolerated codes of errors that count as warnings */
-  constructor(private readonly tolerated: ReadonlySet<string> = new Set()) {}
+  constructor(private readonly tolerated: ReadonlySet<ErrorCode> = new Set()) {}
 
   /** Returns `undefined`, which callers use in place of the invalid value. */
   error(problem: Problem): undefined {

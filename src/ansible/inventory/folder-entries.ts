@@ -1,6 +1,7 @@
 import { basename, join } from 'node:path';
 import type { Problem } from '../../core/errors.ts';
 import type { YamlNode } from '../jinja/yaml-node.ts';
+import { inventoryFileSkipped } from './error-codes.ts';
 import type { InventoryFiles } from './inventory-files.ts';
 
 const IGNORED_NAMES = /^\.|^(?:host_vars|group_vars|vars_plugins)$/;
@@ -29,12 +30,7 @@ export async function* folderEntries(folder: string, files: InventoryFiles): Asy
 }
 
 export function skippedFile({ path }: FolderEntry): Problem {
-  return {
-    code: 'INVENTORY_FILE_SKIPPED',
-    message: `${path} is not read: in a folder Ansible ignores *${SKIPPED_EXTENSION} files`,
-    fix: `Rename it to hosts or *.yml, or pass it with -i ${path}`,
-    where: { file: path },
-  };
+  return { ...inventoryFileSkipped({ path, extension: SKIPPED_EXTENSION }), where: { file: path } };
 }
 
 /** Whether a file only defines the rollout order. A file of the same name that defines groups is an inventory. */

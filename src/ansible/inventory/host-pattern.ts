@@ -78,7 +78,7 @@ interface Members {
 
 function expandRanges(text: string): readonly string[] {
   const parts = partsOf(text);
-  const { most } = inventoryLimits.hosts;
+  const most = inventoryLimits.hosts;
   if (countOf(parts) > most) throw new HostRangeError(`it expands to more than ${most} hosts`);
   return parts.reduce<readonly string[]>(
     (heads, { count, at }) =>

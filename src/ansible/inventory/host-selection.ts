@@ -1,8 +1,8 @@
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { globMatcher } from '../../core/glob.ts';
 import { whyFailed } from '../../core/system-failure.ts';
-import { nameList } from '../../core/wording.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
+import { hostIndexOutOfRange, hostPatternTooLong, hostRegexInvalid, hostsUnknown } from './error-codes.ts';
 import { splitPort } from './host-pattern.ts';
 
 /** The hosts and groups that a pattern may match, or other things with names and groups, such as clusters. */
@@ -132,11 +132,7 @@ function matchPattern<Item extends { readonly name: string }>(
   if (single !== undefined) {
     const host = hosts.at(Number(single));
     if (host === undefined) {
-      throw usageError({
-        code: 'HOSTS_PATTERN',
-        message: `"${part}" asks for host ${single} of ${hosts.length} in "${name}"`,
-        fix: 'Indexes start at 0; -1 is the last host.',
-      });
+      throw usageError(hostIndexOutOfRange({ pattern: part, index: single, count: hosts.length, name }));
     }
     return [host];
   }
@@ -171,14 +167,7 @@ function unknownName<Item extends { readonly name: string }>(
   fleet: Selectable<Item>,
   name: string,
 ): FleetError {
-  return (
-    fleet.unknown?.(name) ??
-    usageError({
-      code: 'HOSTS_UNKNOWN',
-      message: `no host or group is named "${name}"`,
-      fix: `Known groups: ${nameList([...fleet.groups.keys()], 8)}. List all with: fleet inventory --graph`,
-    })
-  );
+  return fleet.unknown?.(name) ?? usageError(hostsUnknown({ name, groups: [...fleet.groups.keys()] }));
 }
 
 /** A longer pattern matches no host name, and could take very long. */
@@ -186,11 +175,7 @@ const MAX_PATTERN_LENGTH = 1000;
 
 function matcherOf(name: string): (candidate: string) => boolean {
   if (name.length > MAX_PATTERN_LENGTH) {
-    throw usageError({
-      code: 'HOSTS_PATTERN',
-      message: 'a host pattern is too long',
-      fix: 'Use a group instead.',
-    });
+    throw usageError(hostPatternTooLong());
   }
   if (!name.startsWith('~')) return globMatcher(name);
   const source = name.slice(1);
@@ -198,10 +183,6 @@ function matcherOf(name: string): (candidate: string) => boolean {
     const regex = new RegExp(`^(?:${source.replaceAll('(?P<', '(?<')})`, 'u');
     return (candidate) => regex.test(candidate);
   } catch (error) {
-    throw usageError({
-      code: 'HOSTS_PATTERN',
-      message: `"${source}" is not a regular expression: ${whyFailed(error)}`,
-      fix: 'A pattern that starts with "~" is a regular expression.',
-    });
+    throw usageError(hostRegexInvalid({ source, reason: whyFailed(error) }));
   }
 }

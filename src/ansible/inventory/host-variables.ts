@@ -17,6 +17,7 @@ import { drawCount } from '../jinja/unrepeatable.ts';
 import { LazyMap, toPlainNumber } from '../jinja/value.ts';
 import { fileAccesses } from './control-machine.ts';
 import { deepFreeze } from './deep-freeze.ts';
+import { templateLoop } from './error-codes.ts';
 import { CONNECTION_DEFAULTS, CONNECTION_KEYWORDS, CONNECTION_NAMES } from './implied-connection.ts';
 import { plainText } from './lookups.ts';
 import { MAGIC_NAMES } from './magic-names.ts';
@@ -341,13 +342,7 @@ export class HostVariables implements Variables {
   }
 
   #loopError(chain: readonly string[], written: WrittenValue): FleetError {
-    return usageError({
-      code: 'TEMPLATE_LOOP',
-      message: `variables refer to each other in a loop: ${chain.join(' → ')}`,
-      fix: 'Give one of the variables a value that does not depend on the others.',
-      host: this.host,
-      where: placeOf(written),
-    });
+    return usageError({ ...templateLoop({ chain }), host: this.host, where: placeOf(written) });
   }
 
   #variableError(error: unknown, name: string): unknown {

@@ -1,3 +1,4 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import type { SourceText } from '../../core/source-text.ts';
 import { firstNonUtf8Byte } from '../../core/user-text.ts';
 import { WholeFloat } from '../../core/whole-float.ts';
@@ -6,6 +7,20 @@ import type { WrittenValue } from '../../engine/written-value.ts';
 import { NOT_LITERAL, parseLiteral } from '../jinja/literal.ts';
 import { toPlain } from '../jinja/plain.ts';
 import { deepFreeze } from './deep-freeze.ts';
+import {
+  iniChildInvalid,
+  iniCommentCutsValue,
+  iniCommentInValue,
+  iniGroupUnknown,
+  iniGroupVariableInvalid,
+  iniHostNameInvalid,
+  iniQuoteOpen,
+  iniSectionInvalid,
+  iniSectionTypeUnknown,
+  iniSpacesAroundEquals,
+  iniWordAfterHost,
+  inventoryNotUtf8,
+} from './error-codes.ts';
 import type { DraftGroup, InventoryDraft } from './inventory-draft.ts';
 
 const SECTION = /^\[([^:\]\s]+)(?::(\w+))?\]\s*(?:#.*)?$/u;
@@ -59,20 +74,13 @@ class IniReader {
       offset += row.length;
     }
     for (const [name, pending] of this.#pending) {
-      const parent = pending.parents.at(-1);
-      this.#error(
-        pending.offset,
-        'INVENTORY_GROUP_UNKNOWN',
-        pending.state === 'vars'
-          ? `[${name}:vars] sets variables of group "${name}", which no section defines`
-          : `[${parent?.name ?? ''}:children] names group "${name}", which no section defines`,
-        `Add a section [${name}], or correct the name.`,
-      );
+      const parent = pending.state === 'vars' ? undefined : pending.parents.at(-1)?.name;
+      this.#error(pending.offset, iniGroupUnknown({ group: name, parent }));
     }
   }
 
-  #error(offset: number, code: string, message: string, fix: string): undefined {
-    return this.draft.findings.error({ code, message, fix, where: this.source.place(offset) });
+  #error(offset: number, problem: DeclaredProblem): undefined {
+    return this.draft.findings.error({ ...problem, where: this.source.place(offset) });
   }
 
   #line(line: string, offset: number): void {
@@ -80,12 +88,7 @@ class IniReader {
     if (section !== null) {
       this.#section(section[1] ?? '', section[2] ?? 'hosts', offset);
     } else if (line.startsWith('[') && (line.endsWith(']') || !line.includes(']'))) {
-      this.#error(
-        offset,
-        'INI_SECTION',
-        line.endsWith(']') ? `"${line}" is not a section` : `"${line}" is not closed by "]"`,
-        'Write [name], [name:vars] or [name:children], without spaces.',
-      );
+      this.#error(offset, iniSectionInvalid({ line }));
     } else if (this.#state === 'hosts') this.#hosts(line, offset);
     else if (this.#state === 'vars') this.#variable(line, offset);
     else this.#child(line, offset);
@@ -93,12 +96,7 @@ class IniReader {
 
   #section(name: string, state: string, offset: number): void {
     if (state !== 'hosts' && state !== 'children' && state !== 'vars') {
-      this.#error(
-        offset,
-        'INI_SECTION',
-        `section [${name}:${state}] has an unknown type "${state}"`,
-        'Use hosts, vars or children.',
-      );
+      this.#error(offset, iniSectionTypeUnknown({ group: name, type: state }));
       return;
     }
     if (state === 'vars' && !this.draft.groups.has(name) && !this.#pending.has(name))
@@ -117,32 +115,18 @@ class IniReader {
     const split = splitLine(line, 'python with comments');
     const [first, ...rest] = split?.words ?? [];
     if (split === undefined || first === undefined) {
-      this.#error(
-        offset,
-        'INI_QUOTES',
-        `a quote is not closed: ${line}`,
-        'Close the quote, or escape it with a backslash.',
-      );
+      this.#error(offset, iniQuoteOpen({ line }));
       return;
     }
     if (split.cut?.includes('=')) {
       this.draft.findings.warn({
-        code: 'INI_COMMENT_IN_VALUE',
-        message: `the value of "${split.cut.split('=')[0] ?? ''}" ends at the "#", which starts a comment`,
-        fix: 'Quote the whole value if the "#" is part of it, or put a space before the comment.',
+        ...iniCommentCutsValue({ variable: split.cut.split('=')[0] ?? '' }),
         where: this.source.place(offset),
       });
     }
     const pattern = first.text;
     if (/^(?:---|```.*|~~~.*|.*:)?$/.test(pattern)) {
-      this.#error(
-        offset,
-        'INVENTORY_NAME',
-        `"${pattern}" is not a host name`,
-        pattern.startsWith('```')
-          ? 'Remove the lines with ```, which belong to Markdown.'
-          : 'Correct or remove the line. Name a YAML inventory *.yml.',
-      );
+      this.#error(offset, iniHostNameInvalid({ name: pattern }));
       return;
     }
     const wrong = rest.find(({ text }) => text.indexOf('=') < 1);
@@ -170,26 +154,11 @@ class IniReader {
     const equals = texts.findIndex((text) => /^=|=$/.test(text));
     if (equals >= 0) {
       const name = (texts[equals]?.startsWith('=') ? texts[equals - 1] : texts[equals])?.replace(/=.*/, '');
-      this.#error(
-        at,
-        'INI_VARIABLE',
-        `there are spaces around the "=" after "${name ?? ''}"`,
-        `Write ${name ?? 'name'}=value without spaces.`,
-      );
-    } else if (texts.every((text) => !text.includes('='))) {
-      this.#error(
-        at,
-        'INI_VARIABLE',
-        `"${wrong}" after "${host}" is not name=value`,
-        'Write one host per line, "#" before a title or comment, and quotes around a value with spaces: name="a b".',
-      );
-    } else
-      this.#error(
-        at,
-        'INI_VARIABLE',
-        `"${wrong}" after host "${host}" is not name=value`,
-        'Put quotes around a value with spaces: name="a b".',
-      );
+      this.#error(at, iniSpacesAroundEquals({ variable: name }));
+    } else {
+      const hasVariables = texts.some((text) => text.includes('='));
+      this.#error(at, iniWordAfterHost({ word: wrong, host, hasVariables }));
+    }
   }
 
   /** Whether the text is valid UTF-8. Comments are exempt. */
@@ -197,7 +166,7 @@ class IniReader {
     const foreign = firstNonUtf8Byte(text);
     if (foreign === undefined) return true;
     const at = this.source.text.indexOf(text.charAt(foreign.at), offset);
-    this.#error(Math.max(at, offset), 'INVENTORY_UNREADABLE', foreign.message, foreign.fix);
+    this.#error(Math.max(at, offset), inventoryNotUtf8(foreign));
     return false;
   }
 
@@ -205,12 +174,7 @@ class IniReader {
     if (!this.#isUtf8(line, offset)) return;
     const equals = line.indexOf('=');
     if (equals < 0) {
-      this.#error(
-        offset,
-        'INI_VARIABLE',
-        `"${line}" in [${this.#group.name}:vars] is not name=value`,
-        'Write name=value.',
-      );
+      this.#error(offset, iniGroupVariableInvalid({ line, group: this.#group.name }));
       return;
     }
     const literal = iniValue(line.slice(equals + 1).trim());
@@ -218,9 +182,7 @@ class IniReader {
     const name = line.slice(0, equals).trim();
     if (typeof value === 'string' && /\s#/.test(value) && !/^["']/.test(line.slice(equals + 1).trim())) {
       this.draft.findings.warn({
-        code: 'INI_COMMENT_IN_VALUE',
-        message: `the "#" and the text after it are part of the value of "${name}"`,
-        fix: 'In a vars section, put comments on a separate line. If the "#" is intended, quote the value.',
+        ...iniCommentInValue({ variable: name }),
         where: this.source.place(offset),
       });
     }
@@ -231,12 +193,7 @@ class IniReader {
     const name = GROUP_NAME.exec(line)?.[1];
     if (!this.#isUtf8(name ?? '', offset)) return;
     if (name === undefined) {
-      this.#error(
-        offset,
-        'INI_SECTION',
-        `"${line}" in [${this.#group.name}:children] is not a group name`,
-        'Write one group name per line.',
-      );
+      this.#error(offset, iniChildInvalid({ line, group: this.#group.name }));
       return;
     }
     const known = this.draft.groups.get(name);

@@ -1,7 +1,15 @@
-import { formatPlace, type Place } from '../../core/errors.ts';
+import type { Place } from '../../core/errors.ts';
 import { lookAlikeIn } from '../../core/look-alikes.ts';
 import { kept } from '../../core/once-per.ts';
 import { placeOf, type WrittenValue } from '../../engine/written-value.ts';
+import type { NameKind } from './error-codes.ts';
+import {
+  groupLoop,
+  groupPriorityInvalid,
+  hostTwice,
+  nameWithLookAlike,
+  rangeInvalid,
+} from './error-codes.ts';
 import type { Findings } from './findings.ts';
 import { countHosts, expandHostPattern, HostRangeError } from './host-pattern.ts';
 import { InventorySize } from './inventory-limits.ts';
@@ -167,16 +175,10 @@ export class InventoryDraft {
   }
 
   /** Rejects names with look-alike or invisible characters, which would not match the name that the user sees. */
-  #checkName(kind: string, name: string, where: Place | undefined): void {
+  #checkName(kind: NameKind, name: string, where: Place | undefined): void {
     const lookAlike = lookAlikeIn(name);
     if (lookAlike === undefined) return;
-    const { what, fix } = lookAlike;
-    this.findings.error({
-      code: 'INVENTORY_NAME',
-      message: `the name of the ${kind} "${name}" has ${what} in it`,
-      fix,
-      where,
-    });
+    this.findings.error({ ...nameWithLookAlike({ kind, name, lookAlike }), where });
   }
 
   /** Adds the hosts of a pattern such as `node[1:3]:2222` to a group. `written` has the place of the pattern. */
@@ -198,12 +200,7 @@ export class InventoryDraft {
         this.#entries.push({ group, pattern, source: this.source, written, vars });
     } catch (error) {
       if (!(error instanceof HostRangeError)) throw error;
-      this.findings.error({
-        code: 'INVENTORY_RANGE',
-        message: `"${pattern}": ${error.message}`,
-        fix: 'Write a range as node[1:3], node[01:10:2] or db[a:c].',
-        where,
-      });
+      this.findings.error({ ...rangeInvalid({ pattern, reason: error.message }), where });
     }
   }
 
@@ -230,12 +227,7 @@ export class InventoryDraft {
     const [one, two] = [first && placeOf(first), placeOf(second)];
     if (one === undefined || two === undefined || one.file === two.file || first?.value === second.value)
       return;
-    this.findings.warn({
-      code: 'HOST_TWICE',
-      message: `the host "${name}" has two addresses, of which the second is used: in ${formatPlace(one)} and in ${formatPlace(two)}`,
-      fix: 'If these are two machines, rename one. If each file is the inventory of another cluster, add --all.',
-      where: two,
-    });
+    this.findings.warn({ ...hostTwice({ host: name, first: one, second: two }), where: two });
   }
 
   addChild(parent: DraftGroup, child: DraftGroup, where: Place): void {
@@ -243,12 +235,7 @@ export class InventoryDraft {
     if (!this.#size.allows('depth', firstParentDepth(parent), where)) return;
     this.#visited += ancestorEdgeCount(parent);
     if (!this.#size.allows('memberships', this.#visited, where) || parent.addChild(child)) return;
-    this.findings.error({
-      code: 'INVENTORY_GROUP_LOOP',
-      message: `group "${child.name}" below "${parent.name}" makes a loop`,
-      fix: 'A group cannot be its own child, directly or through other groups.',
-      where,
-    });
+    this.findings.error({ ...groupLoop({ parent: parent.name, child: child.name }), where });
   }
 
   /** Sets a variable of a group, or its priority, which Ansible writes as a variable. */
@@ -264,12 +251,7 @@ export class InventoryDraft {
     const priority = typeof value === 'boolean' || isText ? Number(value) : value;
     if (typeof priority === 'number' && Number.isFinite(priority)) group.priority = Math.trunc(priority);
     else {
-      this.findings.error({
-        code: 'INVENTORY_PRIORITY',
-        message: 'ansible_group_priority must be a whole number',
-        fix: 'Write a number such as 10.',
-        where: placeOf(written),
-      });
+      this.findings.error({ ...groupPriorityInvalid(), where: placeOf(written) });
     }
   }
 

@@ -1,10 +1,18 @@
 import { access, constants, lstat, readdir, stat } from 'node:fs/promises';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { runProgram } from '../../core/local-program.ts';
 import { startOf } from '../../core/local-system.ts';
 import { firstBytesOf, readFileOrPipe } from '../../core/readable.ts';
 import { whyFailed } from '../../core/system-failure.ts';
-import { slowHostAdvice } from '../../core/timeout-factor.ts';
+import type { ProgramPurpose } from './error-codes.ts';
+import {
+  inventoryFileTooLarge,
+  inventoryUnreadable,
+  programFailed,
+  programNotStarted,
+  programStopped,
+} from './error-codes.ts';
 
 /** The files and programs of the control machine. Tests replace them. */
 export interface InventoryFiles {
@@ -19,10 +27,10 @@ export interface InventoryFiles {
    */
   isProgram(path: string): Promise<boolean>;
   /** Runs a program and returns its output. @throws FleetError if it fails, prints too much or takes too long */
-  run(program: string, args: readonly string[], purpose: string): Promise<string>;
+  run(program: string, args: readonly string[], purpose: ProgramPurpose): Promise<string>;
 }
 
-const MAX_FILE_BYTES = 64 * 1024 * 1024;
+const MAX_FILE_MIB = 64;
 /** `#!`, ELF, Mach-O (either byte order, or universal), and Windows executables, which unlike text contain NUL bytes. */
 export const PROGRAM =
   /^(?:#!|\x7fELF|\xfe\xed\xfa[\xce\xcf]|[\xce\xcf]\xfa\xed\xfe|\xca\xfe\xba\xbe|MZ[\s\S]*\0)/;
@@ -41,11 +49,9 @@ export const realFiles: InventoryFiles = {
   async read(path) {
     try {
       const found = await stat(path);
-      if (found.size > MAX_FILE_BYTES) {
+      if (found.size > MAX_FILE_MIB * 1024 * 1024) {
         throw usageError({
-          code: 'INVENTORY_TOO_LARGE',
-          message: `${path} is larger than 64 MiB`,
-          fix: 'Split the file.',
+          ...inventoryFileTooLarge({ path, limitMiB: MAX_FILE_MIB }),
           where: { file: path },
         });
       }
@@ -53,9 +59,7 @@ export const realFiles: InventoryFiles = {
     } catch (error) {
       if (error instanceof Error && error.name === 'FleetError') throw error;
       throw usageError({
-        code: 'INVENTORY_UNREADABLE',
-        message: `cannot read ${path}: ${whyFailed(error)}`,
-        fix: 'Check the path and its permissions.',
+        ...inventoryUnreadable({ access: 'read', path, reason: whyFailed(error) }),
         where: { file: path },
       });
     }
@@ -65,9 +69,7 @@ export const realFiles: InventoryFiles = {
       return (await readdir(folder)).sort();
     } catch (error) {
       throw usageError({
-        code: 'INVENTORY_UNREADABLE',
-        message: `cannot list ${folder}: ${whyFailed(error)}`,
-        fix: 'Check the path and its permissions.',
+        ...inventoryUnreadable({ access: 'list', path: folder, reason: whyFailed(error) }),
         where: { file: folder },
       });
     }
@@ -84,28 +86,18 @@ export const realFiles: InventoryFiles = {
   run: outputOf,
 };
 
-async function outputOf(program: string, args: readonly string[], purpose: string): Promise<string> {
+async function outputOf(program: string, args: readonly string[], purpose: ProgramPurpose): Promise<string> {
   // A bare name, such as sops, is not a file here: the OS finds it in PATH.
   const begin = await firstBytesOf(program).catch(() => '');
   const [started, ...words] = startOf(program, args, begin);
   const { stdout, stderr, failure } = await runProgram(started, words, { timeoutMs: PROGRAM_TIMEOUT_MS });
   if (failure === undefined) return stdout;
-  const shown = [program, ...args].join(' ');
-  const programError = (message: string, fix = `Run "${shown}" by hand to see why.`): FleetError =>
-    usageError({ code: 'INVENTORY_PROGRAM_FAILED', message, fix, where: { file: program } });
   const { kind, reason } = failure;
-  if (kind === 'output-limit') throw programError(`${purpose} "${shown}" ${reason}`);
-  if (kind === 'timeout') throw programError(`${purpose} "${shown}" ${reason}. ${slowHostAdvice}`);
-  if (kind !== 'exit') {
-    // ENOENT names the script, although the missing file is the interpreter in its shebang line.
-    const fix =
-      kind === 'not-found'
-        ? 'Correct the interpreter after "#!" in the first line. That line must end in LF, not in CR LF.'
-        : 'Check that it is executable and has a "#!" line.';
-    throw programError(`cannot run ${purpose} "${shown}": ${reason}`, fix);
-  }
-  const last = stderr.trim().split('\n').at(-1) ?? '';
-  throw programError(
-    `${purpose} "${shown}" ended with ${reason}${last === '' ? '' : `: ${last.slice(0, 300)}`}`,
-  );
+  const run = { purpose, command: [program, ...args].join(' '), reason };
+  const programError = (problem: DeclaredProblem): FleetError =>
+    usageError({ ...problem, where: { file: program } });
+  if (kind === 'exit') throw programError(programFailed({ ...run, stderr }));
+  if (kind === 'output-limit' || kind === 'timeout')
+    throw programError(programStopped({ ...run, isTimeout: kind === 'timeout' }));
+  throw programError(programNotStarted({ ...run, isNotFound: kind === 'not-found' }));
 }

@@ -5,6 +5,7 @@ import { decodeText, NotText, tidyText } from '../../core/user-text.ts';
 import { UnsafeText, type WrittenValue } from '../../engine/written-value.ts';
 import { readYamlDocument } from '../jinja/yaml-document.ts';
 import type { YamlEntry, YamlNode } from '../jinja/yaml-node.ts';
+import { inventoryNotText, sopsFailed } from './error-codes.ts';
 import type { Findings } from './findings.ts';
 import type { InventoryFiles } from './inventory-files.ts';
 import { isVaultText, type Vault } from './vault.ts';
@@ -35,12 +36,7 @@ export class InventoryReader {
       return await this.files.run('sops', ['--decrypt', '--output-type', 'yaml', path], 'the decryption');
     } catch (error) {
       if (!(error instanceof FleetError)) throw error;
-      return this.findings.error({
-        code: 'SOPS_FAILED',
-        message: `${path} is encrypted by sops and cannot be decrypted: ${error.message}`,
-        fix: 'Install sops (https://getsops.io) and make its key available, e.g. by SOPS_AGE_KEY_FILE.',
-        where: { file: path },
-      });
+      return this.findings.error({ ...sopsFailed({ path, reason: error.message }), where: { file: path } });
     }
   }
 
@@ -80,12 +76,7 @@ function textOf(bytes: Uint8Array, path: string): string {
     return decodeText(bytes);
   } catch (error) {
     if (!(error instanceof NotText)) throw error;
-    throw usageError({
-      code: 'INVENTORY_UNREADABLE',
-      message: `cannot read ${path}: it is ${error.message}`,
-      fix: error.fix,
-      where: { file: path },
-    });
+    throw usageError({ ...inventoryNotText({ path, notText: error }), where: { file: path } });
   }
 }
 

@@ -5,6 +5,7 @@ import { SourceText } from '../../core/source-text.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { decodeText, firstNonUtf8Byte, NotText, withoutComments } from '../../core/user-text.ts';
 import { isFile } from './control-machine.ts';
+import { limitFileNotUtf8, limitFileUnreadable } from './error-codes.ts';
 import { splitPattern } from './host-selection.ts';
 
 /**
@@ -28,8 +29,7 @@ async function patternsIn(file: string): Promise<readonly string[]> {
   const text = withoutComments(await textOf(file));
   const foreign = firstNonUtf8Byte(text);
   if (foreign !== undefined) {
-    const { message, fix, at } = foreign;
-    throw usageError({ code: 'LIMIT_FILE', message, fix, where: new SourceText(file, text).place(at) });
+    throw usageError({ ...limitFileNotUtf8(foreign), where: new SourceText(file, text).place(foreign.at) });
   }
   const patterns = text
     .split('\n')
@@ -45,9 +45,7 @@ async function textOf(file: string): Promise<string> {
   } catch (error) {
     const isBinary = error instanceof NotText;
     throw usageError({
-      code: 'LIMIT_FILE',
-      message: `cannot read ${file}, which --limit names: ${isBinary ? `it is ${error.message}` : whyFailed(error)}`,
-      fix: 'Pass a text file with one host or pattern per line.',
+      ...limitFileUnreadable({ file, reason: whyFailed(error), isBinary }),
       where: { file },
     });
   }

@@ -1,12 +1,19 @@
 import { dirname, extname, isAbsolute, join, resolve } from 'node:path';
+import type { ErrorCode } from '../../core/declare-error.ts';
 import { type FleetError, FleetErrors } from '../../core/errors.ts';
 import { expandHome } from '../../core/local-system.ts';
 import { kept } from '../../core/once-per.ts';
-import { quote } from '../../core/shell.ts';
 import { SourceText } from '../../core/source-text.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import type { YamlNode } from '../jinja/yaml-node.ts';
 import { localControlMachine, recordingPaths } from './control-machine.ts';
+import {
+  inventoryMissing,
+  inventoryNotFound,
+  inventoryTerraform,
+  nameShared,
+  scriptNotExecutable,
+} from './error-codes.ts';
 import { readExtraVars } from './extra-vars.ts';
 import { Findings } from './findings.ts';
 import { folderEntries, isWavesFile, skippedFile } from './folder-entries.ts';
@@ -46,7 +53,7 @@ export interface LoadOptions {
   /** The files and environment variables that templates may access. */
   readonly control?: ControlMachine;
   /** Error codes that are downgraded to warnings. The affected input is skipped. */
-  readonly tolerates?: ReadonlySet<string>;
+  readonly tolerates?: ReadonlySet<ErrorCode>;
   /** Receives the warnings if loading fails. Otherwise they are in the fleet's `warnings`. */
   readonly onUnreadable?: (warnings: readonly FleetError[]) => void;
 }
@@ -75,11 +82,7 @@ export async function loadFleet(options: LoadOptions): Promise<LoadedFleet> {
   const reader = new InventoryReader(files, new Vault(passwords), findings);
   const draft = new InventoryDraft(findings);
   if (options.sources.length === 0) {
-    findings.error({
-      code: 'INVENTORY_MISSING',
-      message: 'no inventory was given',
-      fix: 'Give one with -i inventory.yml, or write one with: fleet init',
-    });
+    findings.error(inventoryMissing());
   }
   const folders: string[] = [];
   for (const source of options.sources) {
@@ -149,11 +152,7 @@ async function readSource(
     return undefined;
   }
   if (kind === 'missing') {
-    return draft.findings.error({
-      code: 'INVENTORY_NOT_FOUND',
-      message: `there is no inventory ${source}`,
-      fix: 'Correct the path given by -i, or write one with: fleet init',
-    });
+    return draft.findings.error(inventoryNotFound({ source }));
   }
   await (kind === 'folder' ? readFolder(path, draft, reader, 0) : readFile(path, draft, reader));
   return kind === 'folder' ? path : dirname(path);
@@ -182,19 +181,14 @@ async function readFile(
 ): Promise<void> {
   if (draft.isTooLarge) return;
   draft.source = path;
-  const refuseTerraform = (what: string): undefined =>
-    draft.findings.error({
-      code: 'INVENTORY_TERRAFORM',
-      message: `${path} is a Terraform ${what}`,
-      fix: 'Run terraform apply and give fleet the file that it writes.',
-      where: { file: path },
-    });
-  if (TERRAFORM.test(path)) return refuseTerraform('file, not an inventory');
+  const refuseTerraform = ({ isTemplate }: { isTemplate: boolean }): undefined =>
+    draft.findings.error({ ...inventoryTerraform({ path, isTemplate }), where: { file: path } });
+  if (TERRAFORM.test(path)) return refuseTerraform({ isTemplate: false });
   if (await reader.files.isProgram(path)) return readProgram(path, draft, reader);
   const { text } = (await reader.text(path)) ?? {};
   if (text === undefined) return;
   const source = new SourceText(path, text);
-  if (/^\s*%\{\s*(?:for|if)\b/m.test(text)) return refuseTerraform('template of an inventory');
+  if (/^\s*%\{\s*(?:for|if)\b/m.test(text)) return refuseTerraform({ isTemplate: true });
   const { errors } = draft.findings;
   const before = errors.length;
   reader.explaining(source, () => {
@@ -204,12 +198,7 @@ async function readFile(
   });
   if (!text.startsWith('#!') || errors.length === before) return;
   errors.splice(before);
-  draft.findings.error({
-    code: 'INVENTORY_PROGRAM_FAILED',
-    message: `${path} begins with "#!" but cannot be run as a script`,
-    fix: `Run: chmod +x ${quote(path)}. If it is executable, save it without a byte order mark.`,
-    where: { file: path, line: 1 },
-  });
+  draft.findings.error({ ...scriptNotExecutable({ path }), where: { file: path, line: 1 } });
 }
 
 /**
@@ -265,11 +254,6 @@ async function readBeside(
 function warnOfSharedNames(draft: InventoryDraft): void {
   for (const [name, host] of draft.hosts) {
     if (!draft.groups.has(name)) continue;
-    draft.findings.warn({
-      code: 'INVENTORY_NAME_SHARED',
-      message: `"${name}" names both a host and a group`,
-      fix: 'Rename the host or the group: in a pattern, this name selects the host.',
-      where: host.where,
-    });
+    draft.findings.warn({ ...nameShared({ name }), where: host.where });
   }
 }

@@ -5,6 +5,7 @@ import type { Fleet, Group, Host } from '../../engine/fleet.ts';
 import { UnsafeText } from '../../engine/written-value.ts';
 import { toText } from '../jinja/python-text.ts';
 import { withSecretPlaces } from '../jinja/secretly.ts';
+import { graphGroupUnknown, graphTooLarge } from './error-codes.ts';
 import { HostVariables } from './host-variables.ts';
 import { MAGIC_NAMES } from './magic-names.ts';
 import { VaultText } from './vault-text.ts';
@@ -82,11 +83,7 @@ export interface GraphOptions {
 export function inventoryGraph(fleet: Fleet, options: GraphOptions = {}): string {
   const start = fleet.groups.get(options.group ?? 'all');
   if (start === undefined) {
-    throw usageError({
-      code: 'GROUP_UNKNOWN',
-      message: `there is no group "${options.group ?? 'all'}"`,
-      fix: `Known groups: ${[...fleet.groups.keys()].join(', ')}`,
-    });
+    throw usageError(graphGroupUnknown({ group: options.group ?? 'all', known: [...fleet.groups.keys()] }));
   }
   const lines: string[] = [];
   addGraph(lines, fleet, start, 0, options);
@@ -98,11 +95,7 @@ const MAX_LINES = 500_000;
 
 function addGraph(lines: string[], fleet: Fleet, group: Group, depth: number, options: GraphOptions): void {
   if (lines.length > MAX_LINES) {
-    throw usageError({
-      code: 'GRAPH_TOO_LARGE',
-      message: 'the tree of groups has too many lines to draw',
-      fix: 'List the groups instead: fleet inventory --list',
-    });
+    throw usageError(graphTooLarge());
   }
   lines.push(branch(`@${group.name}:`, depth));
   for (const name of group.children) {

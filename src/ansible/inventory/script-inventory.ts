@@ -1,3 +1,4 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { isDict } from '../../core/dict.ts';
 import type { Place } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
@@ -5,6 +6,12 @@ import { readJson } from '../../core/whole-number.ts';
 import { UnsafeText } from '../../engine/written-value.ts';
 import { setOwn } from '../jinja/value.ts';
 import { deepFreeze } from './deep-freeze.ts';
+import {
+  programGroupInvalid,
+  programHostNotJson,
+  programOutputNotJson,
+  programOutputNotObject,
+} from './error-codes.ts';
 import type { InventoryDraft } from './inventory-draft.ts';
 import type { Vault } from './vault.ts';
 import { VaultText } from './vault-text.ts';
@@ -23,20 +30,15 @@ export async function readScriptInventory(
   queryHost: QueryHost,
   vault: Vault,
 ): Promise<void> {
-  const refuse = (message: string): undefined =>
-    draft.findings.error({
-      code: 'INVENTORY_PROGRAM_ANSWER',
-      message,
-      fix: `Run "${program} --list" and correct its output, which must be one JSON object of groups.`,
-      where: { file: program },
-    });
+  const refuse = (problem: DeclaredProblem): undefined =>
+    draft.findings.error({ ...problem, where: { file: program } });
   let data: unknown;
   try {
     data = asWritten(readJson(output), vault, { file: program });
   } catch (error) {
-    return refuse(`the inventory program did not print valid JSON: ${whyFailed(error)}`);
+    return refuse(programOutputNotJson({ program, reason: whyFailed(error) }));
   }
-  if (!isDict(data)) return refuse('the inventory program must print a JSON object of groups');
+  if (!isDict(data)) return refuse(programOutputNotObject({ program }));
   const meta = data._meta;
   for (const [name, content] of Object.entries(data)) {
     if (name !== '_meta') readGroup(name, content, draft, program, refuse);
@@ -47,7 +49,7 @@ export async function readScriptInventory(
     if (host.source !== draft.source) continue;
     const vars =
       hostvars === undefined
-        ? asWritten(await queriedVars(host.name, queryHost, refuse), vault, { file: program })
+        ? asWritten(await queriedVars(program, host.name, queryHost, refuse), vault, { file: program })
         : hostvars[host.name];
     for (const [name, value] of Object.entries(isDict(vars) ? vars : {}))
       host.vars.set(name, { value: deepFreeze(value), where: { file: program } });
@@ -67,16 +69,17 @@ function asWritten(value: unknown, vault: Vault, where: Place): unknown {
 }
 
 async function queriedVars(
+  program: string,
   host: string,
   queryHost: QueryHost,
-  refuse: (message: string) => void,
+  refuse: (problem: DeclaredProblem) => void,
 ): Promise<unknown> {
   const text = await queryHost(host);
   if (text.trim() === '') return {};
   try {
     return readJson(text);
   } catch {
-    refuse(`the inventory program did not print valid JSON for --host ${host}`);
+    refuse(programHostNotJson({ program, host }));
     return {};
   }
 }
@@ -86,26 +89,28 @@ function readGroup(
   content: unknown,
   draft: InventoryDraft,
   program: string,
-  refuse: (message: string) => void,
+  refuse: (problem: DeclaredProblem) => void,
 ): void {
   const where = { file: program };
   const group = draft.addGroup(name, where);
   const body = groupBody(name, content);
   if (body === undefined) {
-    refuse(`group "${name}" must be an object or a list of hosts`);
+    refuse(programGroupInvalid({ program, group: name }));
     return;
   }
   const { hosts, vars, children } = body;
   if (Array.isArray(hosts)) for (const host of hosts) draft.addHost(String(host), group, where);
-  else if (hosts !== undefined && hosts !== null) refuse(`"hosts" of group "${name}" must be a list`);
+  else if (hosts !== undefined && hosts !== null)
+    refuse(programGroupInvalid({ program, group: name, key: 'hosts' }));
   if (isDict(vars)) {
     for (const [key, value] of Object.entries(vars))
       draft.setVariable(group, key, { value: deepFreeze(value), where });
-  } else if (vars !== undefined && vars !== null) refuse(`"vars" of group "${name}" must be an object`);
+  } else if (vars !== undefined && vars !== null)
+    refuse(programGroupInvalid({ program, group: name, key: 'vars' }));
   if (Array.isArray(children)) {
     for (const child of children) draft.addChild(group, draft.addGroup(String(child), where), where);
   } else if (children !== undefined && children !== null)
-    refuse(`"children" of group "${name}" must be a list`);
+    refuse(programGroupInvalid({ program, group: name, key: 'children' }));
 }
 
 function groupBody(name: string, content: unknown): Readonly<Record<string, unknown>> | undefined {

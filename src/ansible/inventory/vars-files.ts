@@ -4,6 +4,7 @@ import { invisibleCharacterIn } from '../../core/look-alikes.ts';
 import { SourceText } from '../../core/source-text.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';
 import { asSecrets } from '../jinja/secretly.ts';
+import { varsFileEndsInTxt, varsFolderIsFile, varsNameWithLookAlike, varsNotDict } from './error-codes.ts';
 import { type InventoryReader, writtenValue } from './inventory-reader.ts';
 
 export const YAML_EXTENSIONS = ['.yml', '.yaml', '.json'];
@@ -30,12 +31,7 @@ export async function readVarsFolder(
   const layers = new Map<string, VarLayer>();
   const kind = await reader.files.kind(folder);
   if (kind === 'file') {
-    reader.findings.warn({
-      code: 'VARS_FOLDER',
-      message: `${folder} is a file, so its variables are ignored`,
-      fix: 'It must be a folder with one file for each group or host.',
-      where: { file: folder },
-    });
+    reader.findings.warn({ ...varsFolderIsFile({ path: folder }), where: { file: folder } });
   }
   if (kind !== 'folder') return layers;
   // Older macOS versions store file names decomposed (NFD), and git preserves that.
@@ -64,12 +60,7 @@ export async function readVarsFolder(
 
 /** Windows editors append `.txt`, and Explorer hides it. */
 function refuseHidden(reader: InventoryReader, path: string): void {
-  reader.findings.error({
-    code: 'VARS_FOLDER',
-    message: `${path} would be ignored, because its name ends in ".txt"`,
-    fix: `Rename it to ${path.slice(0, -'.txt'.length)}`,
-    where: { file: path },
-  });
+  reader.findings.error({ ...varsFileEndsInTxt({ path }), where: { file: path } });
 }
 
 /**
@@ -106,12 +97,7 @@ export async function readVarsFile(reader: InventoryReader, path: string): Promi
   const source = new SourceText(path, read.text);
   const { entries, value = null } = reader.explaining(source, () => reader.yaml(source)) ?? {};
   if (entries === undefined && value !== null) {
-    reader.findings.error({
-      code: 'VARS_SHAPE',
-      message: `${path} must be a dict of variables`,
-      fix: 'Write "name: value" lines.',
-      where: { file: path, line: 1 },
-    });
+    reader.findings.error({ ...varsNotDict({ path }), where: { file: path, line: 1 } });
   }
   if (entries?.some(({ key, node }) => key === 'sops' && isSopsBlock(node.value))) {
     const plain = await reader.sops(path);
@@ -124,8 +110,10 @@ export async function readVarsFile(reader: InventoryReader, path: string): Promi
   for (const { key, keyPlace } of entries ?? []) {
     const invisible = invisibleCharacterIn(key);
     if (invisible !== undefined) {
-      const message = `the name of the variable "${key}" has ${invisible.what} in it`;
-      reader.findings.error({ code: 'VARS_SHAPE', message, fix: invisible.fix, where: keyPlace });
+      reader.findings.error({
+        ...varsNameWithLookAlike({ name: key, lookAlike: invisible }),
+        where: keyPlace,
+      });
     }
   }
   return new Map(

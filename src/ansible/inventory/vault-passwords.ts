@@ -2,8 +2,14 @@ import { resolve } from 'node:path';
 import { expandHome } from '../../core/local-system.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
 import { Secret } from '../../core/secret.ts';
-import { quote } from '../../core/shell.ts';
 import { decodeText, decodeUtf8, NotText } from '../../core/user-text.ts';
+import {
+  vaultPasswordFileAbsent,
+  vaultPasswordFileEmpty,
+  vaultProgramNotExecutable,
+  vaultProgramWithoutOutput,
+  vaultPromptWithoutTerminal,
+} from './error-codes.ts';
 import type { Findings } from './findings.ts';
 import type { InventoryFiles } from './inventory-files.ts';
 import type { VaultPassword } from './vault.ts';
@@ -62,36 +68,26 @@ async function readPassword(
   source: string,
   { ask, cwd = process.cwd(), inputs, findings }: VaultPasswordSources,
 ): Promise<readonly string[] | undefined> {
-  const refuse = (message: string, fix: string): undefined =>
-    findings.error({ code: 'VAULT_PASSWORD_SOURCE', message, fix });
   if (source === 'prompt' || source === 'prompt_ask_vault_pass') {
     if (ask !== undefined) return formsOf(Buffer.from(await ask(id)));
-    const message = `the password of vault id "${id}" needs a prompt, but there is no terminal`;
-    return refuse(message, 'Give --vault-password-file FILE.');
+    return findings.error(vaultPromptWithoutTerminal({ id }));
   }
   const path = resolve(cwd, expandHome(source));
-  if ((await inputs.kind(path)) === 'missing')
-    return refuse(`there is no vault password file ${source}`, 'Correct the path.');
+  if ((await inputs.kind(path)) === 'missing') return findings.error(vaultPasswordFileAbsent({ source }));
   if (await inputs.isProgram(path)) {
     const isClient = /-client(?:\.\w+)?$/.test(source);
     const args = isClient ? ['--vault-id', id] : [];
     const output = await kept(outputsOf(inputs), [path, ...args].join('\0'), () =>
       inputs.run(path, args, 'the vault password program'),
     );
-    if (output.trim() === '')
-      return refuse(`the vault password program ${source} prints nothing`, 'Make it print the password.');
+    if (output.trim() === '') return findings.error(vaultProgramWithoutOutput({ source }));
     // Ansible keeps the blanks that a program prints.
     return [...new Set([output.replace(/^[\r\n]+|[\r\n]+$/g, ''), output.trim()])];
   }
   const forms = formsOf(await inputs.read(path));
   const [password = ''] = forms;
-  if (password === '')
-    return refuse(`the vault password file ${source} is empty`, 'Write the password into it.');
-  if (/^#! ?\/.*\n/.test(password))
-    return refuse(
-      `the vault password file ${source} is a program, but not executable`,
-      `Run: chmod +x ${quote(source)}`,
-    );
+  if (password === '') return findings.error(vaultPasswordFileEmpty({ source }));
+  if (/^#! ?\/.*\n/.test(password)) return findings.error(vaultProgramNotExecutable({ source }));
   return forms;
 }
 

@@ -1,8 +1,9 @@
 import { createDecipheriv, createHmac, pbkdf2Sync, timingSafeEqual } from 'node:crypto';
-import { type FleetError, type Place, usageError } from '../../core/errors.ts';
+import { type Place, usageError } from '../../core/errors.ts';
 import { kept } from '../../core/once-per.ts';
 import { Secret } from '../../core/secret.ts';
 import { bytesOf, decodeUtf8 } from '../../core/user-text.ts';
+import { vaultDamaged, vaultHeaderInvalid, vaultPasswordMissing, vaultPasswordWrong } from './error-codes.ts';
 
 /** A password of ansible-vault with its id, `default` if none is given. */
 export interface VaultPassword {
@@ -35,7 +36,7 @@ export class Vault {
   #decrypt(text: string, where: Place | undefined): string {
     const header = HEADER.exec(text);
     if (header === null || header[2] !== 'AES256' || (header[1] !== '1.1' && header[1] !== '1.2')) {
-      throw damaged('the header of the vault is not "$ANSIBLE_VAULT;1.1;AES256" or 1.2', where);
+      throw usageError({ ...vaultHeaderInvalid(), where });
     }
     const id = header[3];
     const parts = Buffer.from(text.slice(header[0].length).replace(/\s+/g, ''), 'hex')
@@ -49,37 +50,18 @@ export class Vault {
       parts.length !== 3 ||
       mac.length !== 32
     ) {
-      throw damaged('the vault is damaged: expected a salt, a checksum and a ciphertext', where);
+      throw usageError({ ...vaultDamaged(), where });
     }
     if (this.passwords.length === 0) {
-      throw usageError({
-        code: 'VAULT_PASSWORD_MISSING',
-        message: `a value is encrypted by ansible-vault${id === undefined ? '' : ` (vault id "${id}")`}, and no password was given`,
-        fix: 'Give --vault-password-file FILE, --vault-id ID@FILE or --ask-vault-pass, or set ANSIBLE_VAULT_PASSWORD_FILE.',
-        where,
-      });
+      throw usageError({ ...vaultPasswordMissing({ id }), where });
     }
     const order = this.passwords.toSorted((a, b) => Number(b.id === id) - Number(a.id === id));
     for (const { password } of order) {
       const decrypted = tryDecrypt(password, salt, mac, body);
       if (decrypted !== undefined) return decrypted;
     }
-    throw usageError({
-      code: 'VAULT_PASSWORD_WRONG',
-      message: `none of the given vault passwords decrypts this value${id === undefined ? '' : ` (vault id "${id}")`}`,
-      fix: 'Check the vault password; known ids are tried first, then all others.',
-      where,
-    });
+    throw usageError({ ...vaultPasswordWrong({ id }), where });
   }
-}
-
-function damaged(message: string, where: Place | undefined): FleetError {
-  return usageError({
-    code: 'VAULT_DAMAGED',
-    message,
-    fix: 'Encrypt the value again with ansible-vault encrypt_string.',
-    where,
-  });
 }
 
 export function keysOf(password: Secret, salt: Buffer): { cipher: Buffer; hmac: Buffer; iv: Buffer } {

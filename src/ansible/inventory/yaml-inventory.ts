@@ -1,5 +1,19 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { nearest } from '../../core/nearest.ts';
 import { YamlEntry, YamlNode } from '../jinja/yaml-node.ts';
+import {
+  dictBelowGroup,
+  groupSkipped,
+  groupsTooDeep,
+  hostNotDict,
+  inventoryEmpty,
+  inventoryNotDict,
+  inventoryPlugin,
+  nameNotString,
+  sectionAtTopLevel,
+  sectionNotDict,
+  variableBelowGroup,
+} from './error-codes.ts';
 import type { DraftGroup, InventoryDraft } from './inventory-draft.ts';
 import { inventoryLimits } from './inventory-limits.ts';
 import { writtenValue } from './inventory-reader.ts';
@@ -17,79 +31,42 @@ class YamlInventoryReader {
   read(root: YamlNode): void {
     const { file } = root.source;
     if (isEmpty(root)) {
-      this.draft.findings.warn({
-        code: 'INVENTORY_EMPTY',
-        message: 'the inventory file is empty',
-        fix: 'Add hosts to it; `fleet init` writes one to start from.',
-        where: { file },
-      });
+      this.draft.findings.warn({ ...inventoryEmpty(), where: { file } });
       return;
     }
     const { entries } = root;
     if (entries === undefined) {
-      this.#error(
-        root,
-        'INVENTORY_SHAPE',
-        'a YAML inventory must be a dict of groups',
-        'Start with "all:" or "k3s_cluster:".',
-      );
+      this.#error(root, inventoryNotDict());
       return;
     }
     const plugin = entries.find(({ key }) => key === 'plugin');
     if (plugin !== undefined) {
-      this.#error(
-        plugin.keyNode,
-        'INVENTORY_PLUGIN',
-        `the file configures Ansible's inventory plugin "${String(plugin.node.value)}", which fleet cannot run`,
-        `Write its result to a file that fleet reads: ansible-inventory -i ${file} --list --yaml > inventory.yml`,
-      );
+      this.#error(plugin.keyNode, inventoryPlugin({ file, plugin: String(plugin.node.value) }));
       return;
     }
     for (const entry of entries) this.#group(entry, 0);
   }
 
-  #error(node: YamlNode, code: string, message: string, fix: string): undefined {
-    return this.draft.findings.error({ code, message, fix, where: node.place });
+  #error(node: YamlNode, problem: DeclaredProblem): undefined {
+    return this.draft.findings.error({ ...problem, where: node.place });
   }
 
-  #warn(node: YamlNode, code: string, message: string, fix: string): undefined {
-    return this.draft.findings.warn({ code, message, fix, where: node.place });
+  #warn(node: YamlNode, problem: DeclaredProblem): undefined {
+    return this.draft.findings.warn({ ...problem, where: node.place });
   }
 
   #group({ key: name, keyNode, node }: YamlEntry, depth: number): DraftGroup | undefined {
     if (typeof keyNode.value !== 'string') {
-      return this.#error(
-        keyNode,
-        'INVENTORY_NAME',
-        `the group name ${name} must be a string, not ${kindOf(keyNode)}`,
-        'Put quotes around it.',
-      );
+      return this.#error(keyNode, nameNotString({ kind: 'group', name, type: kindOf(keyNode) }));
     }
     if (node.value !== null && node.entries === undefined) {
-      return this.#warn(
-        keyNode,
-        'INVENTORY_GROUP_SKIPPED',
-        `"${name}" is not a group: it holds ${kindOf(node)}, so Ansible skips it`,
-        depth === 0
-          ? 'Variables belong below "vars:" of a group, for all hosts below "all: vars:".'
-          : 'Remove it.',
-      );
+      return this.#warn(keyNode, groupSkipped({ name, type: kindOf(node), isTopLevel: depth === 0 }));
     }
-    if (depth > inventoryLimits.depth.most) {
-      return this.#error(
-        keyNode,
-        'INVENTORY_SHAPE',
-        'groups are nested too deeply',
-        'Flatten the inventory.',
-      );
+    if (depth > inventoryLimits.depth) {
+      return this.#error(keyNode, groupsTooDeep());
     }
     if (depth === 0 && SECTIONS.includes(name)) {
-      this.#warn(
-        keyNode,
-        'INVENTORY_LEVEL',
-        `"${name}:" is at the top level of the file, so it is read as a group named "${name}"`,
-        'Put it below a group, such as "all:" or "k3s_cluster:".',
-      );
+      this.#warn(keyNode, sectionAtTopLevel({ section: name }));
     }
     const group = this.draft.addGroup(name, keyNode.place);
     for (const section of node.entries ?? []) this.#section(group, section, depth);
@@ -106,14 +83,7 @@ class YamlInventoryReader {
     // `hosts: node1` is the same as `hosts: {node1: }`.
     const entries = isName ? [nameAlone(node)] : node.entries;
     if (entries === undefined) {
-      this.#error(
-        keyNode,
-        'INVENTORY_SHAPE',
-        `"${section}" of group "${group.name}" must be a dict, not ${kindOf(node)}`,
-        section === 'vars'
-          ? 'Write "name: value" lines below it.'
-          : 'Write each name with a colon after it, without "- ".',
-      );
+      this.#error(keyNode, sectionNotDict({ section, group: group.name, type: kindOf(node) }));
       return;
     }
     for (const entry of entries) {
@@ -125,20 +95,13 @@ class YamlInventoryReader {
 
   /** Warns of a key beside `hosts`, `children` and `vars`, which Ansible ignores. */
   #misplaced(group: DraftGroup, key: string, keyNode: YamlNode, node: YamlNode): void {
-    const near = nearest(key, SECTIONS);
-    const isGroup = node.entries?.some((inner) => SECTIONS.includes(inner.key));
-    const [message, fix] =
+    const isGroup = node.entries?.some((inner) => SECTIONS.includes(inner.key)) === true;
+    this.#warn(
+      keyNode,
       node.entries === undefined
-        ? ['is ignored: a variable belongs below "vars:"', `Put it below "vars:" of "${group.name}".`]
-        : [
-            'is ignored: only hosts, children and vars are valid there',
-            isGroup
-              ? `Put "children:" between "${group.name}:" and "${key}:".`
-              : near !== undefined
-                ? `Rename it to "${near}" if it is a typo.`
-                : `Put it below "hosts:", "children:" or "vars:" of "${group.name}".`,
-          ];
-    this.#warn(keyNode, 'INVENTORY_LEVEL', `"${key}" directly below group "${group.name}" ${message}`, fix);
+        ? variableBelowGroup({ key, group: group.name })
+        : dictBelowGroup({ key, group: group.name, isGroup, near: nearest(key, SECTIONS) }),
+    );
   }
 
   #child(group: DraftGroup, entry: YamlEntry, depth: number): void {
@@ -150,19 +113,9 @@ class YamlInventoryReader {
 
   #hosts(group: DraftGroup, { key, keyNode, node }: YamlEntry): void {
     if (typeof keyNode.value !== 'string') {
-      this.#error(
-        keyNode,
-        'INVENTORY_NAME',
-        `the host name ${key} must be a string, not ${kindOf(keyNode)}`,
-        'Put quotes around it.',
-      );
+      this.#error(keyNode, nameNotString({ kind: 'host', name: key, type: kindOf(keyNode) }));
     } else if (!isEmpty(node) && node.entries === undefined) {
-      this.#error(
-        keyNode,
-        'INVENTORY_SHAPE',
-        `host "${key}" must hold variables, not ${kindOf(node)}`,
-        'Write its variables as "name: value" lines below it.',
-      );
+      this.#error(keyNode, hostNotDict({ host: key, type: kindOf(node) }));
     } else {
       const { source, offset } = keyNode;
       const vars = (node.entries ?? []).map((entry) => [entry.key, writtenValue(entry)] as const);

@@ -14,6 +14,8 @@ export class TemplateError extends Error {
     message: string,
     /** The zero-based character offset in the template. */
     readonly offset?: number,
+    /** Whether the undefined name is a network interface that the host lacks, or an address of one. */
+    readonly isAboutInterface = false,
   ) {
     super(message);
   }
@@ -25,7 +27,7 @@ export function locate<T>(at: number | undefined, work: () => T): T {
     return work();
   } catch (error) {
     if (error instanceof TemplateError && error.offset === undefined && at !== undefined) {
-      throw new TemplateError(error.kind, error.message, at);
+      throw new TemplateError(error.kind, error.message, at, error.isAboutInterface);
     }
     throw error;
   }

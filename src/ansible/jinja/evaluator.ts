@@ -217,7 +217,12 @@ export class Evaluator {
       if (found !== undefined || dictHas(holder, index)) return found ?? null;
       const key = toText(index);
       const hint = missingInterface(key, (other) => dictGet(holder, other)) ?? missingAddress(key, holder);
-      return new Undefined(`there is no key '${key}'${hint === undefined ? '' : `: ${hint}`}`, at);
+      return new Undefined(
+        `there is no key '${key}'${hint === undefined ? '' : `: ${hint}`}`,
+        at,
+        false,
+        hint !== undefined,
+      );
     }
     if (typeof index === 'number' && (Array.isArray(value) || typeof value === 'string')) {
       const items = typeof value === 'string' ? [...value] : value;

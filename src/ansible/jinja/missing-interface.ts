@@ -38,13 +38,6 @@ export function missingAddress(key: string, facts: Dict): string | undefined {
   return typeof device === 'string' ? `the interface ${device} has no IPv${key.slice(3)} address` : undefined;
 }
 
-/** The fix for the hints above; `undefined` for other messages. */
-export function interfaceFix(message: string): string | undefined {
-  return /has no (?:interface \S+; it has|IPv[46] address)/.test(message)
-    ? 'Name a network interface that the host has, with an address. If the hosts differ, set it in host_vars, or use ansible_default_ipv4.interface.'
-    : undefined;
-}
-
 function valueAt(holder: unknown, key: string): unknown {
   return isMapping(holder) ? dictGet(holder, key) : undefined;
 }

@@ -103,7 +103,12 @@ export class ScopeContext implements EvaluationContext {
       const hint = name.startsWith('ansible_')
         ? missingInterface(name, (other) => this.scope.get(other))
         : undefined;
-      return new Undefined(`'${name}' is undefined${hint === undefined ? '' : `: ${hint}`}`, at);
+      return new Undefined(
+        `'${name}' is undefined${hint === undefined ? '' : `: ${hint}`}`,
+        at,
+        false,
+        hint !== undefined,
+      );
     }
     return ((args, named) => {
       checkCall('function', name, args, named);
@@ -160,7 +165,12 @@ export class ScopeContext implements EvaluationContext {
       const how = options.get('errors');
       if (error.kind !== 'undefined' && (how === 'ignore' || how === 'warn')) return undefined;
       throw ITEM_LOOKUPS.has(short)
-        ? new TemplateError(error.kind, `lookup('${short}') ${error.message}`)
+        ? new TemplateError(
+            error.kind,
+            `lookup('${short}') ${error.message}`,
+            undefined,
+            error.isAboutInterface,
+          )
         : error;
     }
   }
@@ -216,7 +226,8 @@ function undefinedIfMissing(read: () => unknown, at?: number): unknown {
   try {
     return read();
   } catch (error) {
-    if (error instanceof TemplateError && error.kind === 'undefined') return new Undefined(error.message, at);
+    if (error instanceof TemplateError && error.kind === 'undefined')
+      return new Undefined(error.message, at, false, error.isAboutInterface);
     throw error;
   }
 }

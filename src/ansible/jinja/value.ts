@@ -15,10 +15,12 @@ export class Undefined {
     readonly at?: number,
     /** For the result of an `if` without `else`: it prints as nothing and is false, instead of an error. */
     readonly lenient = false,
+    /** See TemplateError. */
+    readonly isAboutInterface = false,
   ) {}
 
   error(): TemplateError {
-    return new TemplateError('undefined', this.hint, this.at);
+    return new TemplateError('undefined', this.hint, this.at, this.isAboutInterface);
   }
 }
 

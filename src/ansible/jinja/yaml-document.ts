@@ -1,14 +1,16 @@
 import type { Problem } from '../../core/errors.ts';
 import type { SourceText } from '../../core/source-text.ts';
 import { firstNonUtf8Byte } from '../../core/user-text.ts';
-import { NodeReader, type YamlNode, type YamlOptions, type YamlProblem } from './yaml-node.ts';
+import type { YamlMistake } from './error-codes.ts';
+import { yamlMalformed, yamlNotUtf8, yamlSeveralDocuments } from './error-codes.ts';
+import { NodeReader, type YamlNode, type YamlOptions } from './yaml-node.ts';
 import { readYaml } from './yaml-read.ts';
 
 export interface YamlDocument {
   /** `undefined` after a syntax error. */
   readonly root: YamlNode | undefined;
-  readonly errors: readonly YamlProblem[];
-  readonly warnings: readonly YamlProblem[];
+  readonly errors: readonly Problem[];
+  readonly warnings: readonly Problem[];
 }
 
 /** Reads a text with one YAML document as PyYAML does: YAML 1.1 scalars, aliases and merge keys. */
@@ -18,27 +20,17 @@ export function readYamlDocument(source: SourceText, options: YamlOptions = {}):
     const foreign = firstNonUtf8Byte(withBlankComments(source.text));
     if (foreign !== undefined) {
       // In some encodings, one byte of a multibyte character is a quote or a backslash.
-      const { at, message, fix } = foreign;
-      const error: Problem = { code: 'YAML_VALUE', message, fix, where: source.place(at) };
+      const error: Problem = { ...yamlNotUtf8(foreign), where: source.place(foreign.at) };
       return { root: undefined, errors: [error], warnings: [] };
     }
     const hasFence = FENCE.test(source.text);
     // A Markdown fence starts a separate document, which causes the later errors.
     const errors = (hasFence ? findings.slice(0, 1) : findings).map(({ kind, message, offset }): Problem => {
-      const where = source.place(offset);
-      return kind === 'documents'
-        ? {
-            code: 'YAML_SEVERAL_DOCUMENTS',
-            message: 'the file holds more than one YAML document',
-            fix: hasFence ? WITHOUT_FENCE : 'Remove the second "---", or split the file.',
-            where,
-          }
-        : {
-            code: 'YAML_SYNTAX',
-            message: `not YAML: ${message}`,
-            fix: syntaxFix(message, source, offset),
-            where,
-          };
+      const problem =
+        kind === 'documents'
+          ? yamlSeveralDocuments({ hasFence })
+          : yamlMalformed({ reason: message, mistake: likelyMistake(message, source, offset) });
+      return { ...problem, where: source.place(offset) };
     });
     return { root: undefined, errors, warnings: [] };
   }
@@ -48,8 +40,6 @@ export function readYamlDocument(source: SourceText, options: YamlOptions = {}):
 
 /** A Markdown code fence, pasted by accident. */
 const FENCE = /^\s*(?:```|~~~)/m;
-const WITHOUT_TABS = 'Indent with spaces: YAML does not allow tabs.';
-const WITHOUT_FENCE = 'Remove the lines with ```, which belong to Markdown.';
 
 /** Blanks out possible comments, which may be in any encoding. Offsets are preserved. */
 function withBlankComments(text: string): string {
@@ -66,22 +56,18 @@ function isJson(text: string): boolean {
   }
 }
 
-function syntaxFix(message: string, source: SourceText, offset: number): string {
+/** @param message the error of the `yaml` package */
+function likelyMistake(message: string, source: SourceText, offset: number): YamlMistake {
   const line = source.text.slice(source.text.lastIndexOf('\n', offset - 1) + 1).split('\n')[0] ?? '';
-  if (FENCE.test(source.text)) return WITHOUT_FENCE;
-  if (/^\s*\t/.test(line)) return WITHOUT_TABS;
+  if (FENCE.test(source.text)) return 'fence';
+  if (/^\s*\t/.test(line)) return 'tab';
   // Only lines nearby count, because elsewhere `{%` can be part of a block of text.
   const row = source.text.slice(0, offset).split('\n').length - 1;
   const nearby = source.text.split('\n').slice(Math.max(0, row - 2), row + 3);
-  if (nearby.some((text) => /^\s*(?:\{%|%\{)/.test(text)))
-    return 'The file looks like a template of a YAML file: render it first, or put templates into values only.';
-  if (/:\s*\{\{/.test(line)) return 'Put quotes around a value that starts with "{{".';
-  if (/\t/.test(line)) return WITHOUT_TABS;
-  if (/reserved character|directive indicator|scalar at node end/.test(message))
-    return 'Put quotes around the whole value.';
-  if (/^Nested mappings/.test(message))
-    return 'Put quotes around a value with ": " in it, or correct the indentation.';
-  return /indent/i.test(message)
-    ? 'Check the indentation of this line and the one above.'
-    : 'Correct the line.';
+  if (nearby.some((text) => /^\s*(?:\{%|%\{)/.test(text))) return 'template file';
+  if (/:\s*\{\{/.test(line)) return 'unquoted template';
+  if (/\t/.test(line)) return 'tab';
+  if (/reserved character|directive indicator|scalar at node end/.test(message)) return 'unquoted value';
+  if (/^Nested mappings/.test(message)) return 'nested mapping';
+  return /indent/i.test(message) ? 'indentation' : 'unknown';
 }

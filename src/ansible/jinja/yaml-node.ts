@@ -1,10 +1,23 @@
 import { isAlias, isMap, isNode, isScalar, isSeq, type Node, Scalar, type YAMLMap, type YAMLSeq } from 'yaml';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import type { Place, Problem } from '../../core/errors.ts';
 import { type LookAlike, lookAlikeAtEdge } from '../../core/look-alikes.ts';
 import type { SourceText } from '../../core/source-text.ts';
 import { firstNonUtf8Byte } from '../../core/user-text.ts';
 import { holdsFloats, noteFloat } from '../../core/whole-float.ts';
 import { readJson } from '../../core/whole-number.ts';
+import {
+  oddCharacter,
+  yamlAliasUnresolved,
+  yamlDuplicateKey,
+  yamlEmptyBlock,
+  yamlKeyNotScalar,
+  yamlMergeInvalid,
+  yamlNotUtf8,
+  yamlTagUnsupported,
+  yamlTooDeep,
+  yamlTooManyValues,
+} from './error-codes.ts';
 import { setOwn } from './value.ts';
 import { resolvePlain } from './yaml-scalar.ts';
 
@@ -57,13 +70,9 @@ export interface YamlOptions {
   readonly orJson?: boolean;
 }
 
-export interface YamlProblem extends Problem {
-  readonly isTooLarge?: true;
-}
-
 /** Reads the values of a document, and collects errors and warnings. */
 export class NodeReader {
-  readonly errors: YamlProblem[] = [];
+  readonly errors: Problem[] = [];
   readonly warnings: Problem[] = [];
   /** `undefined` while the value is being read. */
   readonly #anchors = new Map<string, YamlNode | undefined>();
@@ -85,24 +94,18 @@ export class NodeReader {
     if (isAlias(node)) {
       const target = this.#anchors.get(node.source);
       if (target !== undefined) return target;
-      const isOpen = this.#anchors.has(node.source);
-      const why = isOpen
-        ? `the alias "*${node.source}" contains itself`
-        : `there is no anchor "&${node.source}"`;
-      return this.#refused(why, offset);
+      const isRecursive = this.#anchors.has(node.source);
+      return this.#refused(yamlAliasUnresolved({ anchor: node.source, isRecursive }), offset);
     }
     const anchor = isNode(node) ? node.anchor : undefined;
     if (anchor !== undefined) this.#anchors.set(anchor, undefined);
     this.#depth += 1;
     let built =
       this.#depth > MAX_DEPTH
-        ? this.#refused(`it is nested more than ${MAX_DEPTH} levels deep`, offset)
+        ? this.#refused(yamlTooDeep({ limit: MAX_DEPTH }), offset)
         : this.#build(node, offset);
     this.#depth -= 1;
-    if (built.size > MAX_VALUES) {
-      const message = `it has more than ${MAX_VALUES} values once its aliases are expanded`;
-      built = this.#refused(message, offset, { fix: 'Do not nest aliases in aliases.', isTooLarge: true });
-    }
+    if (built.size > MAX_VALUES) built = this.#refused(yamlTooManyValues({ limit: MAX_VALUES }), offset);
     if (anchor !== undefined) this.#anchors.set(anchor, built);
     return built;
   }
@@ -112,7 +115,7 @@ export class NodeReader {
     const { tag } = node;
     if (tag === '!unsafe') this.#unsafe += 1;
     else if (tag !== undefined && !/^(?:!|tag:yaml\.org,2002:(?:map|seq|set))$/.test(tag))
-      return this.#refused(`the tag "${tag}" is not supported here`, offset);
+      return this.#refused(yamlTagUnsupported({ tag }), offset);
     const built = this.#collection(node, offset);
     if (tag === '!unsafe') this.#unsafe -= 1;
     return built;
@@ -146,9 +149,7 @@ export class NodeReader {
         continue;
       }
       if (keyNode.entries !== undefined || keyNode.items !== undefined) {
-        this.#refused('a list or dict cannot be a key', keyNode.offset, {
-          fix: 'Put quotes around a value that starts with "{{" or "{".',
-        });
+        this.#refused(yamlKeyNotScalar(), keyNode.offset);
         continue;
       }
       const lookAlike =
@@ -157,12 +158,7 @@ export class NodeReader {
       const isWord = this.options.keepsWords === true && typeof keyNode.value === 'boolean';
       const key = String(isWord && isScalar(written) ? written.value : keyNode.value);
       if (explicit.has(key)) {
-        this.warnings.push({
-          code: 'YAML_DUPLICATE_KEY',
-          message: `'${key}' is written twice in one mapping`,
-          fix: 'Remove one of the two: the last one wins.',
-          where: keyNode.place,
-        });
+        this.warnings.push({ ...yamlDuplicateKey({ key }), where: keyNode.place });
       }
       explicit.set(key, new YamlEntry(key, keyNode, node));
       const next = map.items[index + 1]?.key;
@@ -200,8 +196,7 @@ export class NodeReader {
   /** The pairs that `<<` merges, lowest precedence first: in a list of dicts the first wins. */
   #merged(node: YamlNode): readonly YamlEntry[] {
     const dicts = node.items?.toReversed() ?? [node];
-    if (dicts.some(({ entries }) => entries === undefined))
-      this.#refused('only a dict can be merged with "<<"', node.offset);
+    if (dicts.some(({ entries }) => entries === undefined)) this.#refused(yamlMergeInvalid(), node.offset);
     return dicts.flatMap(({ entries }) => entries ?? []);
   }
 
@@ -228,19 +223,14 @@ export class NodeReader {
         return resolvePlain(text);
       default: {
         const value = this.options.tagged?.(tag, text, this.source.place(offset));
-        if (value === undefined) this.#refused(`the tag "${tag}" is not supported here`, offset);
+        if (value === undefined) this.#refused(yamlTagUnsupported({ tag }), offset);
         return value ?? text;
       }
     }
   }
 
-  #warnOfEdge(key: string, { what, fix }: LookAlike, node: YamlNode): void {
-    this.warnings.push({
-      code: 'ODD_CHARACTER',
-      message: `the value of "${key}" has ${what} at its start or end, which becomes part of the value`,
-      fix: `${fix} If it is intended, put quotes around the value.`,
-      where: node.place,
-    });
+  #warnOfEdge(key: string, lookAlike: LookAlike, node: YamlNode): void {
+    this.warnings.push({ ...oddCharacter({ key, lookAlike }), where: node.place });
   }
 
   /** As in PyYAML, a block scalar at the end of a file has no final newline if the file has none. */
@@ -258,28 +248,19 @@ export class NodeReader {
     const foreign = firstNonUtf8Byte(text);
     if (foreign === undefined) return;
     const at = this.source.text.indexOf(text.charAt(foreign.at), offset);
-    this.#refused(foreign.message, Math.max(at, offset), foreign);
+    this.#refused(yamlNotUtf8(foreign), Math.max(at, offset));
   }
 
   /** `key: |` without an indented line below it is an empty string, and the following lines are separate keys. */
   #warnOfEmptyBlock(key: string, keyNode: YamlNode, next: unknown): void {
     const following = isScalar(next) ? String(next.value) : '';
-    this.warnings.push({
-      code: 'YAML_EMPTY_BLOCK',
-      message: `"${key}" is an empty string, and "${following}" below it is a separate variable`,
-      fix: `Indent the lines that belong to "${key}" deeper than it, or remove the "|".`,
-      where: keyNode.place,
-    });
+    this.warnings.push({ ...yamlEmptyBlock({ key, following }), where: keyNode.place });
   }
 
   /** Records an error, once per message, and returns a null node. */
-  #refused(
-    message: string,
-    offset: number,
-    more: Pick<YamlProblem, 'fix' | 'isTooLarge'> = { fix: 'Correct the value, or put quotes around it.' },
-  ): YamlNode {
-    if (!this.errors.some((error) => error.message === message))
-      this.errors.push({ code: 'YAML_VALUE', message, where: this.source.place(offset), ...more });
+  #refused(problem: DeclaredProblem, offset: number): YamlNode {
+    if (!this.errors.some((error) => error.message === problem.message))
+      this.errors.push({ ...problem, where: this.source.place(offset) });
     return new YamlNode(null, this.source, offset);
   }
 }

@@ -2,6 +2,7 @@ import { dirname, join, resolve } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
 import { packageRoot } from '../../core/package-root.ts';
 import { isFile } from '../inventory/control-machine.ts';
+import { playbookNotBundled } from './error-codes.ts';
 
 let bundledFolder: string | undefined;
 
@@ -19,10 +20,5 @@ export function bundledPlaybook(name: string): string {
   const file = /\.ya?ml$/.test(name) ? name : `${name}.yml`;
   const path = join(packageRoot(), 'playbooks', file);
   if (isFile(path)) return path;
-  throw new FleetError({
-    code: 'PLAYBOOK_NOT_BUNDLED',
-    message: `this installation of fleet has no playbook '${file}'`,
-    fix: 'Install fleet again: its playbooks/ folder is not complete.',
-    blame: 'fleet',
-  });
+  throw new FleetError({ ...playbookNotBundled({ file }), blame: 'fleet' });
 }

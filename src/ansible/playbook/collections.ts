@@ -1,9 +1,9 @@
 import { basename, join, sep } from 'node:path';
-import { type FleetError, type Place, usageError } from '../../core/errors.ts';
-import { meant } from '../../core/nearest.ts';
+import { type Place, usageError } from '../../core/errors.ts';
 import type { SearchPaths } from '../config/search-paths.ts';
 import { entriesOf, isFile, isFolder } from '../inventory/control-machine.ts';
-import { collectionInstallFix } from './requirements.ts';
+import { playbookCollectionMissing, playbookNotInCollection } from './error-codes.ts';
+import { absentCollection } from './requirements.ts';
 
 /** A role or playbook of a collection: `namespace.collection.name`, with subdirectories before the name. */
 export interface FullName {
@@ -65,21 +65,21 @@ export function collectionPlaybook(
   const extensions = extension === '' ? ['', '.yml', '.yaml'] : [extension];
   const found = base === undefined ? undefined : extensions.map((one) => base + one).find(isFile);
   if (found !== undefined || extension !== '' || isFile(join(folder, name))) return found;
-  const missing = (message: string, fix: string): FleetError =>
-    usageError({ code: 'PLAYBOOK_FILE_MISSING', message, fix, where });
   if (installed !== undefined) {
     const names = entriesOf(join(installed, 'playbooks')).flatMap((entry) =>
       /\.ya?ml$/.test(entry) ? [`${full.collection}.${entry.replace(/\.ya?ml$/, '')}`] : [],
     );
-    throw missing(
-      `the collection ${full.collection} has no playbook '${full.parts.join('.')}'`,
-      meant(name, names, `Looked in ${join(installed, 'playbooks')}.`),
-    );
+    throw usageError({
+      ...playbookNotInCollection({
+        collection: full.collection,
+        playbook: full.parts.join('.'),
+        folder: join(installed, 'playbooks'),
+        known: names,
+      }),
+      where,
+    });
   }
-  const install = collectionInstallFix(full.collection, [folder, ...paths.projects]);
+  const collection = absentCollection(full.collection, [folder, ...paths.projects]);
   const command = k3sCommands.get(name);
-  throw missing(
-    `'${name}' is a playbook of the collection ${full.collection}, which is not installed`,
-    command === undefined ? install : `Run ${command} instead, with the same inventory. ${install}`,
-  );
+  throw usageError({ ...playbookCollectionMissing({ name, collection, command }), where });
 }

@@ -5,6 +5,7 @@ import { allEntries, someEntry } from '../../engine/tasks/entries.ts';
 import { variablesOfRoles } from '../../engine/tasks/play-roles.ts';
 import { CONNECTION_KEYWORDS } from '../inventory/implied-connection.ts';
 import { type Context, newPlay, report, type Settings } from './context.ts';
+import { tasksAndSteps } from './error-codes.ts';
 import { adoptedHandlers, checkNotified, handlersIn } from './handlers.ts';
 import { playKeywords } from './keywords.ts';
 import type { Located } from './located.ts';
@@ -183,12 +184,7 @@ function sectionsOf(context: Context, words: Words): Section {
   const listed = compileRoles(context, words.get('roles')?.node);
   const ofRoles = section(listed.flatMap(({ entries }) => entries));
   if (words.has('tasks') && words.has('steps')) {
-    report(context, {
-      code: 'PLAYBOOK_VALUE',
-      message: "a play has 'tasks' or 'steps', not both: they mean the same",
-      fix: 'Move all tasks under one of them.',
-      where: words.get('steps')?.keyPlace ?? { file: context.file },
-    });
+    report(context, { ...tasksAndSteps(), where: words.get('steps')?.keyPlace ?? { file: context.file } });
   }
   const main = section(compileEntries(context, (words.get('tasks') ?? words.get('steps'))?.node));
   const post = section(compileEntries(context, words.get('post_tasks')?.node));

@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import type { Dict } from '../../core/dict.ts';
 import { type FleetError, FleetErrors, type Place, type Problem } from '../../core/errors.ts';
-import { meant } from '../../core/nearest.ts';
+import { nearest } from '../../core/nearest.ts';
 import type { Secret } from '../../core/secret.ts';
 import type { Fleet, Variables } from '../../engine/fleet.ts';
 import type { TaskBecome } from '../../engine/play.ts';
@@ -21,12 +21,18 @@ import {
   report,
   type Settings,
 } from './context.ts';
+import {
+  importNotFileName,
+  playbookImportLoop,
+  playbookNotList,
+  playHostsMissing,
+  playNotMapping,
+} from './error-codes.ts';
 import { locate, PlaybookFiles } from './files.ts';
 import { importKeywords } from './keywords.ts';
 import { entryOf, type Located } from './located.ts';
 import { searchPathsIn } from './role-search.ts';
 import { inherit, readKeywords, templateNow } from './settings.ts';
-import { shown } from './shown.ts';
 import { startingAt } from './start-at.ts';
 import { type StepLibrary, withPlaybookSteps } from './step-library.ts';
 import { compileFile } from './tasks.ts';
@@ -197,27 +203,14 @@ class Compiler {
     if (node === undefined) return [];
     const { value, items = [] } = node;
     if (items.length === 0) {
-      const isEmpty = value === null || Array.isArray(value);
-      report(context, {
-        code: 'PLAYBOOK_NOT_A_LIST',
-        message: isEmpty
-          ? 'the playbook is empty'
-          : `a playbook must be a list of plays, not ${shown(value)}`,
-        fix: "Begin each play with '- hosts: …'.",
-        where: node.place,
-      });
+      report(context, { ...playbookNotList({ value }), where: node.place });
     }
     return items.flatMap((item) => this.#item(context, item));
   }
 
   #item(context: Context, node: Located): readonly CompiledPlay[] {
     if (node.entries === undefined) {
-      return refuse(context, {
-        code: 'PLAYBOOK_PLAY',
-        message: `a play must be a mapping, not ${shown(node.value)}`,
-        fix: "Write '- hosts: PATTERN' and its tasks below.",
-        where: node.place,
-      });
+      return refuse(context, { ...playNotMapping({ value: node.value }), where: node.place });
     }
     const imported = (
       [
@@ -231,16 +224,9 @@ class Compiler {
       .find((entry) => entry !== undefined);
     if (imported !== undefined) return this.#import(context, node, imported.key, imported.node);
     if (entryOf(node, 'hosts') === undefined) {
-      const close = node.entries.find(({ key }) => meant(key, ['hosts'], '') !== '');
+      const close = node.entries.find(({ key }) => nearest(key, ['hosts']) !== undefined);
       return refuse(context, {
-        code: 'PLAYBOOK_HOSTS_MISSING',
-        message:
-          close === undefined
-            ? "this play has no 'hosts'"
-            : `this play has '${close.key}' where 'hosts' should be`,
-        fix: looksLikeTask(node)
-          ? "This looks like a task: put it under 'tasks:' of a play."
-          : "Add 'hosts:' with a group or a pattern.",
+        ...playHostsMissing({ near: close?.key, looksLikeTask: looksLikeTask(node) }),
         where: close?.keyPlace ?? node.place,
       });
     }
@@ -265,12 +251,7 @@ class Compiler {
   #import(context: Context, node: Located, key: string, target: Located): readonly CompiledPlay[] {
     const words = readKeywords(context, node, importKeywords, 'playbook import', (other) => other === key);
     if (typeof target.value !== 'string' || target.value.trim() === '') {
-      return refuse(context, {
-        code: 'PLAYBOOK_VALUE',
-        message: `'${key}' must be a file name, not ${shown(target.value)}`,
-        fix: 'Name one playbook; write one import per playbook.',
-        where: target.place,
-      });
+      return refuse(context, { ...importNotFileName({ key, value: target.value }), where: target.place });
     }
     const inherited = inherit(context, words);
     const name = templateNow({ ...context, inherited }, target.value.trim(), target.place);
@@ -285,12 +266,8 @@ class Compiler {
     );
     if (file === undefined) return [];
     if (context.chain.includes(file) || context.chain.length >= maxIncludeDepth) {
-      return refuse(context, {
-        code: 'PLAYBOOK_INCLUDE_LOOP',
-        message: `playbooks import each other in a loop: ${[...context.chain.slice(Math.max(0, context.chain.indexOf(file))), file].join(' → ')}`,
-        fix: 'Remove one of the imports.',
-        where: target.place,
-      });
+      const chain = [...context.chain.slice(Math.max(0, context.chain.indexOf(file))), file];
+      return refuse(context, { ...playbookImportLoop({ chain }), where: target.place });
     }
     return this.#playbook(file, target.place, context.chain, inherited);
   }

@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { FleetError, type Place, type Problem } from '../../core/errors.ts';
+import { FleetError, type Place, type Problem, usageError } from '../../core/errors.ts';
 import { portablePath } from '../../core/local-system.ts';
 import type { Variables } from '../../engine/fleet.ts';
 import type { Condition, Entry, Handler, PlayRole, RoleUse, RoleVariables } from '../../engine/play.ts';
@@ -7,6 +7,7 @@ import { mergedRoleVariables } from '../../engine/tasks/play-roles.ts';
 import type { SearchPaths } from '../config/search-paths.ts';
 import { searchFolders } from '../inventory/search-path.ts';
 import { isBundledFolder } from './bundled.ts';
+import { fileMissing, fileNotCreatedYet, includesTooDeep, tooManyTasks } from './error-codes.ts';
 import type { PlaybookFiles } from './files.ts';
 import type { StepLibrary } from './step-library.ts';
 import type { TagSelection } from './tags.ts';
@@ -219,20 +220,9 @@ export function refuse(context: Context, problem: Omit<Problem, 'blame'>): never
   return report(context, problem) ?? [];
 }
 
-/** Warns that something in a playbook is accepted and ignored. */
-export function warnWithoutEffect(
-  context: Context,
-  what: string,
-  fix: string,
-  where: Place | undefined,
-): void {
-  context.compilation.warn({
-    code: 'PLAYBOOK_KEY_WITHOUT_EFFECT',
-    message: `${what} has no effect in fleet`,
-    fix,
-    where,
-    blame: 'usage',
-  });
+/** Warns of a mistake in a playbook that does not prevent the run. */
+export function warn(context: Context, problem: Omit<Problem, 'blame'>): void {
+  context.compilation.warn({ ...problem, blame: 'usage' });
 }
 
 /** Counts a task or a role. Reports the first that is too many. */
@@ -240,12 +230,7 @@ export function exceedsBudget(context: Context, where: Place): boolean {
   const { budget } = context.compilation;
   budget.left -= 1;
   if (budget.left === 0) {
-    report(context, {
-      code: 'PLAYBOOK_TOO_LARGE',
-      message: `the playbook has more than ${maxTasks} tasks with its includes`,
-      fix: 'Look for files that include each other many times.',
-      where,
-    });
+    report(context, { ...tooManyTasks({ limit: maxTasks }), where });
   }
   return budget.left <= 0;
 }
@@ -254,9 +239,7 @@ export function exceedsBudget(context: Context, where: Place): boolean {
 export function isTooDeep(context: Context, path: string, where: Place): boolean {
   if (context.chain.length < maxIncludeDepth) return false;
   report(context, {
-    code: 'PLAYBOOK_INCLUDE_TOO_DEEP',
-    message: `includes are nested more than ${maxIncludeDepth} deep: … → ${[...context.chain.slice(-3), path].join(' → ')}`,
-    fix: "A recursive include needs a 'when' that ends the recursion.",
+    ...includesTooDeep({ limit: maxIncludeDepth, innermost: [...context.chain.slice(-3), path] }),
     where,
   });
   return true;
@@ -287,15 +270,10 @@ export function attemptUnlessCreated<Value>(
     try {
       return act();
     } catch (error) {
-      const { earlier, warn } = context.compilation;
-      if (
-        !(error instanceof FleetError && error.code === 'PLAYBOOK_FILE_MISSING' && earlier.writesControlNode)
-      )
-        throw error;
-      warn({
-        ...error.within({ where }).toFault(),
-        fix: 'The run fails there unless an earlier task creates it.',
-      });
+      if (!(error instanceof FleetError && context.compilation.earlier.writesControlNode)) throw error;
+      const missing = fileMissing.detailsOf(error);
+      if (missing === undefined) throw error;
+      warn(context, usageError({ ...fileNotCreatedYet(missing), where: error.where ?? where }).toFault());
       return undefined;
     }
   });

@@ -18,6 +18,7 @@ import {
   taskFolders,
   taskVars,
 } from './context.ts';
+import { applyNotMapping } from './error-codes.ts';
 import { locate } from './files.ts';
 import { handlersIn } from './handlers.ts';
 import { inheritedKeywords } from './keywords.ts';
@@ -25,7 +26,6 @@ import { checkUnselected, precheckRoles, precheckTasks } from './precheck.ts';
 import { findRole } from './role-search.ts';
 import { compileRoleTask, roleOptionsIn, withIncludeParams } from './role-tasks.ts';
 import { inherit, namesOf, readKeywords, textOf, varsOf, type Words } from './settings.ts';
-import { shown } from './shown.ts';
 import type { FoundStep } from './step-of.ts';
 import { isSelected, tagList } from './tags.ts';
 
@@ -197,12 +197,7 @@ function appliedBy(context: Context, inclusion: Inclusion): Inherited {
     if (templatedTags(inclusion) !== undefined) words.delete('tags');
     return inherit(context, words);
   }
-  report(context, {
-    code: 'PLAYBOOK_VALUE',
-    message: `'apply' must be a mapping of task keywords, not ${shown(apply)}`,
-    fix: "Write e.g. 'apply: {tags: [web]}'.",
-    where: found.placeOf('apply') ?? found.where,
-  });
+  report(context, { ...applyNotMapping({ value: apply }), where: found.placeOf('apply') ?? found.where });
   return context.inherited;
 }
 

@@ -2,7 +2,6 @@ import { closeSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path';
 import { FleetError, type Place, usageError } from '../../core/errors.ts';
 import { explainedError } from '../../core/look-alikes.ts';
-import { meant } from '../../core/nearest.ts';
 import { Secret } from '../../core/secret.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { whyFailed } from '../../core/system-failure.ts';
@@ -13,6 +12,14 @@ import { placesOf } from '../inventory/search-path.ts';
 import { isVaultText } from '../inventory/vault.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { isBundledFolder } from './bundled.ts';
+import {
+  fileMissing,
+  playbookEncrypted,
+  playbookFileTooLarge,
+  playbookNotFile,
+  playbookNotText,
+  playbookUnreadable,
+} from './error-codes.ts';
 import { entryOf, type Located, type ReadYamlOptions, readYaml } from './located.ts';
 
 /** Large enough for variable files. A wrong path, such as one of an image, must not fill the memory. */
@@ -103,12 +110,7 @@ export class PlaybookFiles {
   #open(text: string, path: string): string {
     const where = { file: path, line: 1, column: 1 };
     if (this.options.decrypt === undefined) {
-      throw usage(
-        'PLAYBOOK_VAULT',
-        `${path} is encrypted and no vault password was given`,
-        'Give one with --vault-password-file or --vault-id.',
-        where,
-      );
+      throw usageError({ ...playbookEncrypted({ path }), where });
     }
     const opened = this.options.decrypt(text, where);
     return tidyText(opened instanceof Secret ? opened.reveal() : String(opened));
@@ -136,17 +138,12 @@ function readText(path: string, namedAt: Place | undefined): string {
   try {
     // Checked before it is opened, because opening a FIFO may block.
     if (!statSync(path).isFile()) {
-      throw usage('PLAYBOOK_FILE_UNREADABLE', `${path} is not a file`, 'Name a YAML file.', where);
+      throw usageError({ ...playbookNotFile({ path }), where });
     }
     handle = openSync(path, 'r');
     const { size } = fstatSync(handle);
     if (size > largestBytes) {
-      throw usage(
-        'PLAYBOOK_TOO_LARGE',
-        `${path} has ${size} bytes; the limit is ${largestBytes}`,
-        'Split it.',
-        where,
-      );
+      throw usageError({ ...playbookFileTooLarge({ path, bytes: size, limit: largestBytes }), where });
     }
     const bytes = readFileSync(handle);
     return decodeText(bytes);
@@ -154,13 +151,11 @@ function readText(path: string, namedAt: Place | undefined): string {
     if (error instanceof FleetError) throw error;
     const code = (error as NodeJS.ErrnoException).code;
     if (code === 'ENOENT' || code === 'ENOTDIR') throw missing(path, [], where);
-    const isBinary = error instanceof NotText;
-    throw usage(
-      'PLAYBOOK_FILE_UNREADABLE',
-      `${path} cannot be read: ${isBinary ? `it is ${error.message}` : whyFailed(error)}`,
-      isBinary ? error.fix : 'Check its permissions.',
-      where,
-    );
+    const problem =
+      error instanceof NotText
+        ? playbookNotText({ path, notText: error })
+        : playbookUnreadable({ path, reason: whyFailed(error) });
+    throw usageError({ ...problem, where });
   } finally {
     if (handle !== undefined) closeSync(handle);
   }
@@ -182,18 +177,6 @@ function missing(name: string, candidates: readonly string[], where: Place | und
   const neighbours = [...new Set(looked.map((path) => dirname(path)))].flatMap((folder) =>
     entriesOf(folder).map((entry) => join(dirname(name), entry)),
   );
-  return usage(
-    'PLAYBOOK_FILE_MISSING',
-    `no file '${name}'`,
-    meant(
-      name,
-      neighbours.filter((entry) => basename(entry) !== basename(name)),
-      `Looked for ${looked.slice(0, 4).join(', ')}.`,
-    ),
-    where,
-  );
-}
-
-function usage(code: string, message: string, fix: string, where: Place | undefined): FleetError {
-  return usageError({ code, message, fix, where });
+  const others = neighbours.filter((entry) => basename(entry) !== basename(name));
+  return usageError({ ...fileMissing({ name, searched: looked, neighbours: others }), where });
 }

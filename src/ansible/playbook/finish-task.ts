@@ -12,6 +12,7 @@ import type { AnyStep } from '../../engine/step.ts';
 import { pauseAsks } from '../steps/pause.ts';
 import { withRenderedNames } from '../steps/set-fact.ts';
 import { type Context, type Inherited, report, type Settings, searchPathOf, taskVars } from './context.ts';
+import { listenOnTask } from './error-codes.ts';
 import { taskKeywords } from './keywords.ts';
 import { conditionsOf, namesOf, numberOf, textOf, type Words } from './settings.ts';
 import type { FoundStep } from './step-of.ts';
@@ -85,12 +86,7 @@ export function finishTask(
   if (step.name === 'set_fact') for (const name of Object.keys(found.args ?? {})) earlier.variables.add(name);
   if (context.handlers) return [task];
   if (words.has('listen')) {
-    report(context, {
-      code: 'PLAYBOOK_LISTEN',
-      message: "only a handler can 'listen'",
-      fix: "Move the task under 'handlers:', or remove 'listen'.",
-      where: words.get('listen')?.keyPlace ?? found.where,
-    });
+    report(context, { ...listenOnTask(), where: words.get('listen')?.keyPlace ?? found.where });
   }
   return isSelected(inherited.tags, context.compilation.selection) ? [task] : [];
 }

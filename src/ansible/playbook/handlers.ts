@@ -1,9 +1,9 @@
-import { meant } from '../../core/nearest.ts';
 import type { Entry, Handler } from '../../engine/play.ts';
 import { allEntries } from '../../engine/tasks/entries.ts';
 import { withRole, writtenName } from '../../engine/tasks/handler-table.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { type Context, type PlayState, report, shortNameOf } from './context.ts';
+import { notifiedHandlerUnknown } from './error-codes.ts';
 
 /** The handlers in a compiled list of handlers. The play learns their names. */
 export function handlersIn({ play, role }: Context, entries: readonly Entry[]): readonly Handler[] {
@@ -48,15 +48,6 @@ export function checkNotified(context: Context): void {
   if (handlersOpen || [...names].some(hasTemplate)) return;
   for (const { name, where } of notified) {
     if (hasTemplate(name) || names.has(name)) continue;
-    report(context, {
-      code: 'PLAYBOOK_HANDLER_UNKNOWN',
-      message: `no handler is called '${name}', and none listens to it`,
-      fix: meant(
-        name,
-        names,
-        names.size === 0 ? "Write it under 'handlers:'." : `There are ${[...names].join(', ')}.`,
-      ),
-      where,
-    });
+    report(context, { ...notifiedHandlerUnknown({ name, known: [...names] }), where });
   }
 }

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import type { Dict } from '../../core/dict.ts';
-import { type FleetError, usageError } from '../../core/errors.ts';
+import { usageError } from '../../core/errors.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { askControl } from '../../engine/fact.ts';
@@ -12,6 +12,7 @@ import { placesOf } from '../inventory/search-path.ts';
 import { compileRegex } from '../jinja/regex.ts';
 import { asSecrets } from '../jinja/secretly.ts';
 import { argumentsOf, list, text, whole } from '../steps/arguments.ts';
+import { includeVarsWithoutSource, variablesNotMapping, varsDirectoryMissing } from './error-codes.ts';
 import { locate, PlaybookFiles } from './files.ts';
 import type { ReadYamlOptions } from './located.ts';
 
@@ -70,10 +71,10 @@ function pathsOf(args: IncludeVarsArgs, folders: readonly string[]): readonly st
   if (args.dir !== undefined) {
     const { dir } = args;
     const folder = placesOf(dir, folders).find(isFolder);
-    if (folder === undefined) throw invalidArguments('PLAYBOOK_FILE_MISSING', `no folder '${dir}'`);
+    if (folder === undefined) throw usageError(varsDirectoryMissing({ dir }));
     return filesUnder(folder, args, 1);
   }
-  if (args.file === undefined) throw invalidArguments('PLAYBOOK_ARGS', "include_vars needs 'file' or 'dir'");
+  if (args.file === undefined) throw usageError(includeVarsWithoutSource());
   return [locate(args.file, folders, undefined)];
 }
 
@@ -82,12 +83,7 @@ export function variablesOfFile(path: string, files: PlaybookFiles): Dict {
   const located = files.yaml(path);
   if (located.value === null) return {};
   if (located.entries === undefined) {
-    throw usageError({
-      code: 'PLAYBOOK_VARIABLES',
-      message: `${path} must be a mapping of variable names to values`,
-      fix: "Write 'name: value' lines.",
-      where: located.place,
-    });
+    throw usageError({ ...variablesNotMapping({ path }), where: located.place });
   }
   return withFloats(files.isEncrypted(path) ? asSecrets(located.value) : located.value) as Dict;
 }
@@ -105,8 +101,4 @@ function filesUnder(folder: string, args: IncludeVarsArgs, level: number): reado
   const deeper = args.depth === undefined || args.depth === 0 ? level < 20 : level < args.depth;
   const below = deeper ? names.map((name) => join(folder, name)).filter(isFolder) : [];
   return [...here, ...below.flatMap((path) => filesUnder(path, args, level + 1))];
-}
-
-function invalidArguments(code: string, message: string): FleetError {
-  return usageError({ code, message, fix: 'Correct the name.' });
 }

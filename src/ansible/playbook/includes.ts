@@ -1,5 +1,4 @@
 import type { Place } from '../../core/errors.ts';
-import { meant } from '../../core/nearest.ts';
 import { truthOf } from '../../core/truth.ts';
 import type { Entry, Loop } from '../../engine/play.ts';
 import {
@@ -10,9 +9,17 @@ import {
   refuse,
   report,
   taskFolders,
-  warnWithoutEffect,
+  warn,
 } from './context.ts';
 import { compileDynamic, type Inclusion } from './dynamic-includes.ts';
+import {
+  importWithLoop,
+  includeArgumentUnknown,
+  includeKeyIgnored,
+  includeWithoutName,
+  roleAsHandler,
+  taskImportLoop,
+} from './error-codes.ts';
 import { locate } from './files.ts';
 import { compileRoleTask, roleOptionsIn } from './role-tasks.ts';
 import { templateNow, varsOf, type Words } from './settings.ts';
@@ -46,22 +53,12 @@ export function compileDirective(
   const vars = { ...inherited.vars, ...inclusion.inlineVars };
   warnOfIgnored(context, inclusion);
   if (context.handlers && isRole) {
-    return refuse(context, {
-      code: 'PLAYBOOK_HANDLER_INCLUDE',
-      message: `'${found.name}' cannot be a handler`,
-      fix: "Use 'include_tasks' with a file of the role.",
-      where: found.where,
-    });
+    return refuse(context, { ...roleAsHandler({ directive: found.name }), where: found.where });
   }
   if (found.directive?.startsWith('include') === true)
     return compileDynamic(context, inclusion, { ...inherited, vars }, loop, ownTags);
   if (loop !== undefined) {
-    return refuse(context, {
-      code: 'PLAYBOOK_LOOP',
-      message: `'${found.name}' cannot loop: it is read before the run begins`,
-      fix: `Use '${isRole ? 'include_role' : 'include_tasks'}'.`,
-      where: found.where,
-    });
+    return refuse(context, { ...importWithLoop({ directive: found.name, isRole }), where: found.where });
   }
   const inner: Context = { ...context, inherited: { ...inherited, vars } };
   const fixed = templateNow(inner, name, where);
@@ -77,19 +74,15 @@ export function compileDirective(
 }
 
 function warnOfIgnored(context: Context, { args, found, words }: Inclusion): void {
-  const warn = (key: string, fix: string): void =>
-    warnWithoutEffect(
-      context,
-      `'${key}' of '${found.name}'`,
-      fix,
-      words.get(key)?.keyPlace ?? found.placeOf(key),
-    );
-  if (truthOf(args.rolespec_validate) === true)
-    warn('rolespec_validate', "Check the variables with 'assert'.");
-  if (found.directive?.startsWith('import') === true && args.apply !== undefined)
-    warn('apply', 'Write the keywords beside the import.');
+  const warnOf = (key: string): void =>
+    warn(context, {
+      ...includeKeyIgnored({ key, directive: found.name }),
+      where: words.get(key)?.keyPlace ?? found.placeOf(key),
+    });
+  if (truthOf(args.rolespec_validate) === true) warnOf('rolespec_validate');
+  if (found.directive?.startsWith('import') === true && args.apply !== undefined) warnOf('apply');
   for (const key of ['register', 'until', 'retries', 'changed_when', 'failed_when'])
-    if (words.has(key)) warn(key, 'Put it on a task of the included file.');
+    if (words.has(key)) warnOf(key);
 }
 
 function inclusionOf(context: Context, words: Words, found: FoundStep): Inclusion | undefined {
@@ -101,20 +94,13 @@ function inclusionOf(context: Context, words: Words, found: FoundStep): Inclusio
   const isInline = !isRole && '_raw_params' in args;
   for (const [key] of isInline ? [] : others) {
     report(context, {
-      code: 'UNKNOWN_ARGUMENT',
-      message: `'${found.name}' has no argument '${key}'`,
-      fix: meant(key, known, "Variables go under 'vars:' beside it."),
+      ...includeArgumentUnknown({ directive: found.name, argument: key, known }),
       where: found.placeOf(key) ?? found.where,
     });
   }
   const name = (isRole ? (args.name ?? args.role) : args.file) ?? args._raw_params;
   if (typeof name !== 'string' || name.trim() === '') {
-    return report(context, {
-      code: 'MISSING_ARGUMENT',
-      message: `'${found.name}' names no ${isRole ? 'role' : 'file'}`,
-      fix: isRole ? "Add 'name:' with the role's name." : 'Write the name of the file after it.',
-      where: found.where,
-    });
+    return report(context, { ...includeWithoutName({ directive: found.name, isRole }), where: found.where });
   }
   const where = found.placeOf(isRole ? 'name' : 'file') ?? found.where;
   const inlineVars = Object.fromEntries(isInline ? others : []);
@@ -126,9 +112,7 @@ function importedFile(context: Context, name: string, where: Place): readonly En
   if (path === undefined) return [];
   if (context.chain.includes(path)) {
     return refuse(context, {
-      code: 'PLAYBOOK_INCLUDE_LOOP',
-      message: `files import each other in a loop: ${[...context.chain.slice(context.chain.indexOf(path)), path].join(' → ')}`,
-      fix: "Remove one of the imports, or use 'include_tasks' with a 'when'.",
+      ...taskImportLoop({ chain: [...context.chain.slice(context.chain.indexOf(path)), path] }),
       where,
     });
   }

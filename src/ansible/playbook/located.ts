@@ -1,7 +1,17 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { type FleetError, type Place, type Problem, usageError } from '../../core/errors.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';
+import { yamlTooManyValues } from '../jinja/error-codes.ts';
 import { readYamlDocument } from '../jinja/yaml-document.ts';
+import {
+  playbookDuplicateKey,
+  playbookEncrypted,
+  playbookTooManyValues,
+  playbookTwoDocuments,
+  playbookYaml,
+  unsafeTextEndsRaw,
+} from './error-codes.ts';
 
 /** A YAML value with its source position. */
 export interface Located {
@@ -27,19 +37,13 @@ export interface ReadYamlOptions {
   readonly decrypt?: ((ciphertext: string, where: Place) => unknown) | undefined;
 }
 
-/** The playbook error codes for the YAML reader's errors. In a playbook a duplicate key is an error as well. */
-const asInPlaybooks: Readonly<Record<string, Partial<Problem>>> = {
-  YAML_SYNTAX: { code: 'PLAYBOOK_YAML' },
-  YAML_VALUE: { code: 'PLAYBOOK_YAML' },
-  YAML_SEVERAL_DOCUMENTS: {
-    code: 'PLAYBOOK_TWO_DOCUMENTS',
-    message: 'a second YAML document begins here, and it would be ignored',
-  },
-  YAML_DUPLICATE_KEY: {
-    code: 'PLAYBOOK_DUPLICATE_KEY',
-    fix: 'Remove one; Ansible would silently keep the last.',
-  },
-};
+/** The playbook error for a problem of the YAML reader. In a playbook a duplicate key is an error, and other warnings are dropped. */
+function asInPlaybooks(problem: Problem): DeclaredProblem | undefined {
+  if (yamlTooManyValues.detailsOf(problem) !== undefined) return playbookTooManyValues(problem);
+  if (problem.code === 'YAML_SYNTAX' || problem.code === 'YAML_VALUE') return playbookYaml(problem);
+  if (problem.code === 'YAML_SEVERAL_DOCUMENTS') return playbookTwoDocuments(problem);
+  return problem.code === 'YAML_DUPLICATE_KEY' ? playbookDuplicateKey(problem) : undefined;
+}
 
 /**
  * Reads one YAML document as Ansible does, with the position of every value.
@@ -59,16 +63,11 @@ export function readYaml(
       if (tag === '!unsafe') return unsafeText(written, where);
       if (tag !== '!vault' && tag !== '!vault-encrypted') return undefined;
       if (decrypt !== undefined) return decrypt(written, where);
-      throw usageError({
-        code: 'PLAYBOOK_VAULT',
-        message: 'this value is encrypted and no vault password was given',
-        fix: 'Give one with --vault-password-file or --vault-id.',
-        where,
-      });
+      throw usageError({ ...playbookEncrypted({}), where });
     },
   });
-  for (const { isTooLarge, ...problem } of [...errors, ...warnings]) {
-    const own = isTooLarge === true ? { code: 'PLAYBOOK_TOO_LARGE' } : asInPlaybooks[problem.code];
+  for (const problem of [...errors, ...warnings]) {
+    const own = asInPlaybooks(problem);
     if (own === undefined) continue;
     const error = usageError({ ...problem, ...own });
     if (duplicateKeys === undefined || problem.code !== 'YAML_DUPLICATE_KEY') throw error;
@@ -81,12 +80,7 @@ export function readYaml(
 function unsafeText(text: string, where: Place): string {
   if (!/\{[{%#]/.test(text)) return text;
   if (!/\{%-?\s*endraw/.test(text)) return `{% raw %}${text}{% endraw %}`;
-  throw usageError({
-    code: 'PLAYBOOK_YAML',
-    message: '!unsafe text cannot contain {% endraw %}',
-    fix: 'Read the text from a file instead.',
-    where,
-  });
+  throw usageError({ ...unsafeTextEndsRaw(), where });
 }
 
 /** The value of a variable, in which `1.0` is not 1. */

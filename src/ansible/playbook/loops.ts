@@ -1,8 +1,9 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { type FleetError, type Place, usageError } from '../../core/errors.ts';
 import { filesMatching, firstFound } from '../inventory/lookups.ts';
 import { TemplateError } from '../jinja/error.ts';
 import { ITEM_LOOKUPS, MAX_LOOP_ITEMS } from '../jinja/item-lookups.ts';
-import { shown } from './shown.ts';
+import { loopLookupFailed, loopNotList, loopTooLong } from './error-codes.ts';
 
 export type Expand = (templated: unknown) => readonly unknown[];
 
@@ -24,24 +25,18 @@ export function expansionOf(
         ? (terms: readonly unknown[]) => firstFound(terms, folders)
         : ITEM_LOOKUPS.get(name);
   if (lookup === undefined) return undefined;
-  const wrong = (what: string): FleetError =>
-    usageError({
-      code: 'PLAYBOOK_LOOP',
-      message: `${form} ${what}`,
-      fix: "Correct the loop's value; docs/compatibility.md#playbooks lists the loops.",
-      where,
-    });
+  const wrong = (problem: DeclaredProblem): FleetError => usageError({ ...problem, where });
   return (value) => {
-    if (form === 'with_list' && !Array.isArray(value)) throw wrong(`wants a list, not ${shown(value)}`);
+    if (form === 'with_list' && !Array.isArray(value)) throw wrong(loopNotList({ form, value }));
     const isNothing = value === null || value === undefined || value === '';
     const terms: readonly unknown[] = Array.isArray(value) ? value : isNothing ? [] : [value];
     try {
       const items = lookup(terms);
       if (items.length > MAX_LOOP_ITEMS)
-        throw wrong(`has ${items.length} items; the limit is ${MAX_LOOP_ITEMS}`);
+        throw wrong(loopTooLong({ form, count: items.length, limit: MAX_LOOP_ITEMS }));
       return items;
     } catch (error) {
-      throw error instanceof TemplateError ? wrong(error.message) : error;
+      throw error instanceof TemplateError ? wrong(loopLookupFailed({ form, reason: error.message })) : error;
     }
   };
 }

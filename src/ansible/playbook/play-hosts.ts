@@ -69,7 +69,8 @@ function isKnown(context: Context, term: PatternTerm, where: Place, fleet: Fleet
     return true;
   } catch (error) {
     if (!(error instanceof FleetError)) throw error;
-    if (/SYNTAX|INVALID|MALFORMED/.test(error.code)) {
+    // Selecting the implicit localhost raises the errors of its host_vars.
+    if (error.code === 'YAML_SYNTAX') {
       context.compilation.errors.push(error.within({ where }));
     } else {
       context.compilation.warn({ ...error.toFault(), where });

@@ -4,6 +4,7 @@ import type { Fleet } from '../../engine/fleet.ts';
 import { type Operator, type PatternTerm, termsOf } from '../inventory/host-selection.ts';
 import { isBundledFolder } from './bundled.ts';
 import { type Context, report } from './context.ts';
+import { playHostsEmpty } from './error-codes.ts';
 import { templateNow, type Words } from './settings.ts';
 
 /** The `hosts` of a play. */
@@ -23,12 +24,7 @@ export function patternOf(context: Context, words: Words, fleet: Fleet): PlayPat
   // A template may find no hosts.
   const isEmptyList = items.length === 0 && typeof node.value !== 'string';
   if (isEmptyList || items.some((item) => item.trim() === '')) {
-    return report(context, {
-      code: 'PLAYBOOK_HOSTS_MISSING',
-      message: "'hosts' is empty",
-      fix: "Write a group or a pattern, or 'all'.",
-      where: node.place,
-    });
+    return report(context, { ...playHostsEmpty(), where: node.place });
   }
   const terms =
     templatedParts(node.value)?.flatMap((part) => termsOfPart(context, part, node.place, fleet)) ??

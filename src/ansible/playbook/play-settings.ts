@@ -1,23 +1,17 @@
-import { meant } from '../../core/nearest.ts';
 import { orElse } from '../../core/or-else.ts';
 import { truthOf } from '../../core/truth.ts';
 import type { Play } from '../../engine/play.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { type Context, refuse, report } from './context.ts';
+import { maxFailPercentageInvalid, serialInvalid, strategyUnknown } from './error-codes.ts';
 import { flagOf, templateNow, textOf, type Words } from './settings.ts';
-import { shown } from './shown.ts';
 
 /** The strategy of a play. Other Ansible strategy plugins are read as `free` or `linear`. */
 export function strategyOf(context: Context, words: Words): Play['strategy'] {
   const node = words.get('strategy')?.node;
   const strategy = String((node && templateNow(context, node.value, node.place)) ?? 'linear');
   if (!/^(?:ansible\.builtin\.)?(?:linear|free|rolling|host_pinned|mitogen_\w+)$/.test(strategy)) {
-    report(context, {
-      code: 'PLAYBOOK_VALUE',
-      message: `no strategy is called '${strategy}'`,
-      fix: meant(strategy, ['linear', 'free', 'rolling'], "Write 'linear', 'free' or 'rolling'."),
-      where: node?.place ?? { file: context.file },
-    });
+    report(context, { ...strategyUnknown({ strategy }), where: node?.place ?? { file: context.file } });
   }
   if (strategy === 'rolling') return 'rolling';
   return /free|host_pinned/.test(strategy) ? 'free' : 'linear';
@@ -48,12 +42,7 @@ export function serialOf(context: Context, words: Words): readonly (number | str
     const text = String(size).trim();
     if (/^\d+$/.test(text)) return [Number(text)];
     if (/^\d+(?:\.\d+)?%$/.test(text)) return [text];
-    return refuse(context, {
-      code: 'PLAYBOOK_SERIAL',
-      message: `'serial' is a number of hosts or a percentage, not ${shown(size)}`,
-      fix: 'Write e.g. 1, "25%" or [1, "25%"].',
-      where: entry.node.place,
-    });
+    return refuse(context, { ...serialInvalid({ value: size }), where: entry.node.place });
   });
 }
 
@@ -65,10 +54,5 @@ export function maxFailPercentageOf(context: Context, words: Words): number | un
   if (value === undefined) return undefined;
   const number = Number(String(value).trim().replace(/%$/, ''));
   if (number >= 0 && number <= 100) return number;
-  return report(context, {
-    code: 'PLAYBOOK_VALUE',
-    message: `'max_fail_percentage' is a number from 0 to 100, not ${shown(value)}`,
-    fix: 'Write e.g. 30.',
-    where: entry.node.place,
-  });
+  return report(context, { ...maxFailPercentageInvalid({ value }), where: entry.node.place });
 }

@@ -1,4 +1,5 @@
 import { basename, dirname } from 'node:path';
+import type { ErrorCode } from '../../core/declare-error.ts';
 import type { FleetError, Place } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { oncePer } from '../../core/once-per.ts';
@@ -26,8 +27,18 @@ interface Named {
   readonly where: Place;
 }
 
+const MISSING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'PLAYBOOK_FILE_MISSING',
+  'PLAYBOOK_ROLE_MISSING',
+  'VAULT_PASSWORD_MISSING',
+]);
+
 /** Errors that may be gone by the time of the task, or whose cause a condition may exclude. */
-const UNCERTAIN = /_MISSING$|^PLAYBOOK_(?:NOT_KNOWN_YET|INCLUDE_LOOP)$/;
+const UNCERTAIN: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  ...MISSING,
+  'PLAYBOOK_NOT_KNOWN_YET',
+  'PLAYBOOK_INCLUDE_LOOP',
+]);
 
 /** The files that a pattern has matched. Each is checked once, because files whose patterns match each other would multiply. */
 const checkedMatches = oncePer((_files: PlaybookFiles) => new Set<string>());
@@ -98,9 +109,9 @@ function precheck(
   for (const path of matches)
     once(compilation.isUnselected ? 'other' : 'match', path, () => compile(selected, path));
   for (const error of errors) {
-    if (!UNCERTAIN.test(error.code))
+    if (!UNCERTAIN.has(error.code))
       (matches.length > 0 ? errorsOfMatches(context) : compilation.errors).push(error);
-    else if (compilation.isSyntaxCheck && error.code.endsWith('_MISSING')) compilation.warn(error.toFault());
+    else if (compilation.isSyntaxCheck && MISSING.has(error.code)) compilation.warn(error.toFault());
   }
   for (const path of others)
     once('other', path, () => checkUnselected(context, named, (inner) => compile(inner, path)));
@@ -137,7 +148,7 @@ export function checkUnselected(
     compilation: { ...compilation, errors, earlier, isUnselected: true, warn: () => {} },
   });
   const task = `${basename(dirname(where.file))}/${basename(where.file)}:${where.line}`;
-  for (const error of errors.filter(({ code }) => !UNCERTAIN.test(code))) {
+  for (const error of errors.filter(({ code }) => !UNCERTAIN.has(code))) {
     if (compilation.isUnselected) compilation.errors.push(error);
     else
       compilation.warn({

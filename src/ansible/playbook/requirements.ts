@@ -1,8 +1,8 @@
 import { dirname, join, relative, resolve } from 'node:path';
 import { isDict } from '../../core/dict.ts';
 import { ifReadable } from '../../core/or-else.ts';
-import { quote } from '../../core/shell.ts';
 import { isFile } from '../inventory/control-machine.ts';
+import type { AbsentCollection } from './error-codes.ts';
 import { PlaybookFiles } from './files.ts';
 import { foldersAbove } from './playbook-folder.ts';
 
@@ -18,24 +18,19 @@ interface Requirements {
   readonly collections: readonly string[];
 }
 
-/** The `fix` for a role that a requirements file in or above these directories lists. */
-export function roleInstallFix(role: string, folders: readonly string[]): string | undefined {
+/** The requirements file in or above these directories that lists a role. */
+export function requirementsOfRole(role: string, folders: readonly string[]): string | undefined {
   const listing = requirementsNear(folders).find(({ roles }) => roles.includes(role));
-  return listing && `Install it with: ${installCommand('role', listing)}`;
+  return listing && shownPath(listing);
 }
 
-/** The `fix` for a collection that is not installed. */
-export function collectionInstallFix(collection: string, folders: readonly string[]): string {
+/** A collection that is not installed, with the requirements file in or above these directories that may provide it. */
+export function absentCollection(name: string, folders: readonly string[]): AbsentCollection {
   const all = requirementsNear(folders);
-  const listing = all.find(({ collections }) => collections.includes(collection));
-  if (listing !== undefined) return `Install the collection with: ${installCommand('collection', listing)}`;
+  const byName = all.find(({ collections }) => collections.includes(name));
   // Only the download reveals the name of a collection that is listed by its URL.
-  const byUrl = all.find(({ collections }) => collections.some((name) => /[/:]/.test(name)));
-  if (byUrl !== undefined)
-    return `If a URL or path in the requirements file provides the collection, install it with: ${installCommand('collection', byUrl)}`;
-  const source =
-    collection === 'k3s.orchestration' ? 'git+https://github.com/k3s-io/k3s-ansible.git' : collection;
-  return `Install the collection with: ansible-galaxy collection install ${source}`;
+  const listing = byName ?? all.find(({ collections }) => collections.some((one) => /[/:]/.test(one)));
+  return { name, requirements: listing && { file: shownPath(listing), listsName: listing === byName } };
 }
 
 /** The directory name that ansible-galaxy gives a role from `SOURCE[,VERSION[,NAME]]`. */
@@ -45,9 +40,9 @@ export function roleNameOfSource(written: string): string {
   return source.replace(/^.*\//, '').replace(/\.git$|\.tar\.gz$/, '');
 }
 
-function installCommand(kind: 'role' | 'collection', { file }: Requirements): string {
+function shownPath({ file }: Requirements): string {
   const near = relative(process.cwd(), file);
-  return `ansible-galaxy ${kind} install -r ${quote(near.startsWith('..') ? file : near)}`;
+  return near.startsWith('..') ? file : near;
 }
 
 function requirementsNear(folders: readonly string[]): readonly Requirements[] {

@@ -1,12 +1,11 @@
 import { join } from 'node:path';
 import type { Place } from '../../core/errors.ts';
-import { meant } from '../../core/nearest.ts';
 import { entriesOf, isFile, isFolder } from '../inventory/control-machine.ts';
 import { mayHoldVariables } from '../inventory/vars-files.ts';
 import { attempt, type Context, type RoleScope, report } from './context.ts';
+import { dependenciesNotList, roleFileMissing } from './error-codes.ts';
 import { variablesOfFile } from './include-vars.ts';
 import { entryOf, type Located } from './located.ts';
-import { shown } from './shown.ts';
 
 /** The names of a role's files: `tasks_from` and the like, `main` by default. */
 export type RoleFiles = Readonly<Record<'tasks' | 'vars' | 'defaults' | 'handlers', string>>;
@@ -63,12 +62,7 @@ export function checkRoleFiles(context: Context, role: RoleScope, files: RoleFil
     if (from === 'main' || partOf(role, part, from) !== undefined) continue;
     if ((part !== 'tasks' && !isFolder(folder)) || (mayBeFolder && isFolder(join(folder, from)))) continue;
     const names = entriesOf(folder).filter((name) => /\.ya?ml$/.test(name));
-    report(context, {
-      code: 'PLAYBOOK_FILE_MISSING',
-      message: `role '${role.name}' has no ${part} '${from}'`,
-      fix: meant(from, names, `It has ${names.join(', ') || `no ${part} at all`}.`),
-      where,
-    });
+    report(context, { ...roleFileMissing({ role: role.name, part, name: from, known: names }), where });
   }
 }
 
@@ -88,12 +82,7 @@ export function metaOf(context: Context, role: RoleScope): RoleMeta {
   if (node === undefined) return { dependencies: undefined, allowDuplicates: false, collections: own };
   const dependencies = entryOf(node, 'dependencies')?.node;
   if (dependencies !== undefined && dependencies.value !== null && dependencies.items === undefined) {
-    report(context, {
-      code: 'PLAYBOOK_ROLE',
-      message: `'dependencies' must be a list of roles, not ${shown(dependencies.value)}`,
-      fix: "Write '- NAME' lines.",
-      where: dependencies.place,
-    });
+    report(context, { ...dependenciesNotList({ value: dependencies.value }), where: dependencies.place });
   }
   return {
     dependencies,

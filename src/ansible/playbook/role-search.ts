@@ -1,24 +1,20 @@
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import type { Place } from '../../core/errors.ts';
 import { expandPath } from '../../core/local-system.ts';
-import { meant } from '../../core/nearest.ts';
 import type { SearchPaths } from '../config/search-paths.ts';
 import { entriesOf, isFolder, realPath } from '../inventory/control-machine.ts';
 import { besidePlaybooks, collectionFolder, type FullName, fullNameOf } from './collections.ts';
 import { type Context, type RoleScope, report } from './context.ts';
-import { collectionInstallFix, roleInstallFix } from './requirements.ts';
+import { roleCollectionMissing, roleMissing, roleNotInstalled } from './error-codes.ts';
+import { absentCollection, requirementsOfRole } from './requirements.ts';
 
 /** Finds a role in Ansible's order: in collections, in the directories of roles, and last as a path. */
 export function findRole(context: Context, name: string, where: Place): RoleScope | undefined {
   const role = name.trim() === '' ? undefined : (inCollections(context, name) ?? inFolders(context, name));
   return (
     (role && { ...role, parent: context.role }) ??
-    report(context, {
-      code: 'PLAYBOOK_ROLE_MISSING',
-      message: `no role '${name}'`,
-      fix: missingRoleFix(context, name),
-      where,
-    })
+    report(context, { ...missingRoleProblem(context, name), where })
   );
 }
 
@@ -69,27 +65,24 @@ function roleFolders({ play, role, compilation }: Context): readonly string[] {
   ];
 }
 
-function missingRoleFix(context: Context, name: string): string {
+function missingRoleProblem(context: Context, name: string): DeclaredProblem {
   const paths = searchPathsIn(context);
   const projects = [context.play.folder, ...paths.projects, ...(context.role ? [context.role.path] : [])];
-  const listed = roleInstallFix(name, projects);
-  if (listed !== undefined) return listed;
+  const requirements = requirementsOfRole(name, projects);
+  if (requirements !== undefined) return roleNotInstalled({ name, requirements });
   const full = fullNameOf(name);
   if (full !== undefined) {
     const folder = collectionFolder(full.collection, paths);
-    if (folder === undefined) return collectionInstallFix(full.collection, projects);
+    if (folder === undefined)
+      return roleCollectionMissing({ name, collection: absentCollection(full.collection, projects) });
     const roles = entriesOf(join(folder, 'roles')).map((entry) => `${full.collection}.${entry}`);
-    return meant(name, roles, `Looked in ${join(folder, 'roles')}.`);
+    return roleMissing({ name, folders: [join(folder, 'roles')], known: roles });
   }
   const folders = roleFolders(context);
   const absent = fullNamesFor(context, name).find(
     ({ collection }) =>
       !/^ansible\.(?:builtin|legacy)$/.test(collection) && !collectionFolder(collection, paths),
   );
-  const install = /^[\w-]+\.[\w-]+$/.test(name)
-    ? ` If it is a role of Ansible Galaxy, install it with: ansible-galaxy role install ${name}`
-    : absent === undefined
-      ? ''
-      : ` It may be in ${absent.collection}. ${collectionInstallFix(absent.collection, projects)}`;
-  return meant(name, folders.flatMap(entriesOf), `Looked in ${folders.join(', ')}.${install}`);
+  const collection = absent && absentCollection(absent.collection, projects);
+  return roleMissing({ name, folders, known: folders.flatMap(entriesOf), collection });
 }

@@ -14,6 +14,7 @@ import {
   shortNameOf,
   type UsedRole,
 } from './context.ts';
+import { roleEntryInvalid, roleLoop } from './error-codes.ts';
 import { handlersIn } from './handlers.ts';
 import { inheritedKeywords } from './keywords.ts';
 import type { Located } from './located.ts';
@@ -29,7 +30,6 @@ import {
 import { identityOf } from './role-identity.ts';
 import { findRole } from './role-search.ts';
 import { inherit, readKeywords, templateNow, textIn, variablesIn, varsOf } from './settings.ts';
-import { shown } from './shown.ts';
 import { tagList } from './tags.ts';
 
 /** One use of a role, as it is written. */
@@ -73,12 +73,7 @@ function compileRoleEntry(context: Context, node: Located): CompiledRole | undef
       ? node.value
       : (textIn(node, 'role') ?? textIn(node, 'name') ?? (source && roleNameOfSource(source)));
   if (typeof written !== 'string' || written === '') {
-    return report(context, {
-      code: 'PLAYBOOK_ROLE',
-      message: `a role must be a name or a mapping with 'role', not ${shown(node.value)}`,
-      fix: "Write '- NAME' or '- role: NAME'.",
-      where: node.place,
-    });
+    return report(context, { ...roleEntryInvalid({ value: node.value }), where: node.place });
   }
   const words = readKeywords(context, node, inheritedKeywords, 'role', () => true);
   // In old playbooks any other key is a parameter of the role.
@@ -164,12 +159,7 @@ export function compileRole(context: Context, request: RoleRequest): CompiledRol
 function isLoop(context: Context, marker: string, { by, where }: RoleRequest): boolean {
   if (!context.chain.includes(marker)) return false;
   if (by === 'include') return context.isPrecheck;
-  report(context, {
-    code: 'PLAYBOOK_INCLUDE_LOOP',
-    message: `roles depend on each other in a loop: ${roleChain(context, marker)}`,
-    fix: "Remove one of the dependencies in 'meta/main.yml' or one of the imports.",
-    where,
-  });
+  report(context, { ...roleLoop({ chain: roleChain(context, marker) }), where });
   return true;
 }
 
@@ -226,10 +216,9 @@ function magicVariables(
   };
 }
 
-function roleChain(context: Context, marker: string): string {
+function roleChain(context: Context, marker: string): readonly string[] {
   const from = context.chain.indexOf(marker);
   return [...context.chain.slice(from), marker]
     .filter((part) => part.startsWith('role '))
-    .map((part) => basename(part.split(' ')[1] ?? part))
-    .join(' → ');
+    .map((part) => basename(part.split(' ')[1] ?? part));
 }

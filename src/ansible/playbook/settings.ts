@@ -1,6 +1,5 @@
 import { builtinSchemaValidator } from '../../core/builtin-schemas.ts';
 import type { Place, Problem } from '../../core/errors.ts';
-import { meant } from '../../core/nearest.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { truthOf } from '../../core/truth.ts';
 import type { Condition } from '../../engine/play.ts';
@@ -11,12 +10,21 @@ import {
   refuse,
   report,
   type Settings,
-  warnWithoutEffect,
+  warn,
   withInherited,
 } from './context.ts';
+import {
+  conditionWithBraces,
+  connectionIgnored,
+  keywordIgnored,
+  keywordUnknown,
+  keywordValueInvalid,
+  moduleDefaultsIgnored,
+  notKnownYet,
+  variableNameInvalid,
+} from './error-codes.ts';
 import { inheritedKeywords, type Keyword, type Keywords, taskKeywords } from './keywords.ts';
 import { entryOf, type Located, type LocatedEntry, placeAlong, typedValue } from './located.ts';
-import { shown } from './shown.ts';
 import { findStep } from './step-library.ts';
 import { checkExpression, checkTemplatesAt } from './syntax.ts';
 import { tagList } from './tags.ts';
@@ -38,13 +46,7 @@ export function readKeywords(
     if (keyword === undefined) {
       if (isOther(entry.key)) continue;
       report(context, {
-        code: 'PLAYBOOK_KEY_UNKNOWN',
-        message: `a ${kind} has no key '${entry.key}'`,
-        fix: meant(
-          entry.key,
-          Object.keys(keywords),
-          `docs/compatibility.md lists the keywords of a ${kind}.`,
-        ),
+        ...keywordUnknown({ kind, key: entry.key, known: Object.keys(keywords) }),
         where: entry.keyPlace,
       });
       continue;
@@ -55,7 +57,10 @@ export function readKeywords(
       continue;
     }
     if (keyword.ignored !== undefined) {
-      warnWithoutEffect(context, `'${entry.key}'`, keyword.ignored, entry.keyPlace);
+      warn(context, {
+        ...keywordIgnored({ key: entry.key, instead: keyword.ignored }),
+        where: entry.keyPlace,
+      });
       continue;
     }
     const { value } = entry.node;
@@ -64,7 +69,7 @@ export function readKeywords(
       !hasTemplate(value) &&
       !/(?:^|\.)(?:local|ssh|smart|paramiko(?:_ssh)?)$/.test(String(value))
     )
-      warnWithoutEffect(context, `'connection: ${String(value)}'`, "Write 'ssh' or 'local'.", entry.keyPlace);
+      warn(context, { ...connectionIgnored({ connection: String(value) }), where: entry.keyPlace });
     words.set(entry.key, entry);
   }
   return words;
@@ -122,12 +127,7 @@ function conditionText(context: Context, key: string, node: Located): string | b
     return inside;
   }
   if (/\{\{|\{%/.test(text.replace(/'[^']*'|"[^"]*"/g, ''))) {
-    return report(context, {
-      code: 'PLAYBOOK_CONDITION_BRACES',
-      message: `'${key}' is an expression already and takes no {{ }}`,
-      fix: "Write it without braces: name == 'value'.",
-      where: node.place,
-    });
+    return report(context, { ...conditionWithBraces({ key }), where: node.place });
   }
   if (text.trim() === '') return undefined;
   checkExpression(context, text, node.place);
@@ -148,12 +148,7 @@ export function variablesIn(context: Context, node: Located): Readonly<Record<st
   return Object.fromEntries(
     pairs.flatMap(({ key, keyPlace, node: value }) => {
       if (/^[A-Za-z_][A-Za-z0-9_]*$/.test(key)) return [[key, typedValue(value)] as const];
-      return refuse(context, {
-        code: 'PLAYBOOK_VARIABLE_NAME',
-        message: `'${key}' cannot be the name of a variable`,
-        fix: 'Use letters, digits and underscores, not beginning with a digit.',
-        where: keyPlace,
-      });
+      return refuse(context, { ...variableNameInvalid({ name: key }), where: keyPlace });
     }),
   );
 }
@@ -173,12 +168,7 @@ export function templateNow(context: Context, value: unknown, where: Place): unk
   try {
     return withInherited(context.scope, context).template(value, where);
   } catch (error) {
-    return report(context, {
-      code: 'PLAYBOOK_NOT_KNOWN_YET',
-      message: `this must be known before the run begins: ${whyFailed(error)}`,
-      fix: 'Use play variables or -e; a value that depends on the host needs include_tasks, include_role or include_vars.',
-      where,
-    });
+    return report(context, { ...notKnownYet({ reason: whyFailed(error) }), where });
   }
 }
 
@@ -250,7 +240,7 @@ function mergeDefaults(
       const own = (value.entries === undefined ? {} : value.value) as Readonly<Record<string, unknown>>;
       const name = findStep(context.compilation.steps, key)?.name;
       if (name === undefined) {
-        warnWithoutEffect(context, `'module_defaults' for '${key}'`, 'List each step by name.', keyPlace);
+        warn(context, { ...moduleDefaultsIgnored({ key }), where: keyPlace });
         continue;
       }
       merged[name] = { ...(Object.hasOwn(merged, name) ? merged[name] : {}), ...own };
@@ -277,11 +267,5 @@ function keywordProblem(name: string, keyword: Keyword, node: Located): Problem 
   const wrong = placeAlong(node, path);
   const extraKey = extra === undefined ? undefined : String(extra.params.additionalProperty);
   const where = (extraKey === undefined ? undefined : entryOf(node, extraKey)?.keyPlace) ?? wrong;
-  return {
-    code: 'PLAYBOOK_VALUE',
-    message: `'${name}' must be ${keyword.expects}, not ${extra === undefined ? shown(node.value) : `with '${String(extra.params.additionalProperty)}'`}`,
-    fix: `${keyword.description}`,
-    where,
-    blame: 'usage',
-  };
+  return { ...keywordValueInvalid({ name, keyword, value: node.value, extraKey }), where, blame: 'usage' };
 }

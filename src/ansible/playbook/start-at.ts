@@ -1,8 +1,8 @@
 import { usageError } from '../../core/errors.ts';
 import { globMatcher } from '../../core/glob.ts';
-import { meant } from '../../core/nearest.ts';
 import type { Block, DynamicInclude, Entry, Play, Task } from '../../engine/play.ts';
 import { allEntries } from '../../engine/tasks/entries.ts';
+import { startAtUnknown } from './error-codes.ts';
 
 /**
  * The plays from the first task of this name or shell pattern.
@@ -16,11 +16,7 @@ export function startingAt<P extends Play>(plays: readonly P[], taskName: string
     return [{ ...play, tasks: [...skipped.filter(isGathering), ...entries] }, ...plays.slice(index + 1)];
   }
   const names = plays.flatMap((play) => allEntries(play.tasks).map((entry) => entry.name));
-  throw usageError({
-    code: 'PLAYBOOK_START_AT_UNKNOWN',
-    message: `no task is called '${taskName}'`,
-    fix: meant(taskName, names, '--list-steps shows all names.'),
-  });
+  throw usageError(startAtUnknown({ name: taskName, known: names }));
 }
 
 /** The task of `gather_facts`, which has no position in the playbook and runs regardless of `--start-at`. */

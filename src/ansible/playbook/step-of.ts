@@ -1,16 +1,28 @@
 import { Type } from '@sinclair/typebox';
 import type { Place } from '../../core/errors.ts';
-import { meant, nearest } from '../../core/nearest.ts';
+import { nearest } from '../../core/nearest.ts';
 import { joinedDicts } from '../../core/whole-float.ts';
 import { type AnyStep, defineStep, refuse } from '../../engine/step.ts';
 import { isBalanced, parseFreeForm } from '../jinja/free-form.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { readFreeForm } from '../steps/read-arguments.ts';
 import { type Context, report } from './context.ts';
+import {
+  actionWithoutStep,
+  argumentNotIndented,
+  argumentQuoteOpen,
+  argumentsNotByName,
+  argumentsTemplateMerged,
+  argumentWithoutName,
+  stepNameTemplated,
+  stepUnknown,
+  taskKeyUnknown,
+  taskWithoutStep,
+  twoSteps,
+} from './error-codes.ts';
 import { loopForms, taskKeywords } from './keywords.ts';
 import { entryOf, type Located, type LocatedEntry } from './located.ts';
 import { anyModuleAlternative, insteadOfModule } from './missing-modules.ts';
-import { shown } from './shown.ts';
 import { findStep, shortStepName } from './step-library.ts';
 
 /** Stands in for a module that fleet does not have, so that the rest of its task is checked too. Its error prevents the run. */
@@ -78,9 +90,7 @@ export function stepOf(context: Context, node: Located): FoundStep | undefined {
   if (misplaced.length > 0) return undefined;
   if (second !== undefined) {
     return report(context, {
-      code: 'PLAYBOOK_TWO_STEPS',
-      message: `one task cannot be both '${first.entry.key}' and '${second.entry.key}'`,
-      fix: "Write two tasks, each with its own '-'.",
+      ...twoSteps({ first: first.entry.key, second: second.entry.key }),
       where: second.entry.keyPlace,
     });
   }
@@ -128,12 +138,7 @@ function withoutStep(
     unknown.find(({ key }) => nearest(key, keywords) === undefined) ??
     unknown[0];
   if (module === undefined) {
-    return report(context, {
-      code: 'PLAYBOOK_NO_STEP',
-      message: 'this task names no step',
-      fix: "Add one, e.g. 'command: uptime'; 'fleet doc' lists all.",
-      where: node.place,
-    });
+    return report(context, { ...taskWithoutStep(), where: node.place });
   }
   for (const entry of unknown) if (entry !== module) reportUnknownKey(context, entry, module, undefined);
   reportMissingStep(context, module.key, module.keyPlace, keywords);
@@ -142,18 +147,13 @@ function withoutStep(
 
 /** @param others more names that may have been meant */
 function reportMissingStep(context: Context, name: string, where: Place, others: readonly string[]): void {
-  report(context, {
-    code: 'PLAYBOOK_STEP_UNKNOWN',
-    message: `no step is called '${name}'`,
-    fix: insteadOfModule(name) ?? suggestionFor(shortStepName(name), [...stepNames(context), ...others]),
-    where,
-  });
-}
-
-/** Two letters apart, a name is as often another module as a typo: `pids` is not `ping`. */
-function suggestionFor(name: string, known: readonly string[]): string {
-  const suggestion = meant(name, known, '');
-  return nearest(name, known, 1) === undefined ? `${suggestion} ${anyModuleAlternative}`.trim() : suggestion;
+  const shortName = shortStepName(name);
+  const instead = insteadOfModule(name);
+  const known = instead === undefined ? [...stepNames(context), ...others] : [];
+  // Two letters apart, a name is as often another module as a typo: `pids` is not `ping`.
+  const isTypo = nearest(shortName, known, 1) !== undefined;
+  const alternative = isTypo ? undefined : (instead ?? anyModuleAlternative);
+  report(context, { ...stepUnknown({ name, shortName, known, alternative }), where });
 }
 
 /** @returns whether the key is an argument of the step that is not indented */
@@ -165,16 +165,10 @@ function reportUnknownKey(
 ): boolean {
   const properties = (step?.args as { properties?: object } | undefined)?.properties ?? {};
   const misplaced = stepEntry.node.value === null && Object.hasOwn(properties, key);
-  report(context, {
-    code: 'PLAYBOOK_KEY_UNKNOWN',
-    message: misplaced
-      ? `'${key}' is an argument of '${stepEntry.key}', but is not indented below it`
-      : `a task has no key '${key}'`,
-    fix: misplaced
-      ? `Indent it below '${stepEntry.key}:'.`
-      : meant(key, Object.keys(taskKeywords), `If it is an argument of '${stepEntry.key}', indent it below.`),
-    where: keyPlace,
-  });
+  const problem = misplaced
+    ? argumentNotIndented({ key, step: stepEntry.key })
+    : taskKeyUnknown({ key, step: stepEntry.key, known: Object.keys(taskKeywords) });
+  report(context, { ...problem, where: keyPlace });
   return misplaced;
 }
 
@@ -195,20 +189,10 @@ function fromAction(context: Context, node: Located, entry: LocatedEntry): Found
   const rest = typeof value === 'string' ? text : withText;
   const where = entry.node.place;
   if (name === '') {
-    return report(context, {
-      code: 'PLAYBOOK_NO_STEP',
-      message: `'${entry.key}' names no step`,
-      fix: "Write 'module: NAME' or 'NAME key=value'.",
-      where,
-    });
+    return report(context, { ...actionWithoutStep({ key: entry.key }), where });
   }
   if (hasTemplate(name)) {
-    return report(context, {
-      code: 'PLAYBOOK_STEP_UNKNOWN',
-      message: 'the name of a step cannot be a template',
-      fix: "Write one task per step, each with its 'when'; for packages use 'package'.",
-      where,
-    });
+    return report(context, { ...stepNameTemplated(), where });
   }
   if (directiveNamed(name) === undefined && findStep(context.compilation.steps, name) === undefined)
     reportMissingStep(context, name, where, []);
@@ -261,12 +245,7 @@ function argumentsOf(
     const isTemplated = hasTemplate(value);
     if (freeForm === undefined && isTemplated && /^\s*\{\{[\s\S]*\}\}\s*$/.test(value)) return value;
     if (freeForm === undefined && !isTemplated && !isBalanced(value)) {
-      return report(context, {
-        code: 'PLAYBOOK_ARGS',
-        message: `a quote is not closed in the arguments of '${name}'`,
-        fix: 'Close it, or write the arguments below the step, one per line.',
-        where,
-      });
+      return report(context, { ...argumentQuoteOpen({ step: name }), where });
     }
     if (step === undefined) {
       const { pairs, rest } = parseFreeForm(value);
@@ -274,24 +253,14 @@ function argumentsOf(
     }
     const { pairs, rest } = readFreeForm(step, value);
     if (rest === '') return pairs;
-    return report(context, {
-      code: 'PLAYBOOK_ARGS',
-      message: `'${name}' takes arguments by name; '${rest.split(/\s/, 1)[0] ?? rest}' has no name`,
-      fix: `Write '${name}: key=value …', or one argument per line below it.`,
-      where,
-    });
+    return report(context, { ...argumentWithoutName({ step: name, text: rest }), where });
   }
   if (typeof value === 'object' && !Array.isArray(value)) {
     const { _raw_params: raw, ...rest } = value as Record<string, unknown>;
     return raw === undefined || freeForm === undefined ? value : { [freeForm]: raw, ...rest };
   }
   if (freeForm !== undefined) return { [freeForm]: value };
-  return report(context, {
-    code: 'PLAYBOOK_ARGS',
-    message: `'${name}' takes arguments by name, not ${shown(value)}`,
-    fix: 'Write them below it, one per line.',
-    where,
-  });
+  return report(context, { ...argumentsNotByName({ step: name, value }), where });
 }
 
 /** Merges the step's arguments: inline ones override `args:`, which override `module_defaults`. */
@@ -309,12 +278,7 @@ function merged(
     const empty = typeof own === 'object' && own !== null && Object.keys(own).length === 0;
     if (typeof own === 'string' && extra === undefined) return own;
     if (empty && extra !== undefined) return extra.value;
-    return report(context, {
-      code: 'PLAYBOOK_ARGS',
-      message: 'arguments given as a single template cannot be merged with other arguments',
-      fix: 'Write all arguments by name, each with its own template.',
-      where: entry.keyPlace,
-    });
+    return report(context, { ...argumentsTemplateMerged(), where: entry.keyPlace });
   }
   return joinedDicts(byDefault, (extra?.value ?? undefined) as object | undefined, own as object);
 }

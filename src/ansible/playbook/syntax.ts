@@ -1,5 +1,4 @@
 import type { Place } from '../../core/errors.ts';
-import { meant } from '../../core/nearest.ts';
 import { kept } from '../../core/once-per.ts';
 import { Secret } from '../../core/secret.ts';
 import { SourceText } from '../../core/source-text.ts';
@@ -16,9 +15,10 @@ import { blockOf, fileBlock } from '../jinja/template.ts';
 import { TemplateFile } from '../jinja/template-file.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { type Context, report, searchPathOf } from './context.ts';
+import type { TemplateOrigin } from './error-codes.ts';
+import { factNotGathered, templateInvalid, templateUnsupported } from './error-codes.ts';
 import type { Located } from './located.ts';
 import { missingFacts } from './missing-facts.ts';
-import { insteadOfCallable } from './missing-jinja.ts';
 
 /** Reports a condition that is not valid Jinja or that uses something which fleet does not have. */
 export function checkExpression(context: Context, expression: string, where: Place): void {
@@ -59,13 +59,11 @@ function checkValue(
   read: () => Inspection,
   variable?: string,
 ): readonly string[] {
-  const shown = (): string => {
-    if (variable !== undefined) return `in the variable ${variable}`;
-    const line = (quotable('', text) ?? '').trim().replace(/\s+/g, ' ');
-    return `in '${line.length > 80 ? `${line.slice(0, 77)}…` : line}'`;
-  };
-  // A Jinja syntax error quotes the template, and the value of a variable may be a password with braces.
-  const found = checked(context, read, shown, () => where, variable === undefined);
+  const origin = (): TemplateOrigin =>
+    variable === undefined
+      ? { kind: 'text', text: quotable('', text) ?? '' }
+      : { kind: 'variable', name: variable };
+  const found = checked(context, read, origin, () => where);
   return found === undefined ? [] : checkNamedFiles(context, found, undefined, new Set());
 }
 
@@ -87,9 +85,8 @@ export function checkTemplateFile(
   const found = checked(
     context,
     () => inspect(fileBlock(file), includer?.locals),
-    () => 'in a template file',
+    () => ({ kind: 'file' }),
     placeAt,
-    true,
   );
   return [
     file.text,
@@ -127,37 +124,28 @@ function checkNamedFiles(
 }
 
 /** Only a warning: a condition may guard the fact, or the playbook may set it. */
-function warnOfMissingFact({ compilation, play }: Context, name: string, where: Place): void {
+function warnOfMissingFact(
+  { compilation, play }: Context,
+  name: string,
+  command: string,
+  where: Place,
+): void {
   if (compilation.earlier.variables.has(name) || play.hostScopes.some((scope) => scope.has(name))) return;
-  compilation.warn({
-    code: 'PLAYBOOK_FACT_MISSING',
-    message: `fleet does not gather the fact ${name}, so it is undefined`,
-    fix: `Use 'command: ${missingFacts.get(name)}' with register.`,
-    where,
-    blame: 'usage',
-  });
+  compilation.warn({ ...factNotGathered({ fact: name, command }), where, blame: 'usage' });
 }
 
 /** Reports the errors in a template, and records the variables that it references. */
 function checked(
   context: Context,
   read: () => Inspection,
-  shown: () => string,
+  origin: () => TemplateOrigin,
   placeAt: (offset: number | undefined) => Place,
-  mayQuote: boolean,
 ): Inspection | undefined {
   try {
     const found = read();
     for (const { message, unknown, at } of found.unsupported) {
-      const usual = 'docs/compatibility.md lists the supported template features.';
       report(context, {
-        code: 'PLAYBOOK_TEMPLATE',
-        message: `${message}, ${shown()}`,
-        fix:
-          unknown === undefined
-            ? `Remove or correct the argument; ${usual}`
-            : (insteadOfCallable(unknown.kind, unknown.name) ??
-              meant(unknown.name, unknown.known, `Use another ${unknown.kind}; ${usual}`)),
+        ...templateUnsupported({ reason: message, origin: origin(), unknown }),
         where: placeAt(at),
       });
     }
@@ -166,15 +154,15 @@ function checked(
       names: new Set<string>(),
     }));
     for (const name of found.variables) names.add(name);
-    for (const [name, at] of found.facts)
-      if (missingFacts.has(name)) warnOfMissingFact(context, name, placeAt(at));
+    for (const [name, at] of found.facts) {
+      const command = missingFacts.get(name);
+      if (command !== undefined) warnOfMissingFact(context, name, command, placeAt(at));
+    }
     return found;
   } catch (error) {
     if (!(error instanceof TemplateError)) throw error;
     return report(context, {
-      code: 'PLAYBOOK_TEMPLATE',
-      message: `${mayQuote ? error.message : 'a template is not valid Jinja'}, ${shown()}`,
-      fix: 'Correct the Jinja expression. Put literal text into quotes or {% raw %}.',
+      ...templateInvalid({ reason: error.message, origin: origin() }),
       where: placeAt(error.offset),
     });
   }

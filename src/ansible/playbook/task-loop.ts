@@ -1,14 +1,13 @@
-import { meant } from '../../core/nearest.ts';
 import { truthOf } from '../../core/truth.ts';
 import type { Loop } from '../../engine/play.ts';
 import { LOOKUP_NAMES, withoutCollection } from '../jinja/signatures.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { attempt, type Context, report, searchPathOf } from './context.ts';
+import { loopUnknown, twoLoops } from './error-codes.ts';
 import { subfolderOf } from './finish-task.ts';
 import { loopForms } from './keywords.ts';
 import { entryOf, type Located } from './located.ts';
 import { expansionOf } from './loops.ts';
-import { insteadOfCallable } from './missing-jinja.ts';
 import { conditionsIn, textIn, type Words } from './settings.ts';
 import { type FoundStep, isLoopForm } from './step-of.ts';
 import { checkTemplatesAt } from './syntax.ts';
@@ -24,12 +23,7 @@ export function loopOf(
   const plain = words.get('loop');
   const [form, another] = forms;
   if (another !== undefined || (form !== undefined && plain !== undefined)) {
-    return report(context, {
-      code: 'PLAYBOOK_LOOP',
-      message: 'a task can have only one loop',
-      fix: 'Keep one; nest loops with include_tasks.',
-      where: (another ?? form)?.keyPlace ?? node.place,
-    });
+    return report(context, { ...twoLoops(), where: (another ?? form)?.keyPlace ?? node.place });
   }
   const over = plain ?? form;
   if (over === undefined) return undefined;
@@ -62,10 +56,9 @@ export function loopOf(
   const searched = lookup === 'fileglob' ? [...searchPathOf(context, 'files'), ...folders] : folders;
   const expand = expansionOf(`with_${lookup}`, searched, form.node.place);
   if (expand === undefined) {
+    const isLookupKnown = LOOKUP_NAMES.includes(lookup);
     return report(context, {
-      code: 'PLAYBOOK_LOOP',
-      message: `no loop is called '${form.key}'`,
-      fix: insteadOfLoop(lookup),
+      ...loopUnknown({ form: form.key, lookup, isLookupKnown, known: Object.keys(loopForms) }),
       where: form.keyPlace,
     });
   }
@@ -74,12 +67,4 @@ export function loopOf(
     attempt(context, form.node.place, () => expand(form.node.value));
   }
   return { ...loop, expand, ...(lookup === 'first_found' ? { skipsUndefined: true } : {}) };
-}
-
-function insteadOfLoop(lookup: string): string {
-  if (lookup === 'lines' || lookup === 'pipe')
-    return 'Use a command with register, and loop over its stdout_lines.';
-  if (LOOKUP_NAMES.includes(lookup)) return `Write loop: "{{ query('${lookup}', …) }}".`;
-  const otherwise = "Write 'loop:' with a template, e.g. with query() or a filter.";
-  return insteadOfCallable('lookup', lookup) ?? meant(`with_${lookup}`, Object.keys(loopForms), otherwise);
 }

@@ -1,5 +1,4 @@
 import type { Place } from '../../core/errors.ts';
-import { meant } from '../../core/nearest.ts';
 import {
   type Block,
   type Entry,
@@ -12,23 +11,27 @@ import { type AnyStep, defineStep, unchanged } from '../../engine/step.ts';
 import { encodingError } from '../jinja/encodings.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { type ArgumentSchema, argumentsOf, choice } from '../steps/arguments.ts';
+import { argumentIgnored } from '../steps/error-codes.ts';
 import { canonicalName, checkArguments } from '../steps/read-arguments.ts';
+import { attempt, type Context, exceedsBudget, type Inherited, refuse, report, warn } from './context.ts';
 import {
-  attempt,
-  type Context,
-  exceedsBudget,
-  type Inherited,
-  refuse,
-  report,
-  warnWithoutEffect,
-} from './context.ts';
+  clearHostErrorsIgnored,
+  endRoleOutsideRole,
+  handlerRescueIgnored,
+  metaActionUnknown,
+  outputEncodingUnsupported,
+  playbookAsTasks,
+  refreshInventoryUnsupported,
+  rescueWithoutBlock,
+  taskNotMapping,
+  tasksNotList,
+} from './error-codes.ts';
 import { finishTask } from './finish-task.ts';
 import { compileDirective } from './includes.ts';
 import { blockKeywords, taskKeywords } from './keywords.ts';
 import { entryOf, type Located } from './located.ts';
 import { precheckTemplates, precheckVars } from './precheck.ts';
 import { inherit, readKeywords, tagsOf, textOf, type Words } from './settings.ts';
-import { shown } from './shown.ts';
 import { findStep } from './step-library.ts';
 import { type FoundStep, stepOf } from './step-of.ts';
 import { checkExpression, checkTemplates } from './syntax.ts';
@@ -50,12 +53,7 @@ export function compileEntries(context: Context, node: Located | undefined): rea
   if (node === undefined || node.value === null) return [];
   if (node.items === undefined) {
     return refuse(context, {
-      code: 'PLAYBOOK_TASKS_NOT_A_LIST',
-      message: `tasks must be a list, not ${shown(node.value)}`,
-      fix:
-        node.entries === undefined
-          ? "Begin each task with '- '."
-          : "Put '- ' before the first key of each task.",
+      ...tasksNotList({ value: node.value, isMapping: node.entries !== undefined }),
       where: node.place,
     });
   }
@@ -68,12 +66,7 @@ export function compileFile(context: Context, path: string, namedAt: Place | und
   );
   if (node === undefined) return [];
   if (node.items?.some((item) => entryOf(item, 'hosts') !== undefined) === true) {
-    return refuse(context, {
-      code: 'PLAYBOOK_NOT_TASKS',
-      message: `${path} is a playbook, not a file of tasks`,
-      fix: "Import it with 'import_playbook' at the level of the plays.",
-      where: namedAt ?? node.place,
-    });
+    return refuse(context, { ...playbookAsTasks({ path }), where: namedAt ?? node.place });
   }
   return compileEntries({ ...context, file: path, chain: [...context.chain, path] }, node);
 }
@@ -81,15 +74,7 @@ export function compileFile(context: Context, path: string, namedAt: Place | und
 function compileEntry(context: Context, node: Located): readonly Entry[] {
   if (exceedsBudget(context, node.place)) return [];
   if (node.entries === undefined) {
-    return refuse(context, {
-      code: 'PLAYBOOK_TASK',
-      message: `a task must be a mapping, not ${shown(node.value)}`,
-      fix:
-        typeof node.value === 'string'
-          ? `Write '- ${node.value.split(/[\s:]/, 1)[0] ?? 'step'}: …'.`
-          : "Remove the '-' or write a step after it.",
-      where: node.place,
-    });
+    return refuse(context, { ...taskNotMapping({ value: node.value }), where: node.place });
   }
   if (['block', 'rescue', 'always'].some((key) => entryOf(node, key) !== undefined))
     return compileBlock(context, node);
@@ -99,24 +84,14 @@ function compileEntry(context: Context, node: Located): readonly Entry[] {
 function compileBlock(context: Context, node: Located): readonly Entry[] {
   const words = readKeywords(context, node, blockKeywords, 'block');
   if (entryOf(node, 'block') === undefined) {
-    return refuse(context, {
-      code: 'PLAYBOOK_BLOCK',
-      message: "'rescue' and 'always' need a 'block' beside them",
-      fix: "Put the tasks under 'block:'.",
-      where: node.place,
-    });
+    return refuse(context, { ...rescueWithoutBlock(), where: node.place });
   }
   const inner: Context = { ...context, inherited: inherit(context, words) };
   const tasks = compileEntries(inner, words.get('block')?.node);
   if (context.handlers) {
     // As in Ansible, the tasks of the block are handlers that inherit its keywords, and the block itself is none.
     for (const { key, keyPlace } of ['rescue', 'always'].flatMap((name) => words.get(name) ?? []))
-      warnWithoutEffect(
-        context,
-        `'${key}' among handlers`,
-        "Ansible ignores it too: use 'failed_when' or 'ignore_errors'.",
-        keyPlace,
-      );
+      warn(context, { ...handlerRescueIgnored({ key }), where: keyPlace });
     return [{ kind: 'block', tasks, rescue: [], always: [] }];
   }
   const rescue = compileEntries(inner, words.get('rescue')?.node);
@@ -179,12 +154,9 @@ function warnOfIgnored(context: Context, step: AnyStep, found: FoundStep): void 
     const name = canonicalName({ properties }, key);
     const description = name === undefined ? undefined : properties[name]?.description;
     if (description?.startsWith('Ignored') !== true) continue;
-    context.compilation.warn({
-      code: 'ARGUMENT_IGNORED',
-      message: `${step.name}: '${key}' has no effect in fleet`,
-      fix: `${description} Remove it to silence this warning.`,
+    warn(context, {
+      ...argumentIgnored({ step: step.name, argument: key, description }),
       where: found.placeOf(key),
-      blame: 'usage',
     });
   }
 }
@@ -208,37 +180,16 @@ function compileMeta(
   const action = metaActions.find((name) => name === asked);
   const where = entryOf(node, 'meta')?.node.place ?? found.where;
   if (asked === 'refresh_inventory') {
-    return refuse(context, {
-      code: 'PLAYBOOK_META',
-      message: "'meta: refresh_inventory' is not supported: the inventory is read once, at the start",
-      fix: 'Move the tasks after it into a separate playbook, and run that next.',
-      where,
-    });
+    return refuse(context, { ...refreshInventoryUnsupported(), where });
   }
   if (action === undefined) {
-    return refuse(context, {
-      code: 'PLAYBOOK_META',
-      message: asked === '' ? "'meta' has no action" : `'meta' has no action '${asked}'`,
-      fix: meant(asked, metaActions, `Write one of ${metaActions.join(', ')}.`),
-      where,
-    });
+    return refuse(context, { ...metaActionUnknown({ action: asked, known: metaActions }), where });
   }
   if (action === 'end_role' && (context.handlers || context.role === undefined)) {
-    return refuse(context, {
-      code: 'PLAYBOOK_META',
-      message: "'meta: end_role' must be a task of a role",
-      fix: "Use 'meta: end_host', or 'when' on the tasks after it.",
-      where,
-    });
+    return refuse(context, { ...endRoleOutsideRole(), where });
   }
   if (action === 'clear_host_errors') {
-    context.compilation.warn({
-      code: 'PLAYBOOK_KEY_WITHOUT_EFFECT',
-      message: "'meta: clear_host_errors' has no effect: a failed host stays out of the run",
-      fix: "Use 'ignore_errors', 'ignore_unreachable' or a block with 'rescue'.",
-      where,
-      blame: 'usage',
-    });
+    warn(context, { ...clearHostErrorsIgnored(), where });
   }
   const named = { ...found, name: action, args: { action } };
   return finishTask(context, words, inherited, named, metaStep, undefined, action);
@@ -302,15 +253,9 @@ function checkVarsStep(context: Context, found: FoundStep, loop: Loop | undefine
 /** @returns the text of the files of a `template` task */
 function checkTemplateStep(context: Context, found: FoundStep, loop: Loop | undefined): readonly string[] {
   const { output_encoding: encoding } = found.args as Readonly<Record<string, unknown>>;
-  const message =
-    typeof encoding === 'string' && !hasTemplate(encoding) ? encodingError(encoding) : undefined;
-  if (message !== undefined)
-    report(context, {
-      code: 'INVALID_ARGUMENT',
-      message,
-      fix: 'Use one of the listed encodings.',
-      where: found.placeOf('output_encoding'),
-    });
+  const reason = typeof encoding === 'string' && !hasTemplate(encoding) ? encodingError(encoding) : undefined;
+  if (reason !== undefined)
+    report(context, { ...outputEncodingUnsupported({ reason }), where: found.placeOf('output_encoding') });
   return checkTemplateFiles(context, found, 'src', loop);
 }
 

@@ -1,10 +1,21 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { asFleetErrors, FleetError, FleetErrors, type Place, usageError } from '../../core/errors.ts';
 import { SourceText } from '../../core/source-text.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { entriesOf } from '../inventory/control-machine.ts';
+import {
+  stepArgumentUndescribed,
+  stepFileNotLoaded,
+  stepFreeFormUnknown,
+  stepIncomplete,
+  stepNameTaken,
+  stepNotObject,
+  stepsNotExported,
+  stepsNotList,
+} from './error-codes.ts';
 import type { StepLibrary } from './step-library.ts';
 import { directives } from './step-of.ts';
 
@@ -51,7 +62,7 @@ export function withCustomSteps(library: StepLibrary, own: readonly CustomStep[]
     for (const name of [step.name, ...(step.aliases ?? [])]) {
       const isTaken = byName.has(name) || (library.stepNamed(name) !== undefined && !replaceable.has(name));
       if (isTaken || (directives as readonly string[]).includes(name))
-        errors.push(wrong(where, `there is already a step called ${name}`, 'Give yours another name.'));
+        errors.push(usageError({ ...stepNameTaken({ name }), where }));
       byName.set(name, step);
     }
   }
@@ -66,15 +77,11 @@ async function stepsOf<Kit>(file: string, kit: Kit): Promise<readonly CustomStep
   const module = (await import(pathToFileURL(file).href)) as { readonly steps?: unknown };
   const text = readFileSync(file, 'utf8');
   if (typeof module.steps !== 'function') {
-    throw wrong(
-      placeOf(file, text, /export\b.*\bsteps\b/),
-      "the file exports no function 'steps'",
-      'Write: export const steps = ({ defineStep }) => [defineStep({ … })];',
-    );
+    throw usageError({ ...stepsNotExported(), where: placeOf(file, text, /export\b.*\bsteps\b/) });
   }
   const made = (module.steps as (kit: Kit) => unknown)(kit);
   if (!Array.isArray(made)) {
-    throw wrong(placeOf(file, text, /\bsteps\b/), "'steps' must return a list", 'Return a list of steps.');
+    throw usageError({ ...stepsNotList(), where: placeOf(file, text, /\bsteps\b/) });
   }
   const errors: FleetError[] = [];
   const found = made.map((step: unknown) => {
@@ -84,9 +91,7 @@ async function stepsOf<Kit>(file: string, kit: Kit): Promise<readonly CustomStep
       text,
       name === undefined ? /\bdefineStep\b/ : new RegExp(`name:\\s*['"\`]${name}['"\`]`),
     );
-    for (const [message, fix] of problemsOf(step)) {
-      errors.push(wrong(where, `${name === undefined ? 'a step' : `step ${name}`} ${message}`, fix));
-    }
+    for (const problem of problemsOf(step)) errors.push(usageError({ ...problem, where }));
     return { step: asWritten(step as AnyStep), where };
   });
   FleetErrors.throwIfAny(errors);
@@ -103,34 +108,29 @@ function nameOf(step: unknown): string | undefined {
   return typeof name === 'string' && /^[a-z][a-z0-9_]*$/.test(name) ? name : undefined;
 }
 
-/** The problems of an invalid step, each with its fix. */
-function problemsOf(value: unknown): readonly (readonly [string, string])[] {
-  if (typeof value !== 'object' || value === null)
-    return [['is not an object', 'Make it with defineStep({ … }).']];
+function problemsOf(value: unknown): readonly DeclaredProblem[] {
+  const name = nameOf(value);
+  if (typeof value !== 'object' || value === null) return [stepNotObject({ name })];
   const step = value as Readonly<Record<string, unknown>>;
-  const problems: [string, string][] = [];
-  if (nameOf(step) === undefined)
-    problems.push(['has no name', "Add name: 'lower_case_words', as a playbook writes it."]);
+  const problems: DeclaredProblem[] = [];
+  if (name === undefined) problems.push(stepIncomplete({ property: 'name' }));
   if (typeof step.summary !== 'string' || step.summary === '')
-    problems.push(['has no summary', 'Add summary: one sentence that says what the step does.']);
-  for (const key of ['look', 'plan'] as const)
-    if (typeof step[key] !== 'function') problems.push([`has no function ${key}`, `Add ${key}(…) { … }.`]);
+    problems.push(stepIncomplete({ name, property: 'summary' }));
+  for (const property of ['look', 'plan'] as const)
+    if (typeof step[property] !== 'function') problems.push(stepIncomplete({ name, property }));
   const args = step.args as { readonly type?: unknown; readonly properties?: object } | undefined;
   if (args?.type !== 'object' || typeof args.properties !== 'object') {
-    problems.push(['has no schema of its arguments', "Add args: args({ path: path('Where.') })."]);
+    problems.push(stepIncomplete({ name, property: 'args' }));
   } else {
-    for (const [name, schema] of Object.entries(args.properties)) {
+    for (const [argument, schema] of Object.entries(args.properties)) {
       if (typeof (schema as { readonly description?: unknown }).description !== 'string')
-        problems.push([`does not describe its argument ${name}`, `Give ${name} a description.`]);
+        problems.push(stepArgumentUndescribed({ name, argument }));
     }
     if (step.freeForm !== undefined && !Object.hasOwn(args.properties, String(step.freeForm)))
-      problems.push([
-        `has no argument ${String(step.freeForm)} for its free form`,
-        'Name one of its arguments.',
-      ]);
+      problems.push(stepFreeFormUnknown({ name, argument: String(step.freeForm) }));
   }
   if (!Array.isArray(step.examples) || step.examples.length === 0)
-    problems.push(['has no example', 'Add examples: ["- NAME: {…}"].']);
+    problems.push(stepIncomplete({ name, property: 'examples' }));
   return problems;
 }
 
@@ -147,10 +147,5 @@ function notLoaded(file: string, error: unknown): FleetError {
     .find((line) => line.includes(file) || line.includes(pathToFileURL(file).href));
   const [, line, column] = /:(\d+)(?::(\d+))?\)?$/.exec(inFile ?? '') ?? [];
   const where = line === undefined ? { file } : { file, line: Number(line), column: Number(column ?? 1) };
-  const fix = 'Correct it; docs/custom-steps.md has an example.';
-  return wrong(where, `the file cannot be loaded: ${message}`, fix);
-}
-
-function wrong(where: Place, message: string, fix: string): FleetError {
-  return usageError({ code: 'STEP_FILE', message, fix, where });
+  return usageError({ ...stepFileNotLoaded({ reason: message }), where });
 }

@@ -1,6 +1,7 @@
 import { truthOf } from '../../core/truth.ts';
 import { toText } from '../jinja/python-text.ts';
 import { type Context, report } from './context.ts';
+import { promptEncryptUnsupported, promptWithoutName, promptWithoutTerminal } from './error-codes.ts';
 import { entryOf, typedValue } from './located.ts';
 import { textIn, type Words } from './settings.ts';
 
@@ -34,23 +35,13 @@ export function promptedVars(
   for (const node of words.get('vars_prompt')?.node.items ?? []) {
     const name = textIn(node, 'name');
     if (name === undefined) {
-      report(context, {
-        code: 'PLAYBOOK_PROMPT',
-        message: "an entry of 'vars_prompt' needs the 'name' of its variable",
-        fix: "Write '- name: VARIABLE' and 'prompt: …' below it.",
-        where: node.place,
-      });
+      report(context, { ...promptWithoutName(), where: node.place });
       continue;
     }
     if (Object.hasOwn(extraVars, name)) continue;
     const encrypt = entryOf(node, 'encrypt');
     if (encrypt !== undefined) {
-      report(context, {
-        code: 'PLAYBOOK_PROMPT',
-        message: `'encrypt' is not supported, so '${name}' would hold the password itself`,
-        fix: `Remove it, and write "{{ ${name} | password_hash('sha512') }}" where the hash is needed.`,
-        where: encrypt.keyPlace,
-      });
+      report(context, { ...promptEncryptUnsupported({ name }), where: encrypt.keyPlace });
     }
     const written = entryOf(node, 'default')?.node;
     // As in Ansible, the answer is the text of a Python value.
@@ -71,12 +62,7 @@ export function promptedVars(
       if (byDefault !== undefined) answers.push([name, byDefault]);
     } else if (byDefault !== undefined) answers.push([name, byDefault]);
     else {
-      report(context, {
-        code: 'PLAYBOOK_PROMPT',
-        message: `'${name}' needs a prompt, but there is no terminal`,
-        fix: `Give it with -e ${name}=…, or run on a terminal.`,
-        where: node.place,
-      });
+      report(context, { ...promptWithoutTerminal({ name }), where: node.place });
     }
   }
   return Object.fromEntries(answers);
