@@ -400,7 +400,7 @@ export const notKnownYet = declareError('PLAYBOOK_NOT_KNOWN_YET', {
   message: ({ reason }: { reason: string }) => `this must be known before the run begins: ${reason}`,
   fix: 'Use play variables or -e; a value that depends on the host needs include_tasks, include_role or include_vars.',
   library: { fix: 'Set the variable in the option extraVars of loadCluster.' },
-  example: { reason: "'target' is undefined in {{ target }}" },
+  example: { reason: "there is no key 'web' in {{ groups.web }}" },
 });
 
 /** A template is the value of a variable, a text of the playbook without its secrets, or a file. */
