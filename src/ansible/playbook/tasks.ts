@@ -10,7 +10,7 @@ import {
 import { type AnyStep, defineStep, unchanged } from '../../engine/step.ts';
 import { encodingError } from '../jinja/encodings.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
-import { type ArgumentSchema, argumentsOf, choice } from '../steps/arguments.ts';
+import { type ArgumentSchema, argumentsOf, choice, isIgnored } from '../steps/arguments.ts';
 import { argumentIgnored } from '../steps/error-codes.ts';
 import { canonicalName, checkArguments } from '../steps/read-arguments.ts';
 import { attempt, type Context, exceedsBudget, type Inherited, refuse, report, warn } from './context.ts';
@@ -147,15 +147,14 @@ function checkArgTemplates(context: Context, found: FoundStep): readonly string[
   });
 }
 
-/** A step marks an argument without effect by a description that begins with "Ignored". */
 function warnOfIgnored(context: Context, step: AnyStep, found: FoundStep): void {
   const { properties = {} } = step.args as { readonly properties?: Readonly<Record<string, ArgumentSchema>> };
   for (const [key = ''] of namedArguments(found)) {
     const name = canonicalName({ properties }, key);
-    const description = name === undefined ? undefined : properties[name]?.description;
-    if (description?.startsWith('Ignored') !== true) continue;
+    const schema = name === undefined ? undefined : properties[name];
+    if (schema?.[isIgnored] !== true) continue;
     warn(context, {
-      ...argumentIgnored({ step: step.name, argument: key, description }),
+      ...argumentIgnored({ step: step.name, argument: key, description: schema.description }),
       where: found.placeOf(key),
     });
   }

@@ -21,7 +21,17 @@ import {
   touchesOfEdits,
   undoScript,
 } from './apt-file-edit.ts';
-import { anything, argumentsOf, choice, flag, mode, text, whole } from './arguments.ts';
+import {
+  anything,
+  argumentsOf,
+  choice,
+  flag,
+  ignored,
+  mode,
+  notSupported,
+  text,
+  whole,
+} from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { joinLines, splitLines } from './edited-file.ts';
 import { defaultMode, resolveMode } from './file-attributes.ts';
@@ -49,11 +59,11 @@ const args = argumentsOf(
     update_cache_retry_max_delay: whole('The longest pause between two attempts, in seconds. Default 12.', {
       minimum: 0,
     }),
-    codename: anything('Ignored: it applies only to `ppa:`.'),
-    validate_certs: anything('Ignored: it applies only to `ppa:`.'),
-    install_python_apt: anything('Ignored: fleet needs no Python.'),
+    codename: ignored(anything('Ignored: it applies only to `ppa:`.')),
+    validate_certs: ignored(anything('Ignored: it applies only to `ppa:`.')),
+    install_python_apt: ignored(anything('Ignored: fleet needs no Python.')),
   },
-  'Not supported: `ppa:`; use `apt_key` and the `deb` line of the PPA.',
+  notSupported(['ppa:'], 'use `apt_key` and the `deb` line of the PPA'),
 );
 
 type Args = Static<typeof args>;

@@ -11,7 +11,7 @@ import { sha256Of } from '../facts/file.ts';
 import { type DebFile, debFile } from '../facts/package.ts';
 import { parseUpgrades, throwIfFailed, upgradesOf } from '../facts/package-upgrades.ts';
 import { marksQuery, type ObservedMarks, withManualMarks } from './apt-marks.ts';
-import { anything, argumentsOf, choice, flag, list, path, text, whole } from './arguments.ts';
+import { anything, argumentsOf, choice, flag, ignored, list, path, text, whole } from './arguments.ts';
 import { downloadScript, fileNameInUrl } from './download.ts';
 import { aptCleanupIgnored } from './error-codes.ts';
 import { transactionResult } from './package-change.ts';
@@ -76,14 +76,17 @@ const args = argumentsOf(
     fail_on_autoremove: flag('Fails if packages would be removed.'),
     force: flag('Allows unsigned, older and held packages, and removing essential ones.'),
     clean: flag('Deletes downloaded package files first.'),
-    update_cache_retries: anything('Ignored: use retries and until.'),
-    update_cache_retry_max_delay: anything('Ignored: use retries and until.'),
-    force_apt_get: flag('Ignored: fleet always uses apt-get, never aptitude.'),
+    update_cache_retries: ignored(anything('Ignored: use retries and until.')),
+    update_cache_retry_max_delay: ignored(anything('Ignored: use retries and until.')),
+    force_apt_get: ignored(flag('Ignored: fleet always uses apt-get, never aptitude.')),
     lock_timeout: lockTimeoutArgument,
     only_upgrade: flag('Upgrades installed packages and installs no new ones.'),
     dpkg_options: text('Comma-separated dpkg options. Default force-confdef,force-confold.'),
   },
-  'Not supported: `policy_rc_d` (create /usr/sbin/policy-rc.d before this step and remove it after it) and `state: build-dep` (use `command`).',
+  {
+    names: ['policy_rc_d', 'state: build-dep'],
+    text: 'Not supported: `policy_rc_d` (create /usr/sbin/policy-rc.d before this step and remove it after it) and `state: build-dep` (use `command`).',
+  },
 );
 
 type AptArgs = Static<typeof args>;

@@ -8,7 +8,12 @@ import {
   Type,
 } from '@sinclair/typebox';
 import type { Secret } from '../../core/secret.ts';
+import { listed } from '../../core/words.ts';
 import type { PathReading } from '../../engine/tasks/host-paths.ts';
+
+/** Symbols as keys, as TypeBox has them: they survive a spread, and stay out of validation and of the JSON Schema. */
+export const isIgnored = Symbol('isIgnored');
+export const unsupportedArguments = Symbol('unsupportedArguments');
 
 /** The schema of one argument, with fleet's additions to JSON Schema. */
 export interface ArgumentSchema extends TSchema {
@@ -17,6 +22,7 @@ export interface ArgumentSchema extends TSchema {
   readonly default?: unknown;
   /** A conversion that JSON Schema cannot describe. */
   readonly reading?: 'mode' | 'secret' | PathReading;
+  readonly [isIgnored]?: boolean;
 }
 
 /** Optional properties of an argument. `minimum` and `maximum` apply to numbers. */
@@ -88,6 +94,23 @@ export function optional<Value>(schema: TUnsafe<Value>): TOptional<TUnsafe<Value
   return Type.Optional(schema) as TOptional<TUnsafe<Value>>;
 }
 
+/** Marks an argument that is accepted and has no effect. A task that sets it gets a warning with its description. */
+export function ignored<Value>(schema: TUnsafe<Value>): TUnsafe<Value> {
+  return { ...schema, [isIgnored]: true };
+}
+
+/** Arguments of Ansible's module that a step lacks. The error for one of the `names` quotes the `text`. */
+export interface UnsupportedArguments {
+  readonly names: readonly string[];
+  readonly text: string;
+}
+
+/** @param instead the alternative, as a lower-case clause */
+export function notSupported(names: readonly string[], instead?: string): UnsupportedArguments {
+  const quoted = listed(names.map((name) => `\`${name}\``));
+  return { names, text: `Not supported: ${quoted}${instead === undefined ? '' : `; ${instead}`}.` };
+}
+
 /** The values of a shared group of arguments, all optional. */
 export type Given<Properties extends TProperties> = {
   readonly [Name in keyof Properties]?: Static<Properties[Name]>;
@@ -100,12 +123,12 @@ type Schema<RequiredName, Properties extends TProperties> = TObject<{
 /**
  * The schema of a step's arguments. An unknown argument is an error that suggests the closest name.
  * @param required the arguments that the step always gets. One with a `default` may be left out
- * @param unsupported documents the features of Ansible's module that this step lacks, and their alternatives
+ * @param notes the sentences of the description: requirements, and the features of Ansible's module that this step lacks
  */
 export function argumentsOf<const RequiredName extends string, Properties extends TProperties>(
   required: readonly (RequiredName & keyof Properties)[],
   properties: Properties,
-  unsupported?: string,
+  ...notes: readonly (string | UnsupportedArguments)[]
 ): Schema<RequiredName, Properties> {
   const names: readonly string[] = required;
   const schemas = Object.entries(properties).map(([name, schema]) => [
@@ -114,6 +137,7 @@ export function argumentsOf<const RequiredName extends string, Properties extend
   ]);
   return Type.Object(Object.fromEntries(schemas), {
     additionalProperties: false,
-    description: unsupported,
+    description: notes.map((note) => (typeof note === 'string' ? note : note.text)).join(' ') || undefined,
+    [unsupportedArguments]: notes.filter((note) => typeof note !== 'string'),
   }) as unknown as Schema<RequiredName, Properties>;
 }

@@ -4,7 +4,7 @@ import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { authorizedKeys } from '../facts/account.ts';
-import { anything, argumentsOf, choice, flag, path, text } from './arguments.ts';
+import { anything, argumentsOf, choice, flag, ignored, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { run } from './run-action.ts';
 
@@ -22,7 +22,7 @@ const args = argumentsOf(
       'When the file changes, creates its directory and makes it private to the user. Default true.',
     ),
     follow: flag('Edits the target if the file is a link, instead of replacing the link.'),
-    validate_certs: anything('Ignored: keys are not downloaded.'),
+    validate_certs: ignored(anything('Ignored: keys are not downloaded.')),
   },
   'Not supported: URLs in `key`; use the text of the keys.',
 );

@@ -1,7 +1,7 @@
 import { reveal, Secret } from '../../core/secret.ts';
 import { splitWords } from '../../core/words.ts';
 import { defineStep, refuse } from '../../engine/step.ts';
-import { argumentsOf, flag, list, secretText, text } from './arguments.ts';
+import { argumentsOf, flag, ignored, list, secretText, text } from './arguments.ts';
 import { guardQueries } from './command-guards.ts';
 import {
   commandArguments,
@@ -21,7 +21,9 @@ const args = argumentsOf([], {
   expand_argument_vars: flag(
     'Expands `~` and environment variables such as `$HOME` in the arguments. Default true.',
   ),
-  executable: text('Ignored, as in Ansible: the command is not run through a shell. Use the shell step.'),
+  executable: ignored(
+    text('Ignored, as in Ansible: the command is not run through a shell. Use the shell step.'),
+  ),
 });
 
 /** Ansible's `command`: no pipes, patterns or redirections. */

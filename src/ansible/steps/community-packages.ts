@@ -1,6 +1,6 @@
 import type { TProperties } from '@sinclair/typebox';
 import { defineStep } from '../../engine/step.ts';
-import { argumentsOf, flag, list } from './arguments.ts';
+import { argumentsOf, flag, list, notSupported } from './arguments.ts';
 import {
   autoremoveArgument,
   downgradeArgument,
@@ -11,7 +11,7 @@ import {
 } from './package-step.ts';
 
 /** The arguments common to the community.general package modules, plus `more`. */
-function packageArguments<Properties extends TProperties>(more: Properties, unsupported: string) {
+function packageArguments<Properties extends TProperties>(more: Properties, unsupported: readonly string[]) {
   const shared = {
     name: list("Packages. '*' with state: latest for all packages.", { aliases: ['pkg', 'package'] }),
     state: stateArgument,
@@ -20,7 +20,7 @@ function packageArguments<Properties extends TProperties>(more: Properties, unsu
     }),
     extra_args: list('Extra arguments for the package manager.'),
   };
-  return argumentsOf([], { ...shared, ...more }, `Not supported: ${unsupported}; use \`command\`.`);
+  return argumentsOf([], { ...shared, ...more }, notSupported(unsupported, 'use `command`'));
 }
 
 const upgrade = flag('Upgrades all packages.');
@@ -31,7 +31,7 @@ const apkArgs = packageArguments(
     repository: list('Repositories to use in addition to those in /etc/apk/repositories.'),
     no_cache: flag('Does not cache package lists or packages.'),
   },
-  '`available` and `world`',
+  ['available', 'world'],
 );
 
 const pacmanArgs = packageArguments(
@@ -41,7 +41,7 @@ const pacmanArgs = packageArguments(
       'Removes a package even if others depend on it. With update_cache, downloads package lists that are up to date too.',
     ),
   },
-  '`reason` and `executable`',
+  ['reason', 'executable'],
 );
 
 const zypperArgs = packageArguments(
@@ -57,7 +57,7 @@ const zypperArgs = packageArguments(
     replacefiles: flag('Replaces files of other packages.'),
     clean_deps: autoremoveArgument,
   },
-  '`type: pattern` and `state: dist-upgrade`',
+  ['type: pattern', 'state: dist-upgrade'],
 );
 
 export const apkStep = defineStep({

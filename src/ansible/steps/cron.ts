@@ -3,7 +3,7 @@ import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { crontab } from '../facts/account.ts';
-import { argumentsOf, choice, flag, text } from './arguments.ts';
+import { argumentsOf, choice, flag, notSupported, text } from './arguments.ts';
 import { splitLines, unreadable } from './edited-file.ts';
 import { type FileTarget, fileTargetQueries, planFileWrite } from './file-write.ts';
 import { run } from './run-action.ts';
@@ -30,7 +30,7 @@ const args = argumentsOf(
     cron_file: text('A file in /etc/cron.d, instead of a crontab.'),
     env: flag('Sets an environment variable instead of a job: name is the variable, job is its value.'),
   },
-  'Not supported: `backup`, `insertbefore` and `insertafter`.',
+  notSupported(['backup', 'insertbefore', 'insertafter']),
 );
 
 type Job = Static<typeof args>;

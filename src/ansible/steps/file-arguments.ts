@@ -36,7 +36,10 @@ export const fileArguments = argumentsOf(
     access_time: time('access'),
     modification_time: time('modification'),
   },
-  'Not supported: times other than `now` and `preserve`; use `command: touch -d …`.',
+  {
+    names: ['now', 'preserve'],
+    text: 'Not supported: times other than `now` and `preserve`; use `command: touch -d …`.',
+  },
 );
 
 export type FileArgs = Static<typeof fileArguments>;

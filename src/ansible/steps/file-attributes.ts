@@ -2,7 +2,7 @@ import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { type Change, change, type Unchanged, unchanged } from '../../engine/step.ts';
 import { type FileStat, octal } from '../facts/file.ts';
 import type { Identity } from '../facts/identity.ts';
-import { flag, mode, text } from './arguments.ts';
+import { flag, mode, notSupported, text } from './arguments.ts';
 import { run } from './run-action.ts';
 
 const DEFAULT_UMASK = 0o022;
@@ -17,8 +17,10 @@ export const attributeArguments = {
   ),
 };
 
-export const missingAttributes =
-  'Not supported: `attributes`, `seuser`, `serole`, `setype` and `selevel`; use a `file` step, or `command: restorecon …`.';
+export const missingAttributes = notSupported(
+  ['attributes', 'seuser', 'serole', 'setype', 'selevel'],
+  'use a `file` step, or `command: restorecon …`',
+);
 
 /** Attributes that are not set are left unchanged. */
 export interface DesiredAttributes {

@@ -31,7 +31,11 @@ const args = argumentsOf(
     opts: text('Options for mkfs, separated by spaces.'),
     force: flag('Makes a new filesystem in every run, and destroys the data on the device.'),
   },
-  'A disk with a partition table is refused without `force`. Not supported: `resizefs`, `uuid`; use `command` with resize2fs, xfs_growfs or tune2fs.',
+  'A disk with a partition table is refused without `force`.',
+  {
+    names: ['resizefs', 'uuid'],
+    text: 'Not supported: `resizefs`, `uuid`; use `command` with resize2fs, xfs_growfs or tune2fs.',
+  },
 );
 
 interface Observed {

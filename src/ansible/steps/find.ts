@@ -5,7 +5,7 @@ import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { type FoundFile, type FoundFiles, foundFiles } from '../facts/found-files.ts';
 import { pythonPattern } from '../jinja/regex.ts';
-import { argumentsOf, choice, flag, list, text, whole } from './arguments.ts';
+import { argumentsOf, choice, flag, list, notSupported, text, whole } from './arguments.ts';
 import { pathSkipped } from './error-codes.ts';
 import { fileResult } from './stat.ts';
 
@@ -32,7 +32,7 @@ const args = argumentsOf(
     size: text('Only files of at least this size: 10m or 1g. With a minus: at most.'),
     limit: whole('The maximum number of results.', { minimum: 1 }),
   },
-  'Not supported: `get_checksum` and `read_whole_file`; use `stat` on the files found, and `command: grep`.',
+  notSupported(['get_checksum', 'read_whole_file'], 'use `stat` on the files found, and `command: grep`'),
 );
 
 export const findStep = defineStep<typeof args, Readonly<Record<string, FoundFiles | undefined>>>({

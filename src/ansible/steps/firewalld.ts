@@ -3,7 +3,7 @@ import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { firewalldEntry } from '../facts/firewall.ts';
-import { anything, argumentsOf, choice, flag, text, whole } from './arguments.ts';
+import { anything, argumentsOf, choice, flag, ignored, notSupported, text, whole } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { run } from './run-action.ts';
 
@@ -23,10 +23,13 @@ const args = argumentsOf(
       'Changes the permanent configuration, which survives a reload and a reboot. Default false; always true if firewalld is not running.',
     ),
     immediate: flag('Changes the running firewall. Default: the opposite of permanent.'),
-    offline: anything('Ignored: if firewalld is not running, its offline configuration is changed.'),
-    timeout: whole('Ignored: the rule does not expire.'),
+    offline: ignored(anything('Ignored: if firewalld is not running, its offline configuration is changed.')),
+    timeout: ignored(whole('Ignored: the rule does not expire.')),
   },
-  'Not supported: `icmp_block`, `icmp_block_inversion`, `target` and `port_forward`; use `rich_rule` or `command: firewall-cmd …`.',
+  notSupported(
+    ['icmp_block', 'icmp_block_inversion', 'target', 'port_forward'],
+    'use `rich_rule` or `command: firewall-cmd …`',
+  ),
 );
 
 type ZoneArgs = Static<typeof args>;

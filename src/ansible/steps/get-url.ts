@@ -6,7 +6,17 @@ import { change, defineStep, type Notice, type Plan } from '../../engine/step.ts
 import { linesOf } from '../facts/answer-lines.ts';
 import { checksumOf } from '../facts/checksum.ts';
 import { touchesOfPath } from '../facts/file.ts';
-import { argumentsOf, dictionary, flag, path, secretText, text, whole } from './arguments.ts';
+import {
+  argumentsOf,
+  dictionary,
+  flag,
+  ignored,
+  notSupported,
+  path,
+  secretText,
+  text,
+  whole,
+} from './arguments.ts';
 import {
   basicAuthWarning,
   checksumArgument,
@@ -51,10 +61,12 @@ const args = argumentsOf(
     http_agent: text('The User-Agent header.'),
     force_basic_auth: flag('A given user name is always sent with the first request; false gives a warning.'),
     decompress: flag('The file is stored as the server sends it; true gives a warning.'),
-    tmp_dest: text('Ignored, with a warning: the temporary file is created next to dest.'),
+    tmp_dest: ignored(text('Ignored, with a warning: the temporary file is created next to dest.')),
     use_proxy: flag('Whether the proxies in the environment of the host are used. Default true.'),
   },
-  `Needs curl or wget on the host, and curl if there are headers or a password. Not supported: \`client_cert\`, \`use_netrc\`, \`ciphers\` and \`unredirected_headers\`; use \`command: curl …\`. ${missingAttributes}`,
+  'Needs curl or wget on the host, and curl if there are headers or a password.',
+  notSupported(['client_cert', 'use_netrc', 'ciphers', 'unredirected_headers'], 'use `command: curl …`'),
+  missingAttributes,
 );
 
 type UrlArgs = Static<typeof args>;

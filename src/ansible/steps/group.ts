@@ -2,7 +2,7 @@ import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, unchanged } from '../../engine/step.ts';
 import { accountTouches, group } from '../facts/account.ts';
-import { anything, argumentsOf, choice, flag, text, whole } from './arguments.ts';
+import { anything, argumentsOf, choice, flag, ignored, text, whole } from './arguments.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['name'], {
@@ -11,7 +11,7 @@ const args = argumentsOf(['name'], {
   state: choice(['present', 'absent'], 'Whether the group exists. Default present.'),
   system: flag('A new group gets a GID from the system range.'),
   non_unique: flag('Allows a GID that another group already has.'),
-  local: anything('Ignored: only local groups are managed.'),
+  local: ignored(anything('Ignored: only local groups are managed.')),
   force: flag('With state: absent, removes the group even if it is the primary group of a user.'),
 });
 

@@ -4,12 +4,12 @@ import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { hostFacts } from '../facts/host.ts';
 import { hostName } from '../facts/host-name.ts';
 import { setupFacts } from '../facts/setup-facts.ts';
-import { anything, argumentsOf, text } from './arguments.ts';
+import { anything, argumentsOf, ignored, text } from './arguments.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['name'], {
   name: text('The host name.'),
-  use: anything('Ignored: fleet uses hostnamectl if the host has it, else /etc/hostname.'),
+  use: ignored(anything('Ignored: fleet uses hostnamectl if the host has it, else /etc/hostname.')),
 });
 
 export const hostnameStep = defineStep({

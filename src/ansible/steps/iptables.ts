@@ -11,7 +11,7 @@ import {
   keyPrefix,
   tableFunction,
 } from '../facts/iptables-rules.ts';
-import { anything, argumentsOf, choice, flag, text } from './arguments.ts';
+import { anything, argumentsOf, choice, flag, ignored, notSupported, text } from './arguments.ts';
 import { chainIgnored } from './error-codes.ts';
 import { ruleArguments, ruleRefusal, ruleWords } from './iptables-rule.ts';
 import { option, run } from './run-action.ts';
@@ -34,9 +34,10 @@ const args = argumentsOf(
     flush: flag('Deletes all rules of the chain, or of the table. Acts in every run.'),
     chain_management: flag('Without a rule: creates or deletes the chain, according to state.'),
     wait: text('Seconds to wait for the lock of iptables. Default 10.'),
-    numeric: anything('Ignored: addresses are never resolved to names.'),
+    numeric: ignored(anything('Ignored: addresses are never resolved to names.')),
   },
-  'Rules are not saved for the next boot. Not supported: `fragment`; use `command: iptables … -f`.',
+  'Rules are not saved for the next boot.',
+  notSupported(['fragment'], 'use `command: iptables … -f`'),
 );
 
 type Args = Static<typeof args>;

@@ -4,7 +4,7 @@ import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { fileAt } from '../facts/file.ts';
 import { fstabWord, mountsInUse, parseMounts } from '../facts/mount.ts';
-import { anything, argumentsOf, choice, flag, path, text } from './arguments.ts';
+import { anything, argumentsOf, choice, flag, ignored, path, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { joinLines, splitLines, unreadable } from './edited-file.ts';
 import { withResult } from './file-result.ts';
@@ -28,7 +28,7 @@ const args = argumentsOf(['path', 'state'], {
   boot: flag('If false, adds the option noauto.'),
   fstab: path('The file to edit instead of /etc/fstab.'),
   backup: flag('Keeps a backup of the old fstab.'),
-  opts_no_log: anything('Ignored: use no_log on the task to hide the options.'),
+  opts_no_log: ignored(anything('Ignored: use no_log on the task to hide the options.')),
 });
 
 /** What fstab has in place of the mount point for swap. */

@@ -4,7 +4,7 @@ import type { Queries } from '../../engine/fact.ts';
 import { type AnyStep, defineStep, type Plan, refuse } from '../../engine/step.ts';
 import { type PackageManager, packageManagers } from '../facts/package.ts';
 import { aptStep } from './apt.ts';
-import { type ArgumentSchema, argumentsOf, choice, flag, list, whole } from './arguments.ts';
+import { type ArgumentSchema, argumentsOf, choice, flag, isIgnored, list, whole } from './arguments.ts';
 import { apkStep, pacmanStep, zypperStep } from './community-packages.ts';
 import { unknownManager } from './package-change.ts';
 import { type ObservedPackage, packageQueries, stateArgument } from './package-step.ts';
@@ -48,13 +48,21 @@ function descriptionOf(argument: string): string {
   return others.length === 0 ? `${first} For ${listed(managers)}.` : `As in the steps ${listed(managers)}.`;
 }
 
+function isIgnoredByAll(argument: string): boolean {
+  return managersWith(argument).every((manager) => propertiesOf(manager)[argument]?.[isIgnored] === true);
+}
+
 /** The other arguments of all package managers. If several have one, the first defines its type. */
 function managerArguments(): TProperties {
   const properties: TProperties = {};
   for (const manager of packageManagers)
     for (const [name, schema] of Object.entries(propertiesOf(manager)))
       if (!Object.hasOwn(commonArguments, name))
-        properties[name] ??= { ...schema, description: descriptionOf(name) };
+        properties[name] ??= {
+          ...schema,
+          description: descriptionOf(name),
+          [isIgnored]: isIgnoredByAll(name),
+        };
   return properties;
 }
 

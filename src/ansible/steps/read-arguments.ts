@@ -15,7 +15,7 @@ import { toText } from '../jinja/python-text.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
 import { WholeFloat } from '../jinja/value.ts';
 import { isFloatAt } from '../jinja/written-floats.ts';
-import type { ArgumentSchema } from './arguments.ts';
+import { type ArgumentSchema, type UnsupportedArguments, unsupportedArguments } from './arguments.ts';
 import {
   argumentGivenTwice,
   argumentsNotMapping,
@@ -36,7 +36,7 @@ interface ObjectSchema {
   readonly properties: Readonly<Record<string, ArgumentSchema>>;
   readonly required?: readonly string[];
   readonly additionalProperties?: boolean;
-  readonly description?: string;
+  readonly [unsupportedArguments]?: readonly UnsupportedArguments[];
 }
 
 /**
@@ -94,7 +94,7 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
         read[key] = value;
         continue;
       }
-      const documentation = documentedAlternative(schema, key);
+      const documentation = schema[unsupportedArguments]?.find(({ names }) => names.includes(key))?.text;
       const near = documentation === undefined ? nearestName(schema, key) : undefined;
       if (near !== undefined) reported.add(near);
       report(
@@ -161,14 +161,6 @@ function readAll(step: AnyStep, written: unknown, where: Place | undefined, unte
 export function canonicalName({ properties }: ObjectSchema, key: string): string | undefined {
   if (Object.hasOwn(properties, key)) return key;
   return Object.keys(properties).find((name) => properties[name]?.aliases?.includes(key));
-}
-
-/** The sentence of a step's description that lists an argument of Ansible's module as not supported. */
-function documentedAlternative({ description = '' }: ObjectSchema, key: string): string | undefined {
-  return description
-    .split(/(?=Not supported:)/)
-    .find((part) => part.startsWith('Not supported:') && part.split(/;|\(use /)[0]?.includes(`\`${key}\``))
-    ?.trim();
 }
 
 function nearestName({ properties }: ObjectSchema, key: string): string | undefined {

@@ -1,7 +1,7 @@
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, defineStep } from '../../engine/step.ts';
-import { anything, argumentsOf, text, whole } from './arguments.ts';
+import { anything, argumentsOf, ignored, text, whole } from './arguments.ts';
 import { run } from './run-action.ts';
 import { elapsedSeconds } from './waiting.ts';
 
@@ -22,10 +22,10 @@ const args = argumentsOf([], {
   test_command: text(
     'A command that is repeated after the reboot until it succeeds, for at most reboot_timeout.',
   ),
-  connect_timeout: anything('Ignored: see reboot_timeout.', { aliases: ['connect_timeout_sec'] }),
-  boot_time_command: anything('Ignored: fleet compares the boot id of the kernel.'),
-  search_paths: anything('Ignored: the init system reboots the host.'),
-  reboot_command: anything('Ignored: the init system reboots the host.'),
+  connect_timeout: ignored(anything('Ignored: see reboot_timeout.', { aliases: ['connect_timeout_sec'] })),
+  boot_time_command: ignored(anything('Ignored: fleet compares the boot id of the kernel.')),
+  search_paths: ignored(anything('Ignored: the init system reboots the host.')),
+  reboot_command: ignored(anything('Ignored: the init system reboots the host.')),
 });
 
 export const rebootStep = defineStep({

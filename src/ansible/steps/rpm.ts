@@ -1,6 +1,6 @@
 import type { Static } from '@sinclair/typebox';
 import { defineStep } from '../../engine/step.ts';
-import { anything, argumentsOf, flag, list, path, text } from './arguments.ts';
+import { anything, argumentsOf, flag, ignored, list, notSupported, path, text } from './arguments.ts';
 import {
   autoremoveArgument,
   downgradeArgument,
@@ -38,16 +38,16 @@ const args = argumentsOf(
     enable_plugin: list('Plugins to use for this step.'),
     disable_plugin: list('Plugins not to use for this step.'),
     sslverify: flag('Whether certificates of repositories must be valid. Default true.'),
-    validate_certs: anything('Ignored: the package manager itself downloads package files.'),
+    validate_certs: ignored(anything('Ignored: the package manager itself downloads package files.')),
     disable_gpg_check: unsignedArgument,
     install_weak_deps: flag('Whether to also install weak dependencies.'),
     autoremove: autoremoveArgument,
     allow_downgrade: downgradeArgument,
     lock_timeout: lockTimeoutArgument,
-    use_backend: anything('Ignored: the name of the step, dnf or yum, chooses the program.'),
-    install_repoquery: anything('Ignored, as in Ansible.'),
+    use_backend: ignored(anything('Ignored: the name of the step, dnf or yum, chooses the program.')),
+    install_repoquery: ignored(anything('Ignored, as in Ansible.')),
   },
-  'Not supported: `security`, `bugfix`, `download_only`, `installroot` and `list`; use `command`.',
+  notSupported(['security', 'bugfix', 'download_only', 'installroot', 'list'], 'use `command`'),
 );
 
 function rpmStep(name: 'dnf' | 'yum', aliases?: readonly string[]) {

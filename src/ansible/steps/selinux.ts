@@ -2,7 +2,7 @@ import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { selinuxState } from '../facts/selinux.ts';
-import { anything, argumentsOf, choice, text } from './arguments.ts';
+import { anything, argumentsOf, choice, ignored, text } from './arguments.ts';
 import { ChangeParts } from './change-parts.ts';
 import { fileTargetQueries, planFileWrite } from './file-write.ts';
 import { run } from './run-action.ts';
@@ -13,8 +13,10 @@ const args = argumentsOf([], {
     'The desired mode. `report` (the default) changes nothing. `disabled` needs a reboot.',
   ),
   policy: text('The policy, for instance targeted.'),
-  configfile: anything('Ignored: the file is always /etc/selinux/config.', { aliases: ['conf', 'file'] }),
-  update_kernel_param: anything('Ignored: the kernel command line is not changed.'),
+  configfile: ignored(
+    anything('Ignored: the file is always /etc/selinux/config.', { aliases: ['conf', 'file'] }),
+  ),
+  update_kernel_param: ignored(anything('Ignored: the kernel command line is not changed.')),
 });
 
 const CONFIG = '/etc/selinux/config';

@@ -1,5 +1,5 @@
 import { defineStep, type Plan, refuse } from '../../engine/step.ts';
-import { anything, argumentsOf, text } from './arguments.ts';
+import { anything, argumentsOf, ignored, text } from './arguments.ts';
 import { runlevelIgnored } from './error-codes.ts';
 import { planService, serviceArguments } from './service-change.ts';
 import { type ObservedUnit, systemdArguments, systemdStep } from './systemd.ts';
@@ -11,10 +11,10 @@ const args = argumentsOf(
     ...serviceArguments,
     ...systemdArguments,
     runlevel: text('OpenRC: the runlevel in which the service is enabled. Default: default.'),
-    use: anything('Ignored: fleet detects whether the host runs systemd or OpenRC.'),
-    pattern: anything('Ignored: the init system reports the state.'),
-    sleep: anything('Ignored: the init system restarts services itself.'),
-    arguments: anything('Ignored by systemd and OpenRC.', { aliases: ['args'] }),
+    use: ignored(anything('Ignored: fleet detects whether the host runs systemd or OpenRC.')),
+    pattern: ignored(anything('Ignored: the init system reports the state.')),
+    sleep: ignored(anything('Ignored: the init system restarts services itself.')),
+    arguments: ignored(anything('Ignored by systemd and OpenRC.', { aliases: ['args'] })),
   },
   'The arguments from `masked` to `scope` are passed on to the step `systemd`; with OpenRC they are refused.',
 );

@@ -5,13 +5,13 @@ import { ansibleFactsOf } from '../facts/ansible-facts.ts';
 import { hostFacts } from '../facts/host.ts';
 import { localFacts } from '../facts/local-facts.ts';
 import { setupFacts } from '../facts/setup-facts.ts';
-import { anything, argumentsOf, list, text } from './arguments.ts';
+import { anything, argumentsOf, ignored, list, text } from './arguments.ts';
 import { localFactInvalid } from './error-codes.ts';
 
 const args = argumentsOf([], {
   filter: list('Only facts whose names match one of these shell patterns.'),
-  gather_subset: anything('Ignored: all facts are gathered in one query.'),
-  gather_timeout: anything('Ignored: use the timeout of the task.'),
+  gather_subset: ignored(anything('Ignored: all facts are gathered in one query.')),
+  gather_timeout: ignored(anything('Ignored: use the timeout of the task.')),
   fact_path: text('The directory whose files `*.fact` become ansible_local. Default /etc/ansible/facts.d.'),
 });
 

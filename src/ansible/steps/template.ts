@@ -32,7 +32,10 @@ const args = argumentsOf(
     output_encoding: text(`The encoding of the written file: ${ENCODING_NAMES}. Default utf-8.`),
     newline_sequence: text('The line ending: "\\n" (the default), "\\r\\n" or "\\r".'),
   },
-  'Not supported: `variable_start_string` and the other delimiters; `{% raw %}` keeps braces as they are.',
+  {
+    names: ['variable_start_string'],
+    text: 'Not supported: `variable_start_string` and the other delimiters; `{% raw %}` keeps braces as they are.',
+  },
 );
 
 /** The template is rendered on the control node. */

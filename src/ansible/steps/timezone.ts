@@ -4,12 +4,14 @@ import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { timezone } from '../facts/clock.ts';
 import { hostFacts } from '../facts/host.ts';
 import { setupFacts } from '../facts/setup-facts.ts';
-import { argumentsOf, choice, text } from './arguments.ts';
+import { argumentsOf, choice, ignored, text } from './arguments.ts';
 import { run } from './run-action.ts';
 
 const args = argumentsOf(['name'], {
   name: text('The time zone, for instance Europe/Berlin.'),
-  hwclock: choice(['UTC', 'local'], 'Ignored: the hardware clock does not change.', { aliases: ['rtc'] }),
+  hwclock: ignored(
+    choice(['UTC', 'local'], 'Ignored: the hardware clock does not change.', { aliases: ['rtc'] }),
+  ),
 });
 
 export const timezoneStep = defineStep({

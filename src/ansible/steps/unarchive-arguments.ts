@@ -24,7 +24,8 @@ export const unarchiveArguments = argumentsOf(
     decrypt: flag('No effect: archives encrypted with ansible-vault are refused.'),
     ...attributeArguments,
   },
-  `A URL needs curl or wget on the host. fleet stores the checksum or URL of the archive and the state of its files on the host, and compares the archive again only if one of them changes. ${missingAttributes}`,
+  'A URL needs curl or wget on the host. fleet stores the checksum or URL of the archive and the state of its files on the host, and compares the archive again only if one of them changes.',
+  missingAttributes,
 );
 
 export type UnpackArgs = Static<typeof unarchiveArguments>;

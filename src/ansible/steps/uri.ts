@@ -15,6 +15,7 @@ import {
   dictionary,
   flag,
   list,
+  notSupported,
   path,
   secretText,
   text,
@@ -65,7 +66,12 @@ const args = argumentsOf(
     use_proxy: flag('Whether the proxies in the environment of the host are used. Default true.'),
     http_agent: text('The User-Agent header.'),
   },
-  `Needs curl on the host. Not supported: \`src\`, \`body_format: form-multipart\`, \`use_netrc\`, \`ciphers\` and \`unredirected_headers\`; use \`command: curl …\`. ${missingAttributes}`,
+  'Needs curl on the host.',
+  notSupported(
+    ['src', 'body_format: form-multipart', 'use_netrc', 'ciphers', 'unredirected_headers'],
+    'use `command: curl …`',
+  ),
+  missingAttributes,
 );
 
 type UriArgs = Static<typeof args>;

@@ -12,8 +12,10 @@ import {
   argumentsOf,
   choice,
   flag,
+  ignored,
   linkTarget,
   list,
+  notSupported,
   path,
   secretText,
   text,
@@ -60,9 +62,9 @@ const args = argumentsOf(
     skeleton: path('The directory that is copied into a new home directory. Default /etc/skel.'),
     umask: text('The umask for a new home directory. 0077 makes it private.'),
     ...keyArguments,
-    local: anything('Ignored: only local accounts are managed.'),
+    local: ignored(anything('Ignored: only local accounts are managed.')),
   },
-  'Not supported: `seuser`, `login_class`, `hidden`, `authorization`, `role` and `profile`.',
+  notSupported(['seuser', 'login_class', 'hidden', 'authorization', 'role', 'profile']),
 );
 
 type UserArgs = Static<typeof args>;

@@ -3,14 +3,14 @@ import { type Action, waitUntil } from '../../engine/action.ts';
 import { attempt } from '../../engine/fact.ts';
 import { defineStep, unchanged } from '../../engine/step.ts';
 import { identity } from '../facts/identity.ts';
-import { anything, argumentsOf, whole } from './arguments.ts';
+import { anything, argumentsOf, ignored, whole } from './arguments.ts';
 import { waits } from './waiting.ts';
 
 const args = argumentsOf([], {
   timeout: whole('Time limit in seconds. Default 600.', { minimum: 1 }),
   delay: whole('Seconds to wait before the first attempt.', { minimum: 0 }),
   sleep: whole('Seconds between two attempts. Default 1.', { minimum: 1 }),
-  connect_timeout: anything('Ignored: the settings of the connection are used.'),
+  connect_timeout: ignored(anything('Ignored: the settings of the connection are used.')),
 });
 
 /** Without a delay, a successful query already proves that the host is reachable. */

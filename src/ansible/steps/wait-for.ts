@@ -6,7 +6,7 @@ import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { endOf, type FileEnd, type FileState, fileAt } from '../facts/file.ts';
 import { bannerOf, connectionsOn, type PortState, tcpPort } from '../facts/port.ts';
 import { pythonPattern } from '../jinja/regex.ts';
-import { anything, argumentsOf, choice, path, text, whole } from './arguments.ts';
+import { anything, argumentsOf, choice, ignored, path, text, whole } from './arguments.ts';
 import { pathInfo } from './file-result.ts';
 import { run } from './run-action.ts';
 import { waits } from './waiting.ts';
@@ -29,8 +29,8 @@ const args = argumentsOf([], {
   sleep: whole('Seconds between two checks. Default 1.', { minimum: 1 }),
   connect_timeout: whole('Time limit for one connection attempt, in seconds. Default 5.', { minimum: 1 }),
   msg: text('Describes what the step waits for.'),
-  active_connection_states: anything('Ignored: `drained` counts established connections.'),
-  exclude_hosts: anything('Ignored: `drained` counts the connections of all hosts.'),
+  active_connection_states: ignored(anything('Ignored: `drained` counts established connections.')),
+  exclude_hosts: ignored(anything('Ignored: `drained` counts the connections of all hosts.')),
 });
 
 type WaitArgs = Static<typeof args>;
