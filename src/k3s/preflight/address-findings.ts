@@ -47,7 +47,7 @@ function clashes(
 ): readonly NetworkProblem[] {
   const networks = networksOf(settings);
   const problems = new Map<string, NetworkProblem>();
-  const compare = (text: string | undefined, what: string): void => {
+  const compare = (text: string | undefined, what: (address: string) => string): void => {
     const address = text === undefined ? undefined : parseNetwork(text);
     const clash = address && clashOf(networks, address);
     if (address === undefined || clash === undefined) return;
@@ -60,7 +60,7 @@ function clashes(
     problems.set(setting, {
       setting,
       harm,
-      because: `is ${cidrText(network)}${isWritten ? '' : ' by default'}, which ${what.replace('%', shown)}`,
+      because: `is ${cidrText(network)}${isWritten ? '' : ' by default'}, which ${what(shown)}`,
       cure: { value: freeValue(networks, setting, taken) },
     });
   };
@@ -72,17 +72,19 @@ function clashes(
       because: `has an ${missing} network, but the host has no ${missing} address for k3s`,
       cure: { fix: `Give the host one (in node_ip too, if that is set), or remove the ${missing} networks.` },
     });
-  for (const address of nodeAddresses(host)) compare(address, "contains the host's address %");
+  for (const address of nodeAddresses(host))
+    compare(address, (shown) => `contains the host's address ${shown}`);
   // After k3s has run, the host's routes include pod routes, also through other nodes.
   if (!isFresh(host)) return [...problems.values()];
   const { defaultIpv4, defaultIpv6, nameServers } = host.facts;
   for (const gateway of [defaultIpv4?.gateway, defaultIpv6?.gateway])
-    compare(gateway, 'contains the gateway %: pods cannot reach it');
-  for (const address of nameServers) compare(address, 'contains the DNS server %: pods cannot reach it');
+    compare(gateway, (shown) => `contains the gateway ${shown}: pods cannot reach it`);
+  for (const address of nameServers)
+    compare(address, (shown) => `contains the DNS server ${shown}: pods cannot reach it`);
   const nodes = new Set(hosts.flatMap((other) => nodeAddresses(other)));
   for (const { network, interface: name, gateway } of host.routes ?? []) {
     if (isPodInterface(name) || (gateway !== undefined && nodes.has(gateway))) continue;
-    compare(network, `overlaps the route to % (${name}): pods cannot reach that network`);
+    compare(network, (shown) => `overlaps the route to ${shown} (${name}): pods cannot reach that network`);
   }
   return [...problems.values()];
 }

@@ -10,6 +10,8 @@ import { datastoreEndpoint } from './rules/datastore-endpoint.ts';
 export interface NeededName {
   readonly name: string;
   readonly what: string;
+  /** The name of a server or of the API endpoint. */
+  readonly isServer?: true;
   /** Whether k3s cannot start or join without it. */
   readonly isVital: boolean;
   /** The nodes that must resolve the name. */
@@ -21,7 +23,7 @@ export function neededNames(node: K3sNodeView, server: K3sNodeView): readonly Ne
   const { settings, cluster } = node;
   const all: readonly NeededName[] = [
     ...[settings.apiEndpoint ?? '', ...cluster.servers.map((one) => addressOf(one))].map(
-      (name): NeededName => ({ name, what: 'a server', isVital: true, from: 'nodes' }),
+      (name): NeededName => ({ name, what: 'a server', isServer: true, isVital: true, from: 'nodes' }),
     ),
     ...(datastoreEndpoint(k3sSetting(server, 'datastore-endpoint') ?? '')?.targets ?? []).map(
       ({ address }): NeededName => ({ name: address, what: 'the database', isVital: true, from: 'server' }),

@@ -142,7 +142,7 @@ function names({ host, facts, reached, names: needed }: PreflightHost): readonly
             'name',
             host,
             `it finds ${subject}${name === undefined ? '' : ` (${name.what})`} only through mDNS or another NSS module, but k3s uses only /etc/hosts and DNS`,
-            name === undefined || name.what === 'a server'
+            name === undefined || name.isServer === true
               ? `Set hosts_entries: true, so that fleet up writes the addresses of all nodes to /etc/hosts. Or use its address in the inventory (ansible_host, api_endpoint)${address === undefined ? '' : `: ${address}`}.`
               : `Use its address in place of the name, or add it to /etc/hosts on the nodes${address === undefined ? '' : `: ${address} ${subject}`}.`,
           ),

@@ -76,7 +76,7 @@ function problemOf(requirement: Requirement, host: PreflightHost): Problem | und
 }
 
 function mountProblem(
-  { kind, name, setting }: Requirement,
+  { kind, name, setting, isFixed }: Requirement,
   mountPoint: string,
   isEnforcing: boolean,
 ): Problem {
@@ -84,7 +84,7 @@ function mountProblem(
     kind === 'executable' ? ['noexec', 'exec', 'runs programs from'] : ['read-only', 'rw', 'writes to'];
   const variable = setting === 'data-dir' ? 'k3s_server_location' : setting;
   // k3s' SELinux policy labels only the default directories.
-  const canMove = !setting.startsWith('the ') && !isEnforcing;
+  const canMove = isFixed !== true && !isEnforcing;
   return {
     check: 'mount',
     evidence: `${mountPoint} is mounted ${option}, and k3s ${use} ${name}`,

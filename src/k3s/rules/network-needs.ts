@@ -18,7 +18,7 @@ export interface NetworkSetup {
 
 /** Ports that must be open. */
 export interface Opening {
-  readonly what: string;
+  readonly what: 'API' | 'etcd' | 'registry' | 'kubelet' | 'MetalLB' | `flannel ${string}`;
   readonly from: 'clients' | 'nodes' | 'servers';
   readonly protocol: 'tcp' | 'udp';
   readonly first: number;

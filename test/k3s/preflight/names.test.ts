@@ -121,7 +121,13 @@ describe('a name that k3s will not find', () => {
     } as unknown as PreflightHost;
     return networkFindings([host], []).map(({ severity, check, fix }) => `${severity} ${check}: ${fix}`);
   };
-  const server: NeededName = { name: 'pi.local', what: 'a server', isVital: true, from: 'nodes' };
+  const server: NeededName = {
+    name: 'pi.local',
+    what: 'a server',
+    isServer: true,
+    isVital: true,
+    from: 'nodes',
+  };
 
   it.each([true, false])('stops the run if it is a server, on a new host or not (%j)', (isNew) => {
     expect(found(server, isNew)).toEqual([
@@ -130,7 +136,7 @@ describe('a name that k3s will not find', () => {
   });
 
   it('is a warning if k3s starts without it, and nothing if this node does not need it', () => {
-    expect(found({ ...server, what: 'a registry', isVital: false })).toEqual([
+    expect(found({ name: 'pi.local', what: 'a registry', isVital: false, from: 'nodes' })).toEqual([
       expect.stringMatching(/^warning name: Use its address .*\/etc\/hosts .*: 192\.168\.1\.17 pi\.local\.$/),
     ]);
     expect(found(undefined)).toEqual([]);

@@ -40,6 +40,8 @@ export interface Requirement {
   readonly setting: string;
   /** False if the node works without it, and only the setting has no effect. */
   readonly isFatal: boolean;
+  /** No setting can move this directory. */
+  readonly isFixed?: true;
 }
 
 export interface NodeSetup {
@@ -288,8 +290,14 @@ function mountRequirements(sources: SettingSources, data: string): readonly Requ
     // k3s unpacks its programs to this directory and runs them from there.
     ...required('executable', posix.join(data, 'data'), 'data-dir'),
     ...required('writable', data, 'data-dir'),
-    ...required('executable', posix.dirname(binaryPath), 'the k3s binary'),
-    ...required('writable', configFolder, 'the k3s configuration'),
+    {
+      kind: 'executable',
+      name: posix.dirname(binaryPath),
+      setting: 'the k3s binary',
+      isFatal: true,
+      isFixed: true,
+    },
+    { kind: 'writable', name: configFolder, setting: 'the k3s configuration', isFatal: true, isFixed: true },
     ...(runsKubelet(sources) ? required('writable', absolute(kubeletRoot), 'root-dir in kubelet-arg') : []),
     ...['default-local-storage-path', 'etcd-snapshot-dir'].flatMap((key) =>
       required('writable', absolute(effectiveSetting(key, sources)), key, false),
