@@ -5,6 +5,7 @@ import type { Policy } from '../planner/cluster-plan.ts';
 import type { ClusterView } from '../planner/cluster-view.ts';
 import { type ReplicaHosts, splitBatch } from '../planner/split-batch.ts';
 import type { Disruption } from '../workloads/disruption.ts';
+import { workloadsUnchecked } from '../workloads/error-codes.ts';
 import { blockingBudgets, interruptions, nodesServing } from '../workloads/forecast.ts';
 import type { WorkloadGate } from '../workloads/workload-gate.ts';
 import { availablePods, type WorkloadState } from '../workloads/workload-state.ts';
@@ -32,12 +33,12 @@ export async function gatedWaves(
   const disruptionsOf = disruptionsIn(view, previews);
   const all = rollout.waves.flatMap(disruptionsOf);
   if (view.servers.length === 0) {
-    if (all.length > 0) gate.proceedUnchecked('the inventory has no server');
+    if (all.length > 0) gate.proceedUnchecked(workloadsUnchecked({ lacks: 'server' }));
     return rollout;
   }
   if (view.nodes === undefined) {
     const hasCluster = view.servers.some(({ observed }) => (observed?.data ?? 'none') !== 'none');
-    if (hasCluster) gate.proceedUnchecked('the API does not answer');
+    if (hasCluster) gate.proceedUnchecked(workloadsUnchecked({ lacks: 'api' }));
     // A wave of servers may bring the API back.
     const isOfAgents = view.agents.some(({ host }) => rollout.waves[0]?.hosts.includes(host));
     return isOfAgents && !gate.admits([], undefined)

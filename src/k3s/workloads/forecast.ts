@@ -1,7 +1,7 @@
-import { listed } from '../../core/words.ts';
 import type { Interruption } from '../../engine/rolling/waves.ts';
 import type { Notice } from '../../engine/step.ts';
 import type { Disruption } from './disruption.ts';
+import { budgetBlocksDrain } from './error-codes.ts';
 import { isTiedToNode } from './placement.ts';
 import { availablePods, titleOf, type Workload, type WorkloadState } from './workload-state.ts';
 
@@ -53,10 +53,11 @@ export function blockingBudgets(
       .filter(({ node, drains }) => drains !== 'no' && pods.some((pod) => pod.node === node))
       .map(({ host }) => host);
     if (hosts.length === 0) return [];
-    return {
-      code: 'BUDGET_BLOCKS_DRAIN',
-      message: `the PodDisruptionBudget ${budget.name} allows no disruption (healthy pods: ${pods.length}, required: ${budget.desiredHealthy}), which blocks the drain of ${listed(hosts)}`,
-      fix: 'Add a replica or relax the budget, unless an operator moves these pods off a cordoned node; or set drain: false for these hosts.',
-    };
+    return budgetBlocksDrain({
+      budget: budget.name,
+      healthy: pods.length,
+      required: budget.desiredHealthy,
+      hosts,
+    });
   });
 }

@@ -8,10 +8,11 @@ import { cordonScript, ownsCordon, uncordonScript } from '../node/drain-script.t
 import type { K3sNodeView } from '../node/node.ts';
 import { kubectl } from '../rules/paths.ts';
 import { type Baseline, baselineOf, mergedBaseline, type Shortfall, shortfalls } from './baseline.ts';
+import { workloadUnavailable } from './error-codes.ts';
 import type { OpenRollout } from './facts/rollout-record.ts';
 import { type WorkloadReading, workloadsFact } from './facts/workloads.ts';
 import { fits, isTiedToNode } from './placement.ts';
-import { shortfallText, unreadableText, workloadUnavailable } from './unavailable.ts';
+import { shortfallText, unreadableText } from './unavailable.ts';
 import {
   availablePods,
   type Pod,
@@ -58,7 +59,10 @@ export function withReplicasMoved(
       isPreparation: true,
       isOptional: rollout?.goesBack,
       undo: ownsCordon(node) ? uncordonScript(node.name, true) : undefined,
-      fault: (_reason, { message }) => workloadUnavailable(message, { ...rollout, changed }, view.host),
+      fault: (_reason, { message }) => ({
+        ...workloadUnavailable({ waited: message, changed, upgrade: rollout?.upgrade }),
+        host: view.host,
+      }),
     }),
     drain,
   ];

@@ -1,9 +1,9 @@
 import { FleetError } from '../../core/errors.ts';
 import type { RolloutRun } from '../../engine/rolling/waves.ts';
+import { baselineNotSaved, baselineUnreadable } from './error-codes.ts';
 import {
   newestRecord,
   type OpenRollout,
-  recordPath,
   removeRecord,
   rolloutRecord,
   writeRecord,
@@ -28,9 +28,7 @@ export class RecordStore {
     for (const [index, reading] of readings.entries()) {
       if (newest !== undefined || typeof reading !== 'object' || !('unreadable' in reading)) continue;
       this.damage ??= new FleetError({
-        code: 'BASELINE_UNREADABLE',
-        message: `an earlier rollout has not ended, and its baseline ${recordPath} is damaged or from a newer fleet: ${reading.unreadable}`,
-        fix: 'Use the fleet that began the rollout. Or check the workloads with fleet status, and add --accept-unavailable.',
+        ...baselineUnreadable({ reason: reading.unreadable }),
         host: this.servers[index],
       });
     }
@@ -46,11 +44,7 @@ export class RecordStore {
       errors.some(({ code }) => code === 'LOCKED' || code === 'INTERRUPTED')
     )
       return;
-    this.run.warn({
-      code: 'BASELINE_NOT_SAVED',
-      message: `no server could save the baseline of the workloads: ${errors[0]?.message}`,
-      fix: 'If this run fails, check the workloads with fleet status before you run it again.',
-    });
+    this.run.warn(baselineNotSaved({ reason: errors[0]?.message }));
   }
 
   /** While a server is unreachable the others keep an empty record, which outranks the open one there. */

@@ -1,14 +1,8 @@
-import type { Problem } from '../../core/errors.ts';
-import { nameList, oneLine } from '../../core/wording.ts';
-import { parseVersion } from '../rules/version.ts';
+import { oneLine } from '../../core/wording.ts';
 import type { Shortfall } from './baseline.ts';
-import type { OpenRollout } from './facts/rollout-record.ts';
 import { type Pod, titleOf, type Workload } from './workload-state.ts';
 
 /** The messages about workloads that are not back. */
-
-type Message = Pick<Problem, 'code' | 'message' | 'fix'>;
-type Changes = Pick<OpenRollout, 'changed' | 'upgrade'>;
 
 const mostNamedWorkloads = 5;
 
@@ -40,38 +34,4 @@ function causeOf({ pods, problem, desired }: Workload): string {
 
 export function unreadableText({ unavailable }: { readonly unavailable: string }): string {
   return `the workloads cannot be listed: ${oneLine(unavailable)}`;
-}
-
-/**
- * The error at `workload_timeout`.
- * @param waited how long fleet has waited, for what, and the last reason
- * @param host that is being drained
- */
-export function workloadUnavailable(
-  waited: string,
-  { changed, upgrade }: Changes,
-  host?: string,
-): Message & Pick<Problem, 'host'> {
-  return {
-    code: 'WORKLOAD_UNAVAILABLE',
-    message: `the rollout stops: ${waited}\nnodes changed so far: ${nameList(changed, 20) || 'none'}`,
-    fix: `To go on, repair the workload or raise workload_timeout, and run the same command again; to go on without the workload, add --accept-unavailable. ${wayBack(upgrade)}`,
-    host,
-  };
-}
-
-/** The warning of a run that finds the workloads of an earlier run unavailable. */
-export function stillUnavailable(reason: string, { upgrade }: Changes): Message {
-  return {
-    code: 'ROLLOUT_HELD',
-    message: `drains, reboots and upgrades wait for workloads that are not back since an earlier run: ${reason}`,
-    fix: `Repair the workloads, or accept their loss: fleet up --accept-unavailable. ${wayBack(upgrade)}`,
-  };
-}
-
-function wayBack(upgrade: Changes['upgrade']): string {
-  if (upgrade === undefined) return 'If a change of the inventory is the cause, revert it and run fleet up.';
-  return parseVersion(upgrade.from)?.minor === parseVersion(upgrade.to)?.minor
-    ? `To go back, set k3s_version: ${upgrade.from} and run fleet up.`
-    : `To go back to ${upgrade.from}, put that binary on the changed nodes, and run fleet snapshot restore with the snapshot from before the upgrade: see "Going back" in docs/workloads.md.`;
 }

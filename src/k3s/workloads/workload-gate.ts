@@ -1,6 +1,7 @@
 import type { FleetError } from '../../core/errors.ts';
 import type { ShellScript } from '../../core/shell.ts';
 import type { RolloutRun } from '../../engine/rolling/waves.ts';
+import type { Notice } from '../../engine/step.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { cordonScript, uncordonScript } from '../node/drain-script.ts';
 import {
@@ -13,11 +14,12 @@ import {
   shortfalls,
 } from './baseline.ts';
 import type { Disruption } from './disruption.ts';
+import { lossAccepted, rolloutHeld, workloadsUnreadable, workloadUnavailable } from './error-codes.ts';
 import type { OpenRollout } from './facts/rollout-record.ts';
 import type { WorkloadReading } from './facts/workloads.ts';
 import { nodesServing } from './forecast.ts';
 import { RecordStore } from './record-store.ts';
-import { shortfallText, stillUnavailable, unreadableText, workloadUnavailable } from './unavailable.ts';
+import { shortfallText } from './unavailable.ts';
 import { provenAfterS, titleOf, type WorkloadState } from './workload-state.ts';
 import { WorkloadWatch } from './workload-watch.ts';
 
@@ -109,13 +111,8 @@ export class WorkloadGate {
   }
 
   /** Warns that the next wave is not protected, unless it is: by the baseline of this run. */
-  proceedUnchecked(reason: string): void {
-    if (this.#baseline !== undefined) return;
-    this.run.warn({
-      code: 'WORKLOADS_UNCHECKED',
-      message: `fleet proceeds without checking the workloads, because ${reason}`,
-      fix: 'Check them afterwards: kubectl get deployments,statefulsets,daemonsets -A. workload_gate: false turns this warning off.',
-    });
+  proceedUnchecked(warning: Notice): void {
+    if (this.#baseline === undefined) this.run.warn(warning);
   }
 
   /**
@@ -231,7 +228,7 @@ export class WorkloadGate {
   /** Drops the losses that are made good or accepted, and warns of the others. */
   #review(reading: WorkloadReading): WorkloadState | undefined {
     if ('unavailable' in reading) {
-      if (!this.isOpen) this.proceedUnchecked(unreadableText(reading));
+      if (!this.isOpen) this.proceedUnchecked(workloadsUnreadable(reading));
       return undefined;
     }
     const short = this.#shortfalls(this.#losses, reading);
@@ -240,17 +237,13 @@ export class WorkloadGate {
       : short.map(({ expectation }) => atAnyRevision(expectation));
     if (short.length === 0 || this.inherited === undefined) return reading;
     if (this.options.acceptsLosses) this.#accept(short);
-    else this.run.warn(stillUnavailable(shortfallText(short), this.inherited));
+    else this.run.warn(rolloutHeld({ shortfalls: shortfallText(short), upgrade: this.inherited.upgrade }));
     return reading;
   }
 
   #accept(short: readonly Shortfall[]): void {
     for (const { workload } of short) this.#accepted.add(workload.uid);
-    this.run.warn({
-      code: 'LOSS_ACCEPTED',
-      message: `this run does not protect these workloads, and may evict their last replicas: ${shortfallText(short)}`,
-      fix: 'Repair them afterwards; fleet status shows their state.',
-    });
+    this.run.warn(lossAccepted({ shortfalls: shortfallText(short) }));
   }
 
   async #await(
@@ -269,7 +262,11 @@ export class WorkloadGate {
     try {
       await this.#watch.until(whyNot, host, {
         isOptional,
-        fault: (_reason, { message }) => workloadUnavailable(message, rollout),
+        fault: (_reason, { message }) => ({
+          ...workloadUnavailable({ waited: message, changed: rollout.changed, upgrade: rollout.upgrade }),
+          // The server that was polled is not the cause.
+          host: undefined,
+        }),
       });
     } catch (error) {
       const missed = short.map(({ expectation }) => atAnyRevision(expectation));

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { FleetError } from '../../../src/core/errors.ts';
 import type { RolloutRun } from '../../../src/engine/rolling/waves.ts';
 import type { Disruption } from '../../../src/k3s/workloads/disruption.ts';
+import { workloadsUnchecked } from '../../../src/k3s/workloads/error-codes.ts';
 import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.ts';
 import { type GateOptions, WorkloadGate } from '../../../src/k3s/workloads/workload-gate.ts';
 import { answerOf, app, type Cells, crashing, node, unschedulable } from './objects.ts';
@@ -301,7 +302,7 @@ describe('after a run that has left a workload unavailable', () => {
   it('does not keep a wave that cannot be checked from being named', async () => {
     const cluster = new Cluster();
     await expect(cluster.wave(await cluster.gate(), [upgrade('a')], harmed)).rejects.toThrow();
-    (await cluster.gate()).proceedUnchecked('the API does not answer');
+    (await cluster.gate()).proceedUnchecked(workloadsUnchecked({ lacks: 'api' }));
     expect(cluster.warnings).toContain('WORKLOADS_UNCHECKED');
   });
 });
