@@ -6,6 +6,7 @@ import { whyFailed } from '../../core/system-failure.ts';
 import { parseImageName } from '../rules/image-name.ts';
 import { selinuxTargets } from '../rules/selinux-source.ts';
 import { parseVersion } from '../rules/version.ts';
+import { bundleIndexInvalid } from './error-codes.ts';
 import { schemaProblem } from './schema-problem.ts';
 
 /** The bundle index. It is written last, so a directory that has one is complete. */
@@ -105,12 +106,7 @@ export function isBundleManaged(path: string): boolean {
 /** @throws FleetError AIRGAP_BUNDLE with the first problem */
 export function parseBundle(text: string, path: string): AirgapBundle {
   const invalid = (reason: string): FleetError =>
-    new FleetError({
-      code: 'AIRGAP_BUNDLE',
-      message: `${path} is not a valid bundle index: ${reason}`,
-      where: { file: path },
-      fix: 'Run fleet airgap pull again, or delete bundle.json to use the directory without an index.',
-    });
+    new FleetError({ ...bundleIndexInvalid({ path, reason }), where: { file: path } });
   let value: unknown;
   try {
     value = JSON.parse(text);

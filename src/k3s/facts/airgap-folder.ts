@@ -6,6 +6,7 @@ import type { ControlFact } from '../../engine/fact.ts';
 import { isManifest } from '../rules/addons.ts';
 import type { SelinuxTarget } from '../rules/selinux-source.ts';
 import { type K3sArch, k3sArchitectures, parseVersion } from '../rules/version.ts';
+import { airgapDirUnreadable } from './error-codes.ts';
 
 export interface AirgapFile {
   /** Relative to the folder: `k3s`, `v1.33.4+k3s1/k3s`. */
@@ -36,10 +37,8 @@ export function airgapFolder(folder: string): ControlFact<readonly AirgapFile[]>
         return await filesIn(folder, '');
       } catch (cause) {
         throw new FleetError({
-          code: 'AIRGAP_DIR',
-          message: `airgap_dir ${folder} cannot be read`,
+          ...airgapDirUnreadable({ directory: folder }),
           where: { file: folder },
-          fix: 'Set airgap_dir to a directory with the k3s binary, the image archives and k3s-install.sh.',
           blame: 'usage',
           cause,
         });

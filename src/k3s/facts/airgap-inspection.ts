@@ -15,6 +15,7 @@ import {
   isInstallScript,
   releaseFolders,
 } from './airgap-folder.ts';
+import { bundleIndexUnreadable } from './error-codes.ts';
 
 /** The content of one file in an airgap folder. */
 export interface InspectedFile {
@@ -82,10 +83,8 @@ export async function bundleOf(folder: string): Promise<AirgapBundle | undefined
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw new FleetError({
-      code: 'AIRGAP_BUNDLE',
-      message: `${path} cannot be read: ${error.message}`,
+      ...bundleIndexUnreadable({ path, reason: error.message }),
       where: { file: path },
-      fix: 'Check its permissions.',
       cause: error,
     });
   });

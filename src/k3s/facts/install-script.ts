@@ -5,6 +5,12 @@ import { runnableText } from '../../core/user-text.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { fetchText } from '../../engine/http/download.ts';
 import { plainTextOf } from '../rules/local-text.ts';
+import {
+  installScriptChecksumDiffers,
+  installScriptTooLarge,
+  installScriptUnreadable,
+  notInstallScript,
+} from './error-codes.ts';
 
 /** Larger than any install script so far, and small enough to send within a shell script. */
 const largestBytes = 1024 * 1024;
@@ -34,32 +40,21 @@ export function installScript(source: InstallScriptSource): ControlFact<string> 
 
 async function readScript(path: string): Promise<string> {
   const bytes = await readFile(path).catch((cause) => {
-    throw new FleetError({
-      code: 'FILE_UNREADABLE',
-      message: `cannot read the k3s install script ${path}`,
-      where: { file: path },
-      fix: 'Save https://get.k3s.io there, or correct k3s_install_script.',
-      cause,
-    });
+    throw new FleetError({ ...installScriptUnreadable({ path }), where: { file: path }, cause });
   });
   return plainTextOf(bytes, path);
 }
 
 /** @throws FleetError INSTALL_SCRIPT_WRONG */
-export function checkedInstallScript(text: string, source: InstallScriptSource): string {
-  const sum = sha256Of(text);
-  const problem =
-    text.length > largestBytes
-      ? `it is larger than ${largestBytes} bytes`
-      : !/^#!\s*\/.*\bsh\b/.test(text) || !text.includes('INSTALL_K3S_')
-        ? 'it is not the k3s install script'
-        : source.sha256 !== undefined && source.sha256 !== sum
-          ? `its sha256 is ${sum}, not ${source.sha256}`
-          : undefined;
-  if (problem === undefined) return text;
-  throw new FleetError({
-    code: 'INSTALL_SCRIPT_WRONG',
-    message: `${source.from} cannot be used: ${problem}`,
-    fix: 'The script was not run. Check k3s_install_script, k3s_install_url and k3s_install_sha256.',
-  });
+export function checkedInstallScript(
+  text: string,
+  { from: source, sha256: expected }: InstallScriptSource,
+): string {
+  if (text.length > largestBytes) throw new FleetError(installScriptTooLarge({ source, largestBytes }));
+  if (!/^#!\s*\/.*\bsh\b/.test(text) || !text.includes('INSTALL_K3S_'))
+    throw new FleetError(notInstallScript({ source }));
+  const actual = sha256Of(text);
+  if (expected !== undefined && expected !== actual)
+    throw new FleetError(installScriptChecksumDiffers({ source, actual, expected }));
+  return text;
 }

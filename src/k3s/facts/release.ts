@@ -2,12 +2,11 @@ import { FleetError } from '../../core/errors.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { fetchText } from '../../engine/http/download.ts';
 import { parseChannels, releaseOn } from '../rules/channels.ts';
-import { suitableReleases } from '../rules/etcd-path.ts';
-import { exampleVersion } from '../rules/example-version.ts';
 import type { Stop } from '../rules/upgrade-path.ts';
 import { compareVersions, isChannel, type K3sVersion, mustParseVersion } from '../rules/version.ts';
 import { airgapFolder, releaseFolders } from './airgap-folder.ts';
 import { bundleOf } from './airgap-inspection.ts';
+import { channelOffline, upgradePathOffline } from './error-codes.ts';
 
 /**
  * Resolves `k3s_version` to a version. The channel server is queried once per run. With `airgap_dir`, a channel resolves offline
@@ -49,22 +48,10 @@ async function newestIn(folder: string, channel: string, stop?: Stop): Promise<K
     .sort(compareVersions)
     .at(-1);
   if (newest !== undefined) return newest;
-  const found = named.length === 0 ? 'no bundle.json and no version directories' : named.join(', ');
-  if (stop !== undefined) {
-    const lacks = stop.release ?? stop.minor;
-    throw new FleetError({
-      code: 'CHANNEL_OFFLINE',
-      message: `airgap_dir ${folder} lacks ${stop.etcd === undefined ? `a release of ${lacks}` : suitableReleases(stop.etcd)}, which is on the upgrade path: it has ${found}`,
-      where: { file: folder },
-      fix: `Add it on a machine with internet access: fleet airgap pull --version ${[...named, lacks].join(',')} --out ${folder}`,
-      blame: 'usage',
-    });
-  }
-  throw new FleetError({
-    code: 'CHANNEL_OFFLINE',
-    message: `airgap_dir ${folder} has no release for the channel ${channel}: it has ${found}`,
-    where: { file: folder },
-    fix: `Set k3s_version to a version that airgap_dir contains, e.g. ${exampleVersion}.`,
-    blame: 'usage',
-  });
+  const contents = { directory: folder, available: named };
+  const problem =
+    stop === undefined
+      ? channelOffline({ ...contents, version: channel })
+      : upgradePathOffline({ ...contents, version: stop.release ?? stop.minor, etcd: stop.etcd });
+  throw new FleetError({ ...problem, where: { file: folder }, blame: 'usage' });
 }

@@ -2,6 +2,7 @@ import { selectHosts, withLocalhost } from '../../ansible/inventory/host-selecti
 import { withLimitFiles } from '../../ansible/inventory/limit-file.ts';
 import type { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
 import { isBundledFolder } from '../../ansible/playbook/bundled.ts';
+import type { ErrorCode } from '../../core/declare-error.ts';
 import { type FleetError, FleetErrors, usageError } from '../../core/errors.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { Checkout } from '../checkout/checkout.ts';
@@ -15,6 +16,7 @@ import {
   type InventoryOptions,
   type LoadedCluster,
 } from '../operation/loaded-cluster.ts';
+import { noHostSelected } from './error-codes.ts';
 import { learnSecrets } from './learn-secrets.ts';
 import { readInventory, vaultDecrypter } from './read-inventory.ts';
 
@@ -24,7 +26,7 @@ export interface InventoryRequirements {
   /** The user's playbook, beside which variables are read too. */
   readonly playbook?: string;
   /** Error codes that count as warnings. */
-  readonly tolerates?: readonly string[];
+  readonly tolerates?: readonly ErrorCode[];
   /** Variables that the operation replaces, so that their values in the inventory need not be valid. */
   readonly overrides?: Readonly<Record<string, unknown>>;
 }
@@ -137,9 +139,5 @@ function limitedHosts(fleet: Fleet, pattern: string | undefined, limit: Loading[
   const allowed = new Set(limit === undefined ? chosen : selectHosts(fleet, limit));
   const limited = chosen.filter((host) => allowed.has(host));
   if (limited.length > 0) return limited;
-  throw usageError({
-    code: 'NO_HOSTS',
-    message: `no host is in ${[pattern, limit?.join(',')].filter((one) => one !== undefined).join(' and in ') || 'the inventory'}`,
-    fix: 'See `fleet inventory --graph`.',
-  });
+  throw usageError(noHostSelected({ pattern, limit }));
 }
