@@ -6,12 +6,21 @@ import { disabledComponents, manifestProblem } from '../rules/addons.ts';
 import { secretKeys } from '../rules/config-text.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
-import { exampleVersion } from '../rules/example-version.ts';
 import { disagreements } from '../rules/known-flags.ts';
 import { type K3sVersion, parseVersion } from '../rules/version.ts';
 import { checkAddressForms, checkEndpointPort } from './address-check.ts';
 import { checkCharts } from './charts/known/check.ts';
 import { type Cluster, clusterName, groupToSetIn } from './cluster.ts';
+import {
+  addressTwice,
+  embeddedRegistryUnsupported,
+  extraManifestMisnamed,
+  hostInBothRoles,
+  localHostTwice,
+  serversDisagree,
+  serversEven,
+  versionMissing,
+} from './error-codes.ts';
 import { checkNetworks } from './network-check.ts';
 import { checkNodeNames } from './node-name-check.ts';
 import { checkK3sSettings } from './settings-check.ts';
@@ -50,9 +59,11 @@ function checkRoles(cluster: Cluster, findings: SharedFindings): void {
   const agents = new Set(cluster.agents);
   for (const host of cluster.servers.filter((server) => agents.has(server))) {
     findings.error({
-      code: 'HOST_IN_BOTH',
-      message: `${host.name} is in both "${cluster.serverGroup}" and "${cluster.agentGroup}"`,
-      fix: 'Remove it from one of them. Servers run workloads too, unless they are tainted.',
+      ...hostInBothRoles({
+        host: host.name,
+        serverGroup: cluster.serverGroup,
+        agentGroup: cluster.agentGroup,
+      }),
       host: host.name,
       where: host.where,
     });
@@ -71,12 +82,9 @@ function checkAddresses(cluster: Cluster, findings: SharedFindings): void {
       byAddress.set(key, host);
       continue;
     }
+    const pair = { host: host.name, other: other.name };
     findings.error({
-      code: 'ADDRESS_TWICE',
-      message: isLocal
-        ? `${host.name} and ${other.name} are both this machine (ansible_connection: local)`
-        : `${host.name} and ${other.name} have the same address ${address}${port === 22 ? '' : ` and port ${port}`}`,
-      fix: 'Correct ansible_host of one of them: one machine can be only one node.',
+      ...(isLocal ? localHostTwice(pair) : addressTwice({ ...pair, address, port })),
       host: host.name,
       where: host.vars.where('ansible_host') ?? host.where,
     });
@@ -92,9 +100,7 @@ function checkServerCount(
   const count = servers.length;
   if (count === 0 || count % 2 === 1 || servers.some(hasExternalDatastore)) return;
   findings.warn({
-    code: 'SERVERS_EVEN',
-    message: `cluster "${clusterName(fleet, cluster)}" has ${count} servers with embedded etcd: ${count === 2 ? 'if one fails, the other stops too' : `${count} survive no more failures than ${count - 1}`}`,
-    fix: `Make it ${count - 1} or ${count + 1} servers: move one to "${cluster.agentGroup}", or add one.`,
+    ...serversEven({ cluster: clusterName(fleet, cluster), count, agentGroup: cluster.agentGroup }),
     where: servers[0]?.host.where,
   });
 }
@@ -109,18 +115,13 @@ function checkVersionSet(fleet: Fleet, cluster: Cluster, findings: SharedFinding
   const missing = cluster.nodes.filter(({ vars }) => (vars.raw('k3s_version') ?? '') === '');
   const [first] = missing;
   if (first === undefined) return;
-  const names = missing.slice(0, 5).map((host) => host.name);
-  const subject =
-    missing.length === cluster.nodes.length
-      ? `cluster "${clusterName(fleet, cluster)}"`
-      : `${names.join(', ')}${missing.length > names.length ? ' …' : ''}`;
   const isEmpty = first.vars.has('k3s_version');
   findings.error({
-    code: 'K3S_VERSION_MISSING',
-    message: `k3s_version is not set for ${subject}`,
-    fix: isEmpty
-      ? `Give it a value there, e.g. "k3s_version: ${exampleVersion}" or "k3s_version: stable".`
-      : `Set it in the vars of "${groupToSetIn(fleet, cluster, missing)}", e.g. "k3s_version: ${exampleVersion}" or "k3s_version: stable".`,
+    ...versionMissing({
+      cluster: clusterName(fleet, cluster),
+      hosts: missing.length === cluster.nodes.length ? undefined : missing.map((host) => host.name),
+      group: isEmpty ? undefined : groupToSetIn(fleet, cluster, missing),
+    }),
     where: isEmpty ? first.vars.where('k3s_version') : first.where,
   });
 }
@@ -142,8 +143,8 @@ function checkEmbeddedRegistry(
   const registries = ifReadable(() => values.yaml('registries_config_yaml'));
   const registryProblem = whyNoEmbeddedRegistry(version, registries);
   if (registryProblem === undefined) return;
-  const { because, fix } = registryProblem;
-  const problem = { code: 'K3S_SETTING', message: `"embedded_registry" ${because}`, fix };
+  const { because: reason, fix: correction } = registryProblem;
+  const problem = embeddedRegistryUnsupported({ setting: 'embedded-registry', reason, correction });
   findings.report('error', variableProblem(host, 'embedded_registry', problem), 'embedded_registry');
 }
 
@@ -155,14 +156,13 @@ function checkAgreement(
 ): void {
   const settings = servers.map(({ host, config, args }) => ({ host: host.name, config, args }));
   for (const { setting, values, isFatal } of disagreements(settings)) {
-    const shown = secretKeys.has(setting)
-      ? [...values.keys()].join(', ')
-      : [...values].map(([host, value]) => `${value} on ${host}`).join(', ');
-    const problem = {
-      code: 'SERVERS_DISAGREE',
-      message: `the servers of "${clusterName(fleet, cluster)}" disagree on ${setting}, which ${isFatal ? 'must' : 'should'} be the same on all: ${shown}`,
-      fix: `Set it once, in the variables of the group ${cluster.serverGroup}.`,
-    };
+    const problem = serversDisagree({
+      cluster: clusterName(fleet, cluster),
+      serverGroup: cluster.serverGroup,
+      setting,
+      servers: [...values].map(([host, value]) => (secretKeys.has(setting) ? { host } : { host, value })),
+      isFatal,
+    });
     if (isFatal) findings.error(problem);
     else findings.warn(problem);
   }
@@ -174,6 +174,5 @@ function checkManifestNames({ host, values, config, args }: WrittenNode, finding
   const names = paths.map((path) => basename(path));
   const problem = manifestProblem(names, disabledComponents(config, args));
   if (problem === undefined) return;
-  const message = `"extra_manifests": ${problem.message}`;
-  findings.report('error', variableProblem(host, 'extra_manifests', { ...problem, message }));
+  findings.report('error', variableProblem(host, 'extra_manifests', extraManifestMisnamed({ problem })));
 }

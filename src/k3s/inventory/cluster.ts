@@ -4,6 +4,7 @@ import { oncePer } from '../../core/once-per.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
+import { clusterAmbiguous, clusterUnknown, groupMixesClusters, serverNeeded } from './error-codes.ts';
 import { inventoryName, isGeneric } from './inventory-name.ts';
 import { hasLikelyServers, noCluster } from './no-cluster.ts';
 import { isOfTechnoTim } from './techno-tim/values.ts';
@@ -53,19 +54,11 @@ export function clusterOf(fleet: Fleet, name?: string): Cluster {
       clusterInGroup(fleet, clusters, name) ??
       clusters.find((cluster) => clusterName(fleet, cluster) === name);
     if (match !== undefined) return match;
-    throw usageError({
-      code: 'CLUSTER_UNKNOWN',
-      message: `there is no cluster "${name}"`,
-      fix: `Known clusters: ${names().join(', ') || 'none'}.`,
-    });
+    throw usageError(clusterUnknown({ name, known: names() }));
   }
   if (first === undefined) throw noCluster(fleet);
   if (second === undefined) return first;
-  throw usageError({
-    code: 'CLUSTER_AMBIGUOUS',
-    message: `the inventory has ${clusters.length} clusters: ${names().join(', ')}`,
-    fix: `Choose one: --cluster ${names()[0]}`,
-  });
+  throw usageError(clusterAmbiguous({ clusters: names() }));
 }
 
 /**
@@ -106,14 +99,10 @@ export function firstNodeOf({ name, nodes: [first] }: Cluster): Host {
   return first;
 }
 
-/** @param what the command, such as `fleet kubeconfig` @throws FleetError NO_SERVER for agents whose servers are managed elsewhere */
-export function requireServer({ servers, agentGroup }: Cluster, what: string): void {
+/** @param command such as `fleet kubeconfig` @throws FleetError NO_SERVER for agents whose servers are managed elsewhere */
+export function requireServer({ servers, agentGroup }: Cluster, command: string): void {
   if (servers.length > 0) return;
-  throw usageError({
-    code: 'NO_SERVER',
-    message: `${what} needs a server, and the inventory has only agents (group "${agentGroup}") of a cluster that is managed elsewhere`,
-    fix: 'Run it where the servers are managed. To uninstall k3s from an agent, run fleet reset --limit HOST, then kubectl delete node NAME on a server.',
-  });
+  throw usageError(serverNeeded({ command, agentGroup }));
 }
 
 interface Node {
@@ -305,11 +294,6 @@ function refuseMixedGroups(fleet: Fleet, servers: readonly Node[]): void {
     const group = fleet.groups.get(name);
     const parents = group?.writtenBelow ?? [];
     if (group === undefined || parents.length < 2) continue;
-    throw usageError({
-      code: 'CLUSTER_MIXED',
-      message: `the hosts of group "${name}" are listed below ${parents.map((owner) => `"${owner}"`).join(' and ')}: Ansible makes that one group, which would mix the clusters`,
-      fix: `Give each cluster separate groups, e.g. ${parents[0] ?? 'a'}_${name}, and set "server_group" and "agent_group" in its vars.`,
-      where: group.where,
-    });
+    throw usageError({ ...groupMixesClusters({ group: name, parents }), where: group.where });
   }
 }

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { usageError } from '../../core/errors.ts';
 import { exampleMinor, exampleVersion } from '../rules/example-version.ts';
+import { sshDestinationInvalid } from './error-codes.ts';
 
 /** An SSH destination as the user wrote it. */
 export interface Machine {
@@ -32,11 +33,7 @@ export function parseMachine(text: string): Machine {
     !(isName || isIP(host) !== 0) ||
     (number !== undefined && (number < 1 || number > 65_535))
   ) {
-    throw usageError({
-      code: 'MACHINE_UNREADABLE',
-      message: `${JSON.stringify(text)} is not a valid SSH destination`,
-      fix: 'Write user@host or user@host:port, an IPv6 address with a port in brackets: user@[fd00::1]:22.',
-    });
+    throw usageError(sshDestinationInvalid({ value: text }));
   }
   return { user, host, port: number };
 }

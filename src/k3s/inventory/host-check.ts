@@ -7,14 +7,22 @@ import { Secret, withSecretsRevealed } from '../../core/secret.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { splitWords } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
+import { versionIsNumber, versionMalformed } from '../rules/error-codes.ts';
 import { newerVersionWarning } from '../rules/supported-releases.ts';
-import { isChannel, parseVersion, versionProblem } from '../rules/version.ts';
+import { isChannel, parseVersion } from '../rules/version.ts';
+import {
+  argsQuoteUnclosed,
+  configYamlInvalid,
+  installVariableIgnored,
+  variableMistyped,
+  vaultTagMissing,
+} from './error-codes.ts';
 import { nodeMarksOf } from './node-marks.ts';
 import { positionInValue } from './position-in-value.ts';
 import { checkNotation } from './settings.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { exampleOf, invalidValueReason } from './variable-check.ts';
-import { variableProblem } from './variable-problem.ts';
+import { variableName, variableProblem } from './variable-problem.ts';
 import { allVariables } from './variables.ts';
 
 /** Checks the variables of one host, one by one. @param scopes the kinds of variables that the host needs */
@@ -37,22 +45,18 @@ function checkValue(host: Host, name: string, findings: SharedFindings): void {
     return;
   }
   if (isVaultText(String(withSecretsRevealed(value)))) {
-    const problem = {
-      code: 'VAULT_TAG',
-      message: `"${name}" is encrypted but has no !vault tag, so the ciphertext would be used as its value`,
-      fix: `Write "${name}: !vault |" above the text, in a YAML file: INI files have no tags.`,
-    };
+    const problem = vaultTagMissing({ variable: variableName(host, name) });
     findings.report('error', variableProblem(host, name, problem));
     return;
   }
   const reason = invalidValueReason(name, value);
   if (reason !== undefined) {
-    const example = exampleOf(name);
-    const problem = {
-      code: 'VARIABLE_TYPE',
-      message: `"${name}" ${reason}, not ${shown(value)}`,
-      fix: `${example === undefined ? 'Correct it' : `Write for example "${example}"`}; \`fleet explain ${name}\` shows the accepted values.`,
-    };
+    const problem = variableMistyped({
+      variable: variableName(host, name),
+      reason,
+      value: value instanceof Secret ? undefined : (jsonText(value) ?? String(value)),
+      validLine: exampleOf(name),
+    });
     findings.report('error', variableProblem(host, name, problem), name);
     return;
   }
@@ -62,20 +66,12 @@ function checkValue(host: Host, name: string, findings: SharedFindings): void {
     /^extra_(?:server|agent)_args$/.test(name) &&
     splitWords(String(withSecretsRevealed(value)), 'sh') === undefined
   ) {
-    // The value may contain a token, so the message does not quote it.
-    const problem = { code: 'ARGS_QUOTES', message: `"${name}" has an unclosed quote`, fix: 'Close it.' };
-    findings.report('error', variableProblem(host, name, problem));
+    findings.report('error', variableProblem(host, name, argsQuoteUnclosed({ variable: name })));
   }
   if (/_config_yaml$/.test(name)) {
     const problem = checkConfigText(host, name, value);
     if (problem !== undefined) findings.report('error', problem);
   }
-}
-
-function shown(value: unknown): string {
-  if (value instanceof Secret) return 'this secret';
-  const text = jsonText(value) ?? String(value);
-  return text.length > 60 ? `${text.slice(0, 57)}...` : text;
 }
 
 /** Checks an exact version. The step `k3s_release` checks the version that a channel resolves to. */
@@ -85,12 +81,8 @@ function checkVersion(host: Host, value: unknown, findings: SharedFindings): voi
   const warning = version === undefined ? undefined : newerVersionWarning(version);
   if (warning !== undefined) findings.report('warning', variableProblem(host, 'k3s_version', warning));
   if (text === '' || version !== undefined || isChannel(text)) return;
-  const problem = versionProblem(text);
-  const fix =
-    typeof value === 'number'
-      ? 'Write it in quotes ("v1.30"): YAML reads 1.30 as the number 1.3.'
-      : problem.fix;
-  findings.report('error', variableProblem(host, 'k3s_version', { ...problem, fix }));
+  const problem = (typeof value === 'number' ? versionIsNumber : versionMalformed)({ version: text });
+  findings.report('error', variableProblem(host, 'k3s_version', problem));
 }
 
 /** Variables of the install script that fleet sets itself, with the setting to use instead. */
@@ -103,13 +95,11 @@ const managedInstallVariables: Readonly<Record<string, string>> = {
 function warnOfInstallVariables(host: Host, value: unknown, findings: SharedFindings): void {
   for (const [name, setting] of Object.entries(managedInstallVariables)) {
     if (!Object.hasOwn(Object(value), name)) continue;
-    const problem = {
-      code: 'K3S_SETTING',
-      message: `"extra_install_envs": ${name} has no effect`,
-      fix: host.vars.has(setting)
-        ? `Remove it: ${setting} takes precedence.`
-        : `Move its value to ${setting}.`,
-    };
+    const problem = installVariableIgnored({
+      setting: name,
+      replacement: setting,
+      hasReplacement: host.vars.has(setting),
+    });
     findings.report('warning', variableProblem(host, 'extra_install_envs', problem));
   }
 }
@@ -123,9 +113,7 @@ function checkConfigText(host: Host, name: string, value: unknown): FleetError |
   const [syntax] = findings;
   if (syntax === undefined && isMapping) return undefined;
   return variableProblem(host, name, {
-    code: 'CONFIG_YAML',
-    message: `"${name}" ${syntax === undefined ? 'must hold "name: value" lines' : `is not YAML: ${syntax.message}`}`,
-    fix: 'Write the text of a k3s config file: "name: value" lines with equal indentation.',
+    ...configYamlInvalid({ variable: variableName(host, name), syntaxError: syntax?.message }),
     where: positionInValue(host, name, text, syntax?.offset ?? 0),
   });
 }

@@ -5,11 +5,10 @@ import { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
 import { VaultText } from '../../ansible/inventory/vault-text.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
-import { quote } from '../../core/shell.ts';
 import { jsonText } from '../../core/whole-number.ts';
-import { listed } from '../../core/words.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import type { Cluster } from './cluster.ts';
+import { type ClusterDifference, clustersMerged } from './error-codes.ts';
 
 /** Variables that have a single value per cluster. */
 const identity = ['token', 'k3s_token', 'cluster_context', 'api_endpoint', 'api_vip', 'apiserver_endpoint'];
@@ -37,12 +36,10 @@ export function mergedClusters(fleet: Fleet, cluster: Cluster): FleetError | und
   const candidates = parts.filter((part) => part.values.size > 0 || hasUnreadGroupVars(fleet, part));
   for (const [index, later] of candidates.entries()) {
     for (const earlier of candidates.slice(0, index)) {
-      const because = whyDifferent(fleet, earlier, later);
-      if (because === undefined || shareMachine(earlier, later)) continue;
+      const difference = whyDifferent(fleet, earlier, later);
+      if (difference === undefined || shareMachine(earlier, later)) continue;
       return usageError({
-        code: 'CLUSTERS_MERGED',
-        message: `${earlier.file} and ${later.file} describe different clusters, but would be merged into one: ${because}`,
-        fix: `Add --all to treat each file as a cluster, or name one: -i ${quote(later.file)}. If they are one cluster, set its variables in one file only.`,
+        ...clustersMerged({ earlier: earlier.file, later: later.file, difference }),
         where: { file: later.file },
       });
     }
@@ -82,12 +79,12 @@ function partOf(
   return { file, hasServers: servers.size > 0, machines, values };
 }
 
-function whyDifferent(fleet: LoadedFleet, one: Part, other: Part): string | undefined {
+function whyDifferent(fleet: LoadedFleet, one: Part, other: Part): ClusterDifference | undefined {
   const inBoth = identity.filter((name) => one.values.has(name) && other.values.has(name));
   const different = inBoth.filter(
     (name) => comparable(one.values.get(name)) !== comparable(other.values.get(name)),
   );
-  const because = `they have different nodes, and a different ${listed(different)}`;
+  const because = { kind: 'variables', names: different } as const;
   // The agents of one cluster may have a separate token or endpoint.
   if (!one.hasServers || !other.hasServers) {
     const areAlike = one.hasServers === other.hasServers || (isSelfContained(one) && isSelfContained(other));
@@ -99,14 +96,14 @@ function whyDifferent(fleet: LoadedFleet, one: Part, other: Part): string | unde
     hasUnreadGroupVars(fleet, other) &&
     dirname(one.file) !== dirname(other.file)
   )
-    return 'each has servers, and group_vars that are read only with --all';
+    return { kind: 'unread-group-vars' };
   // Without a token the first server generates one, so such inventories need nothing else.
   const [name] = one.machines.keys();
   const tokenFile = fleet.hosts.get(name ?? '')?.vars.where('token')?.file;
   const hasCommonToken = tokenFile !== undefined && !fleet.declarations.get(tokenFile)?.hosts.length;
   const isOneCluster = hasCommonToken || inBoth.some((each) => identifiesCluster(each, one.values.get(each)));
   return isSelfContained(one) && isSelfContained(other) && !isOneCluster
-    ? 'each has its own servers and its own k3s_version'
+    ? { kind: 'self-contained' }
     : undefined;
 }
 

@@ -2,7 +2,8 @@ import { isIP } from 'node:net';
 import { type Network, parseNetwork } from '../../core/ip.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { loginAndAddress } from '../../engine/hosts/connection-settings.ts';
-import { apiVipFix, readApiVip } from '../rules/api-vip.ts';
+import { readApiVip } from '../rules/api-vip.ts';
+import { apiVipInClusterNetwork, apiVipOfNode } from '../rules/error-codes.ts';
 import {
   type NetworkSettings,
   networkFixText,
@@ -18,6 +19,7 @@ import {
   missingFamilies,
 } from '../rules/node-addresses.ts';
 import { parseVersion } from '../rules/version.ts';
+import { networkInvalid, nodeIpLacksFamily } from './error-codes.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { podNetworks } from './techno-tim/values.ts';
 import { variableProblem } from './variable-problem.ts';
@@ -59,11 +61,11 @@ export function checkNetworks(
   if (isReadable) for (const node of nodes) checkFamilies(node, settings, findings);
   for (const one of isReadable ? [...problems, ...addressProblems(settings, addresses)] : problems) {
     if (one.harm !== 'start' && asksHosts) continue;
-    const problem = {
-      code: 'K3S_NETWORK',
-      message: `${one.setting} ${one.because}`,
-      fix: networkFixText(settings, one, undefined),
-    };
+    const problem = networkInvalid({
+      setting: one.setting,
+      reason: one.because,
+      correction: networkFixText(settings, one, undefined),
+    });
     const where = settings.writtenIn[one.setting];
     findings.report(one.harm === 'doubt' ? 'warning' : 'error', variableProblem(server.host, where, problem));
   }
@@ -82,15 +84,12 @@ function checkApiVip(
       : read.addresses.flatMap((address) => {
           const text = addressText(address);
           const owner = nodes.find((node) => addressText(node.address) === text);
-          if (owner !== undefined) return [`api_vip: ${text} is already the address of ${owner.host}`];
+          if (owner !== undefined) return [apiVipOfNode({ address: text, host: owner.host })];
           return clashOf(networksOf(settings), address) === undefined
             ? []
-            : [`api_vip: ${text} is in the pod or service network`];
+            : [apiVipInClusterNetwork({ address: text })];
         });
-  for (const message of problems) {
-    const problem = { code: 'API_VIP', message, fix: apiVipFix };
-    findings.report('error', variableProblem(host, 'api_vip', problem));
-  }
+  for (const problem of problems) findings.report('error', variableProblem(host, 'api_vip', problem));
 }
 
 function checkFamilies(node: WrittenNode, settings: NetworkSettings, findings: SharedFindings): void {
@@ -99,11 +98,7 @@ function checkFamilies(node: WrittenNode, settings: NetworkSettings, findings: S
   if (nodeIp === undefined || nodeIp.split(',').some((one) => isIP(one.trim()) === 0)) return;
   const missing = missingFamilies(settings, readAddresses(nodeIp));
   if (missing === '') return;
-  const problem = {
-    code: 'K3S_NETWORK',
-    message: `the node's address is ${nodeIp}, but pods get ${missing} addresses too`,
-    fix: `Add its ${missing} address to node_ip, after a comma.`,
-  };
+  const problem = nodeIpLacksFamily({ nodeIp, family: missing });
   findings.report('error', variableProblem(node.host, 'node_ip', problem));
 }
 

@@ -1,6 +1,7 @@
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Group } from '../../engine/fleet.ts';
+import { inventoryEmpty, serverGroupEmpty } from './error-codes.ts';
 
 /** Names that other tools and people give to the groups of servers and of agents, without a prefix such as `k3s_`. */
 const serverNames = /^(?:masters?|servers?|control_?planes?|controllers?|managers?)$/;
@@ -15,31 +16,21 @@ const hypervisorNames =
 
 /** The error for an inventory without a cluster. */
 export function noCluster(fleet: Fleet): FleetError {
-  if (fleet.hosts.size === 0) {
-    return usageError({
-      code: 'HOSTS_NONE',
-      message: 'the inventory has no hosts',
-      fix: 'Add hosts below "hosts:" of the group server, or let `fleet init` write an inventory.',
-    });
-  }
+  if (fleet.hosts.size === 0) return usageError(inventoryEmpty());
   const set = [...fleet.hosts.values()]
     .map(({ vars }) => ifReadable(() => vars.get('server_group')))
     .find((value) => typeof value === 'string' && value !== '');
   const group = typeof set === 'string' ? set : 'server';
   const likely = likelyGroups(fleet);
-  const settings = [
-    ...(likely === undefined ? [] : [`"server_group: ${likely.server.name}"`]),
-    ...(likely?.agent === undefined ? [] : [`"agent_group: ${likely.agent.name}"`]),
-  ].join(' and ');
   const hasOnlyAgents = likely === undefined && (fleet.groups.get('agent')?.hosts.length ?? 0) > 0;
-  const elsewhere = hasOnlyAgents
-    ? ' For agents of a server that is managed elsewhere, set api_endpoint to its address, and token.'
-    : '';
-  return usageError({
-    code: 'CLUSTER_NONE',
-    message: `no host is in the group "${group}"${set === undefined ? '' : ' (server_group)'}, so there is no cluster`,
-    fix: `Put at least one host into the group ${group}.${settings === '' ? '' : ` Or set ${settings} in the vars of "${likely?.above ?? 'all'}".`}${elsewhere}`,
-  });
+  return usageError(
+    serverGroupEmpty({
+      group,
+      isConfigured: set !== undefined,
+      likely: likely && { server: likely.server.name, agent: likely.agent?.name, above: likely.above },
+      hasOnlyAgents,
+    }),
+  );
 }
 
 export function hasLikelyServers(fleet: Fleet): boolean {

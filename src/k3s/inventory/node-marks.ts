@@ -1,6 +1,8 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { withSecretsAs } from '../../core/secret.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type NodeMarks, parseLabel, parseTaint, taintIdentity, writtenMarks } from '../rules/node-marks.ts';
+import { labelMalformed, taintMalformed } from './error-codes.ts';
 import { variableProblem } from './variable-problem.ts';
 
 /**
@@ -8,14 +10,8 @@ import { variableProblem } from './variable-problem.ts';
  * @throws FleetError `VARIABLE_TYPE` for the first invalid label or taint
  */
 export function nodeMarksOf(host: Host): NodeMarks {
-  const labels = marksOf(host, 'node_labels', writtenMarks.labels, parseLabel, {
-    what: 'label',
-    fix: 'Write key=value, e.g. disk=ssd, or a dict: {disk: ssd}.',
-  });
-  const taints = marksOf(host, 'node_taints', writtenMarks.taints, parseTaint, {
-    what: 'taint',
-    fix: 'Write key=value:Effect, where Effect is NoSchedule, PreferNoSchedule or NoExecute.',
-  });
+  const labels = marksOf(host, 'node_labels', writtenMarks.labels, parseLabel, labelMalformed);
+  const taints = marksOf(host, 'node_taints', writtenMarks.taints, parseTaint, taintMalformed);
   return {
     labels: Object.fromEntries(labels),
     taints: [...new Map(taints.map((taint) => [taintIdentity(taint), taint])).values()],
@@ -27,7 +23,7 @@ function marksOf<Mark>(
   name: string,
   textsOf: (value: unknown) => readonly string[],
   parse: (text: string) => Mark | undefined,
-  { what, fix }: { readonly what: string; readonly fix: string },
+  malformed: (details: { value: string }) => DeclaredProblem,
 ): readonly Mark[] {
   return host.vars
     .levels(name)
@@ -35,7 +31,6 @@ function marksOf<Mark>(
     .map((text) => {
       const mark = parse(text);
       if (mark !== undefined) return mark;
-      const message = `"${name}": ${JSON.stringify(text)} is not a ${what}`;
-      throw variableProblem(host, name, { code: 'VARIABLE_TYPE', message, fix });
+      throw variableProblem(host, name, malformed({ value: text }));
     });
 }

@@ -1,9 +1,11 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { withHostName } from '../rules/command-line.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { nodeNameProblem } from '../rules/node-name.ts';
+import { hostnameInvalid, nodeNameInvalid, nodeNameTwice } from './error-codes.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { variableProblem } from './variable-problem.ts';
+import { variableName, variableProblem } from './variable-problem.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 /** The kernel's limit for a host name. */
@@ -14,35 +16,34 @@ export function checkNodeNames(nodes: readonly WrittenNode[], findings: SharedFi
   const owners = new Map<string, string>();
   for (const node of nodes) {
     const { host, values } = node;
-    const report = (variable: string, code: string, message: string, fix: string): void =>
-      findings.report('error', variableProblem(host, variable, { code, message, fix }), code);
+    const report = (variable: string, problem: DeclaredProblem): void =>
+      findings.report('error', variableProblem(host, variable, problem), problem.code);
     const hostname = ifReadable(() => values.text('hostname'))?.trim() || undefined;
     const configured = configuredName(node, hostname);
     const hostnameProblem = hostname === undefined ? undefined : nodeNameProblem(hostname);
     // With node-name, the host name only has to be valid for the kernel.
     const isOnlyLong = hostname?.length === maxHostNameLength && /^[a-z\d.-]+$/i.test(hostname);
-    if (hostnameProblem !== undefined && !(isOnlyLong && configured !== undefined)) {
-      const message = `"hostname": ${JSON.stringify(hostname)} ${hostnameProblem.because}`;
-      report('hostname', 'NODE_NAME', message, `Set hostname: ${hostnameProblem.suggestion} for this host.`);
+    if (
+      hostname !== undefined &&
+      hostnameProblem !== undefined &&
+      !(isOnlyLong && configured !== undefined)
+    ) {
+      const { because: reason, suggestion } = hostnameProblem;
+      report('hostname', hostnameInvalid({ name: hostname, reason, suggestion }));
     }
     if (effectiveSetting('disable-agent', sourcesOf(node)) === 'true') continue;
     const { name, variable } = configured ?? { name: hostname, variable: 'hostname' };
     if (name === undefined) continue;
     const problem = configured === undefined ? undefined : nodeNameProblem(name);
     if (problem !== undefined) {
-      const message = `"${variable}": the node name ${JSON.stringify(name)} ${problem.because}`;
-      report(variable, 'NODE_NAME', message, `Use ${problem.suggestion} instead.`);
+      const { because: reason, suggestion } = problem;
+      report(variable, nodeNameInvalid({ variable: variableName(host, variable), name, reason, suggestion }));
     }
     const owner = owners.get(name.toLowerCase()) ?? host.name;
     owners.set(name.toLowerCase(), owner);
     if (owner !== host.name) {
-      const message = `"${variable}": ${owner} and ${host.name} would both be the node ${name.toLowerCase()}`;
-      report(
-        variable,
-        'NODE_NAME_TWICE',
-        message,
-        'Give each host its own name, for example "{{ inventory_hostname }}".',
-      );
+      const clash = { host: host.name, other: owner, node: name.toLowerCase() };
+      report(variable, nodeNameTwice({ ...clash, variable: variableName(host, variable) }));
     }
   }
 }

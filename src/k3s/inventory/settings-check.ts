@@ -5,11 +5,13 @@ import { SettingValues } from '../../engine/setting-values.ts';
 import { settingProblems } from '../rules/check-settings.ts';
 import { unescapedFromUnit } from '../rules/command-line.ts';
 import type { Role } from '../rules/paths.ts';
+import { settingDetails } from '../rules/setting-problem.ts';
 import { supportedReleases } from '../rules/supported-releases.ts';
 import { isChannel, type K3sVersion, mustParseVersion, parseVersion } from '../rules/version.ts';
+import { settingInVariableInvalid } from './error-codes.ts';
 import { positionInValue } from './position-in-value.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { variableProblem } from './variable-problem.ts';
+import { variableName, variableProblem } from './variable-problem.ts';
 
 /** Reports what k3s would refuse, ignore or misread in the settings of a node, with the source position. */
 export function checkK3sSettings(host: Host, role: Role, findings: SharedFindings): void {
@@ -36,29 +38,20 @@ export function checkK3sSettings(host: Host, role: Role, findings: SharedFinding
       registries,
     },
     release.version,
+    release.name,
   );
-  for (const { setting, because, fix, isFatal, at, isName, dependsOnMinor } of problems) {
+  for (const found of problems) {
+    const { setting, fix, isFatal, at, dependsOnRelease, dependsOnMinor } = found;
     // A channel is resolved only during a run, where the step `k3s_release` checks the setting.
-    if (isName === true && !release.isExact && !isInvalidInAllVersions(fix, because)) continue;
+    if (dependsOnRelease === true && !release.isExact) continue;
     if (dependsOnMinor === true && !release.hasMinor) continue;
     const { name, text, offsetOf } = places[at.in];
     const problem = {
-      code: 'K3S_SETTING',
-      message: `"${name}": ${setting} ${because.replace(release.version.text, release.name)}`,
-      fix,
+      ...settingInVariableInvalid({ ...settingDetails(found), variable: variableName(host, name) }),
       where: positionInValue(host, name, text, offsetOf(at.index)),
     };
     findings.report(isFatal ? 'error' : 'warning', variableProblem(host, name, problem), `${setting} ${fix}`);
   }
-}
-
-/** Whether the setting is invalid in every version that a channel can resolve to. */
-function isInvalidInAllVersions(fix: string, because: string): boolean {
-  return (
-    fix.startsWith('Did you mean') ||
-    because.startsWith('was removed') ||
-    because.startsWith('is a setting of servers')
-  );
 }
 
 /** The version to validate against: `k3s_version`, or the newest that a channel or minor version can resolve to. */

@@ -1,3 +1,4 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { usageError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { ifReadable } from '../../core/or-else.ts';
@@ -6,15 +7,26 @@ import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
 import { parseApiEndpoint } from '../rules/api-endpoint.ts';
 import { splitAssignment } from '../rules/env-file.ts';
-import { exampleVersion } from '../rules/example-version.ts';
 import type { NodeMarks } from '../rules/node-marks.ts';
 import type { Chart } from './charts/chart.ts';
+import {
+  apiEndpointMalformed,
+  apiPortsDiffer,
+  assignmentMalformed,
+  exemptWorkloadMalformed,
+  kubeconfigServerMalformed,
+  maintenanceWindowMalformed,
+  pauseMalformed,
+  pauseWithoutCanary,
+  uploadRateInvalid,
+  versionMissingOnHost,
+} from './error-codes.ts';
 import { type MaintenanceWindow, parseMaintenanceWindow } from './maintenance-window.ts';
 import { nodeMarksOf } from './node-marks.ts';
 import { parsePause, pausePoints, type RolloutPauses } from './rollout-pauses.ts';
 import { chartsOf } from './techno-tim/merged-charts.ts';
 import { hasTokenForNew, podNetworks, serverArguments } from './techno-tim/values.ts';
-import { variableProblem } from './variable-problem.ts';
+import { variableName, variableProblem } from './variable-problem.ts';
 import { variableInfo } from './variables.ts';
 
 /** The settings of one k3s node in the inventory, with defaults. Strings may contain secrets from a vault. */
@@ -233,22 +245,12 @@ export function apiEndpointOf(values: SettingValues): {
   if (text === '') return { host: undefined, port: apiPort };
   const endpoint = parseApiEndpoint(text);
   // A login may include a password.
-  const shown = JSON.stringify(text.replace(/[^/]*@/, '…@'));
+  const value = text.replace(/[^/]*@/, '…@');
   if ('because' in endpoint)
-    return refuse(
-      values.host,
-      'api_endpoint',
-      `${shown} ${endpoint.because}`,
-      'Write HOST, HOST:PORT or https://HOST:PORT, for example k3s.example.org:6443 or "[2001:db8::10]:6443".',
-    );
+    return refuse(values.host, 'api_endpoint', apiEndpointMalformed({ value, reason: endpoint.because }));
   const { host, port, isUrl } = endpoint;
   if (port !== undefined && apiPort !== undefined && port !== apiPort)
-    return refuse(
-      values.host,
-      'api_endpoint',
-      `${shown} has the port ${port}, but api_port is ${apiPort}`,
-      'Remove api_port: both name the port of the endpoint. The port on which the servers listen is https-listen-port in server_config_yaml.',
-    );
+    return refuse(values.host, 'api_endpoint', apiPortsDiffer({ value, port, apiPort }));
   return { host, port: port ?? apiPort ?? (isUrl ? 443 : undefined) };
 }
 
@@ -257,12 +259,10 @@ function assignmentsOf(values: SettingValues): readonly string[] {
   const items = values.list(name) ?? [];
   const wrong = items.findIndex((item) => splitAssignment(item) === undefined);
   if (wrong < 0) return items;
-  // The text may hold a password.
   return refuse(
     values.host,
     name,
-    `item ${wrong + 1} is not NAME=value`,
-    'Write for example [HTTPS_PROXY=http://proxy.example.org:3128].',
+    assignmentMalformed({ variable: variableName(values.host, name), index: wrong }),
   );
 }
 
@@ -270,12 +270,7 @@ function maintenanceWindowsOf(values: SettingValues): readonly MaintenanceWindow
   return (values.list('maintenance_window') ?? []).map(
     (text) =>
       parseMaintenanceWindow(text) ??
-      refuse(
-        values.host,
-        'maintenance_window',
-        `${JSON.stringify(text)} is not a valid maintenance window`,
-        'Write for example Sat 02:00-05:00 Europe/Berlin, Mon-Fri 22:00-06:00 UTC or 02:00-04:00, or a list of these.',
-      ),
+      refuse(values.host, 'maintenance_window', maintenanceWindowMalformed({ value: text })),
   );
 }
 
@@ -283,28 +278,19 @@ function exemptWorkloadsOf(values: SettingValues): readonly string[] {
   return (values.list('workload_exempt') ?? []).map((text) =>
     /^[a-z0-9*-]+\/[a-z0-9*.-]+$/.test(text)
       ? text
-      : refuse(
-          values.host,
-          'workload_exempt',
-          `${JSON.stringify(text)} is not NAMESPACE/NAME`,
-          'Write for example [shop/reports, staging/*].',
-        ),
+      : refuse(values.host, 'workload_exempt', exemptWorkloadMalformed({ value: text })),
   );
 }
 
 function pausesOf(values: SettingValues): RolloutPauses {
-  const wrong = (because: string, fix: string): never => refuse(values.host, 'pause_after', because, fix);
-  const form = 'Write canary and servers, each with a time (30s, 10m, 2h), ask, or both: ask 10m.';
+  const wrong = (problem: DeclaredProblem): never => refuse(values.host, 'pause_after', problem);
   const pauses = Object.entries(values.dict('pause_after') ?? {}).map(([name, text]) => {
     const point = pausePoints.find((known) => known === name);
-    if (point === undefined) return wrong(`${JSON.stringify(name)} is not a valid pause point`, form);
-    return [point, parsePause(text) ?? wrong(`${JSON.stringify(text)} is not a valid pause`, form)] as const;
+    if (point === undefined) return wrong(pauseMalformed({ value: name, isKey: true }));
+    return [point, parsePause(text) ?? wrong(pauseMalformed({ value: text, isKey: false }))] as const;
   });
   if (pauses.some(([point]) => point === 'canary') && (values.list('canary') ?? []).length === 0)
-    return wrong(
-      'a pause after the canary hosts is set, but there are no canary hosts',
-      'Set them: canary: [agent1].',
-    );
+    return wrong(pauseWithoutCanary());
   return Object.fromEntries(pauses);
 }
 
@@ -312,12 +298,7 @@ function kubeconfigServerOf(values: SettingValues): string | undefined {
   const text = values.text('kubeconfig_server')?.trim();
   if (text === undefined || text === '') return undefined;
   if (/^https:\/\/[^\s/?#@]+$/.test(text) && URL.canParse(text)) return text;
-  return refuse(
-    values.host,
-    'kubeconfig_server',
-    `${JSON.stringify(text)} is not https://HOST:PORT`,
-    'Write for example https://127.0.0.1:16443.',
-  );
+  return refuse(values.host, 'kubeconfig_server', kubeconfigServerMalformed({ value: text }));
 }
 
 /** `500k`, `10M`, `1.5G` or plain bytes per second. */
@@ -327,22 +308,13 @@ function rateOf(values: SettingValues): number | undefined {
   const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)\s*([kKmMgG]?)(?:B(?:\/s)?)?$/.exec(text) ?? [];
   const rate = Number(amount) * 1000 ** ['', 'k', 'm', 'g'].indexOf(unit.toLowerCase());
   if (rate >= 1) return rate;
-  throw variableProblem(values.host, 'upload_rate', {
-    code: 'UPLOAD_RATE',
-    message: `upload_rate is ${JSON.stringify(text)}, which is not a number of bytes per second`,
-    fix: 'Write for example 500k, 10M or 1G.',
-  });
+  return refuse(values.host, 'upload_rate', uploadRateInvalid({ value: text }));
 }
 
-function refuse(host: Host, name: string, because: string, fix: string): never {
-  throw variableProblem(host, name, { code: 'VARIABLE_TYPE', message: `"${name}": ${because}`, fix });
+function refuse(host: Host, name: string, problem: DeclaredProblem): never {
+  throw variableProblem(host, name, problem);
 }
 
 function missingVersion(host: string): never {
-  throw usageError({
-    code: 'K3S_VERSION_MISSING',
-    message: 'k3s_version is not set',
-    fix: `Set it in the vars of the cluster, e.g. "k3s_version: ${exampleVersion}" or "k3s_version: stable".`,
-    host,
-  });
+  throw usageError({ ...versionMissingOnHost(), host });
 }

@@ -3,6 +3,7 @@ import { wordsInProject, wordsInTemplates } from '../../ansible/inventory/names-
 import { formatPlace } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
+import { type Typo, variableTypo } from './error-codes.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { invalidValueReason, isForeignName, suggestedVariable } from './variable-check.ts';
 import { variableProblem } from './variable-problem.ts';
@@ -29,11 +30,7 @@ export function warnOfTypos(fleet: Fleet, hosts: readonly Host[], findings: Shar
   const project = wordsInProject(fleet.sources, definingFiles);
   for (const { host, name, meant } of unused) {
     if (project.has(name)) continue;
-    const problem = {
-      code: 'VARIABLE_TYPO',
-      message: `fleet does not know the variable "${name}"; it knows "${meant}"`,
-      fix: howToCorrect(host, name, meant),
-    };
+    const problem = variableTypo({ name, meant, kind: kindOf(host, name, meant) });
     findings.report('warning', variableProblem(host, name, problem));
   }
 }
@@ -48,14 +45,11 @@ function mayBeRenamed({ vars }: Host, name: string, meant: string): boolean {
   );
 }
 
-function howToCorrect({ vars }: Host, name: string, meant: string): string {
-  // The other tool still needs its own name.
-  if (isForeignName(name)) return `If it means the same, write ${meant}: "{{ ${name} }}" beside it.`;
+function kindOf({ vars }: Host, name: string, meant: string): Typo['kind'] {
+  if (isForeignName(name)) return 'of-other-tool';
   const isAlsoSet =
     vars instanceof HostVariables && vars.layers.some((layer) => layer.has(name) && layer.has(meant));
-  return isAlsoSet
-    ? `Remove it if nothing else uses it: "${meant}" is set too.`
-    : `Rename it to "${meant}" if that is what it means.`;
+  return isAlsoSet ? 'also-set' : 'misspelt';
 }
 
 /**

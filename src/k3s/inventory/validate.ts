@@ -1,15 +1,15 @@
 import type { VariableScope } from '../../ansible/inventory/variable-kinds.ts';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import { type Cluster, clusterOf, clustersOf } from './cluster.ts';
 import { checkCluster } from './cluster-check.ts';
+import { agentsWithoutServers, hostsWithoutRole, tooManyNodes } from './error-codes.ts';
 import { checkHost } from './host-check.ts';
 import { mergedClusters } from './merged-clusters-check.ts';
 import { noCluster } from './no-cluster.ts';
 import { SharedFindings } from './shared-findings.ts';
 import { warnOfTypos } from './typo-check.ts';
-
-const maxListedHosts = 5;
 
 /** Warns of hosts in a cluster's groups that belong to no cluster: every command would silently skip them. */
 function warnOfUnassigned(fleet: Fleet, cluster: Cluster, findings: SharedFindings): void {
@@ -19,26 +19,12 @@ function warnOfUnassigned(fleet: Fleet, cluster: Cluster, findings: SharedFindin
     (fleet.groups.get(group)?.hosts ?? []).filter((host) => !nodes.has(host));
   const agents = outside(agentGroup);
   const roleless = name === 'all' ? [] : outside(name).filter((host) => !agents.includes(host));
-  const warn = (hosts: readonly string[], because: string, fix: string): void => {
-    const [first] = hosts;
-    if (first === undefined) return;
-    const more = hosts.length > maxListedHosts ? ` and ${hosts.length - maxListedHosts} more` : '';
-    const message = `${hosts.slice(0, maxListedHosts).join(', ')}${more} ${hosts.length === 1 ? 'is' : 'are'} skipped: ${because}`;
-    findings.report(
-      'warning',
-      usageError({ code: 'HOST_SKIPPED', message, fix, where: fleet.hosts.get(first)?.where }),
-    );
+  const warn = ([first]: readonly string[], problem: DeclaredProblem): void => {
+    if (first !== undefined)
+      findings.report('warning', usageError({ ...problem, where: fleet.hosts.get(first)?.where }));
   };
-  warn(
-    agents,
-    `in the group "${agentGroup}", but without the token, cluster_context and api_endpoint of any servers`,
-    'Give an agent the settings of its servers, or put it into a group with only them.',
-  );
-  warn(
-    roleless,
-    `in the group "${name}", but in neither "${serverGroup}" nor "${agentGroup}"`,
-    `Put nodes into one of these groups, and other hosts outside of "${name}".`,
-  );
+  warn(agents, agentsWithoutServers({ hosts: agents, agentGroup }));
+  warn(roleless, hostsWithoutRole({ hosts: roleless, group: name, serverGroup, agentGroup }));
 }
 
 /** Four times what Kubernetes supports in one cluster. Checking a node takes much more memory than listing a host. */
@@ -69,12 +55,7 @@ export function validateFleet(fleet: Fleet, options: ValidationOptions = {}): Va
   const clusters = findings.gather(() => chosenClusters(fleet, options)) ?? [];
   const nodes = clusters.reduce((sum, cluster) => sum + cluster.nodes.length, 0);
   if (nodes > maxNodes) {
-    const error = usageError({
-      code: 'INVENTORY_TOO_LARGE',
-      message: `the inventory has more than ${maxNodes.toLocaleString('en')} nodes`,
-      fix: 'Correct the ranges, or split the inventory into one for each cluster.',
-      where: clusters[0]?.nodes.at(-1)?.where,
-    });
+    const error = usageError({ ...tooManyNodes({ maxNodes }), where: clusters[0]?.nodes.at(-1)?.where });
     return { errors: [error], warnings: [], unasked: [] };
   }
   for (const cluster of clusters) {

@@ -9,6 +9,7 @@ import {
   type NodeView,
   needsDemotion,
 } from './cluster-view.ts';
+import { tooManyUnavailable } from './error-codes.ts';
 import { mayPass, refused } from './refusal.ts';
 import { reasonOf } from './server-waves.ts';
 import { splitBatch } from './split-batch.ts';
@@ -103,18 +104,8 @@ function batchRoom(view: ClusterView, touched: ReadonlySet<string>): number | Re
   if (room > 0) return Math.min(room, batchSize(view.policy.agentBatch, total));
   const broken = unavailable.filter(({ host }) => failed.has(host));
   const unready = unavailable.filter(({ host }) => !failed.has(host));
-  const reasons = [
-    ...(broken.length === 0 ? [] : [`work on ${listed(hostsOf(broken))} failed in this run`]),
-    ...(unready.length === 0
-      ? []
-      : [`${listed(hostsOf(unready))} ${unready.length === 1 ? 'is' : 'are'} not Ready`]),
-  ];
   const refusal = refused(
-    'TOO_MANY_UNAVAILABLE',
-    `${reasons.join(', ')}, and max_unavailable allows ${allowed} of ${total} agents to be unavailable`,
-    broken.length === 0
-      ? 'Bring them back first, or raise max_unavailable.'
-      : 'Fix what failed there first, or raise max_unavailable; then run again.',
+    tooManyUnavailable({ failed: hostsOf(broken), unready: hostsOf(unready), allowed, total }),
     (broken[0] ?? unavailable[0])?.host,
   );
   return unavailable.every(({ observed, host }) => observed !== undefined && !failed.has(host))

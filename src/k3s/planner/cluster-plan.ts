@@ -1,3 +1,4 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import type { Rollout, Wave } from '../../engine/rolling/waves.ts';
 import type { MaintenanceWindow } from '../inventory/maintenance-window.ts';
 import type { PausePoint } from '../inventory/rollout-pauses.ts';
@@ -144,19 +145,15 @@ export interface ClusterWave extends Wave {
   /** The rollout pauses after it, as the policy says. */
   readonly pause?: PausePoint;
   /** Set on the first disruptive wave outside a maintenance window. */
-  readonly held?: { readonly because: string; readonly fix: string };
+  readonly held?: DeclaredProblem;
 }
 
 export interface ClusterWaves extends Pick<Rollout, 'verdict' | 'leftOut' | 'strangers'> {
   readonly waves: readonly ClusterWave[];
 }
 
-export interface RefusedCluster {
+export interface RefusedCluster extends DeclaredProblem {
   readonly verdict: 'refused';
-  /** `TWO_CLUSTERS`, `QUORUM_AT_RISK`, `MINOR_SKIPPED` … */
-  readonly code: string;
-  readonly because: string;
-  readonly fix: string;
   /** The inventory host that caused the refusal, if any. */
   readonly host?: string;
   /** The refusal is due to the health of reachable hosts. Host preparation may fix that, so it is final only afterwards. */

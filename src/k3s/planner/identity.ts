@@ -1,4 +1,4 @@
-import { listed } from '../../core/words.ts';
+import { problemOf } from '../../engine/step.ts';
 import { type Membership, membershipOf, type ObservedServer, severalClusters } from '../rules/membership.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 import {
@@ -9,6 +9,16 @@ import {
   type NodeView,
   needsDemotion,
 } from './cluster-view.ts';
+import {
+  bootstrapWithUnreachableHosts,
+  clusterDataLost,
+  clusterElsewhere,
+  datastoreAdded,
+  datastoreRemoved,
+  etcdDisabledEverywhere,
+  etcdDisabledOnMember,
+  lastServerDemoted,
+} from './error-codes.ts';
 import { refused } from './refusal.ts';
 
 /** How a server becomes part of the cluster, decided by the same rule as in its own steps. */
@@ -35,7 +45,7 @@ export function whyNotOneCluster(view: ClusterView): RefusedCluster | undefined 
 function whySeveralClusters(view: ClusterView): RefusedCluster | undefined {
   const candidates = [...view.servers, ...view.agents.filter(needsDemotion)];
   const several = severalClusters(new Map(candidates.map(({ host, observed }) => [host, observed])));
-  return several && refused('TWO_CLUSTERS', several.because, several.fix);
+  return several && refused(problemOf(several));
 }
 
 function whyDataWouldBeLost(view: ClusterView): RefusedCluster | undefined {
@@ -44,11 +54,7 @@ function whyDataWouldBeLost(view: ClusterView): RefusedCluster | undefined {
     view.servers.filter(({ observed }) => observed && kinds.includes(observed.data));
   const embedded = having('sqlite', 'etcd');
   if (datastore === 'external' && embedded.length > 0) {
-    return refused(
-      'DATASTORE_CHANGED',
-      `${listed(hostsOf(embedded))} keep the cluster's data, but the inventory sets an external datastore: k3s does not migrate the data`,
-      'Remove the datastore endpoint. Changing the datastore type needs a new cluster.',
-    );
+    return refused(datastoreAdded({ setting: 'datastore-endpoint', servers: hostsOf(embedded) }));
   }
   const elsewhere = having('external').filter(({ desired }) => desired.holdsEtcd);
   if (
@@ -57,32 +63,16 @@ function whyDataWouldBeLost(view: ClusterView): RefusedCluster | undefined {
     embedded.length === 0 &&
     !anyUnreachable(view.servers)
   ) {
-    return refused(
-      'DATASTORE_CHANGED',
-      `the data of ${listed(hostsOf(elsewhere))} is in an external datastore, but the inventory no longer sets one`,
-      "Set the datastore endpoint again, or restore a snapshot (fleet snapshot restore) if etcd's files were lost.",
-    );
+    return refused(datastoreRemoved({ setting: 'datastore-endpoint', servers: hostsOf(elsewhere) }));
   }
   if (datastore === 'etcd' && !view.desired.servers.some(({ holdsEtcd }) => holdsEtcd)) {
-    return refused(
-      'NO_ETCD_SERVER',
-      'every server of the inventory has disable-etcd',
-      'Remove disable-etcd from at least one server.',
-    );
+    return refused(etcdDisabledEverywhere());
   }
   const dropped = view.servers.find(
     ({ observed, desired }) =>
       observed?.data === 'etcd' && observed.pending === 'restart' && !desired.holdsEtcd,
   );
-  return (
-    dropped &&
-    refused(
-      'ETCD_DROPPED',
-      `${dropped.host} is an etcd member, and disable-etcd would leave a dead member in the cluster`,
-      `Run fleet remove ${dropped.host}, then let it rejoin without etcd.`,
-      dropped.host,
-    )
-  );
+  return dropped && refused(etcdDisabledOnMember({ host: dropped.host }), dropped.host);
 }
 
 function anyUnreachable(nodes: readonly NodeView[]): boolean {
@@ -93,19 +83,11 @@ function anyUnreachable(nodes: readonly NodeView[]): boolean {
 function whyNotBootstrap(view: ClusterView): RefusedCluster | undefined {
   const demoted = view.agents.filter(needsDemotion);
   if (demoted.length > 0 && (!hasBegun(view) || view.servers.length === 0)) {
-    return refused(
-      'LAST_SERVER',
-      `the cluster's data is on ${listed(hostsOf(demoted))}, which the inventory lists under agents, and no other reachable server has joined`,
-      'Keep them as servers, run fleet up so that the new servers join, then change them to agents.',
-    );
+    return refused(lastServerDemoted({ hosts: hostsOf(demoted) }));
   }
   if (hasBegun(view)) return undefined;
   if (view.nodes !== undefined) {
-    return refused(
-      'CLUSTER_ELSEWHERE',
-      "an API server responds, but no reachable server in the inventory has the cluster's data",
-      'Put the server that runs this cluster into the inventory, or bring it back.',
-    );
+    return refused(clusterElsewhere());
   }
   if (view.policy.forceBootstrap) return undefined;
   // An external database has only one cluster, but an unreachable server may run it with a different version.
@@ -115,11 +97,7 @@ function whyNotBootstrap(view: ClusterView): RefusedCluster | undefined {
   );
   if (unreachable.length === 0) return isShared ? undefined : whyAgentsWouldBeLost(view);
   return refused(
-    'CLUSTER_MAY_BE_AWAY',
-    isShared
-      ? `no reachable host has a cluster, but ${listed(hostsOf(unreachable))} may run one on this database, with a different k3s version`
-      : `no reachable host has a cluster, but ${listed(hostsOf(unreachable))} may have one: bootstrapping could create a second cluster`,
-    'Bring them back, or remove them from the inventory. If none of them was ever a server of this cluster, use --force-bootstrap.',
+    bootstrapWithUnreachableHosts({ unreachable: hostsOf(unreachable), hasExternalDatastore: isShared }),
     unreachable[0]?.host,
   );
 }
@@ -127,12 +105,7 @@ function whyNotBootstrap(view: ClusterView): RefusedCluster | undefined {
 /** A new cluster has another CA, so the agents could not join it, and nothing that runs on them would be in it. */
 function whyAgentsWouldBeLost({ joinedAgents, servers }: ClusterView): RefusedCluster | undefined {
   if (joinedAgents.length === 0) return undefined;
-  return refused(
-    'CLUSTER_DATA_LOST',
-    `${listed(joinedAgents)} ${joinedAgents.length === 1 ? 'is an agent' : 'are agents'} of a cluster whose data no server has (${listed(hostsOf(servers))}): this would create a second, empty cluster`,
-    "Restore the cluster from a snapshot: fleet snapshot restore FILE. To discard it, including the agents' local volumes: fleet reset, then fleet up.",
-    servers[0]?.host,
-  );
+  return refused(clusterDataLost({ agents: joinedAgents, servers: hostsOf(servers) }), servers[0]?.host);
 }
 
 /** Refuses up front if the membership step of a server would refuse later. */
@@ -140,8 +113,7 @@ function whyNotMember(view: ClusterView): RefusedCluster | undefined {
   for (const server of view.servers) {
     if (!server.workable || (server.observed?.pending === 'nothing' && hasJoined(view, server))) continue;
     const membership = membershipIn(view, server);
-    if (membership.kind === 'refused')
-      return refused(membership.code, membership.because, membership.fix, server.host);
+    if (membership.kind === 'refused') return refused(problemOf(membership), server.host);
   }
   return undefined;
 }

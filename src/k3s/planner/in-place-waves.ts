@@ -8,9 +8,8 @@ import {
   isStopped,
   type NodeView,
 } from './cluster-view.ts';
-import { whyNotRestart } from './may-server-stop.ts';
-import { isRefused, mayPass } from './refusal.ts';
-import { quorumAtRisk } from './server-refusals.ts';
+import { restartProblem } from './may-server-stop.ts';
+import { isRefused, mayPass, refused } from './refusal.ts';
 import { disruptionOf, reasonOf } from './server-waves.ts';
 import { WaveBuilder } from './wave-builder.ts';
 
@@ -57,8 +56,8 @@ function restartServers(view: ClusterView, builder: WaveBuilder): RefusedCluster
     if (together.includes(one)) continue;
     // Without an API there is no quorum to lose, and a restart may be the repair.
     const stops = view.nodes !== undefined && one.observed?.pending === 'restart' && !isStopped(one);
-    const reason = stops ? whyNotRestart(builder.members, one.desired.nodeName) : undefined;
-    if (reason !== undefined) return mayPass(quorumAtRisk(one, reason));
+    const reason = stops ? restartProblem(builder.members, one.desired.nodeName) : undefined;
+    if (reason !== undefined) return mayPass(refused(reason, one.host));
     builder.up('restart', [one], reasonOf(one).because, disruptionOf(builder, one));
   }
   return undefined;

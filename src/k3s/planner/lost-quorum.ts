@@ -1,5 +1,3 @@
-import { slowHostAdvice } from '../../core/timeout-factor.ts';
-import { listed } from '../../core/words.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 import {
@@ -10,6 +8,7 @@ import {
   type NodeView,
   needsDemotion,
 } from './cluster-view.ts';
+import { noServerReady, quorumLost, quorumNeedsAgents, stoppedServersOutsideLimit } from './error-codes.ts';
 import type { Members } from './may-server-stop.ts';
 import { mayPass, refused } from './refusal.ts';
 
@@ -24,12 +23,7 @@ export function serversToStart(view: ClusterView, members: Members): readonly No
   );
   const outside = joined.filter((one) => isStopped(one) && !one.workable);
   if (outside.length > 0 && !starters.some(isStopped)) {
-    return refused(
-      'LIMIT_ORDER',
-      `no API answers, and ${listed(hostsOf(outside))}, which ${outside.length === 1 ? 'is' : 'are'} stopped, ${outside.length === 1 ? 'is' : 'are'} excluded from this run`,
-      'Run again, without --limit, so that the servers are started first.',
-      outside[0]?.host,
-    );
+    return refused(stoppedServersOutsideLimit({ servers: hostsOf(outside) }), outside[0]?.host);
   }
   return whyNotEnough(view, joined) ?? (starters.length > 0 ? starters : apiUnavailable(joined));
 }
@@ -43,12 +37,7 @@ function whyNotEnough(view: ClusterView, joined: readonly NodeView[]): RefusedCl
   // A server that still has SQLite has no quorum to lose.
   if (known === 0) return undefined;
   if (withData.length + running.length < quorumOf(known)) {
-    return refused(
-      'QUORUM_LOST',
-      `etcd has no quorum without ${listed(hostsOf(demoted.filter(isStopped)))}, which the inventory lists under agents`,
-      'Keep it as a server until the cluster is running again, then change it to an agent.',
-      demoted[0]?.host,
-    );
+    return refused(quorumNeedsAgents({ hosts: hostsOf(demoted.filter(isStopped)) }), demoted[0]?.host);
   }
   // Whether the quorum is lost is only known once all stopped members were started.
   if (withData.some(isStopped)) return undefined;
@@ -56,13 +45,11 @@ function whyNotEnough(view: ClusterView, joined: readonly NodeView[]): RefusedCl
     (one) => one.desired.holdsEtcd && one.observed?.data !== 'etcd' && !wasNeverMember(one, withData),
   );
   if (known >= quorumOf(known + missing.length)) return undefined;
-  const described = missing.map(
-    ({ host, observed }) => `${host} ${observed === undefined ? 'does not answer' : 'has no data'}`,
-  );
   const lost = refused(
-    'QUORUM_LOST',
-    `${listed(hostsOf(withData))} ${withData.length === 1 ? 'runs' : 'run'} without becoming ready, and ${described.join(', ')}: etcd seems to have lost its quorum`,
-    `Bring the missing members back with their data, or wait if the servers have only just started. If the data is gone for good, restore a snapshot (fleet snapshot ls): fleet snapshot restore NAME${missing.map(({ host, observed }) => (observed === undefined ? ` --gone ${host}` : '')).join('')}`,
+    quorumLost({
+      running: hostsOf(withData),
+      missing: missing.map(({ host, observed }) => ({ host, isReachable: observed !== undefined })),
+    }),
   );
   return missing.some(({ observed }) => observed === undefined) ? lost : mayPass(lost);
 }
@@ -76,11 +63,5 @@ function wasNeverMember({ observed, desired }: NodeView, withData: readonly Node
 }
 
 function apiUnavailable(joined: readonly NodeView[]): RefusedCluster {
-  return mayPass(
-    refused(
-      'API_SILENT',
-      `${listed(hostsOf(joined))} run, none of them is ready, and all would have to be restarted at once`,
-      `Wait and run again; or check their logs, stop k3s on them (fleet stop) and run fleet up, which starts them with the settings in the inventory. ${slowHostAdvice}`,
-    ),
-  );
+  return mayPass(refused(noServerReady({ servers: hostsOf(joined) })));
 }

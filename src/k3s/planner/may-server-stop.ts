@@ -1,7 +1,8 @@
-import { listed } from '../../core/words.ts';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import type { Danger } from '../../engine/approval/danger.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { quorumOf } from '../rules/quorum.ts';
+import { type QuorumRisk, quorumAtRisk } from './error-codes.ts';
 
 /**
  * May this server stop? The planner checks this when it orders the servers, and each step checks again just before it stops one.
@@ -33,20 +34,25 @@ export function spareVotes(members: Members): number {
 
 /** Why these servers must not stop and stay stopped: the other members must keep the quorum. */
 export function whyNotStop(members: Members, names: readonly string[]): string | undefined {
-  return whyNoQuorum('stopping', members, names, members.size);
+  return quorumProblem('stopping', members, names, members.size)?.message;
 }
 
 /** Why a server must not restart now. One or two members lose the quorum at every restart, so it is allowed for them. */
+export function restartProblem(members: Members, name: string): DeclaredProblem | undefined {
+  return members.size < 3 ? undefined : quorumProblem('restarting', members, [name], members.size);
+}
+
+/** The message of `restartProblem`, for the refusal of a step. */
 export function whyNotRestart(members: Members, name: string): string | undefined {
-  return members.size < 3 ? undefined : whyNoQuorum('restarting', members, [name], members.size);
+  return restartProblem(members, name)?.message;
 }
 
 /**
  * Why a member must not be removed: the others must be a quorum of the smaller cluster (`mayRemoveMember` in etcd's etcdserver).
  * The removal itself may need the vote of this member, so call `whyNotStop` before stopping it first.
  */
-export function whyNotRemoveMember(members: Members, name: string): string | undefined {
-  return whyNoQuorum('removing', members, [name], members.size - 1);
+export function removalProblem(members: Members, name: string): DeclaredProblem | undefined {
+  return quorumProblem('removing', members, [name], members.size - 1);
 }
 
 /** Why a node must not be removed: the cluster would have no working server, or no quorum. */
@@ -58,26 +64,24 @@ export function whyNotRemoveNode(
   if (leaving === undefined) return undefined;
   const others = nodes.filter((node) => node.controlPlane && node !== leaving);
   if (leaving.controlPlane && others.length === 0) return `${name} is the last server of its cluster`;
-  if (leaving.etcdVoter !== undefined) return whyNotRemoveMember(membersAmong(nodes), name);
+  if (leaving.etcdVoter !== undefined) return removalProblem(membersAmong(nodes), name)?.message;
   return !leaving.controlPlane || others.some((node) => node.ready)
     ? undefined
     : `no server except ${name} is ready`;
 }
 
 /** @param size the number of members afterwards, including stopped ones */
-function whyNoQuorum(
-  action: string,
+function quorumProblem(
+  action: QuorumRisk['action'],
   members: Members,
   leaving: readonly string[],
   size: number,
-): string | undefined {
+): DeclaredProblem | undefined {
   if (!leaving.some((name) => members.has(name))) return undefined;
   const others = [...members.keys()].filter((name) => !leaving.includes(name));
   const unhealthy = others.filter((name) => members.get(name) !== true);
   const votes = others.length - unhealthy.length;
-  if (votes >= quorumOf(size)) return undefined;
-  const detail = unhealthy.length === 0 ? '' : ` (unhealthy: ${listed(unhealthy)})`;
-  return `${action} ${leaving.join(', ')} would leave ${votes} of ${size} etcd members, and the quorum is ${quorumOf(size)}${detail}`;
+  return votes >= quorumOf(size) ? undefined : quorumAtRisk({ action, leaving, votes, size, unhealthy });
 }
 
 /**

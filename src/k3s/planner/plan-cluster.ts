@@ -1,4 +1,3 @@
-import { listed } from '../../core/words.ts';
 import { agentWaves, pendingAgents } from './agent-waves.ts';
 import type {
   ClusterPlan,
@@ -10,6 +9,13 @@ import type {
   RefusedCluster,
 } from './cluster-plan.ts';
 import { type ClusterView, hasJoined, hostsOf, type NodeView, viewOf } from './cluster-view.ts';
+import {
+  clusterWithoutServer,
+  hostsShareNodeName,
+  hostsUnavailable,
+  serverFailed,
+  serversUnreachable,
+} from './error-codes.ts';
 import { whyNotOneCluster } from './identity.ts';
 import { inPlaceWaves } from './in-place-waves.ts';
 import { isRefused, refused } from './refusal.ts';
@@ -95,18 +101,13 @@ function all(view: ClusterView): readonly NodeView[] {
 
 function whyNotInventory(view: ClusterView): RefusedCluster | undefined {
   if (view.servers.length === 0 && view.desired.hasOutsideServers !== true) {
-    return refused('NO_SERVER', 'the cluster has no server', 'Put at least one host into the server group.');
+    return refused(clusterWithoutServer());
   }
   const owners = new Map<string, string>();
   for (const { host, desired } of all(view)) {
     const other = owners.get(desired.nodeName);
     if (other !== undefined) {
-      return refused(
-        'NODE_NAME_TWICE',
-        `${other} and ${host} would both be the node ${desired.nodeName}`,
-        'Give each host a unique host name, or set node-name.',
-        host,
-      );
+      return refused(hostsShareNodeName({ host, other, node: desired.nodeName }), host);
     }
     owners.set(desired.nodeName, host);
   }
@@ -120,26 +121,16 @@ function whyNotReached(view: ClusterView, without: () => ClusterPlan): RefusedCl
   if (unreachable.length === 0) return undefined;
   const others = without();
   if (isRefused(others) && others.code === 'QUORUM_LOST') return { ...others, mayPass: undefined };
-  const isOne = unreachable.length === 1;
+  const hosts = hostsOf(unreachable);
   // The host may also be locked by another run; its own error reports that.
-  return refused(
-    'UNREACHABLE',
-    `${listed(hostsOf(unreachable))} ${isOne ? 'is' : 'are'} unavailable in this run, and fleet does not change the cluster without ${isOne ? 'it' : 'them'}`,
-    `Fix the ${isOne ? 'error reported for that host' : 'errors reported for those hosts'}${isRefused(others) ? '.' : `, or continue without ${isOne ? 'it' : 'them'}: fleet up and fleet reboot take --tolerate-down.`}`,
-    unreachable[0]?.host,
-  );
+  return refused(hostsUnavailable({ hosts, canBeLeftOut: !isRefused(others) }), hosts[0]);
 }
 
 /** An unreachable agent fails by itself, and counts against `max_unavailable`. */
 function whyNotServersReached(view: ClusterView): RefusedCluster | undefined {
   const servers = hostsOf(unreachableHosts(view).filter(({ desired }) => desired.role === 'server'));
   if (servers.length === 0 || view.policy.tolerateDown) return undefined;
-  return refused(
-    'UNREACHABLE',
-    `${listed(servers)} cannot be reached, and no node is restarted while a server is missing`,
-    'Bring the servers back, or remove those that are gone for good (fleet remove HOST); then run again.',
-    servers[0],
-  );
+  return refused(serversUnreachable({ servers }), servers[0]);
 }
 
 function unreachableHosts(view: ClusterView): readonly NodeView[] {
@@ -149,15 +140,7 @@ function unreachableHosts(view: ClusterView): readonly NodeView[] {
 /** A failed server ends the run, because the same would fail on the next one. */
 function whyNotContinue(view: ClusterView): RefusedCluster | undefined {
   const failed = view.servers.find(({ host }) => view.policy.failed?.includes(host));
-  return (
-    failed &&
-    refused(
-      'SERVER_FAILED',
-      `work on ${failed.host} failed in this run, so no other server is changed`,
-      'Fix the cause, then run again: fleet resumes with this server.',
-      failed.host,
-    )
-  );
+  return failed && refused(serverFailed({ host: failed.host }), failed.host);
 }
 
 /** Removes the cordons that an interrupted run left. Hosts with a wave are uncordoned at its end. */

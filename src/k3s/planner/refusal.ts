@@ -1,7 +1,8 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 
-export function refused(code: string, because: string, fix: string, host?: string): RefusedCluster {
-  return { verdict: 'refused', code, because, fix, host };
+export function refused(problem: DeclaredProblem, host?: string): RefusedCluster {
+  return { ...problem, verdict: 'refused', host };
 }
 
 /** For refusals whose reason may be gone once the hosts are prepared. */

@@ -1,8 +1,9 @@
 import { compareVersions } from '../rules/version.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 import { type ClusterView, inRolloutOrder, type NodeView, needsDemotion } from './cluster-view.ts';
-import { whyNotRemoveMember } from './may-server-stop.ts';
-import { noApi, quorumAtRisk, whyNotJoin } from './server-refusals.ts';
+import { removalProblem } from './may-server-stop.ts';
+import { refused } from './refusal.ts';
+import { noApi, whyNotJoin } from './server-refusals.ts';
 import { lowestServerNow } from './skew.ts';
 import type { WaveBuilder } from './wave-builder.ts';
 
@@ -42,8 +43,8 @@ export function demote(
   );
   for (const one of oldestFirst(turn)) {
     if (builder.apis.size === 0) return noApi(one);
-    const refusal = whyNotRemoveMember(builder.members, one.desired.nodeName);
-    if (refusal !== undefined) return quorumAtRisk(one, refusal);
+    const refusal = removalProblem(builder.members, one.desired.nodeName);
+    if (refusal !== undefined) return refused(refusal, one.host);
     builder.down(
       one,
       `${one.host} is a server and becomes an agent: its etcd member is removed first`,

@@ -1,7 +1,7 @@
-import { listed } from '../../core/words.ts';
-import { formatInstant, openingAt } from '../inventory/maintenance-window.ts';
+import { openingAt } from '../inventory/maintenance-window.ts';
 import type { ClusterWave } from './cluster-plan.ts';
 import type { ClusterView, NodeView } from './cluster-view.ts';
+import { outsideWindow } from './error-codes.ts';
 
 /**
  * Outside the maintenance windows, marks the first disruptive wave as held. The planner runs before each wave, so a rollout that
@@ -17,11 +17,13 @@ export function withMaintenanceHold(
   const opening = openingAt(windows, now);
   const wave = waves.find((one) => isDisruptive(view, one));
   if (opening === undefined || wave === undefined || opening.from <= now) return waves;
-  const opens = formatInstant(opening.from, opening.zone);
-  const held = {
-    because: `outside the maintenance window (${listed(windows.map(({ text }) => text))}) fleet does not disrupt ${listed(wave.hosts)}: ${wave.because}`,
-    fix: `The next window opens ${opens} (${timeUntil(opening.from, now)}): run the same command again then, and the rollout resumes; or use --now.`,
-  };
+  const held = outsideWindow({
+    windows: windows.map(({ text }) => text),
+    hosts: wave.hosts,
+    reason: wave.because,
+    opening,
+    now,
+  });
   return waves.map((one) => (one === wave ? { ...wave, held } : one));
 }
 
@@ -64,12 +66,4 @@ function isDisruptive(view: ClusterView, wave: ClusterWave): boolean {
 
 function nodesOf(view: ClusterView, { hosts }: ClusterWave): readonly NodeView[] {
   return [...view.servers, ...view.agents].filter(({ host }) => hosts.includes(host));
-}
-
-/** `in 2 d 3 h`, `in 45 min`. */
-function timeUntil(then: Date, now: Date): string {
-  const minutes = Math.ceil((then.getTime() - now.getTime()) / 60_000);
-  const [days, hours] = [Math.floor(minutes / 1440), Math.floor((minutes % 1440) / 60)];
-  if (days > 0) return `in ${days} d ${hours} h`;
-  return hours > 0 ? `in ${hours} h ${minutes % 60} min` : `in ${minutes} min`;
 }

@@ -11,12 +11,17 @@ import {
   type NodeView,
   needsMigration,
 } from './cluster-view.ts';
+import {
+  etcdDisabledOnFirstServer,
+  firstServerOutsideLimit,
+  sqliteServerOutsideLimit,
+} from './error-codes.ts';
 import { membershipIn } from './identity.ts';
 import { serversToStart } from './lost-quorum.ts';
-import { restartInterruptsApi, whyNotRestart } from './may-server-stop.ts';
+import { restartInterruptsApi, restartProblem } from './may-server-stop.ts';
 import { isRefused, refused } from './refusal.ts';
 import { demote, promote } from './role-changes.ts';
-import { outOfLimit, quorumAtRisk, whyNotJoin } from './server-refusals.ts';
+import { whyNotJoin } from './server-refusals.ts';
 import { WaveBuilder } from './wave-builder.ts';
 
 /** The waves of the servers, and the predicted cluster state after them. */
@@ -97,18 +102,10 @@ function bootstrap(view: ClusterView, builder: WaveBuilder): RefusedCluster | un
       });
   if (first === undefined) return undefined;
   if (!first.workable) {
-    return outOfLimit(
-      `no cluster exists yet, and ${first.host}, which would bootstrap it, is excluded from this run`,
-      first,
-    );
+    return refused(firstServerOutsideLimit({ host: first.host }), first.host);
   }
   if (view.desired.datastore === 'etcd' && !first.desired.holdsEtcd) {
-    return refused(
-      'NO_ETCD_SERVER',
-      `${first.host} would bootstrap the cluster, but has disable-etcd`,
-      'List a server without disable-etcd first.',
-      first.host,
-    );
+    return refused(etcdDisabledOnFirstServer({ host: first.host }), first.host);
   }
   builder.up(
     'bootstrap',
@@ -124,12 +121,7 @@ function bootstrap(view: ClusterView, builder: WaveBuilder): RefusedCluster | un
 function migrate(view: ClusterView, builder: WaveBuilder, server: NodeView): RefusedCluster | undefined {
   if (!server.workable) {
     const grows = view.servers.some((one) => one.workable && one !== server);
-    return grows
-      ? outOfLimit(
-          `${server.host} keeps the cluster in SQLite, which must become etcd before another server joins`,
-          server,
-        )
-      : undefined;
+    return grows ? refused(sqliteServerOutsideLimit({ host: server.host }), server.host) : undefined;
   }
   builder.up(
     'migrate',
@@ -204,8 +196,8 @@ function restartPending(
     isHealthy(view, one) ? (isInterrupted(one) ? 1 : 2) : 0,
   );
   for (const one of ordered) {
-    const refusal = whyNotRestart(builder.members, one.desired.nodeName);
-    if (refusal !== undefined) return quorumAtRisk(one, refusal);
+    const refusal = restartProblem(builder.members, one.desired.nodeName);
+    if (refusal !== undefined) return refused(refusal, one.host);
     const { kind, because } = reasonOf(one);
     const isNodeDeleted = view.nodes !== undefined && one.node === undefined && kind === 'restart';
     builder.up(

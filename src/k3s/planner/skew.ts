@@ -1,7 +1,16 @@
-import { isTooOldForNewCluster, supportedReleases } from '../rules/supported-releases.ts';
-import { compareVersions, type K3sVersion, parseVersion, whyNotUpgrade } from '../rules/version.ts';
+import { isTooOldForNewCluster } from '../rules/supported-releases.ts';
+import { compareVersions, type K3sVersion, parseVersion, upgradeProblem } from '../rules/version.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 import { type ClusterView, hasBegun, type NodeView, needsDemotion } from './cluster-view.ts';
+import {
+  agentDowngrade,
+  agentNewer,
+  agentTooOld,
+  olderServerJoins,
+  serversTooFarApart,
+  serverVersionUnknown,
+  versionTooOld,
+} from './error-codes.ts';
 import { refused } from './refusal.ts';
 
 /** A current server, regardless of its role in the inventory. */
@@ -21,15 +30,9 @@ export function whyNotVersions(view: ClusterView): RefusedCluster | undefined {
 /** Only for a new cluster: an upgrade of a running one may pass through old versions. */
 function whyNotBootstrapWith(view: ClusterView): RefusedCluster | undefined {
   if (hasBegun(view)) return undefined;
-  const { oldest, newest } = supportedReleases;
   for (const { host, target } of [...view.servers, ...view.agents]) {
     if (target === undefined || !isTooOldForNewCluster(target)) continue;
-    return refused(
-      'K3S_VERSION_OLD',
-      `${host} would bootstrap a new cluster with ${target.text}, which lacks features that fleet needs: the oldest supported version is ${oldest}`,
-      `Set k3s_version to a version from ${oldest} to ${newest}, or to stable. For the reasons, and for existing older clusters, see docs/reference/releases.md`,
-      host,
-    );
+    return refused(versionTooOld({ host, version: target.text }), host);
   }
   return undefined;
 }
@@ -43,15 +46,10 @@ function whyNotServers(view: ClusterView): RefusedCluster | undefined {
     if (own !== undefined && compareVersions(own, target) === 0) continue;
     const unknown = own !== undefined && target.minor > own.minor ? ofUnknownVersion(view) : undefined;
     if (unknown !== undefined) {
-      return refused(
-        'VERSION_UNKNOWN',
-        `the API and ${unknown.host} are unreachable, so fleet cannot check whether ${target.text} is too new for it`,
-        'Start the cluster with its current version, or bring that server back; then upgrade.',
-        unknown.host,
-      );
+      return refused(serverVersionUnknown({ host: unknown.host, version: target.text }), unknown.host);
     }
-    const refusal = own && whyNotUpgrade(own, target);
-    if (refusal) return refused(codeOf(own, target), refusal.because, refusal.fix, server.host);
+    const refusal = own && upgradeProblem(own, target);
+    if (refusal) return refused(refusal, server.host);
     for (const other of running) {
       if (other.name === server.host) continue;
       const gap = whySkewTooLarge(other, server, target, own === undefined);
@@ -76,24 +74,15 @@ function whySkewTooLarge(
   target: K3sVersion,
   joins: boolean,
 ): RefusedCluster | undefined {
-  const refusal = whyNotUpgrade(other.version, target);
-  if (refusal === undefined) return undefined;
+  if (upgradeProblem(other.version, target) === undefined) return undefined;
   const isDowngrade = target.minor <= other.version.minor;
   if (isDowngrade && !joins) return undefined;
+  const skew = { host: server.host, version: target.text, server: other.name, running: other.version.text };
+  const previousMinor = `v${target.major}.${target.minor - 1}`;
   return refused(
-    isDowngrade ? 'MINOR_DOWNGRADE' : 'MINOR_SKIPPED',
-    isDowngrade
-      ? `${other.name} runs ${other.version.text}, and ${server.host} would join it with the older ${target.text}`
-      : `${server.host} would run ${target.text} while ${other.name} runs ${other.version.text}: servers may be at most one minor version apart`,
-    isDowngrade
-      ? `Give ${server.host} the version of the others.`
-      : `Upgrade ${other.name} to v${target.major}.${target.minor - 1} first, or remove it from the cluster.`,
+    isDowngrade ? olderServerJoins(skew) : serversTooFarApart({ ...skew, previousMinor }),
     server.host,
   );
-}
-
-function codeOf(from: K3sVersion, to: K3sVersion): string {
-  return from.major === to.major && to.minor > from.minor ? 'MINOR_SKIPPED' : 'MINOR_DOWNGRADE';
 }
 
 function whyNotAgents(view: ClusterView): RefusedCluster | undefined {
@@ -124,9 +113,7 @@ function whyNotNewer(
   const oldest = lowestOf([...(lowest === undefined ? [] : [lowest]), ...others]);
   if (oldest === undefined || compareVersions(target, oldest.version) <= 0) return undefined;
   return refused(
-    'AGENT_NEWER',
-    `${agent.host} would run ${target.text} while the server ${oldest.name} runs ${oldest.version.text}: an agent must not be newer than a server`,
-    `Upgrade ${oldest.name} to ${target.text} first or in the same run, while it is a server; or remove it from the cluster.`,
+    agentNewer({ host: agent.host, version: target.text, server: oldest.name, running: oldest.version.text }),
     agent.host,
   );
 }
@@ -137,9 +124,7 @@ function whyNotDowngrade(agent: NodeView): RefusedCluster | undefined {
     return undefined;
   if (agent.node === undefined || target.minor >= version.minor) return undefined;
   return refused(
-    'MINOR_DOWNGRADE',
-    `${version.text} runs on ${agent.host}, and a node cannot go back to ${target.text}`,
-    `Keep the minor version, or drain and remove the node (fleet remove ${agent.host}) and let fleet up add it again.`,
+    agentDowngrade({ host: agent.host, version: target.text, running: version.text }),
     agent.host,
   );
 }
@@ -150,9 +135,13 @@ function whyNotLeftBehind(agent: NodeView, highest: Running | undefined): Refuse
   if (!isHere || version === undefined || highest === undefined) return undefined;
   if (highest.version.minor - version.minor <= kubeletLag) return undefined;
   return refused(
-    'AGENT_TOO_OLD',
-    `${agent.host} runs ${version.text}, more than ${kubeletLag} minor versions behind ${highest.version.text}, the target version of ${highest.name}`,
-    `Upgrade ${agent.host} to the current version of the servers, then upgrade the servers.`,
+    agentTooOld({
+      agent: agent.host,
+      running: version.text,
+      server: highest.name,
+      version: highest.version.text,
+      allowedMinors: kubeletLag,
+    }),
     agent.host,
   );
 }

@@ -1,7 +1,8 @@
 import { firstOf, type Network, parseNetwork, sizeOf } from '../../core/ip.ts';
 import { hasVirtualAddress } from '../api-vip/keepalived-files.ts';
 import { vipSourceAddress } from '../api-vip/source-address.ts';
-import { apiVipFix, readApiVip } from '../rules/api-vip.ts';
+import { readApiVip } from '../rules/api-vip.ts';
+import { apiVipFix } from '../rules/api-vip-fix.ts';
 import { cidrText, normalAddresses } from '../rules/cidr.ts';
 import { networksOf } from '../rules/network-settings.ts';
 import { addressText, clashOf } from '../rules/node-addresses.ts';
@@ -17,7 +18,7 @@ export function apiVipFindings(hosts: readonly PreflightHost[]): readonly Found[
   if (first === undefined || texts.length === 0) return [];
   const found = (evidence: string): Found => error('api-vip', first.host, evidence, apiVipFix);
   const read = readApiVip(texts);
-  if ('error' in read) return [found(read.error)];
+  if ('error' in read) return [found(read.error.message)];
   const { addresses } = read;
   const problems = addresses.flatMap((address) => {
     const problem = clusterConflict(address, hosts) ?? externalConflict(address, hosts, servers);

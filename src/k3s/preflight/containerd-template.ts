@@ -3,6 +3,7 @@ import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { isSince, type K3sVersion } from '../rules/version.ts';
+import { containerdTemplateOutdated } from './error-codes.ts';
 import { containerdTemplate } from './facts/containerd-template.ts';
 
 /** These releases also prefer config-v3.toml.tmpl. Source: go.mod and pkg/agent/containerd/config.go of k3s. */
@@ -22,22 +23,11 @@ export function containerdTemplateChecks(
   const paths = [...(hasContainerd2 ? ['config-v3.toml.tmpl'] : []), 'config.toml.tmpl'].map(
     (name) => `${node.settings.k3sServerLocation}/agent/etc/containerd/${name}`,
   );
-  const release =
-    hasContainerd2 && !isSince(from, containerd2Since) ? `${to.text}, which brings containerd 2` : to.text;
+  const bringsContainerd2 = hasContainerd2 && !isSince(from, containerd2Since);
   return [
     impactCheck({ template: ask(containerdTemplate(paths)) }, ({ template }) => {
-      if (template === undefined) return {};
-      const problems = [
-        ...(template.hasBase ? [] : ['does not build on the base template of k3s']),
-        ...(template.hasReleasePath ? ['has a path into the data/HASH directory of one release'] : []),
-      ];
-      if (problems.length === 0) return {};
-      const warning = {
-        code: 'CONTAINERD_TEMPLATE',
-        message: `the containerd template ${template.path} ${problems.join(', and ')}: pods may not start with ${release}`,
-        fix: 'Begin the file with `{{ template "base" . }}`, keep only your additions, and write data/current for data/HASH. Or delete the file.',
-      };
-      return { warnings: [warning] };
+      if (template === undefined || (template.hasBase && !template.hasReleasePath)) return {};
+      return { warnings: [containerdTemplateOutdated({ ...template, version: to.text, bringsContainerd2 })] };
     }),
   ];
 }

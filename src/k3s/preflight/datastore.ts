@@ -1,15 +1,17 @@
 import { type PortState, tcpPort } from '../../ansible/facts/port.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
-import { type HostView, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { type HostView, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { flagValue } from '../rules/command-line.ts';
+import { datastoreEndpointMalformed, datastoreUnreachable, passwordInArguments } from './error-codes.ts';
 import { type DatastoreEndpoint, datastoreEndpoint } from './rules/datastore-endpoint.ts';
 
 type Observed = Readonly<Record<string, PortState>>;
 
 const connectTimeoutS = 3;
+const setting = 'datastore-endpoint';
 
 /**
  * k3s exits and restarts forever if its database does not answer, so this is checked before any change. Only k3s itself
@@ -30,42 +32,33 @@ export const k3sDatastoreStep = nodeStep<Observed>({
     );
   },
   plan(observed, node, host): Plan<Observed> {
-    const setting = endpointSetting(host);
-    if (setting === undefined) return unchanged('it uses no external database');
-    const endpoint = datastoreEndpoint(setting);
+    const value = endpointSetting(host);
+    if (value === undefined) return unchanged('it uses no external database');
+    const endpoint = datastoreEndpoint(value);
     if (endpoint === undefined) {
-      return refuse(
-        'datastore-endpoint has a format that k3s does not support',
-        'Write it as postgres://USER:PASSWORD@HOST:5432/DATABASE, mysql://USER:PASSWORD@tcp(HOST:3306)/DATABASE, or https://HOST:2379,https://HOST:2379 for etcd.',
-        'DATASTORE_ENDPOINT',
-      );
+      return refuseWith(datastoreEndpointMalformed({ setting }));
     }
     const states = Object.values(observed);
     if (states.length === 0) return unchanged(`${endpoint.shown} is on the host itself`);
     if (states.every((state) => state === 'closed')) {
-      return refuse(
-        `the database ${endpoint.shown} cannot be reached from ${host.name}`,
-        'Start the database, or check its address, the name resolution of the host, and the firewalls in between.',
-        'DATASTORE_UNREACHABLE',
-      );
+      return refuseWith(datastoreUnreachable({ setting, database: endpoint.shown, host: host.name }));
     }
     const written = flagValue(node.extraArgs, '--datastore-endpoint');
     if (written === undefined || !written.includes('@')) return unchanged(`${endpoint.shown} answers`);
-    return unchangedBut(`${endpoint.shown} answers`, {
-      code: 'PASSWORD_IN_ARGUMENTS',
-      message: `extra_server_args contains the password of ${endpoint.shown}: every user of the node can read the command line of k3s`,
-      fix: 'Move datastore-endpoint to server_config_yaml, which only root can read on the node.',
-    });
+    return unchangedBut(
+      `${endpoint.shown} answers`,
+      passwordInArguments({ setting, database: endpoint.shown }),
+    );
   },
 });
 
 /** Contains a password: never show it. */
 function endpointSetting(host: HostView): string | undefined {
   const node = k3sNode(host);
-  return node.role === 'agent' ? undefined : k3sSetting(node, 'datastore-endpoint');
+  return node.role === 'agent' ? undefined : k3sSetting(node, setting);
 }
 
 function endpointOf(host: HostView): DatastoreEndpoint | undefined {
-  const setting = endpointSetting(host);
-  return setting === undefined ? undefined : datastoreEndpoint(setting);
+  const value = endpointSetting(host);
+  return value === undefined ? undefined : datastoreEndpoint(value);
 }

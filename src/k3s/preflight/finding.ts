@@ -40,6 +40,17 @@ export type Check = keyof typeof explanations;
 /** The names of all checks, as used in findings. */
 export const checks = Object.keys(explanations) as readonly Check[];
 
+/** The name of a check in the form of an error code: `PATH_MTU` for `path-mtu`. It is not a declared code. */
+export type CheckCode = Uppercase<Underscored<Check>>;
+
+type Underscored<Name extends string> = Name extends `${infer First}-${infer Rest}`
+  ? `${First}_${Underscored<Rest>}`
+  : Name;
+
+export function checkCode(check: Check): CheckCode {
+  return check.toUpperCase().replaceAll('-', '_') as CheckCode;
+}
+
 /** A reason why k3s would not start, would hang or would fail later. */
 export interface Finding {
   /** An `error` stops `fleet up`, a `warning` does not. */
@@ -83,6 +94,16 @@ export function explained(found: Found): Finding {
     fix: `${found.fix} More: fleet explain ${found.check}.`,
     docs: `docs/reference/preflight.md#${found.check}`,
   };
+}
+
+export type FindingTexts = Pick<Finding, 'evidence' | 'fix'>;
+
+export function evidenceOf(findings: readonly FindingTexts[]): string {
+  return findings.map(({ evidence }) => evidence).join('; ');
+}
+
+export function fixesOf(findings: readonly FindingTexts[]): string {
+  return [...new Set(findings.map(({ fix }) => fix))].join(' ');
 }
 
 /** The facts of one host, and its settings from the inventory. */

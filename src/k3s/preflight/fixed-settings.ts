@@ -1,5 +1,5 @@
 import { ask } from '../../engine/fact.ts';
-import { type HostView, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { type HostView, type Plan, type Refuse, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { Installation } from '../facts/installation.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
@@ -21,9 +21,20 @@ import { writtenTokens } from '../node/written-token.ts';
 import { normalCidrs } from '../rules/cidr.ts';
 import { clusterDnsOf, serviceNetwork } from '../rules/cluster-dns.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
-import { canEnableEncryptionLater, upgradeForEncryption } from '../rules/encryption-releases.ts';
+import { canEnableEncryptionLater } from '../rules/encryption-releases.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configFolder, defaultDataFolder } from '../rules/paths.ts';
+import {
+  databaseOmitted,
+  databaseReplaced,
+  dataDirChanged,
+  encryptionDisabled,
+  encryptionEnabled,
+  encryptionNeedsUpgrade,
+  type FixedNetworkSetting,
+  networkSettingChanged,
+  tokenDiffers,
+} from './error-codes.ts';
 import { datastoreEndpoint } from './rules/datastore-endpoint.ts';
 
 interface Observed extends ConfigFiles {
@@ -85,14 +96,7 @@ function whyNotToken(node: K3sNodeView, { config, servers }: Observed): Refuse |
         passwordOf(known) === passwordOf(one.token) && (ca === undefined || ca === (caHashOf(known) ?? ca)),
     );
   });
-  return (
-    other &&
-    refuse(
-      `the token in ${other.where} is not the one that the cluster has`,
-      'Write the cluster’s token there, or remove it: fleet reads the current one. To replace the token of the cluster, run fleet rotate token, which prints the value for the inventory.',
-      'TOKEN_DIFFERS',
-    )
-  );
+  return other && refuseWith(tokenDiffers({ source: other.where }));
 }
 
 /** `k3s_host_name` would refuse too, but only after other hosts have changed. */
@@ -105,35 +109,18 @@ function whyNotName(node: K3sNodeView, host: HostView, { name, there }: Observed
 
 /** A setting that cannot change, with the default of k3s. */
 interface FixedSetting {
-  readonly key: string;
+  readonly key: FixedNetworkSetting;
   readonly usual: (sources: SettingSources) => string | undefined;
-  readonly why: string;
 }
 
 const podNetwork = '10.42.0.0/16';
 
 /** @see https://docs.k3s.io/cli/server#networking and https://docs.k3s.io/networking/basic-network-options */
 const fixed: readonly FixedSetting[] = [
-  {
-    key: 'cluster-cidr',
-    usual: () => podNetwork,
-    why: 'every node has a pod subnet from it',
-  },
-  {
-    key: 'service-cidr',
-    usual: () => serviceNetwork,
-    why: 'every Service has been given an address in it',
-  },
-  {
-    key: 'cluster-dns',
-    usual: clusterDnsOf,
-    why: 'running pods use that address',
-  },
-  {
-    key: 'cluster-domain',
-    usual: () => 'cluster.local',
-    why: 'running pods find each other through it',
-  },
+  { key: 'cluster-cidr', usual: () => podNetwork },
+  { key: 'service-cidr', usual: () => serviceNetwork },
+  { key: 'cluster-dns', usual: clusterDnsOf },
+  { key: 'cluster-domain', usual: () => 'cluster.local' },
 ];
 
 function whyNotSettings(node: K3sNodeView, host: HostView, observed: Observed): Refuse | undefined {
@@ -146,17 +133,13 @@ function whyNotSettings(node: K3sNodeView, host: HostView, observed: Observed): 
   if (moved !== undefined) return moved;
   const serverData = observed.servers.get(host.name);
   if (serverData === undefined || serverData.datastore === 'none') return undefined;
-  for (const { key, usual, why } of fixed) {
+  for (const { key, usual } of fixed) {
     const [current, desired] = [before, after].map((sources) => {
       const value = effectiveSetting(key, sources) ?? usual(sources);
       return value === undefined ? undefined : normalCidrs(value);
     });
     if (current === undefined || desired === undefined || current === desired) continue;
-    return refuse(
-      `${key} would be ${desired}, but the cluster was created with ${current}: ${why}`,
-      `Change it back to ${current}. Another ${key} needs a new cluster.`,
-      'SETTING_FIXED',
-    );
+    return refuseWith(networkSettingChanged({ setting: key, current, desired }));
   }
   return whyNotEncryption(before, after, observed.installed) ?? whyNotDatabase(before, after, serverData);
 }
@@ -167,39 +150,22 @@ function whyNotEncryption(
   after: SettingSources,
   { version }: InstalledBinary,
 ): Refuse | undefined {
-  const [current, desired] = [before, after].map(
-    (sources) => effectiveSetting('secrets-encryption', sources) === 'true',
-  );
+  const setting = 'secrets-encryption';
+  const [current, desired] = [before, after].map((sources) => effectiveSetting(setting, sources) === 'true');
   if (current === desired) return undefined;
-  if (!desired) {
-    return refuse(
-      'the servers would start without secrets-encryption, and could not read the Secrets that they have encrypted',
-      'Write `secrets-encryption: true` into server_config_yaml again.',
-      'SETTING_FIXED',
-    );
-  }
-  return version === undefined || canEnableEncryptionLater(version)
-    ? refuse(
-        'the servers would encrypt Secrets, which this cluster has not done so far',
-        'Enable encryption with this inventory: fleet rotate encryption-keys.',
-        'SETTING_FIXED',
-      )
-    : refuse(
-        `the servers would encrypt Secrets, which this cluster has not done so far, and ${version.text} cannot enable it on an existing cluster`,
-        `Remove secrets-encryption from the inventory. ${upgradeForEncryption}`,
-        'SETTING_FIXED',
-      );
+  if (!desired) return refuseWith(encryptionDisabled({ setting }));
+  return refuseWith(
+    version === undefined || canEnableEncryptionLater(version)
+      ? encryptionEnabled({ setting })
+      : encryptionNeedsUpgrade({ setting, installed: version.text }),
+  );
 }
 
 function whyNotDataDir(node: K3sNodeView, before: SettingSources): Refuse | undefined {
   const current = dataDirOf(before);
   const desired = node.settings.k3sServerLocation;
   if (current === desired) return undefined;
-  return refuse(
-    `k3s keeps its data in ${current}. With ${desired} it would start an empty cluster`,
-    `Change it back to ${current} (k3s_server_location). To use another disk, stop k3s, copy the data there, and mount that disk at ${current}.`,
-    'SETTING_FIXED',
-  );
+  return refuseWith(dataDirChanged({ setting: 'data-dir', current, desired }));
 }
 
 /**
@@ -225,24 +191,15 @@ function whyNotDatabase(
   after: SettingSources,
   serverData: ServerData,
 ): Refuse | undefined {
-  const [endpointBefore, endpointAfter] = [before, after].map((one) =>
-    effectiveSetting('datastore-endpoint', one),
-  );
+  const setting = 'datastore-endpoint';
+  const [endpointBefore, endpointAfter] = [before, after].map((one) => effectiveSetting(setting, one));
   const [current, desired] = [endpointBefore, endpointAfter].map(
     (endpoint) => endpoint && datastoreEndpoint(endpoint)?.shown,
   );
   if (serverData.datastore === 'external' && endpointBefore !== undefined && endpointAfter === undefined) {
-    return refuse(
-      `the cluster keeps its data in ${current ?? 'an external database'}, and the inventory no longer names it: k3s would start an empty cluster`,
-      'Write its datastore-endpoint into the inventory again. Another kind of datastore needs a new cluster.',
-      'DATASTORE_CHANGED',
-    );
+    return refuseWith(databaseOmitted({ setting, current }));
   }
   if (current === undefined || desired === undefined || current === desired || !serverData.running)
     return undefined;
-  return refuse(
-    `the database of the cluster is ${current}, but the inventory names ${desired}: the servers would write to two databases`,
-    "Stop the cluster first (fleet stop), copy its data to the new database with that database's tools, then run fleet up.",
-    'DATASTORE_CHANGED',
-  );
+  return refuseWith(databaseReplaced({ setting, current, desired }));
 }

@@ -8,8 +8,9 @@ import { nodeStep } from '../node/node-step.ts';
 import { askRelease } from '../node/queries.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { preflight } from './all-findings.ts';
+import { preflightWarnings } from './error-codes.ts';
 import type { SourceReached } from './facts/sources.ts';
-import type { Finding } from './finding.ts';
+import { evidenceOf, type Finding, fixesOf } from './finding.ts';
 import {
   downloadSources,
   type OwnFacts,
@@ -67,11 +68,7 @@ export const k3sPreflightStep = nodeStep<Observed>({
           : `the checks found only problems that host preparation fixes: ${fixable}`,
       );
     }
-    return unchangedBut('the checks found no error', {
-      code: 'PREFLIGHT',
-      message: evidenceOf(own),
-      fix: fixesOf(own),
-    });
+    return unchangedBut('the checks found no error', preflightWarnings({ findings: own }));
   },
 });
 
@@ -112,12 +109,4 @@ function isSame(one: unknown, other: unknown): boolean {
   if (one === other) return true;
   if (!(one instanceof Map && other instanceof Map) || one.size !== other.size) return false;
   return [...one].every(([host, value]) => other.get(host) === value);
-}
-
-function evidenceOf(findings: readonly Finding[]): string {
-  return findings.map(({ evidence }) => evidence).join('; ');
-}
-
-function fixesOf(findings: readonly Finding[]): string {
-  return [...new Set(findings.map(({ fix }) => fix))].join(' ');
 }

@@ -4,7 +4,7 @@ import {
   type Notice,
   type Plan,
   type Refuse,
-  refuse,
+  refuseWith,
   type Unchanged,
   unchanged,
   unchangedBut,
@@ -12,6 +12,7 @@ import {
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { apiServerVersion } from '../facts/nodes.ts';
 import { companions } from '../host/companions.ts';
+import { settingInvalid } from '../inventory/error-codes.ts';
 import { binaryQueries, isRelease, type ObservedBinary, whyNotRelease } from '../node/binary.ts';
 import { finalRelease } from '../node/coming-releases.ts';
 import { k3sNode } from '../node/node.ts';
@@ -20,9 +21,17 @@ import { namedRelease } from '../node/queries.ts';
 import { writtenForK3s } from '../node/written-settings.ts';
 import { settingProblems } from '../rules/check-settings.ts';
 import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
+import { settingDetails } from '../rules/setting-problem.ts';
 import { newerVersionWarning } from '../rules/supported-releases.ts';
 import { compareVersions, isChannel, type K3sVersion } from '../rules/version.ts';
 import { containerdTemplateChecks } from './containerd-template.ts';
+import {
+  agentNewerThanOutsideServer,
+  channelBehindInstalled,
+  channelIgnoresSettings,
+  channelTooNew,
+  releaseLacksEmbeddedRegistry,
+} from './error-codes.ts';
 import { unmanagedArgumentsCheck } from './unmanaged-arguments.ts';
 
 interface Observed extends ObservedBinary {
@@ -57,14 +66,15 @@ export const k3sReleaseStep = nodeStep<Observed>({
     const registryProblem = embeddedRegistry
       ? whyNoEmbeddedRegistry(wanted, registriesConfigYaml)
       : undefined;
-    if (registryProblem !== undefined)
-      return refuse(`embedded_registry ${registryProblem.because}`, registryProblem.fix);
+    if (registryProblem !== undefined) {
+      const { because: reason, fix: correction } = registryProblem;
+      return refuseWith(releaseLacksEmbeddedRegistry({ version: wanted.text, reason, correction }));
+    }
     const final = finalRelease(host, wanted);
     const problem = [...new Set([wanted, final])]
       .flatMap((version) => settingProblems(writtenForK3s(node), version))
       .find(({ isFatal }) => isFatal);
-    if (problem !== undefined)
-      return refuse(`${problem.setting} ${problem.because}`, problem.fix, 'K3S_SETTING');
+    if (problem !== undefined) return refuseWith(settingInvalid(settingDetails(problem)));
     if (isRelease(installed, wanted)) return allowed(`${wanted.text} is installed`, host, observed);
     const impact = [
       unmanagedArgumentsCheck(node, final),
@@ -81,11 +91,7 @@ export const k3sReleaseStep = nodeStep<Observed>({
 function newerThanServer({ wanted, apiVersions }: Observed): Refuse | undefined {
   const server = [...apiVersions.values()].find((version) => version !== undefined);
   if (server === undefined || wanted.minor <= server.minor) return undefined;
-  return refuse(
-    `the agent would run ${wanted.text} while its server runs ${server.text}: an agent is never newer than a server`,
-    `Have the servers upgraded first, or set k3s_version: ${server.text}.`,
-    'AGENT_NEWER',
-  );
+  return refuseWith(agentNewerThanOutsideServer({ version: wanted.text, running: server.text }));
 }
 
 function allowed(because: string, host: HostView, observed: Observed): Unchanged {
@@ -100,11 +106,8 @@ function channelBehind(host: HostView, { named, wanted, first }: Observed): Noti
     ([name, binary]) => name !== host.name && binary?.version?.text === wanted.text,
   );
   if (isReported) return undefined;
-  return {
-    code: 'CHANNEL_BEHIND',
-    message: `k3s_version: ${k3sNode(host).settings.k3sVersion} means ${named.text} now, which is older than the installed ${wanted.text}: the nodes stay on ${wanted.text}`,
-    fix: `Nothing needs to be done. To downgrade within a minor version, write an exact version such as k3s_version: ${named.text}.`,
-  };
+  const channel = k3sNode(host).settings.k3sVersion;
+  return channelBehindInstalled({ channel, version: named.text, installed: wanted.text });
 }
 
 /** Warnings about the version that a channel resolves to, which is known only now. An exact version was validated with the inventory. */
@@ -116,12 +119,8 @@ function channelWarnings(host: HostView, desired: K3sVersion): Notice | undefine
   const newer = servers[0] === host.name ? newerVersionWarning(desired) : undefined;
   const unknown = settingProblems(writtenForK3s(node), desired)
     .filter(({ isFatal }) => !isFatal)
-    .map(({ setting, because, fix }) => ({ code: 'K3S_SETTING', message: `${setting} ${because}`, fix }));
-  const [first, ...more] = [...(newer === undefined ? [] : [newer]), ...unknown];
-  if (first === undefined) return undefined;
-  return {
-    code: first.code,
-    message: [first, ...more].map(({ message }) => message).join('; '),
-    fix: [first, ...more].map(({ fix }) => fix).join(' '),
-  };
+    .map((problem) => settingInvalid(settingDetails(problem)));
+  const version = desired.text;
+  if (newer !== undefined) return channelTooNew({ version, warnings: [newer, ...unknown] });
+  return unknown.length === 0 ? undefined : channelIgnoresSettings({ version, warnings: unknown });
 }

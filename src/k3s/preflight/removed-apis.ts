@@ -1,12 +1,13 @@
 import { basename } from 'node:path';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
-import { defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { defineStep, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type LocalManifests, localManifests } from '../manifests/facts/local-manifests.ts';
 import { parseManifest } from '../manifests/rules/manifest-objects.ts';
 import { k3sNode } from '../node/node.ts';
 import { askRelease } from '../node/queries.ts';
 import { type K3sVersion, parseVersion } from '../rules/version.ts';
+import { type RemovedApiRequest, removedApiInManifests, removedApiRequested } from './error-codes.ts';
 import { type DeprecatedRequest, deprecatedRequests } from './facts/deprecated-apis.ts';
 import { removedFor, replacementOf } from './rules/removed-apis.ts';
 
@@ -20,8 +21,6 @@ interface Observed {
   /** By server; `undefined` for an unreachable server. */
   readonly requests: ReadonlyMap<string, readonly DeprecatedRequest[] | undefined>;
 }
-
-const guide = 'https://kubernetes.io/docs/reference/using-api/deprecation-guide/';
 
 /**
  * A manifest that cannot be applied is an error. A request of a client is only a warning: it may have been a single
@@ -50,40 +49,45 @@ export const k3sRemovedApisStep = defineStep<typeof args, Observed>({
         const api = removedFor(apiVersion, kind, wanted);
         if (api === undefined) return [];
         return [
-          `${basename(path)}: ${kind} ${name} is ${apiVersion}, removed in v1.${api.removedIn} (${instead(api.replacement)})`,
+          {
+            file: basename(path),
+            kind,
+            name,
+            apiVersion,
+            removedIn: api.removedIn,
+            replacement: api.replacement,
+          },
         ];
       }),
     );
     if (broken.length > 0) {
-      const because = `extra_manifests contain objects that ${minor} does not serve: ${broken.join('; ')}`;
-      const fix = `Correct them (see ${guide}), or ignore them with --allow-removed-apis.`;
-      return allow === true
-        ? unchangedBut('removed APIs are allowed', { code: 'REMOVED_API', message: because, fix })
-        : refuse(because, fix, 'REMOVED_API');
+      const problem = removedApiInManifests({ minor, objects: broken });
+      return allow === true ? unchangedBut('removed APIs are allowed', problem) : refuseWith(problem);
     }
     const requested = removedApiRequests(requests, wanted);
     if (requested.length === 0)
       return unchanged(`no client is known to request an API that ${minor} does not serve`);
-    return unchangedBut(`clients request APIs that ${minor} does not serve`, {
-      code: 'REMOVED_API',
-      message: `${minor} does not serve APIs that clients have requested since the servers started: ${requested.join('; ')}`,
-      fix: `Find and update these clients before the upgrade: their requests will fail. See ${guide} and docs/upgrades.md#removed-kubernetes-apis.`,
-    });
+    return unchangedBut(
+      `clients request APIs that ${minor} does not serve`,
+      removedApiRequested({ minor, requests: requested }),
+    );
   },
 });
 
-function removedApiRequests(requests: Observed['requests'], desired: K3sVersion): readonly string[] {
-  const servers = new Map<string, string[]>();
+function removedApiRequests(
+  requests: Observed['requests'],
+  desired: K3sVersion,
+): readonly RemovedApiRequest[] {
+  const byApi = new Map<string, RemovedApiRequest>();
   for (const [server, requested = []] of requests) {
     for (const { group, version, resource, removedIn } of requested) {
       if (removedIn > desired.minor) continue;
-      const text = `${group}/${version} ${resource}, removed in v1.${removedIn} (${instead(replacementOf(group, version, resource))})`;
-      servers.set(text, [...(servers.get(text) ?? []), server]);
+      const apiVersion = `${group}/${version}`;
+      const key = `${apiVersion} ${resource} ${removedIn}`;
+      const servers = [...new Set([...(byApi.get(key)?.servers ?? []), server])];
+      const replacement = replacementOf(group, version, resource);
+      byApi.set(key, { apiVersion, resource, removedIn, replacement, servers });
     }
   }
-  return [...servers].map(([text, names]) => `${text}, requested from ${[...new Set(names)].join(', ')}`);
-}
-
-function instead(replacement: string | undefined): string {
-  return replacement === undefined ? 'no replacement' : `now ${replacement}`;
+  return [...byApi.values()];
 }

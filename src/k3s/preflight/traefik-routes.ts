@@ -1,5 +1,4 @@
 import { asDict } from '../../core/dict.ts';
-import { nameList } from '../../core/wording.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { HostView } from '../../engine/step.ts';
@@ -10,10 +9,9 @@ import { clusterCharts } from '../node/cluster-charts.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { disabledComponents, isSkipped } from '../rules/addons.ts';
 import type { K3sVersion } from '../rules/version.ts';
+import { traefikRoutesUnserved } from './error-codes.ts';
 import { traefikObjects, traefikValues } from './facts/traefik-objects.ts';
 import { keyOf, type TraefikObject, unservedObjects } from './rules/traefik-3.ts';
-
-const maxListedObjects = 30;
 
 /** Warns of the objects in the cluster and in `extra_manifests` that the packaged Traefik no longer serves as version 3. */
 export function traefikRoutesCheck(host: HostView, server: string, desired: K3sVersion): ImpactCheck {
@@ -39,12 +37,7 @@ export function traefikRoutesCheck(host: HostView, server: string, desired: K3sV
     );
     const unserved = unservedObjects([...objects.values()], hasOldSyntax ? 'v2' : 'v3');
     if (unserved.length === 0) return {};
-    const warning = {
-      code: 'TRAEFIK_ROUTES',
-      message: `${desired.text} replaces Traefik 2 with Traefik 3, which does not serve these objects as they are: ${nameList(unserved, maxListedObjects)}`,
-      fix: 'Before the upgrade, move the objects to traefik.io/v1alpha1, and rewrite their rules or set core.defaultRuleSyntax: v2 in the values of Traefik. See docs/upgrades.md#traefik.',
-    };
-    return { warnings: [warning] };
+    return { warnings: [traefikRoutesUnserved({ version: desired.text, objects: unserved })] };
   });
 }
 

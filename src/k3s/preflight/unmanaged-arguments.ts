@@ -7,6 +7,7 @@ import { configOf } from '../rules/config-text.ts';
 import { settingValues } from '../rules/effective-setting.ts';
 import { configPath } from '../rules/paths.ts';
 import type { K3sVersion } from '../rules/version.ts';
+import { hostFileArgumentRemoved } from './error-codes.ts';
 
 /** Warns of removed arguments of Kubernetes components in config files on the host that the inventory does not manage. */
 export function unmanagedArgumentsCheck(node: K3sNodeView, desired: K3sVersion): ImpactCheck {
@@ -18,7 +19,7 @@ export function unmanagedArgumentsCheck(node: K3sNodeView, desired: K3sVersion):
           settingValues(setting, { args: [], env: new Map(), configs: [configOf(text)] }).includes(value),
         );
         const path = part === undefined ? configPath : `${configPath}.d/${part.name}`;
-        return { code: 'K3S_SETTING', message: `${setting} in ${path} ${because}`, fix };
+        return hostFileArgumentRemoved({ setting, path, reason: because, correction: fix });
       }),
   }));
 }

@@ -1,6 +1,6 @@
 import { count, nameList } from '../../core/wording.ts';
 import { askEach } from '../../engine/fact.ts';
-import { type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type HostView, type Plan, refuseWith, unchanged } from '../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Kept } from '../facts/kept.ts';
@@ -10,7 +10,8 @@ import { type NodesByServer, nodeListWithVotes } from '../node/cluster-nodes.ts'
 import { type K3sNodeView, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease, inDataFolder } from '../node/queries.ts';
-import { type K3sVersion, parseVersion, whyNotUpgrade } from '../rules/version.ts';
+import { type K3sVersion, parseVersion, upgradeProblem } from '../rules/version.ts';
+import { clusterStateUnknown, nodesUnhealthy, serverNotUpgradable, servicesDown } from './error-codes.ts';
 import { isUnfinished, progressFacts } from './unfinished-upgrade.ts';
 
 /** How many nodes a message names. */
@@ -52,19 +53,15 @@ export const k3sUpgradableStep = nodeStep<Observed>({
     const { nodes } = result;
     for (const node of nodes.filter((one) => one.controlPlane)) {
       const running = parseVersion(node.version);
-      const problem = running === undefined ? undefined : whyNotUpgrade(running, observed.wanted);
+      const problem = running === undefined ? undefined : upgradeProblem(running, observed.wanted);
       if (problem !== undefined)
-        return refuse(
-          `${node.name}: ${problem.because}`,
-          `${problem.fix} Or let fleet do this: fleet upgrade --upgrade-path auto.`,
-          'NOT_UPGRADABLE',
-        );
+        return refuseWith(serverNotUpgradable({ node: node.name, version: observed.wanted.text, problem }));
     }
     const exempt = interrupted.map((name) =>
       observedNodeName(view.peer(name), observed.identities.get(name)),
     );
     const unhealthy = nodes.filter((node) => !isHealthy(node) && !exempt.includes(node.name));
-    if (unhealthy.length > 0) return notReady(unhealthy.map(unhealthyReason));
+    if (unhealthy.length > 0) return refuseWith(nodesUnhealthy({ nodes: unhealthy }));
     return nodes.every(isHealthy)
       ? unchanged(`${count(nodes.length, 'node')} Ready`)
       : continues(interrupted);
@@ -97,29 +94,15 @@ function planWithoutApi(
   { servers }: K3sNodeView,
   interrupted: readonly string[],
 ): Plan<Observed> {
-  if (!servers.some((name) => interrupted.includes(name)))
-    return refuse(
-      'no server answers, so the state of the cluster is unknown',
-      'Bring the cluster up first: run fleet up with its current version.',
-      'NOT_UPGRADABLE',
-    );
+  if (!servers.some((name) => interrupted.includes(name))) return refuseWith(clusterStateUnknown());
   const down = [...services].flatMap(([name, service]) => {
     const state = service?.state ?? 'unreachable';
     // An agent cannot finish its start without a server.
     const waits = state === 'activating' && !servers.includes(name);
     const isExpected = interrupted.includes(name) || waits || state === 'active' || state === 'absent';
-    return isExpected ? [] : [`k3s on ${name} is ${state}`];
+    return isExpected ? [] : [{ host: name, state }];
   });
-  return down.length === 0 ? continues(interrupted) : notReady(down);
-}
-
-function notReady(reasons: readonly string[]): Plan<Observed> {
-  const more = reasons.length > maxListedNodes ? `; and ${reasons.length - maxListedNodes} more` : '';
-  return refuse(
-    `not all nodes are ready: ${reasons.slice(0, maxListedNodes).join('; ')}${more}`,
-    'Repair them first (fleet status shows them). To upgrade without this check, set k3s_version and run fleet up.',
-    'NOT_UPGRADABLE',
-  );
+  return down.length === 0 ? continues(interrupted) : refuseWith(servicesDown({ services: down }));
 }
 
 function continues(hosts: readonly string[]): Plan<Observed> {
@@ -128,9 +111,4 @@ function continues(hosts: readonly string[]): Plan<Observed> {
 
 export function isHealthy({ ready, etcdVoter }: K3sNode): boolean {
   return ready && etcdVoter !== false;
-}
-
-function unhealthyReason(node: K3sNode): string {
-  if (!node.ready) return `${node.name} is NotReady`;
-  return `the etcd member of ${node.name} does not vote`;
 }

@@ -1,7 +1,7 @@
 import { sh } from '../../core/shell.ts';
 import { askEach, type Fact } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
-import { type HostView, refuse, unchanged } from '../../engine/step.ts';
+import { type HostView, refuseWith, unchanged } from '../../engine/step.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { kubectlGet, onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { k3sNodes } from '../facts/nodes.ts';
@@ -11,10 +11,11 @@ import { finalRelease } from '../node/coming-releases.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease, askServersData } from '../node/queries.ts';
-import { suitableReleases, unpreparedEtcdUpgrades } from '../rules/etcd-path.ts';
+import { unpreparedEtcdUpgrades } from '../rules/etcd-path.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { compareVersions, isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
+import { etcdNeedsIntermediateVersion, traefikValuesOutdated } from './error-codes.ts';
 import { traefikRoutesCheck } from './traefik-routes.ts';
 import { upgradeControllerCheck } from './upgrade-controller.ts';
 
@@ -74,11 +75,7 @@ export const k3sUpgradePathStep = nodeStep({
     if (oldest === undefined) return unchanged('there is no cluster yet');
     const [etcd] = unpreparedEtcdUpgrades(running, wanted);
     if (members.some(({ datastore }) => datastore === 'etcd') && etcd !== undefined) {
-      return refuse(
-        `the servers run ${oldest.text}, and their etcd cannot be upgraded directly to the etcd in ${wanted.text}: ${etcd.harm}`,
-        `Upgrade to a version with etcd ${etcd.needs} first: set k3s_version to ${suitableReleases(etcd)} and run fleet up, then continue. Or let fleet do both: fleet upgrade --to ${wanted.text} --upgrade-path auto.`,
-        'ETCD_PATH',
-      );
+      return refuseWith(etcdNeedsIntermediateVersion({ running: oldest.text, version: wanted.text, etcd }));
     }
     const final = finalRelease(host, wanted);
     const allowed = {
@@ -87,12 +84,7 @@ export const k3sUpgradePathStep = nodeStep({
     };
     const charts = newTraefikCharts(oldest, final);
     if (charts.length === 0 || ![...hasTraefikValues.values()].includes(true)) return allowed;
-    const warning = {
-      code: 'TRAEFIK_VALUES',
-      message: `${final.text} has a new major version of the Traefik chart, which may not accept the values in the HelmChartConfig traefik: ${charts.map(({ version, change }) => `since version ${version} ${change}`).join('; ')}`,
-      fix: 'Compare the values before the upgrade: kubectl get helmchartconfig traefik -n kube-system -o yaml. See docs/upgrades.md#traefik.',
-    };
-    return { ...allowed, warning };
+    return { ...allowed, warning: traefikValuesOutdated({ version: final.text, charts }) };
   },
 });
 

@@ -23,14 +23,7 @@ import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName } from '../node/node.ts';
 import { askIdentity, askRelease } from '../node/queries.ts';
 import { nodeWait, reportWait } from '../node/readiness.ts';
-import type {
-  ClusterWave,
-  DesiredCluster,
-  Gate,
-  ObservedHost,
-  Policy,
-  RefusedCluster,
-} from '../planner/cluster-plan.ts';
+import type { ClusterWave, DesiredCluster, Gate, ObservedHost, Policy } from '../planner/cluster-plan.ts';
 import { viewOf as clusterView } from '../planner/cluster-view.ts';
 import { planCluster } from '../planner/plan-cluster.ts';
 import type { Disruption } from '../workloads/disruption.ts';
@@ -157,7 +150,7 @@ class ClusterWaveSource implements WaveSource {
     const { hosts } = observed;
     const plan = planCluster(desired, observed, policy);
     if (plan.verdict === 'refused') {
-      return { verdict: 'stop', failed: out, error: refusal(plan), mayPass: plan.mayPass === true };
+      return { verdict: 'stop', failed: out, error: new FleetError(plan), mayPass: plan.mayPass === true };
     }
     const { laterVersions } = this.options;
     const known = {
@@ -301,9 +294,7 @@ class ClusterWaveSource implements WaveSource {
       awaits: [...gates.map(awaited), ...(length === undefined ? [] : [pauseText(length)])],
       gates: () => this.#gates(asked, reported),
       pause: length && { after, ...length },
-      held:
-        held &&
-        new FleetError({ code: 'OUTSIDE_WINDOW', message: held.because, fix: held.fix, blame: 'usage' }),
+      held: held && new FleetError({ ...held, blame: 'usage' }),
     };
   }
 
@@ -356,10 +347,6 @@ function inPlaceWork({ vars }: Play): string | undefined {
 function workedOn({ play, previews }: RolloutInput): readonly string[] {
   const left = new Set(previews.map(({ host }) => host.name));
   return play.hosts.map(({ name }) => name).filter((name) => !left.has(name));
-}
-
-function refusal({ code, because, fix, host }: RefusedCluster): FleetError {
-  return new FleetError({ code, message: because, fix, host });
 }
 
 /** A pause as a plan shows it. */

@@ -1,6 +1,14 @@
 import { basename } from 'node:path/posix';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { commaParts } from '../../core/words.ts';
 import { effectiveSetting, type SettingSources } from './effective-setting.ts';
+import {
+  manifestDisabled,
+  manifestNameInvalid,
+  manifestNameTwice,
+  manifestReplacesAddon,
+  manifestsShareAddon,
+} from './error-codes.ts';
 
 /**
  * The packaged add-ons of k3s, each with its component name for `disable`.
@@ -31,11 +39,7 @@ export const componentNames: readonly string[] = [
 ];
 
 /** A problem that k3s would have with the name of a manifest. */
-export interface ManifestProblem {
-  readonly code: 'MANIFEST_NAME';
-  readonly message: string;
-  readonly fix: string;
-}
+export type ManifestProblem = DeclaredProblem & { readonly fix: string };
 
 /** Whether k3s applies a file with this name; it ignores others. */
 export function isManifest(fileName: string): boolean {
@@ -98,8 +102,6 @@ export function isChangedAddon(name: string): boolean {
   return name === changedAddon(addonOf(name));
 }
 
-const namedBy = 'names an add-on after the file name up to the first dot';
-
 /**
  * k3s names the add-on of a manifest after its file name up to the first dot, in any directory. It deletes objects of the
  * add-on that are no longer in the file, so two files with one add-on name would delete each other's objects.
@@ -115,45 +117,22 @@ export function manifestProblem(
     const other = byAddon.get(addon);
     const problem =
       (isManifest(name) ? nameProblem(name, disabled) : undefined) ?? collisionProblem(name, other);
-    if (problem !== undefined) return problem;
+    if (problem !== undefined) return { ...problem, fix: problem.fix ?? '' };
     byAddon.set(addon, name);
   }
   return undefined;
 }
 
-function nameProblem(name: string, disabled: ReadonlySet<string>): ManifestProblem | undefined {
-  const addon = addonOf(name);
-  if (isAddonOfK3s(addon, disabled)) {
-    return manifestNameProblem(
-      `${name} would replace the packaged ${addon}, which k3s would then uninstall: k3s ${namedBy}`,
-      `Give the file another name, such as ${addon}-config.yaml.`,
-    );
-  }
-  if (disabled.has(stemOf(name))) {
-    return manifestNameProblem(
-      `k3s would delete ${name} and its objects, because a disabled component has this name`,
-      `Give the file another name, such as ${addon}-own.yaml.`,
-    );
-  }
-  if (/^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/.test(addon)) return undefined;
-  return manifestNameProblem(
-    `k3s would never apply ${name}: it ${namedBy}, and ${JSON.stringify(addon)} is not a valid object name`,
-    'Use only lower-case letters, digits and hyphens in the file name.',
-  );
+function nameProblem(file: string, disabled: ReadonlySet<string>): DeclaredProblem | undefined {
+  const addon = addonOf(file);
+  if (isAddonOfK3s(addon, disabled)) return manifestReplacesAddon({ file, addon });
+  if (disabled.has(stemOf(file))) return manifestDisabled({ file, addon });
+  return /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/.test(addon) ? undefined : manifestNameInvalid({ file, addon });
 }
 
-function collisionProblem(name: string, other: string | undefined): ManifestProblem | undefined {
+function collisionProblem(file: string, other: string | undefined): DeclaredProblem | undefined {
   if (other === undefined) return undefined;
-  if (other === name)
-    return manifestNameProblem(`two manifests are called ${name}`, 'Rename one of the files.');
-  return manifestNameProblem(
-    `${other} and ${name} would delete each other's objects: k3s ${namedBy}, so both are one add-on`,
-    'Use names that differ before the first dot, or put both into one file.',
-  );
-}
-
-function manifestNameProblem(message: string, fix: string): ManifestProblem {
-  return { code: 'MANIFEST_NAME', message, fix };
+  return other === file ? manifestNameTwice({ file }) : manifestsShareAddon({ file, other });
 }
 
 /** The name that k3s gives to the add-on of a manifest. */

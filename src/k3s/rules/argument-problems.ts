@@ -39,6 +39,7 @@ function flagProblem(
 ): SettingProblem | undefined {
   const written = args[at] ?? '';
   const problem = (because: string, fix: string): SettingProblem => ({
+    name,
     setting: `--${name}`,
     at: { in: 'args', index: at },
     because,
@@ -100,6 +101,7 @@ function strayArgument(
   const setting = isSecret ? `the word after the value of --${last.name}` : word;
   const dropped = after.length === 0 ? '' : ` and all that follows: ${argsWithoutSecrets(after).join(' ')}`;
   const problem = (because: string, fix: string, isFatal = true): SettingProblem => ({
+    name: isSecret ? last.name : word,
     setting,
     at: { in: 'args', index: at },
     because,

@@ -1,5 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
-import { exampleVersion } from './example-version.ts';
+import { channelsUnreadable, channelUnknown } from './error-codes.ts';
 import { compareVersions, type K3sVersion, mustParseVersion } from './version.ts';
 
 /** The release that each channel points to. @see https://docs.k3s.io/upgrades/manual#release-channels */
@@ -18,12 +18,7 @@ export function parseChannels(text: string, url: string): Channels {
       ),
     );
   } catch (cause) {
-    throw new FleetError({
-      code: 'CHANNELS_UNREADABLE',
-      message: `${url} did not answer with a list of channels`,
-      fix: 'Give exact versions, or correct the URL (channels_url, --channels-url).',
-      cause,
-    });
+    throw new FleetError({ ...channelsUnreadable({ url }), cause });
   }
 }
 
@@ -31,11 +26,7 @@ export function parseChannels(text: string, url: string): Channels {
 export function releaseOn(channels: Channels, channel: string): K3sVersion {
   const release = channels.get(channel);
   if (release !== undefined) return mustParseVersion(release);
-  throw new FleetError({
-    code: 'CHANNEL_UNKNOWN',
-    message: `there is no channel ${channel}`,
-    fix: `Give an exact version, e.g. ${exampleVersion}, or one of the channels ${[...channels.keys()].slice(0, 8).join(', ')}.`,
-  });
+  throw new FleetError(channelUnknown({ channel, known: [...channels.keys()] }));
 }
 
 /**

@@ -21,12 +21,19 @@ export interface WrittenForK3s {
   readonly registries: string | undefined;
 }
 
-/** Everything that is wrong with the settings of a node for a release. A malformed setting has only one problem. */
-export function settingProblems(written: WrittenForK3s, version: K3sVersion): readonly SettingProblem[] {
+/**
+ * Everything that is wrong with the settings of a node for a release. A malformed setting has only one problem.
+ * @param versionName for messages, if `version` only stands for a minor version
+ */
+export function settingProblems(
+  written: WrittenForK3s,
+  version: K3sVersion,
+  versionName = version.text,
+): readonly SettingProblem[] {
   const { role, args, config, registries } = written;
   const isKnown = (name: string): boolean => isKnownSetting(role, version, name);
   const shapes = [...argumentProblems(args, isKnown), ...configProblems(config ?? '')];
-  const names = unknownNames(written, version);
+  const names = unknownNames(written, version, versionName);
   const before = new Set([...shapes, ...names].map(({ at }) => `${at.in} ${at.index}`));
   const values = invalidValues(written, version).filter(({ at }) => !before.has(`${at.in} ${at.index}`));
   const others = names.filter(
@@ -35,13 +42,16 @@ export function settingProblems(written: WrittenForK3s, version: K3sVersion): re
   return [...shapes, ...others, ...values, ...registriesProblems(registries ?? '')];
 }
 
-function unknownNames({ role, args, config }: WrittenForK3s, version: K3sVersion): readonly SettingProblem[] {
+function unknownNames(
+  { role, args, config }: WrittenForK3s,
+  version: K3sVersion,
+  versionName: string,
+): readonly SettingProblem[] {
   const entries = readConfig(config ?? '').entries ?? [];
-  return unknownSettings(role, version, configOf(config), args).map(
+  return unknownSettings(role, version, configOf(config), args, versionName).map(
     ({ setting, word, isFlag, ...problem }) => ({
       ...problem,
       setting,
-      isName: true,
       at: isFlag
         ? { in: 'args', index: word ?? 0 }
         : { in: 'config', index: entries.find(({ key }) => key === setting)?.at ?? 0 },
@@ -75,9 +85,17 @@ function invalidValues(written: WrittenForK3s, version: K3sVersion): readonly Se
     if (invalid === undefined)
       return removed
         .filter((argument) => argument.setting === name && argument.value === value)
-        .map(({ because, fix, isFatal }) => ({ setting, because, fix, isFatal, at, dependsOnMinor: true }));
+        .map(({ because, fix, isFatal }) => ({
+          name,
+          setting,
+          because,
+          fix,
+          isFatal,
+          at,
+          dependsOnMinor: true,
+        }));
     const shown =
       value === '' || secretKeys.has(name) ? setting : `${setting}${at.in === 'args' ? '=' : ': '}${value}`;
-    return [{ ...invalid, setting: shown, at }];
+    return [{ ...invalid, name, setting: shown, at }];
   });
 }

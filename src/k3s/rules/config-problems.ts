@@ -12,7 +12,7 @@ export function configProblems(text: string): readonly SettingProblem[] {
   const entries = readConfig(text).entries ?? [];
   return entries.flatMap((entry, index) => {
     const problem = (because: string, fix: string, isFatal = true): SettingProblem[] => [
-      { setting: entry.key, at: { in: 'config', index: entry.at }, because, fix, isFatal },
+      { name: entry.key, setting: entry.key, at: { in: 'config', index: entry.at }, because, fix, isFatal },
     ];
     const lookAlike = typographicIn(entry.key);
     if (lookAlike !== undefined) return problem(`contains ${lookAlike.what}`, `Write ${lookAlike.correct}.`);

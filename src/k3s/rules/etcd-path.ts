@@ -60,6 +60,6 @@ export function isReadyFor({ since, readySince }: EtcdUpgrade, version: K3sVersi
 }
 
 /** `v1.33.10+k3s1`, or `v1.36.2+k3s1 or a later patch`. */
-export function suitableReleases({ through, isLast }: EtcdUpgrade): string {
+export function suitableReleases({ through, isLast }: Pick<EtcdUpgrade, 'through' | 'isLast'>): string {
   return isLast ? through : `${through} or a later patch`;
 }

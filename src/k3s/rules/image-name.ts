@@ -1,5 +1,6 @@
 import { sha256Of } from '../../ansible/facts/file.ts';
 import { usageError } from '../../core/errors.ts';
+import { imageNameInvalid } from './error-codes.ts';
 
 /** The full name of a container image. */
 export interface ImageName {
@@ -31,11 +32,7 @@ export function parseImageName(text: string): ImageName {
   const registry = isRegistry ? first : defaultRegistry;
   const match = form.exec(isRegistry ? text.slice(slash + 1) : text)?.groups;
   if (match?.path === undefined || !/^[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?(?::\d+)?$/.test(registry)) {
-    throw usageError({
-      code: 'IMAGE_NAME',
-      message: `${JSON.stringify(text)} is not the name of a container image`,
-      fix: 'Write for example busybox:1.36, or registry.example.org:5000/shop/web:2.1.',
-    });
+    throw usageError(imageNameInvalid({ image: text }));
   }
   const isOfficial = registry === defaultRegistry && !match.path.includes('/');
   return {

@@ -95,6 +95,8 @@ disable-controller-manager disable-etcd disable-agent supervisor-metrics system-
 
 /** A setting that k3s would not accept. */
 export interface UnknownSetting {
+  readonly name: string;
+  /** With dashes if it is a flag. */
   readonly setting: string;
   /** Whether the setting is a flag, and not a config key. */
   readonly isFlag: boolean;
@@ -104,22 +106,26 @@ export interface UnknownSetting {
   readonly fix: string;
   /** False if k3s only warns, as servers do about unknown keys in config.yaml; and for releases newer than fleet knows. */
   readonly isFatal: boolean;
+  /** False if no release that a channel can resolve to has the setting: it is removed, misspelt, or for the other role. */
+  readonly dependsOnRelease: boolean;
 }
 
 /**
  * The settings of a node that its k3s release does not have. With an unknown flag k3s does not start; with an unknown key in the
  * config file an agent does not start, and a server ignores the key.
+ * @param versionName for messages, if `version` only stands for a minor version
  */
 export function unknownSettings(
   role: Role,
   version: K3sVersion,
   config: Readonly<Record<string, unknown>>,
   args: readonly string[],
+  versionName = version.text,
 ): readonly UnknownSetting[] {
   const names = namesOf(role, version);
   // A newer release can have settings that fleet does not know.
   const isKnown = newerVersionWarning(version) === undefined;
-  const known = isKnown ? version.text : supportedReleases.newest;
+  const known = isKnown ? versionName : supportedReleases.newest;
   const keys = Object.keys(config).map((key) => ({
     name: key.replace(/\+$/, ''),
     isFlag: false,
@@ -132,24 +138,27 @@ export function unknownSettings(
     const entry = versionedSettings.find((one) => one.setting === name && appliesTo(one.where, role));
     if (entry !== undefined) {
       const isFatal = entry.until !== undefined || role === 'agent' || isFlag;
-      return [{ setting, isFlag, word, ...whyNot(entry, version), isFatal }];
+      return [{ name, setting, isFlag, word, ...whyNot(entry, version, versionName), isFatal }];
     }
     const other = role === 'agent' ? namesOf('server', version) : undefined;
     if (other?.has(name) === true) {
       return [
         {
+          name,
           setting,
           isFlag,
           word,
           because: 'is a setting of servers, and agents do not start with it',
           fix: `Move ${setting} to the servers (server_config_yaml, extra_server_args).`,
           isFatal: isKnown,
+          dependsOnRelease: false,
         },
       ];
     }
     const near = suggestedSetting(name, names);
     return [
       {
+        name,
         setting,
         isFlag,
         word,
@@ -159,6 +168,7 @@ export function unknownSettings(
             ? `Remove ${setting}; see https://docs.k3s.io/cli/${role}.`
             : `Did you mean \`${near}\`?`,
         isFatal: isKnown && (role === 'agent' || isFlag || near !== undefined),
+        dependsOnRelease: near === undefined,
       },
     ];
   });
@@ -194,16 +204,22 @@ function existsIn({ since, until }: VersionedSetting, version: K3sVersion): bool
   return since === undefined || isSince(version, since);
 }
 
-function whyNot(entry: VersionedSetting, version: K3sVersion): Pick<UnknownSetting, 'because' | 'fix'> {
+function whyNot(
+  entry: VersionedSetting,
+  version: K3sVersion,
+  versionName: string,
+): Pick<UnknownSetting, 'because' | 'fix' | 'dependsOnRelease'> {
   if (entry.until !== undefined && !isBeforeMinor(version, entry.until)) {
     return {
       because: `was removed in ${entry.until}`,
       fix: entry.correction === undefined ? 'Remove it.' : `Use ${entry.correction} instead.`,
+      dependsOnRelease: false,
     };
   }
   return {
-    because: `is not in ${version.text} yet; the first releases with it are ${entry.since?.join(', ')}`,
+    because: `is not in ${versionName} yet; the first releases with it are ${entry.since?.join(', ')}`,
     fix: 'Remove it, or upgrade first.',
+    dependsOnRelease: true,
   };
 }
 

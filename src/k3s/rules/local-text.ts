@@ -1,7 +1,8 @@
-import { FleetError, type Place } from '../../core/errors.ts';
+import { FleetError } from '../../core/errors.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { decodeText, firstNonUtf8Byte, NotText } from '../../core/user-text.ts';
 import { readGoYaml } from './config-yaml.ts';
+import { localFileNotText, localFileNotUtf8 } from './error-codes.ts';
 
 /**
  * The text of a local YAML file for the cluster, read as inventories are. Only comments may be in another encoding than UTF-8.
@@ -16,7 +17,11 @@ export function yamlTextOf(bytes: Uint8Array, path: string): string {
   if (!/\\udc[89a-f]/.test(JSON.stringify(values))) return wellFormed(text);
   const { at, message, fix } =
     firstNonUtf8Byte(text.replace(/(?<=^|\s)#.*/g, (comment) => ' '.repeat(comment.length))) ?? inFile;
-  throw unreadable(`cannot read ${path}: ${message}`, fix, new SourceText(path, text).place(at));
+  throw new FleetError({
+    ...localFileNotUtf8({ path, reason: message, correction: fix }),
+    where: new SourceText(path, text).place(at),
+    blame: 'usage',
+  });
 }
 
 /** The text of a local PEM file or script, in which only comments can have non-ASCII characters. @throws FleetError FILE_UNREADABLE */
@@ -34,10 +39,10 @@ function textOf(bytes: Uint8Array, path: string): string {
     return decodeText(bytes);
   } catch (error) {
     if (!(error instanceof NotText)) throw error;
-    throw unreadable(`cannot read ${path}: it is ${error.message}`, error.fix, { file: path });
+    throw new FleetError({
+      ...localFileNotText({ path, format: error.message, correction: error.fix }),
+      where: { file: path },
+      blame: 'usage',
+    });
   }
-}
-
-function unreadable(message: string, fix: string, where: Place): FleetError {
-  return new FleetError({ code: 'FILE_UNREADABLE', message, fix, where, blame: 'usage' });
 }

@@ -1,6 +1,6 @@
 import { reveal, type Secret } from '../../core/secret.ts';
-import { quote } from '../../core/shell.ts';
-import { listed } from '../../core/words.ts';
+import { type Refuse, refuseWith } from '../../engine/step.ts';
+import { clusterMayBeAway, sqliteBesideEtcd, sqliteOnTwoServers, twoClusters } from './error-codes.ts';
 
 /** The state of one reachable server. */
 export interface ObservedServer {
@@ -21,12 +21,7 @@ export type Membership =
   | { readonly kind: 'member' }
   /** Uses an external database, so no server has to be first. */
   | { readonly kind: 'external' }
-  | {
-      readonly kind: 'refused';
-      readonly code: 'TWO_CLUSTERS' | 'CLUSTER_MAY_BE_AWAY' | 'OWN_DATA';
-      readonly because: string;
-      readonly fix: string;
-    };
+  | ({ readonly kind: 'refused' } & Refuse);
 
 /**
  * Decides from all servers whether one creates a cluster or joins. Servers with data are the cluster, whatever their order, so a
@@ -42,22 +37,16 @@ export function membershipOf(
   forced = false,
 ): Membership {
   const several = severalClusters(servers);
-  if (several !== undefined) return { kind: 'refused', code: 'TWO_CLUSTERS', ...several };
+  if (several !== undefined) return { kind: 'refused', ...several };
   if (externalDatastore) return { kind: 'external' };
   const local = servers.get(self);
   if (local?.datastore === 'etcd') return { kind: 'member' };
   if (servers.size === 1) return { kind: 'single' };
   const members = [...servers].filter(([, observed]) => observed?.datastore === 'etcd').map(([name]) => name);
-  const wipe = `If the data of ${self} is not needed, wipe it first: fleet reset --limit ${quote(self)}`;
   const through = members.find((name) => servers.get(name)?.running === true) ?? members[0];
   if (through !== undefined) {
     return local?.datastore === 'sqlite'
-      ? {
-          kind: 'refused',
-          code: 'OWN_DATA',
-          because: `${self} has its own cluster on SQLite, and ${members.join(', ')} ${members.length === 1 ? 'has' : 'have'} one on etcd`,
-          fix: wipe,
-        }
+      ? { kind: 'refused', ...refuseWith(sqliteBesideEtcd({ host: self, members })) }
       : {
           kind: 'join',
           through,
@@ -66,22 +55,12 @@ export function membershipOf(
   }
   const unreachable = [...servers].filter(([, observed]) => observed === undefined).map(([name]) => name);
   if (unreachable.length > 0 && !forced) {
-    return {
-      kind: 'refused',
-      code: 'CLUSTER_MAY_BE_AWAY',
-      because: `no reachable server has a cluster, but ${unreachable.join(', ')} might have one: bootstrapping could create a second cluster`,
-      fix: 'Bring these servers back, or remove them from the inventory if they no longer exist.',
-    };
+    return { kind: 'refused', ...refuseWith(clusterMayBeAway({ unreachable })) };
   }
   const first =
     [...servers].find(([, observed]) => observed?.datastore === 'sqlite')?.[0] ?? [...servers.keys()][0];
   if (local?.datastore === 'sqlite' && first !== self) {
-    return {
-      kind: 'refused',
-      code: 'OWN_DATA',
-      because: `${first} and ${self} each have their own cluster on SQLite`,
-      fix: wipe,
-    };
+    return { kind: 'refused', ...refuseWith(sqliteOnTwoServers({ host: self, other: first ?? self })) };
   }
   if (first === self) {
     return {
@@ -96,9 +75,7 @@ export function membershipOf(
 }
 
 /** Servers of different clusters. */
-export interface SeveralClusters {
-  readonly because: string;
-  readonly fix: string;
+export interface SeveralClusters extends Refuse {
   /** The servers of the cluster that has most of them. */
   readonly largest: readonly string[];
   /** The servers of all other clusters. */
@@ -116,12 +93,7 @@ export function severalClusters(
   }
   const [largest = [], ...others] = [...byHash.values()].sort((a, b) => b.length - a.length);
   if (others.length === 0) return undefined;
-  return {
-    because: `the servers belong to ${byHash.size} clusters: ${[largest, ...others].map((names) => listed(names)).join('; ')}`,
-    fix: `To keep the cluster on ${listed(largest)}, wipe the rest: fleet reset --limit ${quote(others.flat().join(','))}. Then run fleet up again.`,
-    largest,
-    others: others.flat(),
-  };
+  return { ...refuseWith(twoClusters({ largest, others })), largest, others: others.flat() };
 }
 
 /** The sha256 of the cluster's CA in a full token, `K10<hash>::server:<password>`. Short tokens have none. */

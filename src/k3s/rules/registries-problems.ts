@@ -105,8 +105,12 @@ function problemsIn(node: Node | null, shape: Shape, path: readonly string[]): r
   });
 }
 
-function located(path: readonly string[], node: Node | null): Pick<SettingProblem, 'setting' | 'at'> {
-  return { setting: path.join('.') || 'the text', at: { in: 'registries', index: node?.range?.[0] ?? 0 } };
+function located(
+  path: readonly string[],
+  node: Node | null,
+): Pick<SettingProblem, 'name' | 'setting' | 'at'> {
+  const name = path.join('.');
+  return { name, setting: name || 'the text', at: { in: 'registries', index: node?.range?.[0] ?? 0 } };
 }
 
 function isPlain({ type }: Scalar): boolean {

@@ -9,7 +9,9 @@ export interface InvalidValue {
 
 /** A setting that k3s would refuse, ignore, or misread. */
 export interface SettingProblem {
-  /** Without secrets. */
+  /** The flag without dashes, the key, or a word that is neither. */
+  readonly name: string;
+  /** As it is written, possibly with its value. Without secrets. */
   readonly setting: string;
   readonly because: string;
   readonly fix: string;
@@ -17,8 +19,20 @@ export interface SettingProblem {
   readonly isFatal: boolean;
   /** The index of an argument, or a zero-based character offset in a file. */
   readonly at: { readonly in: 'args' | 'config' | 'registries'; readonly index: number };
-  /** The setting's name is unknown, so it may be valid in a version newer than fleet knows. */
-  readonly isName?: true;
+  /** The name is unknown in this release, but may be valid in another one that a channel can resolve to. */
+  readonly dependsOnRelease?: boolean;
   /** Earlier minor versions accept the setting. */
   readonly dependsOnMinor?: true;
+}
+
+/** The details of an error about a `SettingProblem`. */
+export interface SettingDetails {
+  readonly setting: string;
+  readonly written: string;
+  readonly reason: string;
+  readonly correction: string;
+}
+
+export function settingDetails({ name, setting, because, fix }: SettingProblem): SettingDetails {
+  return { setting: name, written: setting, reason: because, correction: fix };
 }

@@ -1,3 +1,5 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
+import { versionTooNew } from './error-codes.ts';
 import { isBeforeMinor, type K3sVersion } from './version.ts';
 
 /** A feature of k3s that fleet needs. */
@@ -36,14 +38,8 @@ export function isTooOldForNewCluster(version: K3sVersion): boolean {
 }
 
 /** A warning for a release that is newer than fleet knows, or else `undefined`. */
-export function newerVersionWarning(
-  version: K3sVersion,
-): { readonly code: string; readonly message: string; readonly fix: string } | undefined {
+export function newerVersionWarning(version: K3sVersion): DeclaredProblem | undefined {
   const { newest } = supportedReleases;
   if (isBeforeMinor(version, newest) || version.text.startsWith(`${newest}.`)) return undefined;
-  return {
-    code: 'K3S_VERSION_NEW',
-    message: `${version.text} is newer than ${newest}, the newest minor version that fleet knows: its settings are checked against those of ${newest}`,
-    fix: `Upgrade fleet, or set k3s_version to a ${newest} release. To continue anyway, try a test cluster first.`,
-  };
+  return versionTooNew({ version: version.text, newest });
 }

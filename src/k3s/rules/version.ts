@@ -1,6 +1,7 @@
 import semver from 'semver';
-import { type Problem, usageError } from '../../core/errors.ts';
-import { exampleMinor, exampleVersion } from './example-version.ts';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
+import { usageError } from '../../core/errors.ts';
+import { minorDowngrade, minorSkipped, versionMalformed } from './error-codes.ts';
 
 /**
  * A k3s release: `vMAJOR.MINOR.PATCH[-rcN]+k3sN`. semver calls `+k3sN` build metadata and ignores it when ordering
@@ -30,19 +31,8 @@ export function parseVersion(text: string): K3sVersion | undefined {
 /** @throws FleetError K3S_VERSION_FORM */
 export function mustParseVersion(text: string): K3sVersion {
   const version = parseVersion(text);
-  if (version === undefined) throw usageError(versionProblem(text));
+  if (version === undefined) throw usageError(versionMalformed({ version: text }));
   return version;
-}
-
-/** The error for a string that is neither a version nor a channel. */
-export function versionProblem(text: string): Problem {
-  return {
-    code: 'K3S_VERSION_FORM',
-    message: `${JSON.stringify(text)} is not a k3s version`,
-    fix: /^v?\d+\.\d+\.\d+(?:[-_. ]k3s\d+)?$/.test(text)
-      ? `k3s versions end in +k3sN: perhaps v${text.replace(/^v|[-_. ]k3s\d+$/g, '')}+${/k3s\d+$/.exec(text)?.[0] ?? 'k3s1'}.`
-      : `Write a published version, e.g. ${exampleVersion}, or a channel: stable, latest, ${exampleMinor}.`,
-  };
 }
 
 /** Negative if `a` is older than `b`, positive if it is newer. */
@@ -83,25 +73,26 @@ export function isChannel(text: string): boolean {
  * control plane by one minor version, and no downgrades.
  * @see https://kubernetes.io/releases/version-skew-policy/
  */
+export function upgradeProblem(from: K3sVersion, to: K3sVersion): DeclaredProblem | undefined {
+  const versions = { running: from.text, version: to.text };
+  if (from.major !== to.major || to.minor < from.minor) return minorDowngrade(versions);
+  if (to.minor <= from.minor + 1) return undefined;
+  return minorSkipped({ ...versions, nextMinor: `v${from.major}.${from.minor + 1}` });
+}
+
+/** The texts of `upgradeProblem`, for errors with another code. */
 export function whyNotUpgrade(
   from: K3sVersion,
   to: K3sVersion,
 ): { because: string; fix: string; isBackwards: boolean } | undefined {
-  if (from.major !== to.major || to.minor < from.minor) {
-    return {
-      because: `${from.text} runs, and a control plane cannot go back to ${to.text}`,
-      fix: 'Set k3s_version to the minor version that runs, or restore a snapshot that was taken with the older version.',
-      isBackwards: true,
-    };
-  }
-  if (to.minor > from.minor + 1) {
-    return {
-      because: `${from.text} runs, and ${to.text} would skip a minor version of the control plane`,
-      fix: `Set k3s_version to a v${from.major}.${from.minor + 1} release first and run fleet up, then continue with the next minor version.`,
-      isBackwards: false,
-    };
-  }
-  return undefined;
+  const problem = upgradeProblem(from, to);
+  return (
+    problem && {
+      because: problem.message,
+      fix: problem.fix ?? '',
+      isBackwards: problem.code === 'MINOR_DOWNGRADE',
+    }
+  );
 }
 
 /** The architecture names in `sha256sum-amd64.txt` and `k3s-airgap-images-amd64.tar`. */

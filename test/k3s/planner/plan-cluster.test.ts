@@ -884,7 +884,7 @@ describe('a plan', () => {
 
   it('names the hosts of each cluster if there are two', () => {
     expect(planned({ servers: { s1: well, s2: { ca: 'b' }, s3: well } })).toMatchObject({
-      because: expect.stringMatching(/s1 and s3; s2$/),
+      message: expect.stringMatching(/s1 and s3; s2$/),
       fix: expect.stringContaining('fleet reset --limit'),
     });
   });
@@ -894,9 +894,9 @@ describe('a plan', () => {
     const refusal = (failed: readonly string[]) =>
       planned({ servers: { s1: well }, agents, policy: { failed, maxUnavailable: 1 } });
     expect(refusal(['a1'])).toMatchObject({
-      because: expect.stringContaining('work on a1 failed in this run, a3 is not Ready, and max_unavailable'),
+      message: expect.stringContaining('work on a1 failed in this run, a3 is not Ready, and max_unavailable'),
     });
-    expect(refusal([])).toMatchObject({ because: expect.stringMatching(/^a3 is not Ready, and/) });
+    expect(refusal([])).toMatchObject({ message: expect.stringMatching(/^a3 is not Ready, and/) });
   });
 
   it('says what to do if members are gone for good', () => {
@@ -906,7 +906,7 @@ describe('a plan', () => {
       policy: { tolerateDown: true },
     });
     expect(lost).toMatchObject({
-      because: expect.stringContaining('s2 has no data, s3 does not answer'),
+      message: expect.stringContaining('s2 has no data, s3 does not answer'),
       fix: expect.stringContaining('fleet snapshot restore'),
     });
   });

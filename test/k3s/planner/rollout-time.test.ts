@@ -77,7 +77,7 @@ function planned({ hosts, now, window, canary = [], pauseAfter = [] }: Situation
     },
     policy,
   );
-  if (plan.verdict === 'refused') throw new Error(plan.because);
+  if (plan.verdict === 'refused') throw new Error(plan.message);
   return plan;
 }
 
@@ -134,7 +134,7 @@ describe('maintenance windows', () => {
       held === undefined ? [] : [held],
     );
     for (const { held: why } of waves) {
-      expect(why?.because).toContain(`outside the maintenance window (${window})`);
+      expect(why?.message).toContain(`outside the maintenance window (${window})`);
       expect(why?.fix).toContain('opens Sat 2026-11-28 02:00 Europe/Berlin (in 6 d 21 h)');
       expect(why?.fix).toContain('--now');
     }

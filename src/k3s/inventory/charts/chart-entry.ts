@@ -5,6 +5,7 @@ import { truthOf } from '../../../core/truth.ts';
 import type { Host } from '../../../engine/fleet.ts';
 import { variableProblem } from '../variable-problem.ts';
 import type { Chart } from './chart.ts';
+import { chartSettingInvalid } from './error-codes.ts';
 
 type Entry = Readonly<Record<string, unknown>>;
 
@@ -76,13 +77,13 @@ export class ChartEntry {
     return isDict(entry) ? new ChartEntry(this.host, entry, index) : undefined;
   }
 
-  /** @param problem follows the chart name in the error message */
-  error(problem: string, fix = 'Correct it; docs/services.md lists the chart settings.'): Error {
-    return variableProblem(this.host, 'charts', {
-      code: 'CHART_SETTING',
-      message: `the chart ${this.name} ${problem}`,
-      fix,
-    });
+  /** @param reason follows the chart name in the error message */
+  error(reason: string, correction?: string): Error {
+    return variableProblem(
+      this.host,
+      'charts',
+      chartSettingInvalid({ chart: this.name, reason, correction }),
+    );
   }
 
   #parsed(key: string): unknown {

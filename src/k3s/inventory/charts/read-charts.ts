@@ -6,6 +6,7 @@ import type { Host } from '../../../engine/fleet.ts';
 import { variableProblem } from '../variable-problem.ts';
 import type { Chart, ChartAccess, ChartSource } from './chart.ts';
 import { ChartEntry, entryOf, type KnownChart } from './chart-entry.ts';
+import { chartNameTwice, chartNotDict, chartsNotList } from './error-codes.ts';
 import { knownCharts } from './known-charts.ts';
 
 const defaultTimeoutS = 300;
@@ -33,29 +34,15 @@ const chartKeys = [
 export function readCharts(host: Host): readonly Chart[] {
   const value = host.vars.get('charts');
   if (value === undefined || value === null || value === '') return [];
-  if (!Array.isArray(value))
-    throw variableProblem(host, 'charts', {
-      code: 'VARIABLE_TYPE',
-      message: '"charts" must be a list',
-      fix: 'Begin each chart with a hyphen: - name: podinfo',
-    });
+  if (!Array.isArray(value)) throw variableProblem(host, 'charts', chartsNotList());
   const charts = value.flatMap((item: unknown, index) => {
     const entry = entryOf(item);
-    if (!isDict(entry))
-      throw variableProblem(host, 'charts', {
-        code: 'CHART_SETTING',
-        message: `charts[${index}] is not a dict`,
-        fix: 'Write for example - {name: podinfo, repository: https://charts.example.org}.',
-      });
+    if (!isDict(entry)) throw variableProblem(host, 'charts', chartNotDict({ index }));
     return chartsIn(new ChartEntry(host, entry, index));
   });
   const duplicate = charts.find(({ name }, index) => charts.findIndex((one) => one.name === name) !== index);
   if (duplicate === undefined) return charts;
-  throw variableProblem(host, 'charts', {
-    code: 'CHART_SETTING',
-    message: `two charts have the name ${duplicate.name}`,
-    fix: 'Rename one of them, and set `chart` to the name of the chart in its repository.',
-  });
+  throw variableProblem(host, 'charts', chartNameTwice({ chart: duplicate.name }));
 }
 
 function chartsIn(entry: ChartEntry): readonly Chart[] {

@@ -73,7 +73,7 @@ export function run(
 function mustBeHindered(
   world: World,
   request: Request,
-  { code, because }: RefusedCluster,
+  { code, message }: RefusedCluster,
   canWorkOn: (name: string) => boolean,
 ): void {
   if (code !== 'QUORUM_AT_RISK' && code !== 'MEMBER_NOT_WELL') return;
@@ -87,7 +87,7 @@ function mustBeHindered(
     return (isAsked && !isReached(world, name)) || !world.isToldToVote(machine, cluster);
   };
   if (![...cluster.members.keys()].some(isHindrance))
-    throw new Broken(`refused what only needed waiting: ${code}: ${because}`);
+    throw new Broken(`refused what only needed waiting: ${code}: ${message}`);
 }
 
 /** Nodes that an earlier run left cordoned must be uncordoned first, or with their own wave, because other waves may fail. */

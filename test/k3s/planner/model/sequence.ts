@@ -234,8 +234,8 @@ function calm(world: World, request: Request, observed?: (plan: ClusterPlan) => 
     ending = run(world, request, quiet, observed);
   }
   if (ending.kind === 'refused') {
-    const { code, because } = ending.refusal;
-    if (!isJustified(code, world, request)) throw new Broken(`refused without need: ${code}: ${because}`);
+    const { code, message } = ending.refusal;
+    if (!isJustified(code, world, request)) throw new Broken(`refused without need: ${code}: ${message}`);
     return `in the end ${code}`;
   }
   if (ending.kind === 'failed') {

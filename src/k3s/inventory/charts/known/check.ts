@@ -11,6 +11,7 @@ import type { SharedFindings } from '../../shared-findings.ts';
 import { variableProblem } from '../../variable-problem.ts';
 import { nodeIpOf, sourcesOf, type WrittenNode } from '../../written-node.ts';
 import type { Chart } from '../chart.ts';
+import { chartConflict } from '../error-codes.ts';
 import { bgpProblems, chartProblems, type TakenNetwork } from './problems.ts';
 
 /**
@@ -42,11 +43,8 @@ export function checkCharts(
     ...problems,
     ...(asksHosts ? [] : bgpProblems(charts, release)),
   ]) {
-    const message = `the chart ${because}`;
-    findings.report(
-      severity,
-      variableProblem(server.host, 'charts', { code: 'CHART_SETTING', message, fix }),
-    );
+    const problem = chartConflict({ reason: because, correction: fix });
+    findings.report(severity, variableProblem(server.host, 'charts', problem));
   }
 }
 
