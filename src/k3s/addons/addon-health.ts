@@ -57,3 +57,7 @@ export function mayRecover({ pod }: AddonProblem): boolean {
   const isStuck = pod.reason !== '' && pod.reason !== 'ContainerCreating' && pod.reason !== 'PodInitializing';
   return pod.ageS < (isStuck ? stuckAfterS : lateAfterS);
 }
+
+export function problemsText(problems: readonly Pick<AddonProblem, 'addon' | 'because'>[]): string {
+  return problems.map(({ addon, because }) => `${addon}: ${because}`).join('; ');
+}

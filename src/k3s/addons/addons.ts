@@ -10,8 +10,9 @@ import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import { k3sSetting } from '../node/written-settings.ts';
-import { type AddonProblem, addonProblems, mayRecover } from './addon-health.ts';
+import { type AddonProblem, addonProblems, mayRecover, problemsText } from './addon-health.ts';
 import { type AddonPods, addonPods, addonsRanMarker, withoutDisabled } from './addon-pods.ts';
+import { addonsNotRunning } from './error-codes.ts';
 
 const args = argumentsOf([], {
   wait: flag(
@@ -69,13 +70,11 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
     const stuck = problems.filter((problem) => !mayRecover(problem));
     if (stuck.length === 0)
       return unchanged(`still starting: ${problems.map(({ addon }) => addon).join(', ')}`);
-    return unchangedBut('some k3s add-ons are not running', {
-      code: 'ADDON_NOT_RUNNING',
-      message: `k3s add-ons are not running: ${problemsText(stuck)}`,
-      fix: waitsForNetwork
-        ? 'flannel-backend is none: install a network plugin, and they start.'
-        : `Look at the pods: kubectl describe pods -n kube-system ${stuck.flatMap(({ pod }) => pod?.name ?? []).join(' ')}`.trim(),
-    });
+    const pods = stuck.flatMap(({ pod }) => pod?.name ?? []);
+    return unchangedBut(
+      'some k3s add-ons are not running',
+      addonsNotRunning({ addons: stuck, pods, waitsForNetwork }),
+    );
   },
 });
 
@@ -99,8 +98,4 @@ function addonsWait(
     deadlineMs: (seconds + 60) * 1000,
     everyMs: 1000,
   });
-}
-
-function problemsText(problems: readonly AddonProblem[]): string {
-  return problems.map(({ addon, because }) => `${addon}: ${because}`).join('; ');
 }

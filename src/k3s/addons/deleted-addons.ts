@@ -1,6 +1,5 @@
 import { basename } from 'node:path/posix';
 import type { Danger } from '../../engine/approval/danger.ts';
-import type { Notice } from '../../engine/step.ts';
 import { addonOf, disablesFile, isManifest, isSkipped } from '../rules/addons.ts';
 import type { ServerAddons } from './facts/server-addons.ts';
 
@@ -52,13 +51,5 @@ export function addonDeletion(name: string): Danger {
     kind: 'removes',
     what: `delete the disabled add-on ${name}: ${consequences.get(name) ?? 'k3s deletes all its objects'}`,
     cluster: true,
-  };
-}
-
-export function deletedByJoin(name: string): Notice {
-  return {
-    code: 'ADDON_DISABLED_PARTLY',
-    message: `this server disables the add-on ${name}, which another server deploys: k3s may delete it when this server joins`,
-    fix: 'Give all servers the same list in disable.',
   };
 }

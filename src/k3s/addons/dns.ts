@@ -11,6 +11,7 @@ import { usesCustomCni } from '../node/readiness.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import type { Taint } from '../rules/node-marks.ts';
 import { type DnsState, dnsDisabled, dnsState } from './dns-state.ts';
+import { dnsNotReady, noNodeForCoreDns } from './error-codes.ts';
 
 interface Observed extends ObservedNodes {
   /** Empty on a host without an API server. */
@@ -64,15 +65,7 @@ export const k3sDnsStep = nodeStep<Observed>({
     if (hasCustomCni && nodes?.some(({ ready }) => ready) !== true)
       return without('flannel-backend is none, and no other network plugin runs yet');
     if (nodes !== undefined && !nodes.some((one) => canRunCoreDns(one, node))) {
-      return {
-        ...without('no node can run CoreDNS'),
-        warning: {
-          code: 'ADDON_NOT_RUNNING',
-          message:
-            'the cluster has no DNS, because no node is schedulable and free of taints that CoreDNS does not tolerate',
-          fix: 'Add a node without taints, or remove a taint or a cordon.',
-        },
-      };
+      return { ...without('no node can run CoreDNS'), warning: noNodeForCoreDns() };
     }
     // The run has left out a node that is down. Kubernetes moves its pods only after five minutes.
     if (
@@ -120,10 +113,6 @@ function dnsWait(node: K3sNodeView): Wait {
     fact: dnsStateOn(node),
     holds: (now) => now.kind !== 'pending' || now.because,
     deadlineMs: node.settings.nodeReadyTimeoutS * 1000,
-    fault: (_reason, { message }) => ({
-      code: 'DNS_NOT_READY',
-      message: `k3s runs, but CoreDNS does not: ${message}`,
-      fix: 'For the cause, run kubectl describe pods -n kube-system -l k8s-app=kube-dns. Then run the same command again; to wait longer, raise node_ready_timeout.',
-    }),
+    fault: (_reason, { message }) => dnsNotReady({ reason: message }),
   });
 }

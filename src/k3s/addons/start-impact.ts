@@ -11,7 +11,8 @@ import { k3sRunningStep as runningStep } from '../node/start-stop-restart.ts';
 import { replacedComponents } from '../node/written-settings.ts';
 import { disabledComponents, disabledIn, isPackaged, isSkipped } from '../rules/addons.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
-import { addonDeletion, deletedAddons, deletedByJoin } from './deleted-addons.ts';
+import { addonDeletion, deletedAddons } from './deleted-addons.ts';
+import { addonDisabledPartly } from './error-codes.ts';
 import { addonObjects, isServiceLbUsed } from './facts/addon-objects.ts';
 import { serverAddons } from './facts/server-addons.ts';
 import { revertedEdits } from './reverted-edits.ts';
@@ -104,7 +105,7 @@ function addonsCheck(node: K3sNodeView, settings: SettingSources, api: string | 
     return {
       dangers: deleted.filter((name) => shared.has(name)).map(addonDeletion),
       warnings: [
-        ...deleted.filter((name) => !shared.has(name)).map(deletedByJoin),
+        ...deleted.filter((name) => !shared.has(name)).map((addon) => addonDisabledPartly({ addon })),
         ...(objects === undefined ? [] : revertedEdits(objects, isApplied)),
       ],
     };

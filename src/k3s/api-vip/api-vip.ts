@@ -31,6 +31,7 @@ import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { restoreLabels } from '../node/selinux-labels.ts';
 import { normalAddresses } from '../rules/cidr.ts';
+import { vipManagedByKubeVip } from './error-codes.ts';
 import { type VipNetwork, vipNetwork } from './facts/vip-network.ts';
 import {
   addressesIn,
@@ -296,9 +297,5 @@ function managedByKubeVip(
 ): Plan<Observed> {
   const because = `kube-vip manages ${addresses.join(' and ')}`;
   if (host.name !== servers[0]) return unchanged(because);
-  return unchangedBut(because, {
-    code: 'API_VIP_KUBE_VIP',
-    message: `${because}, so fleet does not set up keepalived`,
-    fix: 'kube-vip needs a working API to move the virtual IP. To switch to keepalived: remove the kube-vip manifest from server/manifests on all servers, run kubectl delete daemonset -n kube-system kube-vip-ds, then fleet up.',
-  });
+  return unchangedBut(because, vipManagedByKubeVip({ addresses }));
 }

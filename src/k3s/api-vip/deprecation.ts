@@ -4,6 +4,7 @@ import { lines, quote, raw } from '../../core/shell.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { nodeStep } from '../node/node-step.ts';
+import { vipNotDeprecated } from './error-codes.ts';
 import { type PreferredVip, preferredVips } from './facts/preferred-vips.ts';
 import { deprecation } from './keepalived-files.ts';
 
@@ -36,11 +37,7 @@ export const k3sApiVipDeprecatedStep = nodeStep<Observed>({
       ],
       {
         after: { preferred: [] },
-        warning: {
-          code: 'API_VIP_NOT_DEPRECATED',
-          message: `${because}: after its next move, flannel may use it, and cut off the pods of a server`,
-          fix: 'Find out why notify_master fails: journalctl -u "fleet-api-vip*", and with SELinux ausearch -m avc -c sh. With a read-only /usr, run: semanage permissive -a keepalived_t',
-        },
+        warning: vipNotDeprecated({ addresses: preferred.map(({ address }) => address) }),
       },
     );
   },

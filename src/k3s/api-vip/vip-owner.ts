@@ -1,8 +1,9 @@
 import { waitUntil } from '../../engine/action.ts';
 import { askEach } from '../../engine/fact.ts';
-import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuseWith, unchanged } from '../../engine/step.ts';
 import { virtualAddresses } from '../node/api-address.ts';
 import { nodeStep } from '../node/node-step.ts';
+import { vipOnSeveralServers } from './error-codes.ts';
 import { heldApiVips, vipResponders } from './facts/api-vip.ts';
 
 interface Observed {
@@ -30,12 +31,7 @@ export const k3sApiVipHeldStep = nodeStep<Observed>({
       servers: [...held].flatMap(([name, own]) => (own?.includes(address) === true ? [name] : [])),
     }));
     const shared = holders.find(({ servers }) => servers.length > 1);
-    if (shared !== undefined)
-      return refuse(
-        `${shared.servers.join(' and ')} have ${shared.address} at the same time: VRRP does not pass between them`,
-        'Allow IP protocol 112 between the servers, in their firewalls and in the network, or set manage_firewall: true.',
-        'API_VIP_SHARED',
-      );
+    if (shared !== undefined) return refuseWith(vipOnSeveralServers(shared));
     const free = holders.filter(({ servers }) => servers.length === 0).map(({ address }) => address);
     if (free.length === 0)
       return unchanged(holders.map(({ address, servers }) => `${servers[0]} has ${address}`).join(', '));

@@ -11,6 +11,7 @@ import { airgapFolder, installScriptIn } from '../facts/airgap-folder.ts';
 import { installScript } from '../facts/install-script.ts';
 import { officialInstallUrl } from '../inventory/download-variables.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
+import { cloudRoutesRemain } from './error-codes.ts';
 
 const args = argumentsOf([], {
   state: choice(
@@ -147,14 +148,7 @@ export const k3sCloudNetworkStep = defineStep<typeof args, Observed>({
       {
         after: { network: { busy: [], disabled: all } },
         touches: busy.flatMap((unit) => touchesOfUnit(unit)),
-        warning: breaksRoutes
-          ? {
-              code: 'CLOUD_ROUTES_REMAIN',
-              message:
-                'the routing rules of nm-cloud-setup remain until the next boot, and cut the host off from its pods',
-              fix: 'Reboot the host: fleet reboot --limit HOST.',
-            }
-          : undefined,
+        warning: breaksRoutes ? cloudRoutesRemain() : undefined,
       },
     );
   },

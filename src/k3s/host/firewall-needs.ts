@@ -82,9 +82,10 @@ export function firewallNeeds(
   };
   const hasVip = virtualAddresses(node.cluster).length > 0;
   const isOpenToAll = node.role === 'server' && clients.includes('any');
+  const apiPort = keptPort(ports, host.name) ?? listenPortOf(node.role === 'server' ? node : server);
   const openings = openingsOf({
     role: node.role,
-    apiPort: keptPort(ports, host.name) ?? listenPortOf(node.role === 'server' ? node : server),
+    apiPort,
     // Options may follow: wireguard-native=….
     flannelBackend:
       setting('flannel-backend')?.split('=')[0] ??
@@ -98,7 +99,10 @@ export function firewallNeeds(
     openings: openings
       .map(({ from, ...opening }) => ({ ...opening, group: from, sources: bySource[from] }))
       // Nodes need no separate rule for a port that is open to all.
-      .filter(({ what, group }) => !(isOpenToAll && what === 'API' && group === 'nodes')),
+      .filter(
+        ({ protocol, first: port, group }) =>
+          !(isOpenToAll && group === 'nodes' && protocol === 'tcp' && port === apiPort),
+      ),
     vrrp: node.role === 'server' && node.servers.length > 1 && hasVip ? bySource.servers : [],
     pods: pods as readonly string[],
     services: services as readonly string[],

@@ -14,6 +14,7 @@ import { ask } from '../../engine/fact.ts';
 import { type Notice, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { needsIpv6 } from '../node/cluster-networks.ts';
 import { nodeStep } from '../node/node-step.ts';
+import { ipv6DisabledAtBoot } from './error-codes.ts';
 import {
   type Ipv6Switches,
   interfacesNeedingIpv6,
@@ -83,11 +84,5 @@ export const k3sIpv6Step = nodeStep<Observed>({
 
 function replacedAtBoot({ files, forNew = [], forAll = [] }: Observed): Notice | undefined {
   const later = laterSetting(files, [...forNew, ...forAll], ipv6SysctlFile, '0');
-  return later === undefined
-    ? undefined
-    : {
-        code: 'SYSCTL_REPLACED_AT_BOOT',
-        message: `IPv6 is on only until the next boot, because ${later.path} then switches it off, after ${ipv6SysctlFile}`,
-        fix: `Remove the line with disable_ipv6 from ${later.path}.`,
-      };
+  return later && ipv6DisabledAtBoot({ file: ipv6SysctlFile, laterFile: later.path });
 }

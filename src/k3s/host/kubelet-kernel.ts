@@ -22,6 +22,7 @@ import {
   kubeletKernelParameters,
   protectsKernelDefaults,
 } from '../rules/kubelet-kernel.ts';
+import { kubeletParameterReplacedAtBoot } from './error-codes.ts';
 
 interface Observed extends FileTarget, ConfigFiles {
   readonly facts: HostFacts;
@@ -140,11 +141,12 @@ function replacedAtBoot(observed: Observed): Notice | undefined {
     const later = laterSetting(observed.files, linesFor(parameter, observed), kubeletSysctlFile, value);
     if (later === undefined) return [];
     return [
-      {
-        code: 'SYSCTL_REPLACED_AT_BOOT',
-        message: `k3s will not start after the next boot, because ${later.path} then sets ${name} to ${later.value}, and the kubelet needs ${value}`,
-        fix: `Remove the line from ${later.path}.`,
-      },
+      kubeletParameterReplacedAtBoot({
+        name,
+        desired: value,
+        laterFile: later.path,
+        laterValue: later.value,
+      }),
     ];
   });
   return notice;

@@ -1,18 +1,17 @@
 import { withSbin } from '../../ansible/facts/sbin.ts';
 import { sh } from '../../core/shell.ts';
-import { listed } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, type Plan, unchangedBut } from '../../engine/step.ts';
-import { missingModulesScript, type SelinuxPolicy, withLoaded } from './facts/selinux-policy.ts';
+import { selinuxPolicyNotLoaded } from './error-codes.ts';
+import {
+  missingModulesScript,
+  notLoadedMessage,
+  type SelinuxPolicy,
+  withLoaded,
+} from './facts/selinux-policy.ts';
 
 /** The facts that are known only after k3s' policy is loaded. */
 export const touchedByPolicy: readonly string[] = ['selinux:labels:*', 'selinux:domain:*'];
-
-export function notLoadedMessage({ mode, installed, missingModules = [] }: SelinuxPolicy): string {
-  if (!installed.includes('k3s-selinux')) return `SELinux is ${mode}, and k3s-selinux is not installed`;
-  const modules = `module${missingModules.length === 1 ? '' : 's'} ${listed(missingModules)}`;
-  return `SELinux is ${mode} and k3s-selinux is installed, but the loaded policy lacks the ${modules}`;
-}
 
 /**
  * The plan for a host that has the package k3s-selinux without its modules. k3s runs without them if SELinux is permissive.
@@ -31,11 +30,7 @@ export function planLoading(
       after: { policy: withLoaded(policy) },
       touches: touchedByPolicy,
     });
-  return unchangedBut("k3s' policy is installed", {
-    code: 'SELINUX_POLICY_NOT_LOADED',
-    message: notLoadedMessage(policy),
-    fix: 'Before you set SELinux to enforcing, reinstall container-selinux and k3s-selinux, and read the errors of their scripts.',
-  });
+  return unchangedBut("k3s' policy is installed", selinuxPolicyNotLoaded(policy));
 }
 
 /**

@@ -1,7 +1,6 @@
 import { decidesDomain, k3sDomain, type WrongDomain } from '../facts/selinux-domain.ts';
 import { describeLabels, type WrongLabel } from '../facts/selinux-labels.ts';
-import { isLoaded, type SelinuxPolicy } from './facts/selinux-policy.ts';
-import { notLoadedMessage } from './selinux-modules.ts';
+import { isLoaded, notLoadedMessage, type SelinuxPolicy } from './facts/selinux-policy.ts';
 
 /** What `fleet check` and `fleet status` report about SELinux on a node. */
 export interface SelinuxProblem {

@@ -15,6 +15,7 @@ import type { Action } from '../../engine/action.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { hasBinary } from '../facts/traces.ts';
+import { systemUpgradeWaits } from './error-codes.ts';
 
 const args = argumentsOf([], {
   wanted: flag('Whether the step does anything. Default true.'),
@@ -67,11 +68,10 @@ export const systemUpgradeStep = defineStep<typeof args, Observed>({
         : unchangedBut(allUpToDate.because, repositoriesSkipped(skipped));
     const many = `${packages.length} ${packages.length === 1 ? 'package' : 'packages'}`;
     if (isHeldBack) {
-      return unchangedBut(`${many} could be upgraded, but the host runs k3s`, {
-        code: 'SYSTEM_UPGRADE_WAITS',
-        message: `${many} could be upgraded (${packages.slice(0, 5).join(', ')}${packages.length > 5 ? ' …' : ''})`,
-        fix: 'fleet play system-upgrade.yml upgrades nodes one after the other.',
-      });
+      return unchangedBut(
+        `${many} could be upgraded, but the host runs k3s`,
+        systemUpgradeWaits({ packages }),
+      );
     }
     const upgrade: Action = {
       kind: 'run',

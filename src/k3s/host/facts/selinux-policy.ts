@@ -1,6 +1,7 @@
 import { detectNextBootInstaller, parseNextBootInstaller } from '../../../ansible/facts/read-only-system.ts';
 import type { SelinuxMode } from '../../../ansible/facts/selinux.ts';
 import { type ShellScript, sh } from '../../../core/shell.ts';
+import { listed } from '../../../core/words.ts';
 import type { Fact } from '../../../engine/fact.ts';
 
 /** The mode of SELinux, and the packages and loaded modules of k3s' policy. */
@@ -72,3 +73,9 @@ if [ -e ${nextBootMark} ]; then echo next-boot; fi`,
     };
   },
 };
+
+export function notLoadedMessage({ mode, installed, missingModules = [] }: SelinuxPolicy): string {
+  if (!installed.includes('k3s-selinux')) return `SELinux is ${mode}, and k3s-selinux is not installed`;
+  const modules = `module${missingModules.length === 1 ? '' : 's'} ${listed(missingModules)}`;
+  return `SELinux is ${mode} and k3s-selinux is installed, but the loaded policy lacks the ${modules}`;
+}
