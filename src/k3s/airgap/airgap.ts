@@ -5,7 +5,7 @@ import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { quote } from '../../core/shell.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
-import { defineStep, type Notice, refuse, unchanged } from '../../engine/step.ts';
+import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { baseName, ignoredImagesIn, manifestsIn } from '../facts/airgap-folder.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { archivesSinceBackup } from '../facts/images.ts';
@@ -21,9 +21,11 @@ import { archOf, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { archiveWarnings, nodeArchives, whyNotArchives } from './archive-checks.ts';
 import { chartsFolderOf } from './charts.ts';
 import { airgapGaps, needsOfCluster, withoutServed } from './cluster-needs.ts';
+import { imagesAlwaysPulled, imagesPossiblyMissing } from './error-codes.ts';
 import { archiveContents } from './facts/archived-images.ts';
 import { importedFormats } from './folder-problems.ts';
 import { type AirgapSituation, airgapProblems, airgapQueries, imagesFolderOf } from './needs.ts';
+import { pullCommand } from './pull-command.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag('Whether a node may be rebooted if it needs that. Default false.'),
@@ -130,7 +132,8 @@ export const k3sAirgapStep = defineStep({
         isServer: node.role === 'server',
       },
     );
-    const pull = `fleet airgap pull -i ${host.fleet.sources.map(quote).join(' -i ')} --out ${quote(airgapDir)}`;
+    const inventories = host.fleet.sources;
+    const pull = pullCommand(inventories, airgapDir);
     const create = ({ text }: K3sVersion): string =>
       `Create the directory on a machine with internet access: fleet airgap pull --version ${text} --arch ${arch} --out ${airgapDir}`;
     if (problems.length + lacks.length > 0) {
@@ -152,16 +155,8 @@ export const k3sAirgapStep = defineStep({
       if (unusableLater !== undefined) return unusableLater;
     }
     const because = `airgap_dir contains everything that ${host.name} needs${unread === undefined ? '' : `, but ${unread}`}`;
-    const missing: Notice = {
-      code: 'AIRGAP_IMAGES',
-      message: `airgap_dir ${airgapDir} may lack images: ${possiblyMissing.join('; ')}`,
-      fix: `If nodes cannot get them elsewhere, fetch them on a machine with internet access and Helm: ${pull}`,
-    };
-    const alwaysPulled: Notice = {
-      code: 'AIRGAP_PULL_POLICY',
-      message: `the kubelet asks the registry for images that airgap_dir ${airgapDir} has: ${pulled.join('; ')}`,
-      fix: 'Set imagePullPolicy: IfNotPresent. Otherwise these pods do not start without the registry.',
-    };
+    const missing = imagesPossiblyMissing({ airgapDir, inventories, reasons: possiblyMissing });
+    const alwaysPulled = imagesAlwaysPulled({ airgapDir, reasons: pulled });
     // These two are the same for all nodes, so only the first server reports them.
     const isFirst = host.name === node.servers[0];
     const [warning, ...warnings] = [

@@ -1,5 +1,4 @@
-import { listed } from '../../core/words.ts';
-import { type Notice, type Refuse, refuse } from '../../engine/step.ts';
+import { type Notice, type Refuse, refuseWith } from '../../engine/step.ts';
 import {
   type AirgapFile,
   archiveStem,
@@ -12,22 +11,28 @@ import {
 import type { ImageArchive } from '../facts/images.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { type K3sArch, k3sArchitectures } from '../rules/version.ts';
+import type { ArchiveDefect } from './archive-defect.ts';
+import {
+  archiveDefective,
+  archivesRefused,
+  k3sImagesOfOtherVersion,
+  k3sImagesOnlyOnNode,
+  k3sImagesUnchanged,
+  k3sImagesWouldBeDeleted,
+} from './error-codes.ts';
 import type { ArchiveContent } from './facts/archived-images.ts';
 import { type ChecksummedFile, desiredImages, imagesFolderOf, type ObservedAirgap } from './needs.ts';
 import { hasK3sRegistry } from './registries.ts';
 import { hasPauseImage, isBuiltFor, platformsText, runsOn } from './rules/image-platforms.ts';
 
+export { replaceArchive } from './archive-defect.ts';
+
 /** Why nodes of one architecture cannot use an archive. */
 export interface ArchiveProblem {
-  /** Without the file name: `it is empty`. */
-  readonly because: string;
-  readonly fix: string;
+  readonly defect: ArchiveDefect;
   /** The archive is intact, and airgap_dir also serves the architecture that it is for. */
   readonly mayBeForOthers: boolean;
 }
-
-export const replaceArchive =
-  'Download or save the archive again (docker save, ctr images export), or move the file out of airgap_dir.';
 
 /** Judges an archive without a node, so that `fleet up`, `fleet validate` and `fleet airgap verify` agree. */
 export function archiveProblem(
@@ -36,12 +41,11 @@ export function archiveProblem(
   arch: K3sArch,
   folder: readonly AirgapFile[],
 ): ArchiveProblem | undefined {
-  if (problem !== undefined) return { because: problem, fix: replaceArchive, mayBeForOthers: false };
+  if (problem !== undefined) return { defect: { kind: 'unusable', reason: problem }, mayBeForOthers: false };
   const fits = isReleaseArchive(file.name) ? isBuiltFor : runsOn;
   if (images.some((image) => fits(image, arch))) return undefined;
   return {
-    because: `its images are for ${platformsText(images)}, not for ${arch}`,
-    fix: `Save the images for linux/${arch}. If the archive is meant for other nodes, put their architecture into its name, as in app-arm64.tar.`,
+    defect: { kind: 'other-architecture', platforms: platformsText(images), arch },
     mayBeForOthers:
       !isNamedFor(file, arch) &&
       k3sArchitectures.some(
@@ -73,22 +77,13 @@ export function nodeArchives(observed: ObservedAirgap, node: K3sNodeView, arch: 
 
 /** Why the archives must not be sent. An archive that the node already has is only a warning, so that the node stays manageable. */
 export function whyNotArchives(node: NodeArchives): Refuse | undefined {
-  const refused = problemsOf(node).filter(({ isRefused }) => isRefused);
-  const cannotServe = `airgap_dir ${node.airgapDir} cannot serve ${node.host}`;
-  if (refused.length > 0) {
-    return {
-      verdict: 'refuse',
-      code: 'AIRGAP_ARCHIVE',
-      because: `${cannotServe}: ${refused.map(({ file, because }) => `${file.name}: ${because}`).join('; ')}`,
-      fix: [...new Set(refused.map(({ fix }) => fix))].join(' '),
-    };
-  }
+  const { airgapDir, host, arch, imagesFolder, wanted } = node;
+  const archives = problemsOf(node).filter(({ isRefused }) => isRefused);
+  if (archives.length > 0) return refuseWith(archivesRefused({ airgapDir, host, archives }));
   const lost = lostK3sArchives(node);
   if (lost.length === 0) return undefined;
-  return refuse(
-    `${cannotServe}: it has no archive with the images of k3s for ${node.arch}, and ${listed(lost)}, their only source on the node, would be deleted`,
-    `Put k3s-airgap-images-${node.arch}.tar.zst of ${node.wanted.text} into airgap_dir; check that git does not ignore it. If the node pulls these images, name the mirror of docker.io in registries_config_yaml, or delete the archive in ${node.imagesFolder} yourself.`,
-    'AIRGAP_K3S_IMAGES',
+  return refuseWith(
+    k3sImagesWouldBeDeleted({ airgapDir, host, arch, desired: wanted.text, imagesFolder, lost }),
   );
 }
 
@@ -99,28 +94,23 @@ export function archiveWarnings(node: NodeArchives, replaced: readonly string[])
     const { images } = contentOf(node, file);
     const foreign = images.filter((image) => !runsOn(image, arch));
     if (foreign.length === 0 || foreign.length === images.length) return [];
-    const names = foreign.map(({ names }) => names[0]).join(', ');
-    const because = `it has ${names} for ${platformsText(foreign)}, not for ${arch}`;
-    return [
-      { file, because, fix: `If pods with these images run on such nodes, save them for linux/${arch}.` },
-    ];
+    const defect: ArchiveDefect = {
+      kind: 'partly-other-architecture',
+      images: foreign.map(({ names }) => names[0] ?? ''),
+      platforms: platformsText(foreign),
+      arch,
+    };
+    return [{ file: file.name, defect }];
   });
-  const misnamed = misnamedImagesIn(folder, wanted.text).map((file) => ({
-    file,
-    because: 'k3s imports no file with this ending, so it is not sent',
-    fix: 'Name image archives .tar, .tar.zst, .tar.gz, .tar.bz2 or .tar.lz4, in lower case.',
+  const misnamed = misnamedImagesIn(folder, wanted.text).map(({ name }) => ({
+    file: name,
+    defect: { kind: 'misnamed' } as const,
   }));
   return [
-    ...[...problemsOf(node), ...partly, ...misnamed].map(({ file, because, fix }) => ({
-      code: 'AIRGAP_ARCHIVE',
-      message: `${file.name} in airgap_dir ${airgapDir}: ${because}`,
-      fix,
-    })),
-    ...otherVersions(node, replaced).map((message) => ({
-      code: 'AIRGAP_IMAGES_VERSION',
-      message,
-      fix: `Put k3s-airgap-images-${arch}.tar.zst of ${wanted.text} into airgap_dir, with sha256sum-${arch}.txt of that version. Otherwise CoreDNS and other components may lack their images.`,
-    })),
+    ...[...problemsOf(node), ...partly, ...misnamed].map(({ file, defect }) =>
+      archiveDefective({ airgapDir, file, defect }),
+    ),
+    ...otherVersions(node, replaced),
   ];
 }
 
@@ -131,7 +121,7 @@ export function hasK3sImages(node: Pick<NodeArchives, 'contents' | 'arch'>, file
 
 function problemsOf(
   node: NodeArchives,
-): readonly (ArchiveProblem & { readonly file: AirgapFile; readonly isRefused: boolean })[] {
+): readonly (ArchiveProblem & { readonly file: string; readonly isRefused: boolean })[] {
   return desiredOf(node).flatMap((file) => {
     const problem = archiveProblem(file, contentOf(node, file), node.arch, node.folder);
     if (problem === undefined) return [];
@@ -139,7 +129,7 @@ function problemsOf(
       (name) => archiveStem(name) === archiveStem(baseName(file)),
     );
     const isRefused = !isOnNode(node, file) && (replaces || !problem.mayBeForOthers);
-    return [{ ...problem, file, isRefused }];
+    return [{ ...problem, file: file.name, isRefused }];
   });
 }
 
@@ -151,34 +141,27 @@ function lostK3sArchives(node: NodeArchives): readonly string[] {
 }
 
 /** Checksums tell the version of an archive. Without them, one that an upgrade leaves unchanged is of the version before. */
-function otherVersions(node: NodeArchives, replaced: readonly string[]): readonly string[] {
-  const { airgapDir, inspection, installed, wanted } = node;
-  const running = installed.version?.text;
-  const isUpgrade = running !== undefined && running !== wanted.text;
+function otherVersions(node: NodeArchives, replaced: readonly string[]): readonly Notice[] {
+  const { airgapDir, arch, inspection, installed, wanted } = node;
+  const images = { airgapDir, arch, desired: wanted.text };
+  const running = installed.version?.text ?? wanted.text;
+  const isUpgrade = running !== wanted.text;
   const isOld = ([name]: readonly [string, ImageArchive]): boolean => isUpgrade && !replaced.includes(name);
   const sources = desiredOf(node).filter((file) => hasK3sImages(node, file));
   if (sources.length === 0) {
     const kept = node.hasK3sRegistry ? [] : k3sArchivesOn(node).filter(isOld);
-    return kept.map(
-      ([name]) =>
-        `airgap_dir ${airgapDir} has no images of k3s ${wanted.text}: ${name} on the node is the archive that ${running} runs with`,
-    );
+    return kept.map(([file]) => k3sImagesOnlyOnNode({ ...images, file, running }));
   }
-  const versions = sources.map((file): string | undefined => {
-    const published = inspection.files.get(file.name)?.releases ?? [];
-    if (published.includes(wanted.text)) return undefined;
-    if (published.length > 0) return `of ${listed(published)}`;
-    const isUnchanged = [...node.archives].some((each) => each[1].sha256 === file.sha256 && isOld(each));
-    return isUnchanged ? `that ${running} runs with` : undefined;
-  });
   // An archive of the user may also have a pause image.
-  const own = sources.flatMap((file, position) => (isReleaseArchive(file.name) ? [position] : []));
-  const judged = own.length > 0 ? own : [...sources.keys()];
-  if (judged.some((position) => versions[position] === undefined)) return [];
-  return judged.map(
-    (position) =>
-      `${sources[position]?.name} in airgap_dir ${airgapDir} is the archive ${versions[position]}, but the desired version is ${wanted.text}`,
-  );
+  const own = sources.filter((file) => isReleaseArchive(file.name));
+  const warnings = (own.length > 0 ? own : sources).map(({ name: file, sha256 }): Notice | undefined => {
+    const versions = inspection.files.get(file)?.releases ?? [];
+    if (versions.includes(wanted.text)) return undefined;
+    if (versions.length > 0) return k3sImagesOfOtherVersion({ ...images, file, versions });
+    const isUnchanged = [...node.archives].some((each) => each[1].sha256 === sha256 && isOld(each));
+    return isUnchanged ? k3sImagesUnchanged({ ...images, file, running }) : undefined;
+  });
+  return warnings.every((warning) => warning !== undefined) ? warnings : [];
 }
 
 function k3sArchivesOn({ archives }: NodeArchives): readonly (readonly [string, ImageArchive])[] {

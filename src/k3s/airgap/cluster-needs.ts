@@ -49,12 +49,13 @@ export function needsOfCluster(node: K3sNodeView, host: HostView): ControlFact<C
 
 /** Drops charts whose services techno-tim's playbook has already installed. @param served see `playbookServices` */
 export function withoutServed(needs: ClusterNeeds, served: readonly string[]): ClusterNeeds {
-  const words = served.map(chartLabel);
+  const isNeeded = ({ chart }: { readonly chart?: string }): boolean =>
+    chart === undefined || !isAlreadyProvided(chart, served);
   return {
     ...needs,
-    images: needs.images.filter(({ by }) => !isAlreadyProvided(by, words)),
+    images: needs.images.filter(isNeeded),
     missingCharts: needs.missingCharts.filter(({ name }) => !isAlreadyProvided(name, served)),
-    unknown: needs.unknown.filter(({ by }) => !isAlreadyProvided(by, words)),
+    unknown: needs.unknown.filter(isNeeded),
   };
 }
 

@@ -21,6 +21,8 @@ export interface DesiredImage extends NamedImage {
   /** `the chart shop`, `shop.yaml`. */
   readonly by: string;
   readonly from: 'chart' | 'manifest';
+  /** Set for a chart of the inventory. */
+  readonly chart?: string;
 }
 
 /** How messages refer to a chart. */
@@ -34,7 +36,13 @@ export interface ClusterNeeds {
   /** Charts that are missing from airgap_dir, with their version: `shop 1.4.0`. */
   readonly missingCharts: readonly { readonly name: string; readonly shown: string }[];
   /** Charts whose images cannot be known, and why. */
-  readonly unknown: readonly { readonly by: string; readonly because: string }[];
+  readonly unknown: readonly {
+    readonly by: string;
+    readonly because: string;
+    /** Set for a chart of the inventory. */
+    readonly chart?: string;
+    readonly isHelmMissing?: true;
+  }[];
   /** HelmCharts in manifests that the nodes download, with their URL or name. */
   readonly online: readonly { readonly by: string; readonly chart: string }[];
 }
@@ -59,7 +67,7 @@ export async function clusterNeeds(source: NeedsSource): Promise<ClusterNeeds> {
   const parts = await Promise.all([
     ...source.charts
       .filter(({ state }) => state === 'present')
-      .map((chart) => needsOfChart(chart, local, source)),
+      .map(async (chart) => withChartName(await needsOfChart(chart, local, source), chart.name)),
     ...source.manifests.flatMap(({ path, content }) => {
       const by = baseName({ name: path });
       const objects = objectsIn(content);
@@ -76,6 +84,14 @@ export async function clusterNeeds(source: NeedsSource): Promise<ClusterNeeds> {
     missingCharts: parts.flatMap(({ missingCharts }) => missingCharts),
     unknown: parts.flatMap(({ unknown }) => unknown),
     online: parts.flatMap(({ online }) => online),
+  };
+}
+
+function withChartName(needs: ClusterNeeds, chart: string): ClusterNeeds {
+  return {
+    ...needs,
+    images: needs.images.map((image) => ({ ...image, chart })),
+    unknown: needs.unknown.map((entry) => ({ ...entry, chart })),
   };
 }
 
@@ -155,12 +171,12 @@ async function rendered(
   { helm }: NeedsSource,
 ): Promise<ClusterNeeds> {
   const program = await helm();
-  const unknown = (because: string): ClusterNeeds => ({ ...nothing, unknown: [{ by, because }] });
-  if (program === undefined) return unknown(helmMissing);
+  if (program === undefined)
+    return { ...nothing, unknown: [{ by, because: helmMissing, isHelmMissing: true }] };
   try {
     return withImages(imagesOf(objectsIn(await renderedChart(program, rendering))), by, from);
   } catch (error) {
-    return unknown(error instanceof Error ? error.message : String(error));
+    return { ...nothing, unknown: [{ by, because: error instanceof Error ? error.message : String(error) }] };
   }
 }
 

@@ -8,11 +8,12 @@ import {
 } from '../facts/airgap-folder.ts';
 import type { AirgapInspection } from '../facts/airgap-inspection.ts';
 import { k3sArchitectures } from '../rules/version.ts';
-import { type ArchiveProblem, archiveProblem, replaceArchive } from './archive-checks.ts';
+import { archiveProblem } from './archive-checks.ts';
+import { type DefectTexts, describeDefect } from './archive-defect.ts';
 import type { ArchiveContent } from './facts/archived-images.ts';
 import { binaryProblems } from './needs.ts';
 
-export type FileProblem = Pick<ArchiveProblem, 'because' | 'fix'>;
+export type FileProblem = DefectTexts;
 
 export const importedFormats = 'it reads .tar, and .tar compressed by zstd, gzip, bzip2 or lz4';
 
@@ -25,11 +26,12 @@ export function archiveProblemIn(
   file: AirgapFile,
   content: ArchiveContent,
 ): FileProblem | undefined {
-  if (content.problem !== undefined) return { because: content.problem, fix: replaceArchive };
-  return k3sArchitectures
+  if (content.problem !== undefined) return describeDefect({ kind: 'unusable', reason: content.problem });
+  const found = k3sArchitectures
     .filter((arch) => !isForOthers(file, arch) && (isNamedFor(file, arch) || hasBinaryFor(folder, arch)))
     .map((arch) => archiveProblem(file, content, arch, folder))
     .find((problem) => problem?.mayBeForOthers === false);
+  return found && describeDefect(found.defect);
 }
 
 /** Why a run would refuse a file other than an image archive, in a sentence with its name. Checksums are not compared. */

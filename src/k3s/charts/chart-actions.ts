@@ -6,9 +6,10 @@ import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { objectReady } from '../rules/object-readiness.ts';
 import { kubectl } from '../rules/paths.ts';
-import { installProblem, isPermanent, isTransient, keepsFailing } from './chart-errors.ts';
+import { isHelmTimeout, isPermanent, isTransient, keepsFailing } from './chart-errors.ts';
 import { type NextSpec, policy, removedFields } from './chart-spec.ts';
 import { accessSecretName, type DesiredChart, type SecretData } from './desired-chart.ts';
+import { chartInstallFailed, chartNotRunning } from './error-codes.ts';
 import {
   awaitedAnnotation,
   chartAnnotation,
@@ -196,7 +197,13 @@ function installWait(chart: Chart): Wait {
       retryAt = now + retryEveryMs;
       return retryScript(chart);
     },
-    fault: (reason) => installProblem(chart, reason),
+    fault: (reason) =>
+      chartInstallFailed({
+        chart: chart.name,
+        reason,
+        timeoutS: chart.timeoutS,
+        hasTimedOut: isHelmTimeout(reason),
+      }),
     deadlineMs: (chart.timeoutS + startsWithinS) * 1000,
   });
 }
@@ -229,11 +236,8 @@ function runningWait(chart: Chart): Wait {
       const waiting = result.workloads.map((one) => objectReady(one)).find((one) => one !== true);
       return waiting ?? true;
     },
-    fault: (reason) => ({
-      code: 'CHART_NOT_RUNNING',
-      message: `Helm has installed ${chart.name}, but not all of its pods run after ${scaled(chart.timeoutS)} s: ${reason}`,
-      fix: `Inspect the pods: kubectl describe pods -n ${chart.namespace}. If they only need longer, raise the timeout of the chart. Then run the same command again to resume waiting.`,
-    }),
+    fault: (reason) =>
+      chartNotRunning({ chart: chart.name, namespace: chart.namespace, timeoutS: chart.timeoutS, reason }),
     evidence: troubledPods(chart.namespace),
     deadlineMs: chart.timeoutS * 1000,
   });

@@ -8,6 +8,7 @@ import type { Chart } from '../inventory/charts/chart.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
 import { yamlTextOf } from '../rules/local-text.ts';
 import { type ChartFiles, unreadable } from './chart-files.ts';
+import { chartArchiveInvalid, chartTooLarge, notAChartDirectory } from './error-codes.ts';
 
 /** The API accepts objects of up to 1.5 MB, and the archive is embedded as base64. */
 const maxArchiveBytes = 1_000_000;
@@ -46,13 +47,8 @@ export function archiveOf(path: string, chart: Chart, files: ChartFiles): ChartA
   if (found.bytes === undefined || found.bytes.length > maxArchiveBytes)
     throw tooLarge(chart, found.path, found.sizeBytes);
   const problem = packedChartProblem(found.bytes);
-  if (problem !== undefined) {
-    throw usageError({
-      code: 'CHART_INVALID',
-      message: `Helm could not load the chart ${chart.name}: ${path} ${problem}`,
-      fix: 'Specify an archive created by helm package, or the chart directory.',
-    });
-  }
+  if (problem !== undefined)
+    throw usageError(chartArchiveInvalid({ chart: chart.name, path, reason: problem }));
   return {
     base64: found.bytes.toString('base64'),
     version: /-v?(\d[^/]*)\.tgz$/.exec(found.path)?.[1],
@@ -74,12 +70,7 @@ function folderOf(
     readonly name?: unknown;
     readonly version?: unknown;
   };
-  if (typeof name !== 'string')
-    throw usageError({
-      code: 'CHART_FOLDER',
-      message: `the chart ${chart.name} names ${path}, which has no Chart.yaml with a name`,
-      fix: 'Specify the directory that contains Chart.yaml, or an archive created by helm package.',
-    });
+  if (typeof name !== 'string') throw usageError(notAChartDirectory({ chart: chart.name, path }));
   const size = files.reduce((sum, { file }) => sum + file.sizeBytes, 0);
   if (size > maxArchiveBytes) throw tooLarge(chart, path, size);
   const all = files.map((one) => ({
@@ -98,12 +89,8 @@ function bytesForHelm(
   return isUtf8(bytes) && !bytes.includes(0) ? bytes : Buffer.from(yamlTextOf(bytes, path));
 }
 
-function tooLarge(chart: Chart, path: string, bytes: number): FleetError {
-  return usageError({
-    code: 'CHART_TOO_LARGE',
-    message: `the chart ${chart.name} names ${path} with ${(bytes / 1e6).toFixed(1)} MB, but the limit is ${maxArchiveBytes / 1e6} MB`,
-    fix: 'Compress the directory with helm package, or serve the chart from a repository.',
-  });
+function tooLarge(chart: Chart, path: string, sizeBytes: number): FleetError {
+  return usageError(chartTooLarge({ chart: chart.name, path, sizeBytes, maxBytes: maxArchiveBytes }));
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { ControlFile } from '../../ansible/facts/control-file.ts';
 import { isDict } from '../../core/dict.ts';
-import { type FleetError, type Place, usageError } from '../../core/errors.ts';
+import { type Place, usageError } from '../../core/errors.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
@@ -9,6 +9,13 @@ import { archiveOf } from './chart-archive.ts';
 import { chartFile } from './chart-files.ts';
 import { valuesIn } from './chart-values.ts';
 import { caTextOf } from './desired-chart.ts';
+import {
+  chartCaFileInvalid,
+  chartDependenciesMissing,
+  chartFileInvalid,
+  chartIsLibrary,
+  chartVersionInvalid,
+} from './error-codes.ts';
 
 /**
  * Reads one of a chart's files as a run would, and reports the errors that Helm would raise when loading a local chart. Templates are
@@ -21,18 +28,14 @@ export async function checkChartFile(named: string, chart: Chart, host: HostView
   if (chart.valuesFiles.includes(named)) valuesIn(named, chart, files, host);
   else if (named === chart.access.caFile) {
     if (!caTextOf(named, chart, files).includes('-----BEGIN CERTIFICATE-----'))
-      throw invalid(
-        chart,
-        `its ca_file ${named} has no certificate`,
-        'Specify a file with PEM certificates.',
-      );
+      throw usageError(chartCaFileInvalid({ chart: chart.name, path: named }));
   } else {
     archiveOf(named, chart, files);
-    if (file.kind === 'directory') checkDirectory(file, chart);
+    if (file.kind === 'directory') checkDirectory(file, chart.name);
   }
 }
 
-function checkDirectory({ entries }: Extract<ControlFile, { kind: 'directory' }>, chart: Chart): void {
+function checkDirectory({ entries }: Extract<ControlFile, { kind: 'directory' }>, chart: string): void {
   const dictIn = (
     name: string,
   ): { readonly value: Readonly<Record<string, unknown>>; readonly where?: Place } => {
@@ -44,30 +47,14 @@ function checkDirectory({ entries }: Extract<ControlFile, { kind: 'directory' }>
     const where = { file: path, line, column };
     const dict = value ?? {};
     if (finding === undefined && isDict(dict)) return { value: dict, where };
-    const because = finding === undefined ? 'a dict' : `valid YAML: ${finding.message}`;
-    throw invalid(chart, `its ${name} is not ${because}`, 'Correct the file.', where);
+    throw usageError({ ...chartFileInvalid({ chart, file: name, syntaxError: finding?.message }), where });
   };
   const { value: metadata, where } = dictIn('Chart.yaml');
   dictIn('values.yaml');
   if (!/^v?\d+(?:\.\d+){0,2}(?:[-+][\w.+-]+)?$/.test(String(metadata.version)))
-    throw invalid(chart, 'its Chart.yaml has no valid version', 'Write for example version: 1.0.0.', where);
-  if (metadata.type === 'library')
-    throw invalid(chart, 'it is a library chart', 'Name a chart that uses it.', where);
+    throw usageError({ ...chartVersionInvalid({ chart }), where });
+  if (metadata.type === 'library') throw usageError({ ...chartIsLibrary({ chart }), where });
   const hasDependencies = Array.isArray(metadata.dependencies) && metadata.dependencies.length > 0;
   if (hasDependencies && !entries.some(({ name }) => /^charts\/[^.]/.test(name)))
-    throw invalid(
-      chart,
-      'its dependencies are missing from its directory charts/',
-      'Run helm dependency build.',
-      where,
-    );
-}
-
-function invalid({ name }: Chart, because: string, fix: string, where?: Place): FleetError {
-  return usageError({
-    code: 'CHART_INVALID',
-    message: `Helm could not load the chart ${name}: ${because}`,
-    fix,
-    where,
-  });
+    throw usageError({ ...chartDependenciesMissing({ chart }), where });
 }

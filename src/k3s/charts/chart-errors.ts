@@ -1,27 +1,6 @@
-import { type FleetError, type Problem, usageError } from '../../core/errors.ts';
-import type { Chart } from '../inventory/charts/chart.ts';
-
-export function missingChart(chart: Chart): FleetError {
-  const { source } = chart;
-  const version = 'version' in source && source.version !== undefined ? ` ${source.version}` : '';
-  return usageError({
-    code: 'AIRGAP_CHART',
-    message: `airgap_dir has no archive of the chart ${chart.name}${version}`,
-    fix: 'Fetch what the inventory needs, on a machine with internet: fleet airgap pull -i INVENTORY; or put the archive into the directory charts/.',
-  });
-}
-
-export function installProblem(chart: Chart, reason: string): Pick<Problem, 'code' | 'message' | 'fix'> {
-  // FLEET_TIMEOUT_FACTOR does not apply to Helm's own timeout. The exception is kubectl's message when the API is unreachable.
-  const isTimeout = /timed out|deadline exceeded/i.test(reason) && !reason.startsWith('Unable to connect');
-  const longer = isTimeout
-    ? `If its pods only need longer, raise the timeout of the chart (now ${chart.timeoutS} s). `
-    : '';
-  return {
-    code: 'CHART_FAILED',
-    message: `Helm could not install ${chart.name}: ${reason}`,
-    fix: `${longer}Correct the chart in the inventory, or fix the reported cause, and run the same command again: Helm resumes from the last revision that worked, and nothing is uninstalled. To start over, which deletes its objects and their data: kubectl delete helmchart ${chart.name} -n kube-system`,
-  };
+/** FLEET_TIMEOUT_FACTOR does not apply to Helm's own timeout. The exception is kubectl's message when the API is unreachable. */
+export function isHelmTimeout(error: string): boolean {
+  return /timed out|deadline exceeded/i.test(error) && !error.startsWith('Unable to connect');
 }
 
 /** Transient errors, which clear by themselves or once a dependency has started. */

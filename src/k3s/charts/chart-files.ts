@@ -3,6 +3,7 @@ import { type FleetError, usageError } from '../../core/errors.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
+import { chartFileUnreadable } from './error-codes.ts';
 
 /** The local files and directories that charts reference, by the path as written in the inventory. */
 export type ChartFiles = ReadonlyMap<string, ControlFile>;
@@ -51,14 +52,8 @@ export function fileOf(
 }
 
 export function unreadable(path: string, chart: Chart, file: ControlFile | undefined): FleetError {
-  return usageError({
-    code: 'FILE_UNREADABLE',
-    message:
-      file?.kind === 'directory'
-        ? `the chart ${chart.name} names ${path}, which is a directory`
-        : file?.kind === 'file'
-          ? `the chart ${chart.name} names ${path}, which is larger than 1 MiB`
-          : `the chart ${chart.name} names ${path}, which does not exist; searched ${file?.searched.join(', ')}`,
-    fix: 'Give a full path, or one relative to the inventory.',
-  });
+  const searched = file?.kind === 'missing' ? file.searched : [];
+  return usageError(
+    chartFileUnreadable({ chart: chart.name, path, kind: file?.kind ?? 'missing', searched }),
+  );
 }

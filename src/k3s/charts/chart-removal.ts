@@ -1,8 +1,8 @@
 import { sh } from '../../core/shell.ts';
 import { type Action, type Wait, waitUntil } from '../../engine/action.ts';
 import type { Danger } from '../../engine/approval/danger.ts';
-import type { Notice } from '../../engine/step.ts';
 import { kubectl } from '../rules/paths.ts';
+import { chartUninstallFailed } from './error-codes.ts';
 import { chartAnnotation, type HelmChart, jobLabel } from './facts/helm-charts.ts';
 import { helmRun } from './facts/helm-run.ts';
 
@@ -69,30 +69,11 @@ export function goneWait({ name, targetNamespace }: HelmChart): Wait {
         ? run.unavailable
         : !run.isThere || (run.error === '' ? 'Helm is running' : run.error),
     deadlineMs: 600_000,
-    fault: (reason) => ({
-      code: 'CHART_FAILED',
-      message: `Helm could not uninstall ${name} within 10 minutes: ${reason}`,
-      fix: `Check the job log: kubectl logs -n kube-system job/helm-delete-${name}. Then run the same command again.`,
-    }),
+    fault: (reason) => chartUninstallFailed({ chart: name, reason }),
   });
 }
 
 export function removalDanger({ name }: HelmChart, holdings: readonly string[]): Danger {
   const data = holdings.length === 0 ? '' : `, also ${holdings.join(', ')}`;
   return { kind: 'removes', what: `uninstall the chart ${name} with all its objects${data}`, cluster: true };
-}
-
-export function keptNotice(
-  kept: readonly HelmChart[],
-  holdings: ReadonlyMap<string, readonly string[]>,
-): Notice {
-  const descriptions = kept.map(
-    ({ name }) => `${name} (${(holdings.get(name) ?? ['belongs to it']).join(', ')})`,
-  );
-  const entries = kept.map(({ name }) => `- {name: ${name}, state: absent}`);
-  return {
-    code: 'CHART_KEPT',
-    message: `${descriptions.join(', ')} left the inventory, but stays, because its data would be deleted with it`,
-    fix: `To uninstall it with its data, write it as absent: ${entries.join(' ')}`,
-  };
 }

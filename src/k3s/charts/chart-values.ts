@@ -13,6 +13,7 @@ import { writtenNode } from '../inventory/written-node.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
 import { yamlTextOf } from '../rules/local-text.ts';
 import { type ChartFiles, fileOf } from './chart-files.ts';
+import { chartValuesInvalid } from './error-codes.ts';
 
 /**
  * Merges a chart's values files in order, then its inline values. Inline objects are passed as values too, so that Helm does not
@@ -57,9 +58,7 @@ export function valuesIn(path: string, chart: Chart, files: ChartFiles, host: Ho
     return withSecretPlaces('values', vault === undefined ? value : asSecrets(value)) as Values;
   const { line, col: column } = lines.linePos(finding?.offset ?? 0);
   throw usageError({
-    code: 'CHART_VALUES',
-    message: `the values of the chart ${chart.name} are ${finding === undefined ? 'not a dict' : `not YAML: ${finding.message}`}`,
-    fix: 'Write them as in a values.yaml of Helm, without templates.',
+    ...chartValuesInvalid({ chart: chart.name, syntaxError: finding?.message }),
     where: { file: found, ...(vault === undefined ? { line, column } : {}) },
   });
 }

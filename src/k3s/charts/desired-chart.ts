@@ -1,4 +1,5 @@
 import { sha256Of } from '../../ansible/facts/file.ts';
+import { usageError } from '../../core/errors.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { HostView } from '../../engine/step.ts';
 import { chartIn, isRemote } from '../facts/airgap-charts.ts';
@@ -7,9 +8,9 @@ import type { Chart } from '../inventory/charts/chart.ts';
 import type { Values } from '../inventory/charts/merged-values.ts';
 import { plainTextOf } from '../rules/local-text.ts';
 import { archiveOf, type ChartArchive, objectsArchive } from './chart-archive.ts';
-import { missingChart } from './chart-errors.ts';
 import { type ChartFiles, fileOf } from './chart-files.ts';
 import { splitSecrets, valuesOf } from './chart-values.ts';
+import { chartNotInAirgapDir } from './error-codes.ts';
 
 /** An inventory chart, converted to the input of k3s' Helm controller. */
 export interface DesiredChart {
@@ -81,7 +82,10 @@ function sourceFields(
   const { source } = chart;
   if (airgap !== undefined && isRemote(source)) {
     const file = chartIn(airgap, source);
-    if (file === undefined) throw missingChart(chart);
+    if (file === undefined)
+      throw usageError(
+        chartNotInAirgapDir({ chart: chart.name, version: 'version' in source ? source.version : undefined }),
+      );
     return { chart: `https://%{KUBERNETES_API}%/static/charts/${baseName(file)}` };
   }
   switch (source.from) {

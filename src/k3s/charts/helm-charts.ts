@@ -7,6 +7,7 @@ import {
   type HostView,
   type Plan,
   refuse,
+  refuseWith,
   unchanged,
   unchangedBut,
 } from '../../engine/step.ts';
@@ -20,9 +21,10 @@ import { askAirgapFolder } from '../node/queries.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type ChartFiles, chartFiles } from './chart-files.ts';
 import { chartTakenRefusal, secretsRefused } from './chart-refusals.ts';
-import { keptNotice, planRemovals } from './chart-removal.ts';
+import { planRemovals } from './chart-removal.ts';
 import { ChartWork, noCharts } from './chart-work.ts';
 import { type DesiredChart, desiredChart } from './desired-chart.ts';
+import { chartsKept, helmControllerDisabled } from './error-codes.ts';
 import { type InstalledCharts, installedCharts } from './facts/installed-charts.ts';
 import { needsPrivilegedNamespace } from './pod-security.ts';
 
@@ -82,12 +84,7 @@ export const k3sHelmChartsStep = defineStep<typeof args, Partial<Observed>>({
     const airgap = server.settings.airgapDir === undefined ? undefined : folder;
     const desired = present.map((chart) => desiredChart(chart, { files, airgap }, host));
     const off = present.length > 0 && k3sSetting(server, 'disable-helm-controller') === 'true';
-    if (off)
-      return refuse(
-        'the inventory has charts, but disable-helm-controller turns off the controller that installs them',
-        'Remove disable-helm-controller from the settings of k3s, or the charts from the inventory.',
-        'CHARTS_OFF',
-      );
+    if (off) return refuseWith(helmControllerDisabled());
     if (args.state === 'checked' || installed === undefined)
       return unchanged(
         present.length === 0 ? 'the inventory has no charts' : 'all files for the charts are present',
@@ -127,7 +124,10 @@ function planned(
     const refused = work.add(one);
     if (refused !== undefined) return refused;
   }
-  const warning = kept.length === 0 ? undefined : keptNotice(kept, holdings);
+  const warning =
+    kept.length === 0
+      ? undefined
+      : chartsKept({ charts: kept.map(({ name }) => ({ name, holdings: holdings.get(name) })) });
   const [first, ...rest] = work.actions;
   if (first === undefined) {
     const because = desired.length === 0 ? 'the inventory has no charts' : 'all charts are installed';

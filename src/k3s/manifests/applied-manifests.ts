@@ -1,7 +1,6 @@
 import { basename } from 'node:path';
 import { type FileDigests, fileDigests } from '../../ansible/facts/file-digests.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
-import type { Problem } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
@@ -11,6 +10,7 @@ import { change, defineStep, type HostView, type Plan, unchanged } from '../../e
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
 import { disabledComponents } from '../rules/addons.ts';
+import { manifestFailed, manifestWaitFailed } from './error-codes.ts';
 import {
   airgapManifests,
   type LocalManifest,
@@ -109,18 +109,10 @@ function unappliedIn(states: readonly ManifestState[], desired: LocalManifests):
   );
 }
 
-export function manifestFailure(message: string): Pick<Problem, 'code' | 'message' | 'fix'> {
-  return {
-    code: 'MANIFEST_FAILED',
-    message,
-    fix: 'Correct the manifest, or create the namespace or CustomResourceDefinition that it needs, and run fleet up. k3s tries again every 15 s: kubectl describe addons -n kube-system',
-  };
-}
-
-export function describedManifests(states: readonly ManifestState[]): string {
+function describedManifests(states: readonly ManifestState[]): string {
   return states
     .map(({ name, state, reason }) =>
-      state === 'failed' ? `k3s cannot apply ${name}: ${reason}` : `k3s has not applied ${name} yet`,
+      state === 'failed' ? manifestFailed({ name, reason }).message : `k3s has not applied ${name} yet`,
     )
     .join('; ');
 }
@@ -160,7 +152,7 @@ function appliedWait(desired: LocalManifests, host: HostView): Wait {
       const failed = unappliedIn(states.manifests, desired).filter(({ state }) => state === 'failed');
       return describedManifests(failed.filter(isFinal)) || undefined;
     },
-    fault: manifestFailure,
+    fault: (reason) => manifestWaitFailed({ reason }),
     deadlineMs: Math.max(settings.nodeReadyTimeoutS, minTimeoutS) * 1000,
   });
 }

@@ -63,8 +63,10 @@ export function objectsWithData(
   return [...kept.values()];
 }
 
+export type NamedObject = Pick<OwnedObject, 'kind' | 'namespace' | 'name'>;
+
 /** `ConfigMap shop/settings`, at most three. */
-export function objectNames(objects: readonly OwnedObject[]): string {
+export function objectNames(objects: readonly NamedObject[]): string {
   const names = objects.map(
     ({ kind, namespace, name }) => `${kind} ${namespace === '' ? '' : `${namespace}/`}${name}`,
   );

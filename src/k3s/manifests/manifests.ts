@@ -6,7 +6,7 @@ import { sh } from '../../core/shell.ts';
 import { nameList } from '../../core/wording.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl, type Fact } from '../../engine/fact.ts';
-import { change, type HostView, type Notice, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { change, type HostView, type Notice, type Refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { identity, ObjectTable } from '../facts/kubectl-get.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
@@ -25,6 +25,7 @@ import {
   manifestProblem,
 } from '../rules/addons.ts';
 import { kubectl } from '../rules/paths.ts';
+import { removedManifestEdited, unmanagedManifestConflicts } from './error-codes.ts';
 import { airgapManifests, type LocalManifests, localManifests } from './facts/local-manifests.ts';
 import { dataKinds } from './kept-data.ts';
 
@@ -143,7 +144,7 @@ function manifestsPhrase(verb: string, names: readonly string[]): readonly strin
 /** Refuses manifests that would break components of k3s or each other. */
 export function whyNotManifests(node: K3sNodeView, fileNames: readonly string[]): Refuse | undefined {
   const problem = manifestProblem(fileNames, disabledComponents(node.config, node.extraArgs));
-  return problem && refuse(problem.message, problem.fix, problem.code);
+  return problem && refuseWith(problem);
 }
 
 interface OldFiles {
@@ -180,9 +181,9 @@ function oldFiles(
     if (desired.includes(name) || removed.includes(name) || isPackaged(name) || !isManifest(name)) continue;
     const refused = whyNotManifests(node, [...desired, name]);
     if (refused === undefined) {
-      if (stale.includes(name)) warning ??= editedNotice(folder, name, host);
+      if (stale.includes(name)) warning ??= removedManifestEdited({ host: host.name, folder, name });
     } else if (privateNames.has(name) || sums.has(sha256)) setAside.push(name);
-    else warning ??= conflictNotice(folder, name, refused, host);
+    else warning ??= unmanagedManifestConflicts({ host: host.name, folder, name, reason: refused.because });
   }
   const isContested = (name: string): boolean =>
     addons.has(addonOf(name)) || isAddonOfK3s(addonOf(name), disabled);
@@ -217,22 +218,6 @@ done`,
 /** The label value by which k3s selects the objects of an add-on. */
 function ownerHash(addon: string): string {
   return createHash('sha1').update(`k3s.cattle.io/v1, Kind=Addon${addon}kube-system`).digest('hex');
-}
-
-function conflictNotice(folder: string, name: string, { because }: Refuse, host: HostView): Notice {
-  return {
-    code: 'MANIFEST_NAME',
-    message: `${folder} of ${host.name} contains a file that is not in the inventory: ${because}`,
-    fix: `Delete ${folder}/${name} on every server, then run fleet restart: k3s applies the remaining files again.`,
-  };
-}
-
-function editedNotice(folder: string, name: string, host: HostView): Notice {
-  return {
-    code: 'MANIFEST_LEFT',
-    message: `${name} left the inventory, but somebody has changed ${folder}/${name} on ${host.name}, so fleet does not remove it`,
-    fix: `Add it to extra_manifests, or delete its objects and the file: k3s kubectl delete -f ${folder}/${name}; rm ${folder}/${name}`,
-  };
 }
 
 /** k3s ignores FILE if FILE.skip exists. Renaming keeps the content for the user. */

@@ -2,13 +2,14 @@ import { basename } from 'node:path';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile } from '../../engine/action.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
-import { change, type HostView, type Notice, unchanged, unchangedBut } from '../../engine/step.ts';
+import { change, type HostView, unchanged, unchangedBut } from '../../engine/step.ts';
 import { forgetWritten } from '../facts/written-files.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { addonOf, changedAddon, disabledComponents, isAddonOfK3s, isChangedAddon } from '../rules/addons.ts';
 import { kubectl } from '../rules/paths.ts';
+import { manifestDataKept, removedManifestOnOtherServers, removedObjectsUnknown } from './error-codes.ts';
 import { kubectlOnObjects } from './facts/kubernetes.ts';
 import { airgapManifests, type LocalManifests, localManifests } from './facts/local-manifests.ts';
 import {
@@ -17,7 +18,7 @@ import {
   type RemovedAddons,
   removedAddons,
 } from './facts/removed-addons.ts';
-import { dataKinds, type KeptObject, objectNames, objectsWithData } from './kept-data.ts';
+import { dataKinds, objectNames, objectsWithData } from './kept-data.ts';
 import { parseManifest } from './rules/manifest-objects.ts';
 
 interface Observed {
@@ -56,23 +57,19 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
   plan(observed, node, host) {
     const { files, changed } = removedFiles(observed, node);
     if (files.length + changed.length === 0) return unchanged('no manifest has left the inventory');
-    const names = [...files, ...changed.map((addon) => `a part of ${addon}`)].join(', ');
+    const manifests = [...files, ...changed.map((addon) => `a part of ${addon}`)];
+    const names = manifests.join(', ');
     const missed = serversLeftOut(observed, host, files);
     if (missed.length > 0) {
-      return unchangedBut('some servers were left out', {
-        code: 'MANIFEST_LEFT',
-        message: `${names} left the inventory, but the file is still on ${missed.join(', ')}: its objects stay until it is removed there`,
-        fix: 'Run fleet up without --limit.',
-      });
+      return unchangedBut(
+        'some servers were left out',
+        removedManifestOnOtherServers({ manifests, servers: missed }),
+      );
     }
     const answers = [...observed.removed.values()].filter((one) => one !== undefined);
     const apiError = answers.find(({ unavailable }) => unavailable !== undefined)?.unavailable;
     if (apiError !== undefined) {
-      return unchangedBut('the API does not answer', {
-        code: 'MANIFEST_LEFT',
-        message: `${names} left the inventory, and it is not known which objects remain: ${apiError}`,
-        fix: 'Run fleet up again when the API answers (fleet status).',
-      });
+      return unchangedBut('the API does not answer', removedObjectsUnknown({ manifests, reason: apiError }));
     }
     const all = merged(answers);
     const addons = new Set(files.map(addonOf));
@@ -98,7 +95,7 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
       ...files.filter((name) => isFinished(addonOf(name))),
       ...[...addons, ...changed].filter(isFinished).map(changedAddon),
     ];
-    const warning = kept.length === 0 ? undefined : keptNotice(kept);
+    const warning = kept.length === 0 ? undefined : manifestDataKept({ kept });
     const reset = deleted.length === 0 ? [] : [...addons].filter((addon) => !isFinished(addon));
     const [first, ...more] = [
       ...restorePackaged(returned, host),
@@ -284,18 +281,4 @@ function forgetFiles({ removed }: Observed, names: readonly string[], host: Host
 
 function listed(objects: readonly OwnedObject[]): string {
   return objects.map((object) => `${objectNames([object])}\n`).join('');
-}
-
-function keptNotice(kept: readonly KeptObject[]): Notice {
-  const addons = [...new Set(kept.map(({ object }) => object.addon))].join(', ');
-  const commands = kept.map(({ object: { kind, namespace, name } }) =>
-    ['kubectl delete', kind.toLowerCase(), ...(namespace === '' ? [] : ['-n', namespace]), name].join(' '),
-  );
-  return {
-    code: 'MANIFEST_DATA_KEPT',
-    message: `objects of ${addons} left the inventory, but fleet deletes no data: ${kept
-      .map(({ object, because }) => `${objectNames([object])} ${because}`)
-      .join('; ')}`,
-    fix: `If they are no longer needed: ${commands.join('; ')}`,
-  };
 }

@@ -420,6 +420,7 @@ describe('the check of an airgap folder before anything is sent', () => {
       isSure,
       from,
       by: from === 'chart' ? 'the chart shop' : 'app.yaml',
+      chart: from === 'chart' ? 'shop' : undefined,
     });
     const needs = {
       archives,

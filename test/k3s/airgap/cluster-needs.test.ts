@@ -72,7 +72,11 @@ spec: {repo: "${repository}", chart: wiki}
   ]);
   expect(found.missingCharts).toEqual([{ name: 'new', shown: 'new (shop) 2.0.0' }]);
   expect(found.unknown).toEqual([
-    { by: 'the chart bare', because: `${join(place, 'airgap/charts/shop-1.4.1.tgz')} needs an image` },
+    {
+      by: 'the chart bare',
+      chart: 'bare',
+      because: `${join(place, 'airgap/charts/shop-1.4.1.tgz')} needs an image`,
+    },
   ]);
   expect(found.online).toEqual([{ by: 'blog.yaml', chart: `${repository} wiki` }]);
 });

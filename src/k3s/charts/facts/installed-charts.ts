@@ -114,13 +114,13 @@ function holdingsIn(stdout: string): ReadonlyMap<string, readonly string[]> {
     const [name = '', ...what] = line.split(' ');
     add(name, what.join(' '));
   }
+  const withClaims = new Set(all.keys());
   for (const line of linesOf(stdout, 'in')) {
     const [name = '', ...text] = line.split(' ');
     const matched = text.join(' ');
     if (/Definition|crds\//.test(matched)) add(name, 'definitions of custom resources');
     // Claims that exist are named above.
-    else if (![...(all.get(name) ?? [])].some((one) => one.startsWith('PersistentVolumeClaim')))
-      add(name, 'volumes');
+    else if (!withClaims.has(name)) add(name, 'volumes');
   }
   return new Map([...all].map(([name, what]) => [name, [...what]]));
 }

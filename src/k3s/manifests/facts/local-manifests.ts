@@ -13,6 +13,12 @@ import type { HostView } from '../../../engine/step.ts';
 import { airgapFolder, manifestsIn } from '../../facts/airgap-folder.ts';
 import { isManifest } from '../../rules/addons.ts';
 import { yamlTextOf } from '../../rules/local-text.ts';
+import {
+  manifestInvalid,
+  manifestIsDirectory,
+  manifestNotFound,
+  manifestUnreadable,
+} from '../error-codes.ts';
 import { parseManifest } from '../rules/manifest-objects.ts';
 
 export interface LocalManifest {
@@ -67,9 +73,7 @@ export function manifestErrors({ path, content }: LocalManifest): readonly Fleet
   const source = new SourceText(path, text);
   const errors = parseManifest(text).problems.map(({ because, offset }) =>
     usageError({
-      code: 'MANIFEST_INVALID',
-      message: `k3s could not apply the manifest ${basename(path)}: ${because}`,
-      fix: 'Correct the file. Each document in it needs apiVersion, kind and metadata.name; templates are not rendered.',
+      ...manifestInvalid({ name: basename(path), reason: because }),
       where: source.place(offset),
     }),
   );
@@ -90,21 +94,11 @@ async function readManifest(named: string, candidates: readonly string[]): Promi
   for (const path of candidates) {
     if (!isFile(path)) continue;
     const bytes = await readFile(path).catch((cause: unknown) => {
-      const message = `extra_manifests: cannot read ${path}: ${whyFailed(cause)}`;
-      throw usageError({ code: 'FILE_UNREADABLE', message, fix: 'Check its permissions.', cause });
+      throw usageError({ ...manifestUnreadable({ path, reason: whyFailed(cause) }), cause });
     });
     const content = contentOf(bytes, path);
     return { path, content, sha256: sha256Of(content) };
   }
-  if (candidates.some(isFolder))
-    throw usageError({
-      code: 'FILE_UNREADABLE',
-      message: `extra_manifests: ${named} is a directory`,
-      fix: 'List each file in it.',
-    });
-  throw usageError({
-    code: 'FILE_UNREADABLE',
-    message: `extra_manifests: ${named} was not found; searched ${candidates.join(', ')}`,
-    fix: 'Give full paths, or paths relative to the inventory.',
-  });
+  if (candidates.some(isFolder)) throw usageError(manifestIsDirectory({ path: named }));
+  throw usageError(manifestNotFound({ path: named, searched: candidates }));
 }
