@@ -4,6 +4,7 @@ import { customSteps, withCustomSteps } from '../../ansible/playbook/user-steps.
 import { usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
 import type { AnyStep } from '../../engine/step.ts';
+import { stepUnknown } from './error-codes.ts';
 import { allSteps, stepNamed } from './step-library.ts';
 
 /**
@@ -19,10 +20,5 @@ export function mustHaveStep({ stepNamed, allSteps }: StepLibrary, name: string)
   const step = stepNamed(name);
   if (step !== undefined) return step;
   const names = allSteps.flatMap((one) => [one.name, ...(one.aliases ?? [])]);
-  const near = nearest(name, names);
-  throw usageError({
-    code: 'STEP_UNKNOWN',
-    message: `there is no step ${JSON.stringify(name)}`,
-    fix: near === undefined ? 'See `fleet doc` for all of them.' : `Did you mean ${near}?`,
-  });
+  throw usageError(stepUnknown({ name, nearest: nearest(name, names) }));
 }

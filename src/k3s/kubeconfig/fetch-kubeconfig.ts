@@ -7,6 +7,7 @@ import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { applyRun, type RunOutcome } from '../operation/run.ts';
 import { prepareStep } from '../operation/single-step.ts';
+import { kubeconfigWithoutCluster, noKubeconfigYet } from './error-codes.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
 import { k3sKubeconfigStep } from './kubeconfig.ts';
 import { entryFromK3s, mergeKubeconfig } from './rules/kubeconfig.ts';
@@ -42,24 +43,12 @@ export async function fetchKubeconfig(loaded: LoadedCluster, context: OperationC
   const text = facts?.text;
   if (host === undefined || text === undefined) {
     const [failed] = servers.flatMap(({ result }) => result.failed ?? []);
-    throw (
-      failed ??
-      new FleetError({
-        code: 'NO_KUBECONFIG',
-        message: 'no server has a kubeconfig yet',
-        fix: 'Bring the servers up first: fleet up.',
-      })
-    );
+    throw failed ?? new FleetError(noKubeconfigYet());
   }
   const node = nodeViewOf(loaded, host);
   const entry = entryFromK3s(text.reveal(), clusterName(loaded.fleet, loaded.cluster()), clientUrl(node));
   if (entry === undefined) {
-    throw new FleetError({
-      code: 'NO_KUBECONFIG',
-      message: `the kubeconfig of ${host.name} contains no cluster`,
-      fix: 'Check /etc/rancher/k3s/k3s.yaml on that server.',
-      host: host.name,
-    });
+    throw new FleetError({ ...kubeconfigWithoutCluster({ host: host.name }), host: host.name });
   }
   return mergeKubeconfig(undefined, entry);
 }

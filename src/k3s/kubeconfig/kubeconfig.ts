@@ -1,7 +1,6 @@
 import { argumentsOf, choice, text } from '../../ansible/steps/arguments.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
-import { quote } from '../../core/shell.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { Save } from '../../engine/action.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
@@ -9,9 +8,9 @@ import {
   change,
   defineStep,
   type HostView,
-  type Notice,
   type Plan,
   refuse,
+  refuseWith,
   unchanged,
   unchangedBut,
 } from '../../engine/step.ts';
@@ -24,6 +23,14 @@ import {
   existingContexts,
   identityOf,
 } from './context-choice.ts';
+import type { ContextConflict } from './error-codes.ts';
+import {
+  contextKept,
+  contextRenamed,
+  contextTaken,
+  contextTakenMeanwhile,
+  kubeconfigInvalid,
+} from './error-codes.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
 import {
   kubeconfigFiles,
@@ -40,7 +47,6 @@ import {
   mergeKubeconfig,
   withoutCluster,
 } from './rules/kubeconfig.ts';
-import type { ReachedCluster } from './rules/kubeconfig-clusters.ts';
 
 interface Observed {
   readonly remote: ReadonlyMap<string, Secret | undefined>;
@@ -82,7 +88,7 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
     const url = clientUrl(node);
     const identity = identityOf(node, host, authoritiesIn([...observed.remote.values()]));
     const chosen = chooseContext(observed.local, identity);
-    if (chosen.name === undefined) return refuse(...contextTaken(chosen, url));
+    if (chosen.name === undefined) return refuseWith(contextTaken(conflictOf(chosen, url)));
     if (args.state === 'free') return unchanged(`no other cluster has the context ${chosen.name}`);
     const remote = [...observed.remote.values()].find((one) => one !== undefined);
     if (remote === undefined) {
@@ -114,8 +120,10 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
       // Another run may have added its cluster in the meantime. The step is then planned again.
       const still = chooseContext(withSaved(observed.local, path, now), identity);
       if (still.name !== name || still.withDefaultName?.path !== withDefaultName?.path) {
-        const [message, fix, code] = contextTaken(still, url);
-        throw new FleetError({ code: still.name === undefined ? code : 'CHANGED_MEANWHILE', message, fix });
+        const conflict = conflictOf(still, url);
+        throw new FleetError(
+          still.name === undefined ? contextTaken(conflict) : contextTakenMeanwhile(conflict),
+        );
       }
       try {
         let merging = now?.reveal();
@@ -124,10 +132,8 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
         return new Secret(merging ?? '');
       } catch (thrown) {
         throw usageError({
-          code: 'KUBECONFIG_FAULT',
-          message: `kubectl cannot use ${path}: ${whyFailed(thrown)}`,
+          ...kubeconfigInvalid({ path, reason: whyFailed(thrown) }),
           where: { file: path },
-          fix: 'Correct or move the file, or set kubeconfig to another path; then run fleet kubeconfig.',
           cause: thrown,
         });
       }
@@ -158,12 +164,12 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
           result: () => result,
           ...(taken === undefined || hasEntry(text?.reveal() ?? '', name)
             ? {}
-            : { warning: renamedContextNotice(path, name, taken) }),
+            : { warning: contextRenamed({ path, name, context: taken.context, server: taken.server }) }),
         },
       );
     } catch (thrown) {
       if (!(thrown instanceof FleetError)) throw thrown;
-      return refuse(thrown.message, thrown.fix ?? '', thrown.code);
+      return refuseWith(thrown);
     }
   },
 });
@@ -176,22 +182,8 @@ function changeReason({ path, text }: LocalKubeconfig, name: string, authorities
     : `the context ${name} in ${path} has another CA, from an earlier installation or before a rotation`;
 }
 
-/** Why a cluster cannot be added, what to do, and the code of the error. */
-function contextTaken({ local, taken }: Choice, url: string): [because: string, fix: string, code: string] {
-  const { context = '', server = 'an unknown address' } = taken ?? {};
-  return [
-    `the context ${context} in ${local.path} belongs to another cluster, at ${server}; this one is at ${url}`,
-    `Set cluster_context to another name. If the other cluster is gone: kubectl config delete-context ${quote(context)} --kubeconfig ${quote(local.path)}`,
-    'CONTEXT_TAKEN',
-  ];
-}
-
-function renamedContextNotice(path: string, name: string, { context, server }: ReachedCluster): Notice {
-  return {
-    code: 'CONTEXT_NAMED',
-    message: `the context ${context} in ${path} belongs to another cluster, at ${server ?? 'an unknown address'}, so this cluster's context is named ${name}`,
-    fix: `kubectl --kubeconfig ${quote(path)} --context ${quote(name)} get nodes. To choose the name, set cluster_context.`,
-  };
+function conflictOf({ local, taken }: Choice, url: string): ContextConflict {
+  return { path: local.path, context: taken?.context ?? '', server: taken?.server, url };
 }
 
 /** Keeps same-named contexts of other clusters, and keeps this cluster's context while one of its servers remains. */
@@ -211,11 +203,10 @@ function withoutContext(observed: Observed, host: HostView, knownAuthority: stri
   if (staying.length > 0) return unchanged(`the cluster continues on ${staying.join(', ')}`);
   if (authorities.length === 0) {
     const { name, path } = there.find(({ isAtOwnAddress }) => isAtOwnAddress) ?? first;
-    return unchangedBut('no server can confirm that the context belongs to this cluster', {
-      code: 'CONTEXT_LEFT',
-      message: `${path} still has a context ${name}. fleet kept it, because no server has a kubeconfig any more that shows whether it belongs to this cluster`,
-      fix: `If it does: kubectl config delete-context ${name}`,
-    });
+    return unchangedBut(
+      'no server can confirm that the context belongs to this cluster',
+      contextKept({ path, name }),
+    );
   }
   const [own, ...more] = there.filter(
     ({ name, authority, isAtOwnAddress }) =>

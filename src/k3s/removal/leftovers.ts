@@ -9,6 +9,7 @@ import { nodeStep } from '../node/node-step.ts';
 import { pluginDevices } from '../rules/network-plugins.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { keptPhrases } from './absent.ts';
+import { leftBehind } from './error-codes.ts';
 
 /** Left on a host after k3s was removed: files that other programs may own, and devices and processes that last until a reboot. */
 interface K3sLeftovers {
@@ -74,10 +75,6 @@ export const k3sLeftoversStep = nodeStep({
       ...keptPhrases(traces.kept),
     ];
     if (found.length === 0) return unchanged('nothing is left');
-    return unchangedBut(`left: ${found.join(', ')}`, {
-      code: 'LEFT_BEHIND',
-      message: `${host.name} still has ${found.join(', ')}`,
-      fix: 'fleet keeps these, because other programs may use them. Remove files by hand if you do not need them. Devices and processes end with a reboot. Snapshots and token files contain secrets of the cluster.',
-    });
+    return unchangedBut(`left: ${found.join(', ')}`, leftBehind({ host: host.name, leftovers: found }));
   },
 });

@@ -26,6 +26,7 @@ import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-serve
 import { leavingDropIn, unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import { podsLost } from '../upgrade/drain.ts';
+import { removalDeletesPods } from './error-codes.ts';
 
 const args = argumentsOf([], {
   node: text(
@@ -117,11 +118,7 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
 });
 
 function losesPods(node: string, pods: readonly BarePod[]): Notice {
-  return {
-    code: 'REMOVAL_DELETES_PODS',
-    message: `removing ${node} deletes ${pods.map(({ name }) => name).join(', ')} permanently: no controller recreates them`,
-    fix: 'Give them a Deployment or another controller first.',
-  };
+  return removalDeletesPods({ node, pods: pods.map(({ name }) => name) });
 }
 
 /** The reason, with the effect on the quorum. */

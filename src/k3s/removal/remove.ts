@@ -1,5 +1,5 @@
 import { FleetError, usageError } from '../../core/errors.ts';
-import { count, nameList, oneLine } from '../../core/wording.ts';
+import { oneLine } from '../../core/wording.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { type K3sNode, k3sNodes } from '../../k3s/facts/nodes.ts';
@@ -10,10 +10,20 @@ import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { observedNodeName } from '../node/node.ts';
 import { confirmPlaybook } from '../operation/cluster-run.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
-import { type LoadedCluster, refuseLimit } from '../operation/loaded-cluster.ts';
+import type { LoadedCluster } from '../operation/loaded-cluster.ts';
+import { refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import type { RunOutcome } from '../operation/run.ts';
+import {
+  endpointLeaves,
+  hostOutsideCluster,
+  nodeToRemoveUnknown,
+  nodeToRemoveUnmanaged,
+  noRemainingServerAnswers,
+  removingAllServers,
+  unreachableNodeReady,
+} from './error-codes.ts';
 
 export interface RemoveOptions extends PlaybookOptions {
   /** Hosts or groups of the inventory; with `gone` also names of Nodes that are not in it. */
@@ -47,13 +57,7 @@ export async function removeNodes(
     );
   }
   const endpoint = leaving.find(isEndpoint);
-  if (endpoint !== undefined) {
-    warn(context, {
-      code: 'ENDPOINT_LEAVES',
-      message: `api_endpoint is ${endpoint.name} itself: kubectl, and nodes that start before the next fleet up, look for the API there`,
-      fix: 'Take it out of the inventory, give api_endpoint to another server if it names this one, and run fleet up.',
-    });
-  }
+  if (endpoint !== undefined) warn(context, endpointLeaves({ host: endpoint.name }));
   const vars = {
     leaving: leaving.map(({ name }) => name),
     staying,
@@ -78,11 +82,7 @@ function namedIn(words: readonly string[], { fleet }: LoadedCluster, cluster: Cl
     const found = fleet.hosts.has(word) || fleet.groups.has(word) ? fleet.select(word) : [];
     for (const host of found) {
       if (!cluster.nodes.includes(host)) {
-        throw usage(
-          'NOT_A_K3S_NODE',
-          `${host.name} is not a node of the cluster ${clusterName(fleet, cluster)}`,
-          'See `fleet inventory --graph`.',
-        );
+        throw usageError(hostOutsideCluster({ host: host.name, cluster: clusterName(fleet, cluster) }));
       }
       hosts.add(host);
     }
@@ -155,20 +155,14 @@ interface Removal {
 /** @throws FleetError for hosts that must not be removed, or only with --gone */
 function removalOf(named: Named, cluster: Cluster, observed: Observed, isGone: boolean): Removal {
   if (cluster.servers.every((host) => named.hosts.includes(host))) {
-    throw new FleetError({
-      code: 'LAST_SERVER',
-      message: `without ${nameList(cluster.servers.map(({ name }) => name))} the cluster has no server`,
-      fix: 'fleet reset removes a whole cluster.',
-    });
+    throw new FleetError(removingAllServers({ servers: cluster.servers.map(({ name }) => name) }));
   }
   const { staying } = observed;
   if (staying.length === 0) {
     const unreachableServers = cluster.servers.filter((host) => observed.errorOf(host) !== undefined);
-    throw new FleetError({
-      code: 'NO_SERVER_ANSWERS',
-      message: 'none of the remaining servers answers, so nothing can be removed from the cluster',
-      fix: `Bring the servers up first: fleet start. If most of them are permanently lost, restore a snapshot on the rest: fleet snapshot restore NAME${unreachableServers.map(({ name }) => ` --gone ${name}`).join('')}`,
-    });
+    throw new FleetError(
+      noRemainingServerAnswers({ unreachable: unreachableServers.map(({ name }) => name) }),
+    );
   }
   const leaving = named.hosts.filter((host) => observed.errorOf(host) === undefined);
   const unreachable = named.hosts.filter((host) => !leaving.includes(host));
@@ -178,10 +172,9 @@ function removalOf(named: Named, cluster: Cluster, observed: Observed, isGone: b
     if (name === undefined) continue;
     const node = observed.nodes.find((one) => one.name === name);
     if (node?.ready === true && !isGone) {
+      const reason = observed.errorOf(host)?.message ?? '';
       throw new FleetError({
-        code: 'HOST_ALIVE',
-        message: `${host.name} cannot be reached (${observed.errorOf(host)?.message}), but its node ${name} is Ready: k3s runs there and would stay`,
-        fix: 'Make it reachable, so that k3s can be uninstalled; or remove only its Node with --gone.',
+        ...unreachableNodeReady({ host: host.name, node: name, reason }),
         host: host.name,
       });
     }
@@ -193,25 +186,14 @@ function removalOf(named: Named, cluster: Cluster, observed: Observed, isGone: b
 function unmanagedNode(word: string, nodes: readonly K3sNode[], isGone: boolean): string {
   const isNode = nodes.some((node) => node.name === word);
   if (isNode && isGone) return word;
-  throw usage(
-    'HOST_UNKNOWN',
+  throw usageError(
     isNode
-      ? `${word} is a node of the cluster, but not in the inventory`
-      : `${word} is neither in the inventory nor a node of the cluster`,
-    isNode
-      ? 'Add --gone to remove it from the cluster; k3s stays installed on it.'
-      : `The cluster has ${count(nodes.length, 'node')}: ${nameList(
-          nodes.map(({ name }) => name),
-          12,
-        )}.`,
+      ? nodeToRemoveUnmanaged({ name: word })
+      : nodeToRemoveUnknown({ name: word, nodes: nodes.map(({ name }) => name) }),
   );
 }
 
 function isEndpoint(host: Host): boolean {
   const { apiEndpoint } = settingsOf(host);
   return apiEndpoint !== undefined && [addressOf(host), host.name].includes(apiEndpoint);
-}
-
-function usage(code: string, message: string, fix: string): FleetError {
-  return usageError({ code, message, fix });
 }

@@ -7,6 +7,7 @@ import {
   type HostView,
   type Plan,
   refuse,
+  refuseWith,
   unchanged,
   unchangedBut,
 } from '../../engine/step.ts';
@@ -24,6 +25,7 @@ import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { inDataFolder } from '../node/queries.ts';
 import { strandedVolumes } from '../node/stranded-volumes.ts';
 import { whyNotRemoveNode } from '../planner/may-server-stop.ts';
+import { nodesNotInInventory, pruneLimited, pruneWithUnreachableHosts } from './error-codes.ts';
 
 const args = argumentsOf([], {
   prune: flag(
@@ -60,21 +62,15 @@ export const k3sUnmanagedNodesStep = defineStep<typeof args, Observed>({
     const view = k3sNode(host);
     const isPruning = args.prune === true;
     if (!isWholeClusterInPlay(host)) {
-      return isPruning
-        ? refuse('only part of the cluster is selected', 'Leave out --limit.')
-        : unchanged('only part of the cluster is selected');
+      const problem = pruneLimited();
+      return isPruning ? refuseWith(problem) : unchanged(problem.message);
     }
     const answering = nodeListWithVotes(host, observed.nodes, view.servers);
     if (answering === undefined) return unchanged('no server answers yet');
     const unreachable = view.cluster.nodes.filter(({ name }) => observed.hostNames.get(name) === undefined);
     if (unreachable.length > 0) {
-      const names = unreachable.map(({ name }) => name).join(', ');
-      return isPruning
-        ? refuse(
-            `${names} did not answer, so their node names are unknown`,
-            'Bring them back, or remove the nodes by name: fleet remove --gone NODE',
-          )
-        : unchanged(`${names} did not answer, so their node names are unknown`);
+      const problem = pruneWithUnreachableHosts({ hosts: unreachable.map(({ name }) => name) });
+      return isPruning ? refuseWith(problem) : unchanged(problem.message);
     }
     const known = new Set(
       view.cluster.nodes.map((one) =>
@@ -85,11 +81,10 @@ export const k3sUnmanagedNodesStep = defineStep<typeof args, Observed>({
     if (unmanaged.length === 0) return unchanged('all nodes are in the inventory');
     const shown = unmanaged.join(', ');
     if (!isPruning) {
-      return unchangedBut(`${shown} are missing from the inventory`, {
-        code: 'NODE_NOT_IN_INVENTORY',
-        message: `the cluster has ${unmanaged.length === 1 ? 'a node' : 'nodes'} that the inventory does not contain: ${shown}`,
-        fix: 'Add the host to the inventory, or remove the node: fleet up --prune, or fleet remove --gone NODE.',
-      });
+      return unchangedBut(
+        `${shown} are missing from the inventory`,
+        nodesNotInInventory({ nodes: unmanaged }),
+      );
     }
     return removed(unmanaged, observed, answering, view);
   },

@@ -7,6 +7,7 @@ import { observedServers } from '../node/membership.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { membershipOf } from '../rules/membership.ts';
+import { caDiffers } from './error-codes.ts';
 import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
 import { type CustomCas, noCustomCas, readCustomCas } from './facts/custom-cas.ts';
 
@@ -37,11 +38,10 @@ export const k3sAuthoritiesStep = nodeStep({
     const holder = [...servers].find(([, data]) => data !== undefined && data.datastore !== 'none')?.[0];
     if (holder !== undefined) {
       if (holder !== host.name || differ.length === 0) return unchanged('the cluster already has its CAs');
-      return unchangedBut('the cluster already has its CAs', {
-        code: 'CA_DIFFERS',
-        message: `${differ.join(', ')} of the cluster differ from those in ca_dir, which are only used for a new cluster`,
-        fix: `To replace the CAs of the cluster: fleet rotate ca --path ${own.folder}. To keep them, remove ca_dir.`,
-      });
+      return unchangedBut(
+        'the cluster already has its CAs',
+        caDiffers({ names: differ, folder: own.folder }),
+      );
     }
     const { kind } = membershipOf(
       host.name,

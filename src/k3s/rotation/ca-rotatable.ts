@@ -1,9 +1,10 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { ask, askControl } from '../../engine/fact.ts';
-import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { defineStep, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
 import { k3sNode } from '../node/node.ts';
 import { differingCas } from './authorities.ts';
+import { caAlreadyInUse, caNotTrusted, caWithoutChain, rootKeyNotOnServer } from './error-codes.ts';
 import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
 import { type CustomCas, noCustomCas, readCustomCas } from './facts/custom-cas.ts';
 import { rootReached } from './rules/authorities.ts';
@@ -47,11 +48,7 @@ function checkServerCanSign({ authorities, openssl }: ServerAuthorities, host: s
   // k3s creates a single self-signed certificate. fleet adds a root above it, and stores its key too.
   const keyless = [...authorities].filter(([, { bundle, keys }]) => bundle.length > 1 && keys < 2);
   if (keyless.length > 0) {
-    return refuse(
-      `the key of the root above ${keyless.map(([name]) => name).join(', ')} is not on ${host}: the CAs of the cluster were created elsewhere, and new ones can only be signed with that key`,
-      'Issue new CAs from the same root or one of its intermediates, and specify their directory: fleet rotate ca --path FOLDER. See docs/certificates.md#custom-cas.',
-      'CA_BROUGHT',
-    );
+    return refuseWith(rootKeyNotOnServer({ names: keyless.map(([name]) => name), host }));
   }
   if (openssl) return unchanged('the server can sign new CAs with its root keys');
   return refuse(
@@ -61,23 +58,16 @@ function checkServerCanSign({ authorities, openssl }: ServerAuthorities, host: s
 }
 
 function checkCustomCas(server: ServerAuthorities, own: CustomCas): Plan<Observed> {
-  if (differingCas(own, server).length === 0)
-    return refuse(
-      `the cluster already has the CAs in ${own.folder}`,
-      'There is nothing to do. If a node does not use them yet: fleet restart.',
-      'CA_IN_USE',
-    );
+  const { folder } = own;
+  if (differingCas(own, server).length === 0) return refuseWith(caAlreadyInUse({ folder }));
   for (const [name, { bundle }] of own.authorities) {
     const today = server.authorities.get(name)?.bundle ?? [];
     if (bundle.length > 1 && rootReached(bundle, today) !== undefined) continue;
-    const roots = today.slice(-1).map(({ subject }) => subject.replaceAll('\n', ', '));
-    return refuse(
+    return refuseWith(
       bundle.length === 1
-        ? `${name}.crt in ${own.folder} is a single certificate, but k3s needs the whole chain up to the root`
-        : `${name}.crt in ${own.folder} does not chain to the current root of the cluster (${roots.join('') || 'there is none'})`,
-      'Issue the new CAs from that root, or cross-sign the new root with it, and add all certificates of the chain to the file. Otherwise no node, pod or kubeconfig could connect any more: see docs/certificates.md#custom-cas.',
-      'CA_NOT_TRUSTED',
+        ? caWithoutChain({ name, folder })
+        : caNotTrusted({ name, folder, rootSubject: today.at(-1)?.subject }),
     );
   }
-  return unchanged(`the CAs in ${own.folder} chain to the current roots of the cluster`);
+  return unchanged(`the CAs in ${folder} chain to the current roots of the cluster`);
 }

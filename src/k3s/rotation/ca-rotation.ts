@@ -2,7 +2,7 @@ import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, defineStep, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type CaRotation, caRotation, caRotationFolder } from '../facts/ca-rotation.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
@@ -12,6 +12,7 @@ import { askService, inDataFolder } from '../node/queries.ts';
 import { rootFile } from '../node/root-files.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
 import { writeCustomCas } from './authorities.ts';
+import { caRotationInterrupted } from './error-codes.ts';
 import { type CustomCas, noCustomCas, readCustomCas } from './facts/custom-cas.ts';
 import { tokenHashOf } from './rules/authorities.ts';
 
@@ -207,10 +208,6 @@ export const k3sCaRotationOverStep = nodeStep({
   plan({ servers }) {
     const [on] = [...servers].find(([, state]) => state === 'loaded') ?? [];
     if (on === undefined) return unchanged('no CA rotation was interrupted');
-    return refuse(
-      `a CA rotation was interrupted on ${on}, and not all nodes have the new CAs`,
-      'Finish it: fleet rotate ca. It resumes with the CAs that were already created.',
-      'CA_ROTATION_BROKEN_OFF',
-    );
+    return refuseWith(caRotationInterrupted({ server: on }));
   },
 });

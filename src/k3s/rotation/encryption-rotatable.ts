@@ -1,5 +1,5 @@
 import { ask } from '../../engine/fact.ts';
-import { type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { type Refuse, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -9,8 +9,8 @@ import {
   canEnableEncryptionLater,
   rotatesInOneStep,
   rotatesInOneStepSince,
-  upgradeForEncryption,
 } from '../rules/encryption-releases.ts';
+import { encryptionNeedsUpgrade, encryptionNotEnabled } from './error-codes.ts';
 import { type EncryptionStatus, encryptionStatus } from './facts/encryption.ts';
 
 export interface ObservedEncryption {
@@ -50,18 +50,10 @@ export function keyRotationRefusal(
   }
   if (isUnencrypted(status)) {
     if (version !== undefined && !canEnableEncryptionLater(version)) {
-      return refuse(
-        `Secrets are not encrypted in this cluster, and ${version.text} cannot enable encryption on an existing cluster`,
-        upgradeForEncryption,
-        'NOT_ENCRYPTED',
-      );
+      return refuseWith(encryptionNeedsUpgrade({ version: version.text }));
     }
     if (k3sSetting(node, 'secrets-encryption') === 'true') return undefined;
-    return refuse(
-      'Secrets are not encrypted in this cluster, and the inventory does not enable encryption',
-      'To begin, write `secrets-encryption: true` into server_config_yaml of all servers, then run fleet rotate encryption-keys.',
-      'NOT_ENCRYPTED',
-    );
+    return refuseWith(encryptionNotEnabled());
   }
   if ('unavailable' in status)
     return refuse(`k3s does not report its encryption status: ${status.unavailable}`, 'See fleet status.');

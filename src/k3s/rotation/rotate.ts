@@ -9,6 +9,7 @@ import { queryHosts } from '../operation/query-hosts.ts';
 import type { RunOutcome } from '../operation/run.ts';
 import { queryServers, readyServer } from '../snapshots/server-states.ts';
 import { tokenFileOf } from '../snapshots/token-file.ts';
+import { otherRotationUnfinished } from './error-codes.ts';
 import { encryptionStatus } from './facts/encryption.ts';
 
 /** New certificates and keys for every node. */
@@ -114,10 +115,5 @@ function requireWholeCluster(loaded: LoadedCluster, reason: string): void {
 
 /** A full token contains the hash of the CA, so only one of the two may change at a time. */
 function refuseWhile(other: 'ca' | 'token', isUnderWay: boolean): void {
-  if (!isUnderWay) return;
-  throw new FleetError({
-    code: 'ROTATION_UNDER_WAY',
-    message: `fleet rotate ${other} was interrupted, and not every node has the new ${other === 'ca' ? 'CAs' : 'token'}`,
-    fix: `Finish it first: fleet rotate ${other}.`,
-  });
+  if (isUnderWay) throw new FleetError(otherRotationUnfinished({ other }));
 }

@@ -12,6 +12,7 @@ import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askRelease } from '../node/queries.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
+import { externalDatastoreNotSaved } from './error-codes.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { saveAction } from './snapshot.ts';
@@ -67,11 +68,10 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
     switch (own.datastore) {
       case 'external':
         return upgrades
-          ? unchangedBut('fleet does not save external databases', {
-              code: 'EXTERNAL_DATASTORE',
-              message: `fleet does not save the external database of the cluster before the upgrade to ${observed.wanted.text}`,
-              fix: 'Back it up with its own tools, together with server/token of any server.',
-            })
+          ? unchangedBut(
+              'fleet does not save external databases',
+              externalDatastoreNotSaved({ version: observed.wanted.text }),
+            )
           : unchanged('k3s is not upgraded');
       case 'etcd': {
         if (!upgrades) return unchanged('k3s is not upgraded');

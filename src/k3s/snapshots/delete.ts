@@ -1,9 +1,11 @@
+import { usageError } from '../../core/errors.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { confirmAndApply, type RunOutcome } from '../operation/run.ts';
 import { prepareStep } from '../operation/single-step.ts';
-import { queryServers, serversWith, unknownSnapshot } from './server-states.ts';
+import { snapshotNotFound } from './error-codes.ts';
+import { queryServers, serversWith } from './server-states.ts';
 import { k3sSnapshotAbsentStep } from './snapshot-absent.ts';
 import { commandsUseObjectStore } from './snapshot-folder.ts';
 
@@ -20,7 +22,7 @@ export async function deleteSnapshot(
     ({ stored, node }) => commandsUseObjectStore(node) && stored.some((file) => file.name === name),
   );
   const hosts = (onDisk.length > 0 ? onDisk : listing.slice(0, 1)).map(({ host }) => host);
-  if (hosts.length === 0) throw unknownSnapshot(name);
+  if (hosts.length === 0) throw usageError(snapshotNotFound({ name }));
   const task = {
     command: 'snapshot',
     name: 'Delete the snapshot',

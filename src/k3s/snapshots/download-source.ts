@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { curlQuote } from '../../ansible/steps/download.ts';
-import { FleetError } from '../../core/errors.ts';
+import { FleetError, usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { k3sSetting, writtenSettings } from '../node/written-settings.ts';
@@ -10,10 +10,11 @@ import { queryHosts } from '../operation/query-hosts.ts';
 import { isSet } from '../rules/effective-setting.ts';
 import { objectStoreOf, presignedUrl, settingsSecretOf } from '../rules/object-store.ts';
 import type { ObjectStore } from '../rules/object-store-place.ts';
+import { objectStoreUnreadable, snapshotNotFound } from './error-codes.ts';
 import { s3Secret } from './facts/s3-secret.ts';
 import type { StoredSnapshot } from './facts/snapshots.ts';
 import type { ServerState } from './server-states.ts';
-import { serversWith, unknownSnapshot } from './server-states.ts';
+import { serversWith } from './server-states.ts';
 
 /** Where a snapshot is read from, on a server. */
 export interface SnapshotSource {
@@ -50,7 +51,7 @@ export async function sourceOf(
   }
 
   const file = holder?.snapshots?.files.find((one) => one.name === name);
-  if (holder?.snapshots === undefined || file === undefined) throw unknownSnapshot(name);
+  if (holder?.snapshots === undefined || file === undefined) throw usageError(snapshotNotFound({ name }));
   const path = posix.join(holder.snapshots.folder, name);
   const from = {
     what: path,
@@ -79,14 +80,9 @@ async function storeOf(
     settings = (name) => server?.facts.values?.get(name)?.reveal();
   }
   const store = objectStoreOf(settings);
-  const because = 'because' in store ? store.because : whyUnreadable(store);
-  if ('because' in store || because !== undefined) {
-    throw new FleetError({
-      code: 'OBJECT_STORE_UNKNOWN',
-      message: `${location} is only in the object store, and fleet cannot fetch it: ${because}`,
-      fix: 'Fetch it with the tools of the object store.',
-    });
-  }
+  if ('because' in store) throw new FleetError(objectStoreUnreadable({ location, reason: store.because }));
+  const reason = whyUnreadable(store);
+  if (reason !== undefined) throw new FleetError(objectStoreUnreadable({ location, reason }));
   loaded.options.redactor.add(new Secret(store.secretKey));
   return store;
 }

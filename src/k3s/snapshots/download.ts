@@ -13,6 +13,7 @@ import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { withHostQueries } from '../operation/query-hosts.ts';
 import { type SnapshotSource, sourceOf } from './download-source.ts';
+import { snapshotDownloadDamaged } from './error-codes.ts';
 import { tokenAt } from './facts/old-tokens.ts';
 import { sealFrom, sealToken, type TokenKeys, tokenSuffix } from './sealed-token.ts';
 import { queryServers, refuseWithoutSnapshots } from './server-states.ts';
@@ -74,12 +75,15 @@ async function fetchFile(session: HostSession, from: SnapshotSource, to: string)
     const arrived = hash.digest('hex');
     const sum = from.sum === undefined ? arrived : await sumBy(session, from.sum);
     if (sent.code !== 0 || sum !== arrived || (from.sizeBytes > 0 && bytes !== from.sizeBytes)) {
-      throw new FleetError({
-        code: 'FETCH_DAMAGED',
-        message: `${from.what} was not downloaded intact: ${sent.stderr.trim() || `${bytes} bytes of ${from.sizeBytes}, sha256 ${arrived}, expected ${sum}`}`,
-        host: session.host,
-        fix: 'Run it again. If it is in an object store, check the etcd-s3 settings first.',
+      const problem = snapshotDownloadDamaged({
+        source: from.what,
+        stderr: sent.stderr,
+        bytes,
+        expectedBytes: from.sizeBytes,
+        sha256: arrived,
+        expectedSha256: sum,
       });
+      throw new FleetError({ ...problem, host: session.host });
     }
     await replaceFile(temporary, to);
   } finally {

@@ -3,6 +3,7 @@ import { k3sSetting } from '../node/written-settings.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
+import { scheduleNotInstalled, secretInArguments } from './error-codes.ts';
 import type { FailedSnapshot } from './facts/failed-snapshot.ts';
 import { snapshotSchedule } from './facts/snapshot-schedule.ts';
 import { scheduleError, scheduleFailureOf } from './schedule-failure.ts';
@@ -57,18 +58,8 @@ export async function listSchedules(
     );
     const notStored = isSqlite ? sqliteNotStored(node, host.name) : undefined;
     if (notStored !== undefined) warnings.push(notStored);
-    if (lacksTimer)
-      warnings.push({
-        code: 'NO_SCHEDULE',
-        message: `${host.name} uses SQLite, and has no scheduled snapshots yet`,
-        fix: 'Run fleet up.',
-      });
-    if (exposed.length > 0)
-      warnings.push({
-        code: 'SECRET_IN_ARGUMENTS',
-        message: `${exposed.join(', ')} of ${host.name} are in extra_server_args, which every user of the node can read`,
-        fix: 'Move them to server_config_yaml: fleet writes it to a file that only root can read.',
-      });
+    if (lacksTimer) warnings.push(scheduleNotInstalled({ host: host.name }));
+    if (exposed.length > 0) warnings.push(secretInArguments({ host: host.name, settings: exposed }));
     return {
       host: host.name,
       cron: isDisabled || lacksTimer ? undefined : cron,

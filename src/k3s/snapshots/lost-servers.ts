@@ -6,6 +6,7 @@ import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { passwordOf } from '../rules/membership.ts';
+import { snapshotTokenUnknown } from './error-codes.ts';
 import type { ServerState } from './server-states.ts';
 
 /** Whether no server has data of the cluster, or had none when the unfinished restore began. */
@@ -40,9 +41,5 @@ export async function survivingToken(
  */
 export function tokenForEmptyServer(token: Secret | undefined, snapshot: string, server: string): Secret {
   if (token !== undefined) return new Secret(passwordOf(token));
-  throw usageError({
-    code: 'NO_TOKEN',
-    message: `${snapshot} can be decrypted only with the token of its cluster, and neither ${server}, the inventory nor an agent has one`,
-    fix: 'Give --token FILE, with the .token.age file of fleet snapshot get or a copy of server/token. Or set the variable `token` in the inventory.',
-  });
+  throw usageError(snapshotTokenUnknown({ snapshot, server }));
 }

@@ -4,7 +4,7 @@ import { argumentsOf, secretText, text } from '../../ansible/steps/arguments.ts'
 import { reveal } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, defineStep, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import {
   asideFolder,
@@ -19,6 +19,7 @@ import { k3sNode } from '../node/node.ts';
 import { askServerData, askService } from '../node/queries.ts';
 import { serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
 import { passwordOf } from '../rules/membership.ts';
+import { serverHasNoToken } from './error-codes.ts';
 import { laterChangesLost } from './restore-begin.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
@@ -65,8 +66,7 @@ export const k3sRestoreUnpackedStep = defineStep<
     // The marker stays while the server has no database, so that `fleet up` does not create an empty one.
     const isBegun = pending !== undefined && movedAside.includes(pending.stamp);
     const token = args.token ?? observed.data.token;
-    if (token === undefined)
-      return refuse('the server has no token', 'Name the token of the snapshot: --token FILE.');
+    if (token === undefined) return refuseWith(serverHasNoToken());
     return change(
       `${args.snapshot} is to be restored`,
       [

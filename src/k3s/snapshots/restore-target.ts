@@ -3,8 +3,8 @@ import { basename, resolve } from 'node:path';
 import { constants, gunzipSync } from 'node:zlib';
 import { usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
-import { oneLine } from '../../core/wording.ts';
 import { k3sSetting } from '../node/written-settings.ts';
+import { otherDatastore, snapshotNotSpecified, snapshotToRestoreNotFound } from './error-codes.ts';
 import { isSqliteSnapshot, sqliteSuffix } from './rules/sqlite-snapshot.ts';
 import type { ServerState } from './server-states.ts';
 import { serversWith } from './server-states.ts';
@@ -32,13 +32,7 @@ export function restoreTargetOf(
   servers: readonly ServerState[],
   now: Date,
 ): RestoreTarget {
-  if (given === undefined) {
-    throw usageError({
-      code: 'MISSING_ARGUMENT',
-      message: 'no snapshot was specified',
-      fix: 'Specify a snapshot name or a file: fleet snapshot ls lists the snapshots on the servers.',
-    });
-  }
+  if (given === undefined) throw usageError(snapshotNotSpecified());
   const file = !stored && existsSync(given) ? resolve(given) : undefined;
   const snapshot = file === undefined ? given : nameOnServer(file, basename(file));
   const candidates =
@@ -49,12 +43,7 @@ export function restoreTargetOf(
   const target = begun ?? candidates[0];
   if (target === undefined) {
     const names = servers.flatMap(({ snapshots }) => snapshots?.files.map(({ name }) => name) ?? []);
-    const near = nearest(snapshot, names);
-    throw usageError({
-      code: 'SNAPSHOT_UNKNOWN',
-      message: `${JSON.stringify(given)} is not a local file, and no server has a snapshot of that name`,
-      fix: near === undefined ? 'See fleet snapshot ls.' : `Did you mean ${near}? See fleet snapshot ls.`,
-    });
+    throw usageError(snapshotToRestoreNotFound({ name: given, nearest: nearest(snapshot, names) }));
   }
   const stamp = begun?.restore?.pending?.stamp ?? stampOf(now);
   return { target, snapshot, file, stored, stamp, resumes: begun !== undefined };
@@ -96,16 +85,7 @@ export function refuseOtherDatastore(snapshot: string, { data, host, node }: Ser
   const isSqlite = isSqliteSnapshot(snapshot);
   const willBeEtcd = data?.datastore === 'none' && k3sSetting(node, 'cluster-init') === 'true';
   if (isSqlite ? data?.datastore !== 'etcd' && !willBeEtcd : data?.datastore !== 'sqlite') return;
-  throw usageError({
-    code: 'OTHER_DATASTORE',
-    message: isSqlite
-      ? `${oneLine(snapshot)} is a SQLite snapshot, but ${host.name} uses etcd`
-      : `${oneLine(snapshot)} is not a SQLite snapshot, but ${host.name} uses SQLite`,
-    fix:
-      data?.datastore === 'none'
-        ? 'Take cluster-init out of server_config_yaml and restore. To move to etcd afterwards, set it again and run fleet up.'
-        : isSqlite
-          ? 'Restore it on a single server without cluster-init: fleet reset, take cluster-init out of server_config_yaml, fleet up, and restore. To return to etcd then, set cluster-init again and run fleet up.'
-          : 'Convert the server to etcd first: set `cluster-init: true` in server_config_yaml and run fleet up.',
-  });
+  throw usageError(
+    otherDatastore({ snapshot, host: host.name, isSqlite, isServerEmpty: data?.datastore === 'none' }),
+  );
 }

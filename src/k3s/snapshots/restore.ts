@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
-import { FleetError } from '../../core/errors.ts';
+import { FleetError, usageError } from '../../core/errors.ts';
 import type { Secret } from '../../core/secret.ts';
-import { nameList, oneLine } from '../../core/wording.ts';
+import { oneLine } from '../../core/wording.ts';
 import { installation } from '../facts/installation.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
@@ -12,6 +12,15 @@ import { queryHosts } from '../operation/query-hosts.ts';
 import { confirmByNameAndApply, type RunOutcome, succeeded } from '../operation/run.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { objectStoreOf } from '../rules/object-store.ts';
+import {
+  goneHostReachable,
+  goneHostUnknown,
+  noInterruptedRestore,
+  noServerToRestoreOn,
+  objectStoreNotConfigured,
+  serversUnreachable,
+  snapshotAlreadyRestored,
+} from './error-codes.ts';
 import { tokenAt } from './facts/old-tokens.ts';
 import { areAllLost, survivingToken, tokenForEmptyServer } from './lost-servers.ts';
 import { type RestoreTarget, refuseOtherDatastore, restoreTargetOf } from './restore-target.ts';
@@ -159,34 +168,19 @@ function presentServers(
 ): readonly ServerState[] {
   const names = loaded.cluster().nodes.map(({ name }) => name);
   const unknown = gone.find((name) => !names.includes(name));
-  if (unknown !== undefined) {
-    throw usage('HOST_UNKNOWN', `${unknown} is not a host of the cluster`, 'See fleet inventory --graph.');
-  }
+  if (unknown !== undefined) throw usageError(goneHostUnknown({ host: unknown }));
   const servers = states.filter(({ host }) => !gone.includes(host.name));
   const unreachable = servers.filter(({ failed }) => failed !== undefined);
-  if (unreachable.length > 0) {
-    throw new FleetError({
-      code: 'SERVERS_SILENT',
-      message: `${nameList(unreachable.map(({ host }) => host.name))} cannot be reached (${unreachable[0]?.failed?.message}): a server that still runs would keep the old database beside the restored one`,
-      fix: `Bring the machines back; or, if they are off and permanently lost: ${unreachable.map(({ host }) => `--gone ${host.name}`).join(' ')}`,
-    });
-  }
+  const failure = unreachable[0]?.failed;
+  if (failure !== undefined)
+    throw new FleetError(
+      serversUnreachable({ servers: unreachable.map(({ host }) => host.name), reason: failure.message }),
+    );
   const reachable = gone.find((name) =>
     states.some(({ host, failed }) => host.name === name && failed === undefined),
   );
-  if (reachable !== undefined) {
-    throw usage(
-      'HOST_ALIVE',
-      `${reachable} is reachable, so it is not gone`,
-      `Leave out --gone ${reachable}: it takes part in the restore.`,
-    );
-  }
-  if (servers.length === 0)
-    throw usage(
-      'NO_SERVER',
-      'no server is left to restore on',
-      'Put a new machine into the server group, and run this again.',
-    );
+  if (reachable !== undefined) throw usageError(goneHostReachable({ host: reachable }));
+  if (servers.length === 0) throw usageError(noServerToRestoreOn());
   return servers;
 }
 
@@ -215,11 +209,7 @@ function refuseWithoutObjectStore({ node, host }: ServerState): void {
     ? objectStoreOf((name) => k3sSetting(node, name))
     : { because: 'etcd-s3 is not set' };
   if (!('because' in store)) return;
-  throw usage(
-    'OBJECT_STORE_UNKNOWN',
-    `${host.name} cannot restore from an object store: ${store.because}`,
-    'Put etcd-s3: true, etcd-s3-endpoint, etcd-s3-bucket and the keys into server_config_yaml for the restore and run fleet up; or fetch the snapshot with the tools of the object store and restore the file.',
-  );
+  throw usageError(objectStoreNotConfigured({ host: host.name, reason: store.because }));
 }
 
 /** The token that decrypts the snapshot, if it differs from the cluster's. */
@@ -268,17 +258,11 @@ export async function undoRestore(
     pending === undefined ||
     (pending.phase === 'reset' && (!isSqliteSnapshot(pending.snapshot) || pending.isOnEmpty === true))
   ) {
-    throw new FleetError({
-      code: 'NOTHING_TO_TAKE_BACK',
-      message:
-        pending === undefined
-          ? 'there is no interrupted restore'
-          : `${pending.snapshot} is restored already, and only the other nodes are missing`,
-      fix:
-        pending === undefined
-          ? 'To undo a finished restore, restore the snapshot before-restore-… (fleet snapshot ls).'
-          : `Finish it first: fleet snapshot restore ${pending.snapshot}`,
-    });
+    throw new FleetError(
+      pending === undefined
+        ? noInterruptedRestore()
+        : snapshotAlreadyRestored({ snapshot: pending.snapshot }),
+    );
   }
   const skipped = withoutK3s.filter((name) => !begun.some(({ host }) => host.name === name));
   const vars = {
@@ -298,8 +282,4 @@ export async function undoRestore(
     question: `This puts the databases back that were moved aside for ${oneLine(pending.snapshot)}.`,
   };
   return confirmByNameAndApply(run, texts, options, context);
-}
-
-function usage(code: string, message: string, fix: string): FleetError {
-  return new FleetError({ code, message, fix, blame: 'usage' });
 }

@@ -4,6 +4,7 @@ import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { applyRun, type RunOutcome, succeeded } from '../operation/run.ts';
 import { prepareStep } from '../operation/single-step.ts';
+import { objectStoreOnlyInArguments, snapshotNameInvalid } from './error-codes.ts';
 import { queryServers, readyServer, refuseWithoutSnapshots, type ServerState } from './server-states.ts';
 import { k3sSnapshotStep } from './snapshot.ts';
 import { commandsUseObjectStore, usesObjectStore } from './snapshot-folder.ts';
@@ -26,11 +27,7 @@ export async function saveSnapshot(
 ): Promise<RunOutcome & { readonly snapshot?: SavedSnapshot }> {
   const { name } = options;
   if (name !== undefined && !/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(name)) {
-    throw usageError({
-      code: 'SNAPSHOT_NAME',
-      message: `${JSON.stringify(name)} is not a valid snapshot name`,
-      fix: 'Use letters, digits, dots and dashes.',
-    });
+    throw usageError(snapshotNameInvalid({ name }));
   }
   const servers = await queryServers(loaded, context);
   refuseWithoutSnapshots(servers);
@@ -61,9 +58,5 @@ export async function saveSnapshot(
 function notUploaded({ host, node, data }: ServerState): Problem | undefined {
   if (data?.datastore === 'sqlite') return sqliteNotStored(node, host.name);
   if (!usesObjectStore(node) || commandsUseObjectStore(node)) return undefined;
-  return {
-    code: 'NOT_IN_OBJECT_STORE',
-    message: `${host.name} has etcd-s3 among its arguments, which k3s uses only for scheduled snapshots: this snapshot is not in the object store`,
-    fix: 'Move the etcd-s3 settings to server_config_yaml.',
-  };
+  return objectStoreOnlyInArguments({ host: host.name });
 }

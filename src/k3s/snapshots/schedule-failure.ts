@@ -1,6 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { K3sNodeView } from '../node/node.ts';
+import { scheduledSnapshotFailed } from './error-codes.ts';
 import { type FailedSnapshot, failedSnapshot } from './facts/failed-snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 import { scheduleOf } from './snapshot-schedule.ts';
@@ -13,11 +14,5 @@ export function scheduleFailureOf(node: K3sNodeView): Fact<FailedSnapshot | unde
 }
 
 export function scheduleError(host: string, { at, reason }: FailedSnapshot): FleetError {
-  const when = at === undefined ? '' : ` at ${at.toISOString().replace(/\.\d+Z$/, 'Z')}`;
-  return new FleetError({
-    code: 'SNAPSHOT_SCHEDULE_FAILED',
-    message: `the last scheduled snapshot failed${when}: ${reason}`,
-    fix: 'Remove the cause, and save a snapshot now: fleet snapshot save. This error clears when a scheduled snapshot succeeds.',
-    host,
-  });
+  return new FleetError({ ...scheduledSnapshotFailed({ at, reason }), host });
 }

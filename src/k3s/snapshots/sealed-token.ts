@@ -1,6 +1,12 @@
-import { type FleetError, usageError } from '../../core/errors.ts';
+import { usageError } from '../../core/errors.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { Secret } from '../../core/secret.ts';
+import {
+  noPassphraseToDecrypt,
+  noPassphraseToEncrypt,
+  recipientInvalid,
+  tokenNotDecrypted,
+} from './error-codes.ts';
 
 /** Appended to a snapshot's file name, this names the file with its token. */
 export const tokenSuffix = '.token.age';
@@ -23,7 +29,7 @@ export async function sealFrom({ recipients = [], passphrase }: TokenKeys): Prom
   if (recipients.length > 0) return { recipients };
   const given = await passphrase?.();
   if (given !== undefined) return { passphrase: given };
-  throw noPassphrase('Without its token a snapshot can be restored only on the cluster it was made on');
+  throw usageError(noPassphraseToEncrypt());
 }
 
 /** The token as an ASCII-armored age file, which `age --decrypt` can read too. */
@@ -34,12 +40,7 @@ export async function sealToken(token: Secret, seal: Seal): Promise<string> {
     if ('passphrase' in seal) encrypter.setPassphrase(seal.passphrase.reveal());
     else for (const recipient of seal.recipients) encrypter.addRecipient(recipient);
   } catch (cause) {
-    throw usageError({
-      code: 'FLAG_VALUE',
-      message: '--recipient takes an age public key, age1…',
-      fix: 'Make one with: age-keygen.',
-      cause,
-    });
+    throw usageError({ ...recipientInvalid(), cause });
   }
   return armor.encode(await encrypter.encrypt(`${token.reveal()}\n`));
 }
@@ -58,7 +59,7 @@ export async function openToken(
   const decrypter = new Decrypter();
   if (identity === undefined) {
     const given = await passphrase?.(path);
-    if (given === undefined) throw noPassphrase(`${path} holds the token of the snapshot, encrypted`);
+    if (given === undefined) throw usageError(noPassphraseToDecrypt({ path }));
     decrypter.addPassphrase(given.reveal());
   } else for (const key of identitiesIn(await readNamedFile(identity))) decrypter.addIdentity(key);
   try {
@@ -66,9 +67,7 @@ export async function openToken(
     return new Secret(opened.trim());
   } catch (cause) {
     throw usageError({
-      code: 'PASSPHRASE_WRONG',
-      message: `${path} cannot be decrypted with that ${identity === undefined ? 'passphrase' : 'identity'}`,
-      fix: 'Check which one it was encrypted with; you can test it with age --decrypt.',
+      ...tokenNotDecrypted({ path, key: identity === undefined ? 'passphrase' : 'identity' }),
       where: { file: path },
       cause,
     });
@@ -80,12 +79,4 @@ function identitiesIn(text: string): readonly string[] {
     .split('\n')
     .map((line) => line.trim())
     .filter((line) => line.startsWith('AGE-SECRET-KEY-'));
-}
-
-function noPassphrase(why: string): FleetError {
-  return usageError({
-    code: 'NO_PASSPHRASE',
-    message: `${why}, and no passphrase was given`,
-    fix: 'Give --passphrase-file FILE, or set FLEET_SNAPSHOT_PASSPHRASE; see `fleet help snapshot` for age keys and for skipping the token.',
-  });
 }

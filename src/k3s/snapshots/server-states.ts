@@ -1,4 +1,4 @@
-import { FleetError, usageError } from '../../core/errors.ts';
+import { FleetError } from '../../core/errors.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
 import { type Installation, installation } from '../facts/installation.ts';
@@ -11,6 +11,7 @@ import type { K3sNodeView } from '../node/node.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
+import { externalDatastoreHasNoSnapshots, noApiReady, noClusterYet } from './error-codes.ts';
 import { type OldToken, oldTokens } from './facts/old-tokens.ts';
 import {
   type SnapshotFolder,
@@ -18,7 +19,6 @@ import {
   snapshotFolder,
   storedSnapshots,
 } from './facts/snapshots.ts';
-import { noSnapshots } from './snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
 /** The state of a server, for snapshots and rotations. */
@@ -78,13 +78,7 @@ export async function queryServers(
 export function refuseWithoutSnapshots(servers: readonly ServerState[]): void {
   const known = servers.find(({ data }) => data !== undefined && data.datastore !== 'none')?.data;
   const external = servers.some(({ node }) => node.externalDatastore);
-  const obstacle = external
-    ? noSnapshots('external')
-    : known === undefined
-      ? undefined
-      : noSnapshots(known.datastore);
-  if (obstacle === undefined) return;
-  throw new FleetError({ code: 'NO_SNAPSHOTS', message: obstacle.because, fix: obstacle.fix });
+  if (external || known?.datastore === 'external') throw new FleetError(externalDatastoreHasNoSnapshots());
 }
 
 /** The first server whose API is ready. @throws FleetError NO_CLUSTER or NO_SERVER_ANSWERS */
@@ -92,31 +86,15 @@ export function readyServer(servers: readonly ServerState[]): ServerState {
   const found = servers.find(({ api }) => api === true);
   if (found !== undefined) return found;
   if (servers.every(({ failed, data }) => failed === undefined && data?.datastore === 'none')) {
-    throw new FleetError({
-      code: 'NO_CLUSTER',
-      message: 'no server has a cluster yet',
-      fix: 'Bring the servers up first: fleet up.',
-    });
+    throw new FleetError(noClusterYet());
   }
   const [first] = servers.flatMap(({ failed, host, api }) =>
     failed === undefined ? [`${host.name}: ${api ?? 'no answer'}`] : [failed.message],
   );
-  throw new FleetError({
-    code: 'NO_SERVER_ANSWERS',
-    message: `no server's API is ready${first === undefined ? '' : ` (${first})`}`,
-    fix: 'Bring the servers up first: fleet start. If the quorum is permanently lost: fleet snapshot restore.',
-  });
+  throw new FleetError(noApiReady({ reason: first }));
 }
 
 /** The servers that have a snapshot of this name on their disk. */
 export function serversWith(servers: readonly ServerState[], name: string): readonly ServerState[] {
   return servers.filter(({ snapshots }) => snapshots?.files.some((file) => file.name === name));
-}
-
-export function unknownSnapshot(name: string): FleetError {
-  return usageError({
-    code: 'SNAPSHOT_UNKNOWN',
-    message: `no server has a snapshot called ${JSON.stringify(name)}`,
-    fix: 'See fleet snapshot ls.',
-  });
 }

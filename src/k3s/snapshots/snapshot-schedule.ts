@@ -22,6 +22,7 @@ import { makeFolder, rootFile } from '../node/root-files.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type CronSchedule, cronSchedule } from '../rules/cron-schedule.ts';
 import { fleetFolder } from '../rules/paths.ts';
+import { noScheduler, scheduleUnsupportedByCron, sqliteNotUploaded } from './error-codes.ts';
 import {
   cronErrorFile,
   type SnapshotSchedule,
@@ -55,12 +56,7 @@ export function scheduleOf(node: K3sNodeView, datastore: ServerData['datastore']
 
 /** k3s uploads only the snapshots that it takes, and it takes none of SQLite. */
 export function sqliteNotStored(node: K3sNodeView, host: string): Notice | undefined {
-  if (!usesObjectStore(node)) return undefined;
-  return {
-    code: 'NOT_IN_OBJECT_STORE',
-    message: `etcd-s3 has no effect on ${host}: SQLite snapshots are not sent to an object store`,
-    fix: 'Fetch them regularly from another machine: fleet snapshot get. Or convert the server to etcd with `cluster-init: true` in server_config_yaml.',
-  };
+  return usesObjectStore(node) ? sqliteNotUploaded({ host }) : undefined;
 }
 
 /** `etcd-snapshot-schedule-cron` has no effect on SQLite. */
@@ -94,14 +90,8 @@ export const k3sSnapshotScheduleStep = defineStep<typeof args, Observed>({
       );
     }
     const name = `${prefix}-${observedNodeName(node, observed.hostName)}`;
-    const desired = desiredSchedule(observed.schedule, scriptFor(node, name, keep), when);
-    if ('because' in desired) {
-      return unchangedBut('no snapshots are scheduled', {
-        code: 'NO_SCHEDULE',
-        message: `${host.name} has no scheduled snapshots: ${desired.because}`,
-        fix: desired.fix,
-      });
-    }
+    const desired = desiredSchedule(observed.schedule, scriptFor(node, name, keep), when, host.name);
+    if ('code' in desired) return unchangedBut('no snapshots are scheduled', desired);
     if (isDeepStrictEqual(desired, observed.schedule)) return unchanged('its snapshots are scheduled');
     const warning = sqliteNotStored(node, host.name);
     return change(
@@ -159,7 +149,8 @@ function desiredSchedule(
   now: SnapshotSchedule,
   script: string,
   { timer, crontab }: CronSchedule,
-): SnapshotSchedule | { readonly because: string; readonly fix: string } {
+  host: string,
+): SnapshotSchedule | Notice {
   if (now.manager === 'systemd') {
     const text = `# Written by fleet.
 [Unit]
@@ -174,14 +165,8 @@ WantedBy=timers.target
 `;
     return { ...now, script, service, timer: text, enabled: true };
   }
-  if (now.crontab === undefined)
-    return { because: 'it has neither systemd nor cron', fix: 'Install cron, and run fleet up again.' };
-  if (crontab === undefined) {
-    return {
-      because: 'cron cannot express etcd-snapshot-schedule-cron',
-      fix: 'Write it as five fields without a time zone.',
-    };
-  }
+  if (now.crontab === undefined) return noScheduler({ host });
+  if (crontab === undefined) return scheduleUnsupportedByCron({ host });
   const [minute, hour, day, month, weekday] = crontab.split(' ');
   const next = withJob(now.crontab, { ...job, minute, hour, day, month, weekday }, undefined);
   return { ...now, script, crontab: next };

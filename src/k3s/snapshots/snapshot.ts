@@ -6,6 +6,7 @@ import { apiReady } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
 import { askIdentity } from '../node/queries.ts';
+import { externalDatastoreHasNoSnapshots } from './error-codes.ts';
 import { saveEtcd } from './save-etcd.ts';
 import { saveSqlite } from './save-sqlite.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
@@ -18,18 +19,17 @@ const args = argumentsOf([], {
 });
 
 /** Why there can be no snapshot of a datastore, and what to do instead; `undefined` for etcd and SQLite. */
-export function noSnapshots(
+function noSnapshots(
   datastore: ServerData['datastore'],
 ): { readonly because: string; readonly fix: string } | undefined {
   switch (datastore) {
     case 'etcd':
     case 'sqlite':
       return undefined;
-    case 'external':
-      return {
-        because: 'the cluster uses an external database, of which k3s takes no snapshots',
-        fix: 'Back it up with the tools of the database, together with server/token of any server: the data cannot be read without that token.',
-      };
+    case 'external': {
+      const { message, fix = '' } = externalDatastoreHasNoSnapshots();
+      return { because: message, fix };
+    }
     case 'none':
       return { because: 'the server has no cluster yet', fix: 'Create it first: fleet up.' };
   }

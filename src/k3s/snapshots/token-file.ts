@@ -8,6 +8,7 @@ import { uniqueName } from '../inventory/unique-names.ts';
 import { variableInfo } from '../inventory/variables.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { passwordOf } from '../rules/membership.ts';
+import { tokenFileUnreadable } from './error-codes.ts';
 import type { ServerState } from './server-states.ts';
 
 const folder = '.fleet';
@@ -45,11 +46,6 @@ function holdsOneOf(path: string, tokens: readonly (Secret | undefined)[]): bool
     const savedToken = readFileSync(path, 'utf8').trim();
     return tokens.some((token) => token !== undefined && passwordOf(token) === savedToken);
   } catch (thrown) {
-    throw usageError({
-      code: 'FILE_UNREADABLE',
-      message: `cannot read ${path}: ${whyFailed(thrown)}`,
-      where: { file: path },
-      fix: 'Check its permissions.',
-    });
+    throw usageError({ ...tokenFileUnreadable({ path, reason: whyFailed(thrown) }), where: { file: path } });
   }
 }

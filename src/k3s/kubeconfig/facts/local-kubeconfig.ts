@@ -6,6 +6,7 @@ import { Secret } from '../../../core/secret.ts';
 import { whyFailed } from '../../../core/system-failure.ts';
 import { decodeWhole, NotText } from '../../../core/user-text.ts';
 import type { ControlFact } from '../../../engine/fact.ts';
+import { kubeconfigNotText, kubeconfigUnreadable } from '../error-codes.ts';
 import { hasEntry } from '../rules/kubeconfig.ts';
 import { wholeKubeconfig } from '../rules/whole-kubeconfig.ts';
 
@@ -83,15 +84,10 @@ async function textOf(path: string): Promise<Secret | undefined> {
     return new Secret(decodeWhole(await readFile(path)));
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw new FleetError({
-      code: 'FILE_UNREADABLE',
-      message: `cannot read ${path}: ${cause instanceof NotText ? `it is ${cause.message}` : whyFailed(cause)}`,
-      where: { file: path },
-      fix:
-        cause instanceof NotText
-          ? cause.fix
-          : 'Check the file and its permissions, or set kubeconfig to another path.',
-      cause,
-    });
+    const problem =
+      cause instanceof NotText
+        ? kubeconfigNotText({ path, cause })
+        : kubeconfigUnreadable({ path, reason: whyFailed(cause) });
+    throw new FleetError({ ...problem, where: { file: path }, cause });
   }
 }

@@ -5,6 +5,8 @@ import { FleetError, usageError } from '../../../core/errors.ts';
 import { Secret } from '../../../core/secret.ts';
 import type { ControlFact } from '../../../engine/fact.ts';
 import { plainTextOf } from '../../rules/local-text.ts';
+import type { CaDefect } from '../error-codes.ts';
+import { caExpired, caFileInvalid, casNotFound } from '../error-codes.ts';
 import {
   type AuthorityName,
   authorityNames,
@@ -53,7 +55,8 @@ export function readCustomCas(candidates: readonly string[]): ControlFact<Custom
         const service = await textOf(join(folder, 'service.key'));
         return { folder, authorities, serviceKey: service === undefined ? undefined : new Secret(service) };
       }
-      throw caDirectoryError(candidates[0] ?? '', `server-ca.crt was not found in ${places.join(', ')}`);
+      const [folder = ''] = candidates;
+      throw usageError({ ...casNotFound({ folder, searched: places }), where: { file: folder } });
     },
   };
 }
@@ -64,35 +67,32 @@ export const noCustomCas: ControlFact<undefined> = {
 };
 
 async function authorityIn(folder: string, name: AuthorityName): Promise<CustomCa> {
+  const where = { file: folder };
+  const invalid = (defect: CaDefect, cause?: unknown): FleetError =>
+    usageError({ ...caFileInvalid({ folder, name, defect }), where, cause });
   const [text, key] = [await textOf(join(folder, `${name}.crt`)), await textOf(join(folder, `${name}.key`))];
-  if (text === undefined || key === undefined)
-    throw caDirectoryError(folder, `${name}.${text === undefined ? 'crt' : 'key'} is missing`);
+  if (text === undefined) throw invalid('certificate-missing');
+  if (key === undefined) throw invalid('key-missing');
   let bundle: Bundle;
   try {
     bundle = certificateTexts(text).map((each) => new X509Certificate(each));
   } catch (cause) {
-    throw caDirectoryError(folder, `${name}.crt is not a list of certificates in PEM`, cause);
+    throw invalid('not-pem', cause);
   }
   const [authority] = bundle;
-  if (authority === undefined) throw caDirectoryError(folder, `${name}.crt has no certificate`);
-  if (!authority.ca)
-    throw caDirectoryError(folder, `the first certificate in ${name}.crt is not a certificate authority`);
+  if (authority === undefined) throw invalid('empty');
+  if (!authority.ca) throw invalid('not-a-ca');
   try {
-    if (!authority.checkPrivateKey(createPrivateKey(key)))
-      throw caDirectoryError(folder, `${name}.key is not the key of the first certificate in ${name}.crt`);
+    if (!authority.checkPrivateKey(createPrivateKey(key))) throw invalid('other-key');
   } catch (cause) {
     if (cause instanceof FleetError) throw cause;
-    throw caDirectoryError(folder, `${name}.key is not a private key, or it has a passphrase`);
+    throw invalid('key-unreadable');
   }
   const root = rootReached(bundle, bundle.filter(isRoot));
-  if (root === undefined)
-    throw caDirectoryError(
-      folder,
-      `${name}.crt has no root certificate, or an intermediate certificate is missing`,
-    );
+  if (root === undefined) throw invalid('no-root');
   const expired = bundle.find(({ validTo }) => new Date(validTo).getTime() < Date.now());
   if (expired !== undefined)
-    throw caDirectoryError(folder, `a certificate in ${name}.crt expired at ${expired.validTo}`);
+    throw usageError({ ...caExpired({ folder, name, validTo: expired.validTo }), where });
   return { text, bundle, root, key: new Secret(key) };
 }
 
@@ -101,14 +101,4 @@ function textOf(path: string): Promise<string | undefined> {
     (bytes) => plainTextOf(bytes, path),
     () => undefined,
   );
-}
-
-function caDirectoryError(folder: string, because: string, cause?: unknown): FleetError {
-  return usageError({
-    code: 'CA_FOLDER',
-    message: `the CAs in ${folder} cannot be used: ${because}`,
-    where: { file: folder },
-    fix: 'Put server-ca, client-ca, request-header-ca, etcd/peer-ca and etcd/server-ca there, each as .crt (with its issuers, up to the root) and .key: docs/certificates.md#custom-cas.',
-    cause,
-  });
 }

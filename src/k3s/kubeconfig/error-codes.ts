@@ -1,0 +1,92 @@
+import { declareError, variantOf } from '../../core/declare-error.ts';
+import { quote } from '../../core/shell.ts';
+
+const examplePath = '/home/ops/.kube/config';
+
+export const noKubeconfigYet = declareError('NO_KUBECONFIG', {
+  explanation: 'No server has a usable kubeconfig. k3s writes it when it starts.',
+  message: 'no server has a kubeconfig yet',
+  fix: 'Bring the servers up first: fleet up.',
+});
+
+export const kubeconfigWithoutCluster = noKubeconfigYet.variant({
+  message: ({ host }: { host: string }) => `the kubeconfig of ${host} contains no cluster`,
+  fix: 'Check /etc/rancher/k3s/k3s.yaml on that server.',
+  example: { host: 'server1' },
+});
+
+export const kubeconfigInvalid = declareError('KUBECONFIG_FAULT', {
+  explanation: 'The kubeconfig on the control node is invalid, so fleet does not add the cluster to it.',
+  message: ({ path, reason }: { path: string; reason: string }) => `kubectl cannot use ${path}: ${reason}`,
+  fix: 'Correct or move the file, or set kubeconfig to another path; then run fleet kubeconfig.',
+  example: { path: examplePath, reason: 'it is not a YAML mapping' },
+});
+
+export const kubeconfigUnreadable = variantOf('FILE_UNREADABLE', {
+  message: ({ path, reason }: { path: string; reason: string }) => `cannot read ${path}: ${reason}`,
+  fix: 'Check the file and its permissions, or set kubeconfig to another path.',
+  example: { path: examplePath, reason: 'permission denied' },
+});
+
+export const kubeconfigNotText = variantOf('FILE_UNREADABLE', {
+  message: ({ path, cause }: { path: string; cause: { message: string; fix: string } }) =>
+    `cannot read ${path}: it is ${cause.message}`,
+  fix: ({ cause }) => cause.fix,
+  example: {
+    path: examplePath,
+    cause: { message: 'an archive or an office document', fix: 'Save it as plain text.' },
+  },
+});
+
+/** A context that belongs to another cluster. */
+interface OtherContext {
+  readonly path: string;
+  readonly context: string;
+  readonly server: string | undefined;
+}
+
+export interface ContextConflict extends OtherContext {
+  /** The API of this cluster. */
+  readonly url: string;
+}
+
+function otherContextText({ path, context, server = 'an unknown address' }: OtherContext): string {
+  return `the context ${context} in ${path} belongs to another cluster, at ${server}`;
+}
+
+const exampleContext: OtherContext = {
+  path: examplePath,
+  context: 'production',
+  server: 'https://192.0.2.50:6443',
+};
+
+const conflictWording = {
+  message: (conflict: ContextConflict) => `${otherContextText(conflict)}; this one is at ${conflict.url}`,
+  fix: ({ context, path }: ContextConflict) =>
+    `Set cluster_context to another name. If the other cluster is gone: kubectl config delete-context ${quote(context)} --kubeconfig ${quote(path)}`,
+  example: { ...exampleContext, url: 'https://192.0.2.10:6443' },
+};
+
+export const contextTaken = declareError('CONTEXT_TAKEN', {
+  explanation: 'The kubeconfig has a context of this name for another cluster.',
+  ...conflictWording,
+});
+
+export const contextTakenMeanwhile = variantOf('CHANGED_MEANWHILE', conflictWording);
+
+export const contextRenamed = declareError('CONTEXT_NAMED', {
+  explanation: 'Another cluster has the default context name, so this cluster gets a different one.',
+  message: (other: OtherContext & { name: string }) =>
+    `${otherContextText(other)}, so this cluster's context is named ${other.name}`,
+  fix: ({ path, name }) =>
+    `kubectl --kubeconfig ${quote(path)} --context ${quote(name)} get nodes. To choose the name, set cluster_context.`,
+  example: { ...exampleContext, context: 'k3s-ansible', name: 'staging' },
+});
+
+export const contextKept = declareError('CONTEXT_LEFT', {
+  explanation: 'fleet deletes a context only if its CA shows that it belongs to the removed cluster.',
+  message: ({ path, name }: { path: string; name: string }) =>
+    `${path} still has a context ${name}. fleet kept it, because no server has a kubeconfig any more that shows whether it belongs to this cluster`,
+  fix: ({ name }) => `If it does: kubectl config delete-context ${name}`,
+  example: { path: examplePath, name: 'production' },
+});

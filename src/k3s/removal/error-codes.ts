@@ -1,0 +1,106 @@
+import { declareError, variantOf } from '../../core/declare-error.ts';
+import { count, nameList } from '../../core/wording.ts';
+import { refused } from '../../engine/error-codes.ts';
+import { goneHostReachable, noApiReady } from '../snapshots/error-codes.ts';
+
+export const hostOutsideCluster = variantOf('NOT_A_K3S_NODE', {
+  message: ({ host, cluster }: { host: string; cluster: string }) =>
+    `${host} is not a node of the cluster ${cluster}`,
+  fix: 'See `fleet inventory --graph`.',
+  library: { fix: 'Name only servers and agents of the cluster in the option hosts.' },
+  example: { host: 'node1', cluster: 'production' },
+});
+
+export const nodeToRemoveUnknown = variantOf('HOST_UNKNOWN', {
+  message: ({ name }: { name: string; nodes: readonly string[] }) =>
+    `${name} is neither in the inventory nor a node of the cluster`,
+  fix: ({ nodes }) => `The cluster has ${count(nodes.length, 'node')}: ${nameList(nodes, 12)}.`,
+  example: { name: 'node9', nodes: ['server1', 'node1'] },
+});
+
+export const nodeToRemoveUnmanaged = variantOf('HOST_UNKNOWN', {
+  message: ({ name }: { name: string }) => `${name} is a node of the cluster, but not in the inventory`,
+  fix: 'Add --gone to remove it from the cluster; k3s stays installed on it.',
+  library: { fix: 'Set the option gone to remove it from the cluster; k3s stays installed on it.' },
+  example: { name: 'node1' },
+});
+
+export const removingAllServers = variantOf('LAST_SERVER', {
+  message: ({ servers }: { servers: readonly string[] }) =>
+    `without ${nameList(servers)} the cluster has no server`,
+  fix: 'fleet reset removes a whole cluster.',
+  example: { servers: ['server1'] },
+});
+
+const startOrRestore =
+  'Bring the servers up first: fleet start. If most of them are permanently lost, restore a snapshot on the rest:';
+
+export const noRemainingServerAnswers = noApiReady.variant({
+  message: 'none of the remaining servers answers, so nothing can be removed from the cluster',
+  fix: ({ unreachable }: { unreachable: readonly string[] }) =>
+    `${startOrRestore} fleet snapshot restore NAME${unreachable.map((name) => ` --gone ${name}`).join('')}`,
+  library: {
+    fix: ({ unreachable }) =>
+      `${startOrRestore} call restoreSnapshot${unreachable.length === 0 ? '' : ` with ${unreachable.join(', ')} in the option gone`}.`,
+  },
+  example: { unreachable: ['server2', 'server3'] },
+});
+
+export const unreachableNodeReady = goneHostReachable.variant({
+  message: ({ host, node, reason }: { host: string; node: string; reason: string }) =>
+    `${host} cannot be reached (${reason}), but its node ${node} is Ready: k3s runs there and would stay`,
+  fix: 'Make it reachable, so that k3s can be uninstalled; or remove only its Node with --gone.',
+  library: {
+    fix: 'Make it reachable, so that k3s can be uninstalled; or remove only its Node with the option gone.',
+  },
+  example: { host: 'node1', node: 'node1', reason: 'connection refused' },
+});
+
+export const endpointLeaves = declareError('ENDPOINT_LEAVES', {
+  explanation: 'The host that is being removed is the address at which nodes and clients reach the API.',
+  message: ({ host }: { host: string }) =>
+    `api_endpoint is ${host} itself: kubectl, and nodes that start before the next fleet up, look for the API there`,
+  fix: 'Take it out of the inventory, give api_endpoint to another server if it names this one, and run fleet up.',
+  example: { host: 'server1' },
+});
+
+export const removalDeletesPods = declareError('REMOVAL_DELETES_PODS', {
+  explanation: 'The node runs pods without a controller, which do not move to another node.',
+  message: ({ node, pods }: { node: string; pods: readonly string[] }) =>
+    `removing ${node} deletes ${pods.join(', ')} permanently: no controller recreates them`,
+  fix: 'Give them a Deployment or another controller first.',
+  example: { node: 'node1', pods: ['default/debug'] },
+});
+
+export const leftBehind = declareError('LEFT_BEHIND', {
+  explanation: 'Files, devices or processes remain on a host after k3s was uninstalled.',
+  message: ({ host, leftovers }: { host: string; leftovers: readonly string[] }) =>
+    `${host} still has ${leftovers.join(', ')}`,
+  fix: 'fleet keeps these, because other programs may use them. Remove files by hand if you do not need them. Devices and processes end with a reboot. Snapshots and token files contain secrets of the cluster.',
+  example: { host: 'node1', leftovers: ['/var/log/pods', '/etc/cni/net.d'] },
+});
+
+export const nodesNotInInventory = declareError('NODE_NOT_IN_INVENTORY', {
+  explanation: 'The cluster has Nodes that match no host of the inventory. fleet does not manage them.',
+  message: ({ nodes }: { nodes: readonly string[] }) =>
+    `the cluster has ${nodes.length === 1 ? 'a node' : 'nodes'} that the inventory does not contain: ${nodes.join(', ')}`,
+  fix: 'Add the host to the inventory, or remove the node: fleet up --prune, or fleet remove --gone NODE.',
+  library: {
+    fix: 'Add the host to the inventory, or remove the node: call apply with the option prune, or removeNodes with the option gone.',
+  },
+  example: { nodes: ['node1'] },
+});
+
+export const pruneLimited = refused.variant({
+  message: 'only part of the cluster is selected',
+  fix: 'Leave out --limit.',
+  library: { fix: 'Load the cluster without the option limit.' },
+});
+
+export const pruneWithUnreachableHosts = refused.variant({
+  message: ({ hosts }: { hosts: readonly string[] }) =>
+    `${hosts.join(', ')} did not answer, so their node names are unknown`,
+  fix: 'Bring them back, or remove the nodes by name: fleet remove --gone NODE',
+  library: { fix: 'Bring them back, or remove the nodes by name: call removeNodes with the option gone.' },
+  example: { hosts: ['node1'] },
+});

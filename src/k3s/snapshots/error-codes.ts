@@ -1,0 +1,289 @@
+import { declareError, variantOf } from '../../core/declare-error.ts';
+import { nameList, oneLine } from '../../core/wording.ts';
+import { refused } from '../../engine/error-codes.ts';
+import { exampleVersion } from '../rules/example-version.ts';
+
+const exampleSnapshot = 'nightly-server1-1763682000';
+
+export const externalDatastoreNotSaved = declareError('EXTERNAL_DATASTORE', {
+  explanation: 'fleet takes a snapshot before an upgrade, but cannot do so for an external datastore.',
+  message: ({ version }: { version: string }) =>
+    `fleet does not save the external database of the cluster before the upgrade to ${version}`,
+  fix: 'Back it up with its own tools, together with server/token of any server.',
+  example: { version: exampleVersion },
+});
+
+export const externalDatastoreHasNoSnapshots = declareError('NO_SNAPSHOTS', {
+  explanation:
+    'Snapshots exist only for embedded etcd and SQLite, and the cluster uses an external datastore.',
+  message: 'the cluster uses an external database, of which k3s takes no snapshots',
+  fix: 'Back it up with the tools of the database, together with server/token of any server: the data cannot be read without that token.',
+});
+
+export const noClusterYet = declareError('NO_CLUSTER', {
+  explanation: 'The command needs a running cluster, and no server has a datastore.',
+  message: 'no server has a cluster yet',
+  fix: 'Bring the servers up first: fleet up.',
+});
+
+export const noApiReady = declareError('NO_SERVER_ANSWERS', {
+  explanation: 'The command needs the Kubernetes API, and none of the servers that it can use responds.',
+  message: ({ reason }: { reason: string | undefined }) =>
+    `no server's API is ready${reason === undefined ? '' : ` (${reason})`}`,
+  fix: 'Bring the servers up first: fleet start. If the quorum is permanently lost: fleet snapshot restore.',
+  example: { reason: 'server1: connection refused' },
+});
+
+export const snapshotNameInvalid = declareError('SNAPSHOT_NAME', {
+  explanation:
+    'A snapshot name has up to 63 letters, digits, dots, underscores and dashes, and begins with a letter or a digit.',
+  message: ({ name }: { name: string }) => `${JSON.stringify(name)} is not a valid snapshot name`,
+  fix: 'Use letters, digits, dots and dashes.',
+  example: { name: 'before upgrade' },
+});
+
+export const snapshotNotFound = declareError('SNAPSHOT_UNKNOWN', {
+  explanation: 'No reachable server has a snapshot of this name.',
+  message: ({ name }: { name: string }) => `no server has a snapshot called ${JSON.stringify(name)}`,
+  fix: 'See fleet snapshot ls.',
+  example: { name: 'nightly' },
+});
+
+export const snapshotToRestoreNotFound = snapshotNotFound.variant({
+  message: ({ name }: { name: string; nearest: string | undefined }) =>
+    `${JSON.stringify(name)} is not a local file, and no server has a snapshot of that name`,
+  fix: ({ nearest }) =>
+    nearest === undefined ? 'See fleet snapshot ls.' : `Did you mean ${nearest}? See fleet snapshot ls.`,
+  example: { name: 'nightly-server1-176368200', nearest: exampleSnapshot },
+});
+
+export const snapshotNotSpecified = variantOf('MISSING_ARGUMENT', {
+  message: 'no snapshot was specified',
+  fix: 'Specify a snapshot name or a file: fleet snapshot ls lists the snapshots on the servers.',
+});
+
+export const objectStoreUnreadable = declareError('OBJECT_STORE_UNKNOWN', {
+  explanation:
+    'The snapshot is in an object store, and the etcd-s3 settings are missing or fleet cannot use them.',
+  message: ({ location, reason }: { location: string; reason: string }) =>
+    `${location} is only in the object store, and fleet cannot fetch it: ${reason}`,
+  fix: 'Fetch it with the tools of the object store.',
+  example: {
+    location: `s3://backups/${exampleSnapshot}`,
+    reason: 'etcd-s3-endpoint-ca is not a file on the server',
+  },
+});
+
+export const objectStoreNotConfigured = objectStoreUnreadable.variant({
+  message: ({ host, reason }: { host: string; reason: string }) =>
+    `${host} cannot restore from an object store: ${reason}`,
+  fix: 'Put etcd-s3: true, etcd-s3-endpoint, etcd-s3-bucket and the keys into server_config_yaml for the restore and run fleet up; or fetch the snapshot with the tools of the object store and restore the file.',
+  example: { host: 'server1', reason: 'etcd-s3 is not set' },
+});
+
+export const sqliteNotUploaded = declareError('NOT_IN_OBJECT_STORE', {
+  explanation: 'The inventory configures an object store, but these snapshots stay on the server.',
+  message: ({ host }: { host: string }) =>
+    `etcd-s3 has no effect on ${host}: SQLite snapshots are not sent to an object store`,
+  fix: 'Fetch them regularly from another machine: fleet snapshot get. Or convert the server to etcd with `cluster-init: true` in server_config_yaml.',
+  example: { host: 'server1' },
+});
+
+export const objectStoreOnlyInArguments = sqliteNotUploaded.variant({
+  message: ({ host }: { host: string }) =>
+    `${host} has etcd-s3 among its arguments, which k3s uses only for scheduled snapshots: this snapshot is not in the object store`,
+  fix: 'Move the etcd-s3 settings to server_config_yaml.',
+  example: { host: 'server1' },
+});
+
+interface Download {
+  readonly source: string;
+  readonly stderr: string;
+  readonly bytes: number;
+  readonly expectedBytes: number;
+  readonly sha256: string;
+  readonly expectedSha256: string;
+}
+
+export const snapshotDownloadDamaged = variantOf('FETCH_DAMAGED', {
+  message: ({ source, stderr, bytes, expectedBytes, sha256, expectedSha256 }: Download) =>
+    `${source} was not downloaded intact: ${stderr.trim() || `${bytes} bytes of ${expectedBytes}, sha256 ${sha256}, expected ${expectedSha256}`}`,
+  fix: 'Run it again. If it is in an object store, check the etcd-s3 settings first.',
+  example: {
+    source: `s3://backups/${exampleSnapshot}`,
+    stderr: 'curl: (22) The requested URL returned error: 403',
+    bytes: 0,
+    expectedBytes: 5_242_912,
+    sha256: 'e3b0c442…',
+    expectedSha256: '9f86d081…',
+  },
+});
+
+export const scheduleNotInstalled = declareError('NO_SCHEDULE', {
+  explanation:
+    'k3s schedules no snapshots of SQLite, and the systemd timer or cron job with which fleet does so is missing.',
+  message: ({ host }: { host: string }) => `${host} uses SQLite, and has no scheduled snapshots yet`,
+  fix: 'Run fleet up.',
+  example: { host: 'server1' },
+});
+
+export const noScheduler = scheduleNotInstalled.variant({
+  message: ({ host }: { host: string }) =>
+    `${host} has no scheduled snapshots: it has neither systemd nor cron`,
+  fix: 'Install cron, and run fleet up again.',
+  example: { host: 'server1' },
+});
+
+export const scheduleUnsupportedByCron = scheduleNotInstalled.variant({
+  message: ({ host }: { host: string }) =>
+    `${host} has no scheduled snapshots: cron cannot express etcd-snapshot-schedule-cron`,
+  fix: 'Write it as five fields without a time zone.',
+  example: { host: 'server1' },
+});
+
+export const scheduledSnapshotFailed = declareError('SNAPSHOT_SCHEDULE_FAILED', {
+  explanation: 'A server could not save or upload its latest scheduled snapshot.',
+  message: ({ at, reason }: { at: Date | undefined; reason: string }) => {
+    const when = at === undefined ? '' : ` at ${at.toISOString().replace(/\.\d+Z$/, 'Z')}`;
+    return `the last scheduled snapshot failed${when}: ${reason}`;
+  },
+  fix: 'Remove the cause, and save a snapshot now: fleet snapshot save. This error clears when a scheduled snapshot succeeds.',
+  example: { at: new Date('2026-03-01T12:00:00Z'), reason: 'no space left on device' },
+});
+
+export const secretInArguments = declareError('SECRET_IN_ARGUMENTS', {
+  explanation: 'Credentials of the object store are flags of k3s, which appear in its unit and in /proc.',
+  message: ({ host, settings }: { host: string; settings: readonly string[] }) =>
+    `${settings.join(', ')} of ${host} are in extra_server_args, which every user of the node can read`,
+  fix: 'Move them to server_config_yaml: fleet writes it to a file that only root can read.',
+  example: { host: 'server1', settings: ['etcd-s3-access-key', 'etcd-s3-secret-key'] },
+});
+
+export const otherDatastore = declareError('OTHER_DATASTORE', {
+  explanation: 'A SQLite snapshot cannot be restored on a server with etcd, nor the reverse.',
+  message: ({
+    snapshot,
+    host,
+    isSqlite,
+  }: {
+    snapshot: string;
+    host: string;
+    isSqlite: boolean;
+    isServerEmpty: boolean;
+  }) =>
+    isSqlite
+      ? `${oneLine(snapshot)} is a SQLite snapshot, but ${host} uses etcd`
+      : `${oneLine(snapshot)} is not a SQLite snapshot, but ${host} uses SQLite`,
+  fix: ({ isSqlite, isServerEmpty }) => {
+    if (isServerEmpty)
+      return 'Take cluster-init out of server_config_yaml and restore. To move to etcd afterwards, set it again and run fleet up.';
+    return isSqlite
+      ? 'Restore it on a single server without cluster-init: fleet reset, take cluster-init out of server_config_yaml, fleet up, and restore. To return to etcd then, set cluster-init again and run fleet up.'
+      : 'Convert the server to etcd first: set `cluster-init: true` in server_config_yaml and run fleet up.';
+  },
+  example: { snapshot: exampleSnapshot, host: 'server1', isSqlite: false, isServerEmpty: false },
+});
+
+export const goneHostUnknown = variantOf('HOST_UNKNOWN', {
+  message: ({ host }: { host: string }) => `${host} is not a host of the cluster`,
+  fix: 'See fleet inventory --graph.',
+  library: { fix: 'Name only servers and agents of the cluster in the option gone.' },
+  example: { host: 'server9' },
+});
+
+export const serversUnreachable = declareError('SERVERS_SILENT', {
+  explanation: 'A restore must stop every server. An unreachable one must be declared permanently lost.',
+  message: ({ servers, reason }: { servers: readonly string[]; reason: string }) =>
+    `${nameList(servers)} cannot be reached (${reason}): a server that still runs would keep the old database beside the restored one`,
+  fix: ({ servers }) =>
+    `Bring the machines back; or, if they are off and permanently lost: ${servers.map((name) => `--gone ${name}`).join(' ')}`,
+  library: {
+    fix: ({ servers }) =>
+      `Bring the machines back; or, if they are off and permanently lost, add ${servers.join(', ')} to the option gone.`,
+  },
+  example: { servers: ['server2'], reason: 'connection timed out' },
+});
+
+export const goneHostReachable = declareError('HOST_ALIVE', {
+  explanation: 'A host would be treated as permanently lost, but it is reachable or its Node is Ready.',
+  message: ({ host }: { host: string }) => `${host} is reachable, so it is not gone`,
+  fix: ({ host }) => `Leave out --gone ${host}: it takes part in the restore.`,
+  library: { fix: ({ host }) => `Remove ${host} from the option gone: it takes part in the restore.` },
+  example: { host: 'server2' },
+});
+
+export const noServerToRestoreOn = variantOf('NO_SERVER', {
+  message: 'no server is left to restore on',
+  fix: 'Put a new machine into the server group, and run this again.',
+});
+
+export const noInterruptedRestore = declareError('NOTHING_TO_TAKE_BACK', {
+  explanation:
+    'A restore cannot be abandoned: none was interrupted, or the snapshot is already restored and the restore must be finished.',
+  message: 'there is no interrupted restore',
+  fix: 'To undo a finished restore, restore the snapshot before-restore-… (fleet snapshot ls).',
+});
+
+export const snapshotAlreadyRestored = noInterruptedRestore.variant({
+  message: ({ snapshot }: { snapshot: string }) =>
+    `${snapshot} is restored already, and only the other nodes are missing`,
+  fix: ({ snapshot }) => `Finish it first: fleet snapshot restore ${snapshot}`,
+  example: { snapshot: exampleSnapshot },
+});
+
+export const snapshotTokenUnknown = declareError('NO_TOKEN', {
+  explanation:
+    'k3s encrypts the CAs and keys in a snapshot with the cluster token, so a restore needs that token.',
+  message: ({ snapshot, server }: { snapshot: string; server: string }) =>
+    `${snapshot} can be decrypted only with the token of its cluster, and neither ${server}, the inventory nor an agent has one`,
+  fix: 'Give --token FILE, with the .token.age file of fleet snapshot get or a copy of server/token. Or set the variable `token` in the inventory.',
+  library: {
+    fix: 'Set the option tokenFile to the .token.age file of fleet snapshot get or a copy of server/token. Or set the variable `token` in the inventory.',
+  },
+  example: { snapshot: exampleSnapshot, server: 'server1' },
+});
+
+export const serverHasNoToken = refused.variant({
+  message: 'the server has no token',
+  fix: 'Name the token of the snapshot: --token FILE.',
+  library: { fix: 'Name the token of the snapshot in the option tokenFile.' },
+});
+
+export const tokenFileUnreadable = variantOf('FILE_UNREADABLE', {
+  message: ({ path, reason }: { path: string; reason: string }) => `cannot read ${path}: ${reason}`,
+  fix: 'Check its permissions.',
+  example: { path: '.fleet/production.token', reason: 'permission denied' },
+});
+
+const givePassphrase =
+  'Give --passphrase-file FILE, or set FLEET_SNAPSHOT_PASSPHRASE; see `fleet help snapshot` for age keys and for skipping the token.';
+
+export const noPassphraseToEncrypt = declareError('NO_PASSPHRASE', {
+  explanation: 'The token beside a downloaded snapshot is encrypted, which needs a passphrase or an age key.',
+  message:
+    'Without its token a snapshot can be restored only on the cluster it was made on, and no passphrase was given',
+  fix: givePassphrase,
+});
+
+export const noPassphraseToDecrypt = noPassphraseToEncrypt.variant({
+  message: ({ path }: { path: string }) =>
+    `${path} holds the token of the snapshot, encrypted, and no passphrase was given`,
+  fix: givePassphrase,
+  library: { fix: 'Set the option passphrase.' },
+  example: { path: `${exampleSnapshot}.token.age` },
+});
+
+export const tokenNotDecrypted = declareError('PASSPHRASE_WRONG', {
+  explanation:
+    'The token file of a snapshot was encrypted with another passphrase or age key, or is damaged.',
+  message: ({ path, key }: { path: string; key: 'passphrase' | 'identity' }) =>
+    `${path} cannot be decrypted with that ${key}`,
+  fix: 'Check which one it was encrypted with; you can test it with age --decrypt.',
+  example: { path: `${exampleSnapshot}.token.age`, key: 'passphrase' },
+});
+
+export const recipientInvalid = declareError('FLAG_VALUE', {
+  explanation: 'A flag has no value, or a value that it does not accept.',
+  message: '--recipient takes an age public key, age1…',
+  fix: 'Make one with: age-keygen.',
+});
