@@ -2,8 +2,7 @@ import { dirname, resolve } from 'node:path';
 import { isFolder } from '../../ansible/inventory/control-machine.ts';
 import { usageError } from '../../core/errors.ts';
 import { type ProgramFailure, runProgram } from '../../core/local-program.ts';
-import { quote } from '../../core/shell.ts';
-import { slowHostAdvice } from '../../core/timeout-factor.ts';
+import { gitFailed, gitMissing, notInWorkingTree, repositoryOfOtherUser } from './error-codes.ts';
 
 const TIMEOUT_MS = 120_000;
 const MAX_OUTPUT_BYTES = 256 * 1024 * 1024;
@@ -47,32 +46,16 @@ function gitError(
   stderr: string,
   { kind, reason }: ProgramFailure,
 ): Error {
-  if (kind === 'not-found')
-    return usageError({
-      code: 'GIT_MISSING',
-      message: 'git was not found',
-      fix: 'Install git: --since, --queue, fleet worker and the check for an old checkout need it.',
-    });
+  if (kind === 'not-found') return usageError(gitMissing());
   const [, owned] =
     /(?:dubious ownership in repository at|unsafe repository \()\s*'([^\n]*?)'/.exec(stderr) ?? [];
-  if (owned !== undefined)
-    return usageError({
-      code: 'GIT_OWNER',
-      message: `git does not read ${owned}, because it belongs to another user`,
-      fix: `If you trust it, run: git config --global --add safe.directory ${quote(owned)}`,
-    });
+  if (owned !== undefined) return usageError(repositoryOfOtherUser({ repository: owned }));
   if (/not a git repository|must be run in a work tree/.test(stderr))
-    return usageError({
-      code: 'GIT_NO_REPOSITORY',
-      message: `${folder} is not in a git working tree`,
-      fix: 'Name an inventory that is kept in git: --since, --queue and fleet worker need one.',
-    });
+    return usageError(notInWorkingTree({ folder }));
   // git prints the user of a URL, which may be a token.
   const output = stderr.replace(/:\/\/[^\s/]*@/g, '://').trim();
-  const why = kind === 'timeout' ? `it ${reason}. ${slowHostAdvice}` : output || reason;
-  return usageError({
-    code: 'GIT_FAILED',
-    message: `git ${args[0]} failed: ${why}`,
-    fix: `Run it by hand: git -C ${quote(folder)} ${args.map(quote).join(' ')}`,
-  });
+  const hasTimedOut = kind === 'timeout';
+  return usageError(
+    gitFailed({ folder, args, hasTimedOut, reason: hasTimedOut ? reason : output || reason }),
+  );
 }

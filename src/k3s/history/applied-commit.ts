@@ -1,4 +1,3 @@
-import type { Problem } from '../../core/errors.ts';
 import { oneLine } from '../../core/wording.ts';
 import type { Danger } from '../../engine/approval/danger.ts';
 import type { Checkout, Order, Revision } from '../checkout/checkout.ts';
@@ -39,19 +38,12 @@ export async function divergenceOf(
   return undefined;
 }
 
-/** @param refusesOlder `--refuse-older-commit` is given */
-export function behindProblem(divergence: Divergence, refusesOlder: boolean): Problem {
-  const { own, applied, decidedBy, isDetached } = divergence;
-  const byTime = decidedBy === 'time' ? `; ${timesText(divergence)}` : '';
-  return {
-    code: 'CHECKOUT_BEHIND',
-    message: `this checkout at ${commitText(own)} is behind ${appliedText(applied)}, and the files of the cluster differ${byTime}`,
-    fix: refusesOlder
-      ? 'Run it on the newest commit. --refuse-older-commit forbids going back: commit a git revert instead.'
-      : isDetached
-        ? 'Check out the newest commit, unless you mean to go back.'
-        : 'Update the checkout: git pull. If you mean to go back, add --allow-older-commit.',
-  };
+type DatedCommit = Pick<Revision, 'commit' | 'modified' | 'committedAt'>;
+
+/** The part of a divergence that messages show. */
+export interface ComparedCommits {
+  readonly own: DatedCommit;
+  readonly applied: Pick<StoredEntry, 'user' | 'startedAt' | 'outcome'> & { readonly git: DatedCommit };
 }
 
 /** Saved plans are compared by this text. */
@@ -67,11 +59,11 @@ export function newerByTimeText(divergence: Divergence): string {
   return `This checkout counts as newer than ${appliedText(divergence.applied)}: ${timesText(divergence)}.`;
 }
 
-function appliedText({ git, user, startedAt, outcome }: AppliedEntry): string {
+export function appliedText({ git, user, startedAt, outcome }: ComparedCommits['applied']): string {
   const verb = outcome === 'succeeded' ? 'applied' : 'began to apply';
   return `commit ${commitText(git)}, which ${oneLine(user)} ${verb} at ${timeText(startedAt)}`;
 }
 
-function timesText({ own, applied }: Divergence): string {
+export function timesText({ own, applied }: ComparedCommits): string {
   return `git cannot decide by ancestry, so the commit times were compared (${timeText(own.committedAt)} here, ${timeText(applied.git.committedAt)} there)`;
 }

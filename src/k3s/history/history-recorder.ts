@@ -10,15 +10,11 @@ import type { RunRecorder } from '../../engine/run-recorder.ts';
 import type { RunResult } from '../../engine/run-result.ts';
 import type { Checkout } from '../checkout/checkout.ts';
 import { installedBinary } from '../facts/binary.ts';
-import {
-  behindProblem,
-  type Divergence,
-  divergenceOf,
-  goingBack,
-  newerByTimeText,
-} from './applied-commit.ts';
-import { commitText, copyProblems, type HistoryCopies, mergeCopies, tidied } from './history.ts';
+import { type Divergence, divergenceOf, goingBack, newerByTimeText } from './applied-commit.ts';
+import { applyingOlderCommit, checkoutBehind, checkoutUnknown, historyNotSaved } from './error-codes.ts';
+import { type HistoryCopies, mergeCopies, tidied } from './history.ts';
 import { historyCopy, type StoredEntry, writeHistory } from './history-file.ts';
+import { copyProblems } from './warnings.ts';
 
 export interface RecorderOptions {
   /** The hosts that keep a copy. */
@@ -143,7 +139,7 @@ export class HistoryRecorder implements RunRecorder {
     await this.#compare(run);
     const back = this.#goesBack;
     if (back === undefined) return;
-    const problem = behindProblem(back, olderCommit === 'refuse');
+    const problem = checkoutBehind({ ...back, refusesOlder: olderCommit === 'refuse' });
     if (olderCommit === 'refuse' || (olderCommit === 'if-detached' && !back.isDetached))
       this.refusal = problem;
     const warning = {
@@ -170,12 +166,7 @@ export class HistoryRecorder implements RunRecorder {
     // The events of the plan had their secrets masked.
     const dangers = this.options.redactor.maskDeep([goingBack(back)], originOf);
     if ((this.approval?.unnamed(dangers).length ?? 0) > 0) throw notPlanned(dangers);
-    const warning = {
-      code: 'GOING_BACK',
-      message: `applying the older commit ${commitText(back.own)}`,
-      fix: 'Revert the newer commits in git, or the next run from there applies them again.',
-      dangers,
-    };
+    const warning = { ...applyingOlderCommit(back.own), dangers };
     run.warn(warning);
   }
 }
@@ -209,18 +200,10 @@ function requireLocks(errors: HostErrors): void {
 function warnOfUnsaved(run: RolloutRun, errors: HostErrors): void {
   for (const [host, error] of errors)
     if (error !== undefined && error.code !== 'INTERRUPTED')
-      run.warn({
-        code: 'HISTORY_NOT_SAVED',
-        message: `cannot save the history on ${host}: ${error.message}`,
-        fix: 'Check the disk of the host. The next run that changes the cluster copies the history from the other servers.',
-      });
+      run.warn(historyNotSaved({ host, reason: error.message }));
 }
 
 function warnOfGit(run: RolloutRun, error: unknown): undefined {
   if (!(error instanceof FleetError)) throw error;
-  run.warn({
-    code: 'CHECKOUT_UNKNOWN',
-    message: `the commit of this checkout is neither compared with the applied one nor recorded: ${error.message}`,
-    fix: error.fix,
-  });
+  run.warn(checkoutUnknown({ cause: error.toFault() }));
 }

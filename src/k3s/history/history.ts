@@ -1,6 +1,5 @@
-import type { Problem } from '../../core/errors.ts';
 import type { Revision } from '../checkout/checkout.ts';
-import { type HistoryCopy, historyFormat, historyPath, type StoredEntry } from './history-file.ts';
+import type { HistoryCopy, StoredEntry } from './history-file.ts';
 
 /** Every run reads the whole file from each server. An entry has about 550 bytes. */
 export const maxEntries = 30;
@@ -40,30 +39,6 @@ export function publicEntry({ setsCommit: _setsCommit, git, ...entry }: StoredEn
   if (git === undefined) return entry;
   const { repository, commit, committedAt, modified } = git;
   return { ...entry, git: { repository, commit, committedAt, modified } };
-}
-
-/** One problem for each copy that cannot be read. */
-export function copyProblems(copies: HistoryCopies): readonly Problem[] {
-  return [...copies].flatMap(([host, copy]): readonly Problem[] => {
-    if (copy?.state === 'damaged')
-      return [
-        {
-          code: 'HISTORY_DAMAGED',
-          message: `the history ${historyPath} is damaged: ${copy.problem}`,
-          fix: 'The next run that changes the cluster replaces it with the entries of the other servers.',
-          host,
-        },
-      ];
-    if (copy?.state !== 'newer') return [];
-    return [
-      {
-        code: 'HISTORY_FORMAT',
-        message: `the history ${historyPath} has format ${copy.format}, and this fleet knows only format ${historyFormat}`,
-        fix: 'Update fleet and the inventory. To apply this inventory unchecked and unrecorded, add --allow-older-commit.',
-        host,
-      },
-    ];
-  });
 }
 
 /** `2026-03-01 09:30:00 UTC` */

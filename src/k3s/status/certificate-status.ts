@@ -1,8 +1,8 @@
 import type { FleetError, Problem } from '../../core/errors.ts';
-import { count } from '../../core/wording.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, selectedNodes } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
+import { caExpires, certificatesExpire } from './error-codes.ts';
 import { daysUntil, type Expiry, nodeCertificates } from './facts/certificates.ts';
 import type { NodeStatus } from './node-status.ts';
 
@@ -49,20 +49,9 @@ export async function certificateStatus(
   const expiring = nodes.flatMap(({ host, certificates: [first] }) =>
     first !== undefined && first.days < expiryWarningDays ? [{ host, days: first.days }] : [],
   );
-  const warnings: Problem[] = expiring.map(({ host, days }) => ({
-    code: 'CERTIFICATE_ENDS',
-    message:
-      days < 0
-        ? `certificates of ${host} expired ${count(-days, 'day')} ago`
-        : `certificates of ${host} expire in ${count(days, 'day')}`,
-    fix: 'k3s renews them when it starts: fleet restart. For new keys too: fleet rotate certs.',
-  }));
+  const warnings: Problem[] = expiring.map(certificatesExpire);
   if (nodes.some(({ authorities: [first] }) => first !== undefined && first.days < 12 * expiryWarningDays)) {
-    warnings.push({
-      code: 'AUTHORITY_ENDS',
-      message: 'a CA certificate of the cluster expires within a year, and is not renewed automatically',
-      fix: 'Rotate the CAs before then: fleet rotate ca; for custom CAs, fleet rotate ca --path FOLDER.',
-    });
+    warnings.push(caExpires());
   }
   const errors = queried.flatMap(({ result }) => result.failed ?? []);
   const isHealthy = errors.length === 0 && expiring.every(({ days }) => days >= 0);

@@ -1,6 +1,7 @@
 import { FleetError, FleetErrors, type Problem } from '../../core/errors.ts';
-import { copyProblems, type HistoryEntry, mergeCopies, publicEntry } from '../history/history.ts';
+import { type HistoryEntry, mergeCopies, publicEntry } from '../history/history.ts';
 import { historyCopy } from '../history/history-file.ts';
+import { copyProblems } from '../history/warnings.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../core/declare-error.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
@@ -43,7 +44,7 @@ export interface NodeStatus {
   readonly drift: number | undefined;
   /** Why the host is unreachable. */
   readonly error?: string;
-  readonly errorCode?: string;
+  readonly errorCode?: ErrorCode;
   readonly fix?: string;
 }
 
@@ -110,7 +111,7 @@ export function nodeStatus(input: {
           ? `the API does not answer: ${own.unavailable}`
           : input.isElsewhere
             ? 'it belongs to a separate cluster'
-            : withNetworkHint(whyNotReady(node, service), view);
+            : notReadyReason(node, service, view);
   return {
     host: host.name,
     node: name,
@@ -131,7 +132,10 @@ export function nodeStatus(input: {
 }
 
 /** `up` does not wait for a network plugin that the user installs, but until then the node runs no pods. */
-function withNetworkHint(reason: string | undefined, node: K3sNodeView): string | undefined {
-  const lacksPlugin = usesCustomCni(node) && /^NotReady: .*network/i.test(reason ?? '');
+function notReadyReason(node: K3sNode | undefined, service: InUse, view: K3sNodeView): string | undefined {
+  const reason = whyNotReady(node, service);
+  const lacksOnlyReadyCondition = reason !== undefined && whyNotReady(node, service, true) === undefined;
+  const lacksPlugin =
+    lacksOnlyReadyCondition && usesCustomCni(view) && /^.*network/i.test(node?.readyMessage ?? '');
   return lacksPlugin ? `no network plugin is installed (flannel-backend: none); ${reason}` : reason;
 }

@@ -4,7 +4,7 @@ import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { type HelmChart, helmCharts } from '../charts/facts/helm-charts.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
-import { domainFix, selinuxProblems } from '../host/selinux-problems.ts';
+import { selinuxProblems } from '../host/selinux-problems.ts';
 import { firstNodeOf } from '../inventory/cluster.ts';
 import {
   type ManifestState,
@@ -19,6 +19,7 @@ import { type SeveralClusters, severalClusters } from '../rules/membership.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
 import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
+import { selinuxMismatch } from './error-codes.ts';
 import { clusterServices } from './facts/cluster-services.ts';
 import { type ServedAddress, servedAddresses } from './facts/cluster-services-addresses.ts';
 import { type NotRunning, podsNotRunning } from './facts/pods.ts';
@@ -169,12 +170,7 @@ function selinuxWarnings(
 ): readonly Problem[] {
   if (result === undefined) return [];
   const observed = { policy: result.of(policy), labels: result.of(labels), domain: result.of(domain) };
-  return selinuxProblems(observed).map(({ message, repair }) => ({
-    code: 'SELINUX_MISMATCH',
-    host: result.host,
-    message,
-    fix: repair === undefined ? domainFix : `Run fleet up: ${repair}.`,
-  }));
+  return selinuxProblems(observed).map((problem) => ({ ...selinuxMismatch(problem), host: result.host }));
 }
 
 function listedNodes(result: QueryResult): readonly K3sNode[] | undefined {

@@ -2,7 +2,8 @@ import { FleetError } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { count, oneLine } from '../../core/wording.ts';
 import { isPermanent } from '../charts/chart-errors.ts';
-import { describedManifests, manifestFailure } from '../manifests/applied-manifests.ts';
+import { manifestFailed } from '../manifests/error-codes.ts';
+import { chartHasFailed } from './error-codes.ts';
 import type { NotRunning } from './facts/pods.ts';
 import type { ObservedChart, ObservedCluster, ObservedServices } from './observe-cluster.ts';
 
@@ -64,12 +65,10 @@ export function serviceErrors({ charts, manifests = [] }: ObservedServices): rea
   return [
     ...manifests
       .filter(({ state }) => state === 'failed')
-      .map((one) => manifestFailure(describedManifests([one]))),
-    ...charts.filter(isFailed).map(({ name, namespace, reason }) => ({
-      code: 'CHART_FAILED',
-      message: `Helm could not install ${name}: ${reason}`,
-      fix: `Correct the chart or its values, and run fleet up. Helm's log: kubectl logs -n ${namespace} job/helm-install-${name}`,
-    })),
+      .map(({ name, reason }) => manifestFailed({ name, reason })),
+    ...charts
+      .filter(isFailed)
+      .map(({ name, namespace, reason }) => chartHasFailed({ chart: name, namespace, reason })),
   ].map((problem) => new FleetError(problem));
 }
 

@@ -1,9 +1,10 @@
-import { formatDeadline } from '../../core/duration-text.ts';
+import type { ErrorCode } from '../../core/declare-error.ts';
 import { FleetError, type Problem, usageError } from '../../core/errors.ts';
 import { oneLine } from '../../core/wording.ts';
 import { changesByHost } from '../../engine/plan-counts.ts';
+import { problemOf } from '../../engine/step.ts';
 import { type HistoryEntry, publicEntry } from '../history/history.ts';
-import { historyWarningIn } from '../history/warnings.ts';
+import { historyWarningIn, warningOf } from '../history/warnings.ts';
 import { hostDriftCodes } from '../node/overrides.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
 import { Interrupted, note, type OperationContext, withNoticesOnly } from '../operation/context.ts';
@@ -13,6 +14,7 @@ import { maskProblem } from '../operation/quoted-secrets.ts';
 import { planRun } from '../operation/run.ts';
 import { SharedLogins } from '../operation/shared-logins.ts';
 import type { ApiAddress } from './api-address.ts';
+import { stillUnhealthy, waitWithoutServer } from './error-codes.ts';
 import type { NotRunning } from './facts/pods.ts';
 import type { NodeStatus } from './node-status.ts';
 import { ClusterObserver, type ObservedCluster, type ObservedServices } from './observe-cluster.ts';
@@ -23,7 +25,7 @@ import { isHopeless, untilHealthy } from './wait.ts';
 export const statusDialTimeoutMs = 2_000;
 
 /** Warnings of a plan about objects and files that differ from the inventory and that `fleet up` leaves alone. */
-const driftWarnings: ReadonlySet<string> = new Set([
+const driftWarnings: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'CHART_KEPT',
   'MANIFEST_DATA_KEPT',
   'MANIFEST_LEFT',
@@ -84,12 +86,7 @@ export async function clusterStatus(
   const observing = withHostQueries(loaded, context, { asRoot: true }, (queries) => {
     const observer = new ClusterObserver(loaded, queries);
     if (waitMs === undefined) return observer.observe();
-    if (!observer.reachesApi)
-      throw usageError({
-        code: 'FLAG_MEANINGLESS',
-        message: '--wait needs a server to query, but --limit excludes all servers',
-        fix: 'Leave --limit out, or add a server to it.',
-      });
+    if (!observer.reachesApi) throw usageError(waitWithoutServer());
     return untilHealthy(observer, { forMs: waitMs, signal: context.signal }, (text) => note(context, text));
   });
   if (waitMs !== undefined) await observing;
@@ -107,7 +104,9 @@ export async function clusterStatus(
     report,
     observed,
     isDriftKnown: drift.changes !== undefined,
-    timeout: hasTimedOut ? stillUnhealthy(missing, waitMs) : undefined,
+    timeout: hasTimedOut
+      ? new FleetError(stillUnhealthy({ waitMs, problems: atMost(missing.map(oneLine), 'problem') }))
+      : undefined,
   };
 }
 
@@ -127,9 +126,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
     ),
     strangers: observed.unmanagedNodes,
     warnings: [
-      ...(several === undefined
-        ? []
-        : [{ code: 'TWO_CLUSTERS', message: several.because, fix: several.fix }]),
+      ...(several === undefined ? [] : [problemOf({ ...several, verdict: 'refuse', code: 'TWO_CLUSTERS' })]),
       ...(quorum === undefined ? [] : [quorum]),
       ...selinuxWarnings,
       ...drift.warnings,
@@ -143,14 +140,6 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
     missing: healthProblems(observed),
     lastChange: drift.lastChange,
   };
-}
-
-function stillUnhealthy(problems: readonly string[], waitMs: number): FleetError {
-  return new FleetError({
-    code: 'NOT_WELL',
-    message: `the cluster is still unhealthy after ${formatDeadline(waitMs)}:\n${atMost(problems.map(oneLine), 'problem').join('\n')}`,
-    fix: 'Fix these problems, then run the same command again. --timeout 30m waits longer.',
-  });
 }
 
 interface Drift {
@@ -181,9 +170,7 @@ async function driftOf(
   if (plan.some(({ kind }) => kind === 'run-failed' || kind === 'host-failed'))
     return { lastChange, warnings: ofHistory };
   const warnings = plan.flatMap((event) =>
-    event.kind === 'warning' && driftWarnings.has(event.code)
-      ? [{ code: event.code, host: event.host, message: event.message, fix: event.fix }]
-      : [],
+    event.kind === 'warning' && driftWarnings.has(event.code) ? [warningOf(event)] : [],
   );
   const changes = new Map(changesByHost(plan));
   for (const { code, host } of warnings)

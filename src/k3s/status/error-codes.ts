@@ -1,0 +1,75 @@
+import { declareError } from '../../core/declare-error.ts';
+import { formatDeadline } from '../../core/duration-text.ts';
+import { count } from '../../core/wording.ts';
+import { listed } from '../../core/words.ts';
+import { chartInstallFailed } from '../charts/error-codes.ts';
+import { domainFix, type SelinuxProblem } from '../host/selinux-problems.ts';
+
+export const stillUnhealthy = declareError('NOT_WELL', {
+  explanation:
+    'A cluster is unhealthy: its API, a node or a workload has a problem, which `fleet status` lists.',
+  message: ({ waitMs, problems }: { waitMs: number; problems: readonly string[] }) =>
+    `the cluster is still unhealthy after ${formatDeadline(waitMs)}:\n${problems.join('\n')}`,
+  fix: 'Fix these problems, then run the same command again. --timeout 30m waits longer.',
+  library: { fix: 'Fix these problems, then call status again. A higher waitMs waits longer.' },
+  example: { waitMs: 600_000, problems: ['node1 does not answer'] },
+});
+
+export const waitWithoutServer = declareError('FLAG_MEANINGLESS', {
+  explanation: 'A flag does not apply to this command, or cannot be combined with another flag.',
+  message: '--wait needs a server to query, but --limit excludes all servers',
+  fix: 'Leave --limit out, or add a server to it.',
+  library: {
+    message: 'the option waitMs needs a server to query, but the option limit excludes all servers',
+    fix: 'Leave the option limit out, or add a server to it.',
+  },
+});
+
+export const certificatesExpire = declareError('CERTIFICATE_ENDS', {
+  explanation: 'Certificates of a node expire within 30 days, or have expired.',
+  message: ({ host, days }: { host: string; days: number }) =>
+    days < 0
+      ? `certificates of ${host} expired ${count(-days, 'day')} ago`
+      : `certificates of ${host} expire in ${count(days, 'day')}`,
+  fix: 'k3s renews them when it starts: fleet restart. For new keys too: fleet rotate certs.',
+  example: { host: 'node1', days: 12 },
+});
+
+export const caExpires = declareError('AUTHORITY_ENDS', {
+  explanation:
+    'k3s renews the certificates of nodes, but not its CAs. No certificate is valid once its CA has expired.',
+  message: 'a CA certificate of the cluster expires within a year, and is not renewed automatically',
+  fix: 'Rotate the CAs before then: fleet rotate ca; for custom CAs, fleet rotate ca --path FOLDER.',
+});
+
+export const etcdDegraded = declareError('ETCD_DEGRADED', {
+  explanation: 'etcd members are down, and the cluster cannot tolerate the failure of another one.',
+  message: ({ members, down }: { members: number; down: readonly string[] }) =>
+    `etcd has ${members - down.length} of ${members} members without ${listed(down)}: if one more server fails, it loses its quorum and the API stops`,
+  fix: ({ down }) =>
+    `Bring ${listed(down)} back before you restart another server. Replace a machine that is lost: fleet remove --gone HOST, then add a server.`,
+  library: {
+    fix: ({ down }) =>
+      `Bring ${listed(down)} back before you restart another server. Replace a machine that is lost: call removeNodes with the option gone, then add a server.`,
+  },
+  example: { members: 3, down: ['server3'] },
+});
+
+export const selinuxMismatch = declareError('SELINUX_MISMATCH', {
+  explanation:
+    "On a node that enforces SELinux, k3s' policy is not loaded, a file has a wrong label, or k3s runs in a wrong domain. `fleet up` loads the policy, restores the labels, and restarts k3s if that helps.",
+  message: ({ message }: SelinuxProblem) => message,
+  fix: ({ repair }) => (repair === undefined ? domainFix : `Run fleet up: ${repair}.`),
+  example: {
+    message: 'k3s runs in the SELinux domain unconfined_service_t instead of container_runtime_t',
+    repair: 'it restarts k3s',
+  },
+});
+
+export const chartHasFailed = chartInstallFailed.variant({
+  message: ({ chart, reason }: { chart: string; namespace: string; reason: string }) =>
+    `Helm could not install ${chart}: ${reason}`,
+  fix: ({ chart, namespace }) =>
+    `Correct the chart or its values, and run fleet up. Helm's log: kubectl logs -n ${namespace} job/helm-install-${chart}`,
+  example: { chart: 'shop', namespace: 'kube-system', reason: 'no chart version found for shop-9.9.9' },
+});
