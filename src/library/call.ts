@@ -13,6 +13,7 @@ import type { RunOutcome } from '../k3s/operation/run.ts';
 import { summarizePlan } from '../ui/plan-summary.ts';
 import { withoutRepeats } from '../ui/problem-view.ts';
 import type { Confirm, FleetEvent, OperationOptions, Plan } from './api.ts';
+import { aborted, planNotConfirmed } from './error-codes.ts';
 import { type ErrorDetails, FleetError } from './fleet-error.ts';
 import { isInObject } from './inventory-source.ts';
 
@@ -70,22 +71,11 @@ export function requireSuccess<Outcome extends RunOutcome>(outcome: Outcome): Ou
   if (outcome.status === 'interrupted') throw new Interrupted();
   FleetErrors.throwIfAny(outcome.status === 'failed' ? outcome.errors : []);
   if (outcome.status !== 'declined') return outcome;
-  throw usageError({
-    code: 'NOT_CONFIRMED',
-    message: 'the plan was not confirmed, and nothing was changed',
-    fix: 'Return true from `confirm` to apply it.',
-  });
+  throw usageError(planNotConfirmed());
 }
 
 export function publicError(thrown: unknown, inventory: InventoryOptions): FleetError {
-  if (thrown instanceof Interrupted)
-    return new FleetError([
-      {
-        code: 'ABORTED',
-        message: 'the operation was aborted',
-        fix: 'Call it again to resume: it continues where it stopped.',
-      },
-    ]);
+  if (thrown instanceof Interrupted) return new FleetError([detailsOf(aborted(), inventory)]);
   const [first, ...more] = asFleetErrors(thrown);
   return new FleetError([detailsOf(first, inventory), ...more.map((error) => detailsOf(error, inventory))]);
 }

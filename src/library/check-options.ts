@@ -1,7 +1,7 @@
 import { isDict } from '../core/dict.ts';
-import { type FleetError, usageError } from '../core/errors.ts';
-import { listed } from '../core/words.ts';
+import { usageError } from '../core/errors.ts';
 import type { OperationOptions } from './api.ts';
+import { optionMissing, optionOfWrongType, optionsNotAnObject, optionUnknown } from './error-codes.ts';
 
 const isString = (value: unknown): boolean => typeof value === 'string' && value !== '';
 const isStrings = (value: unknown): boolean => Array.isArray(value) && value.every(isString);
@@ -34,21 +34,16 @@ export function checkOptions<Options>(call: string, options: Options, own: Optio
     signal: 'an AbortSignal',
     ...own,
   };
-  const invalid = (problem: string): FleetError =>
-    usageError({
-      code: 'OPTION_INVALID',
-      message: `${call}(): ${problem}`,
-      fix: `Its options are ${listed(Object.keys(known))}.`,
-    });
+  const signature = { call, options: Object.keys(known) };
   const given: unknown = options ?? {};
-  if (!isDict(given)) throw invalid('the options must be an object');
+  if (!isDict(given)) throw usageError(optionsNotAnObject(signature));
   const unknown = Object.keys(given).find((name) => !Object.hasOwn(known, name));
-  if (unknown !== undefined) throw invalid(`there is no option "${unknown}"`);
+  if (unknown !== undefined) throw usageError(optionUnknown({ ...signature, name: unknown }));
   for (const [name, entry] of Object.entries(known)) {
     const type = typeof entry === 'string' ? entry : entry[0];
     if (given[name] === undefined && typeof entry !== 'string')
-      throw invalid(`the option "${name}" is required`);
+      throw usageError(optionMissing({ ...signature, name }));
     if (given[name] !== undefined && !types[type](given[name]))
-      throw invalid(`the option "${name}" must be ${type}`);
+      throw usageError(optionOfWrongType({ ...signature, name, type }));
   }
 }

@@ -1,8 +1,9 @@
 import { resolve } from 'node:path';
 import { type InventoryFiles, realFiles } from '../ansible/inventory/inventory-files.ts';
 import { isDict } from '../core/dict.ts';
-import { type FleetError, type Place, usageError } from '../core/errors.ts';
+import { type Place, usageError } from '../core/errors.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
+import { inventoryNotAnObject, valueContainsItself, valueNotPlainData } from './error-codes.ts';
 
 /** The name under which an inventory object is read, as if it were a file in the working directory. */
 const objectSource = 'inventory';
@@ -33,26 +34,15 @@ export function isInObject({ file }: Place, { sources, isObject }: InventoryOpti
 
 /** Refuses the values that `JSON.stringify` would drop or alter, such as an unset environment variable. @throws FleetError INVENTORY_OBJECT */
 export function jsonOfData(data: unknown, name: string): string {
-  const invalid = (path: string, problem: string): FleetError =>
-    usageError({
-      code: 'INVENTORY_OBJECT',
-      message: `${path} ${problem}`,
-      fix: 'Use only plain objects, arrays, strings, finite numbers, booleans and null.',
-    });
   const check = (value: unknown, path: string, parents: readonly unknown[]): void => {
     if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
       return;
-    if (parents.includes(value)) throw invalid(path, 'contains itself');
-    if (!Array.isArray(value) && !isDict(value)) throw invalid(path, `is ${kindOf(value)}`);
+    if (parents.includes(value)) throw usageError(valueContainsItself({ path }));
+    if (!Array.isArray(value) && !isDict(value)) throw usageError(valueNotPlainData({ path, value }));
     for (const [key, item] of Array.isArray(value) ? value.entries() : Object.entries(value))
       check(item, `${path}.${key}`, [...parents, value]);
   };
-  if (!isDict(data)) throw invalid(name, 'must be a path or a plain object');
+  if (!isDict(data)) throw usageError(inventoryNotAnObject({ name }));
   check(data, name, []);
   return JSON.stringify(data);
-}
-
-function kindOf(value: unknown): string {
-  if (value === undefined || typeof value === 'number') return String(value);
-  return typeof value === 'object' ? 'an instance of a class' : `a ${typeof value}`;
 }

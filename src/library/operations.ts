@@ -40,6 +40,7 @@ import type {
 } from './api.ts';
 import { call, detailsOf, planOf, publicError, requireSuccess } from './call.ts';
 import { checkOptions, type OptionTypes } from './check-options.ts';
+import { clusterNotLoaded, snapshotNotListed } from './error-codes.ts';
 import { jsonOfData, sourceOptions } from './inventory-source.ts';
 
 /** Keeps the inventory, with its secrets, out of the objects that users hold and may log. */
@@ -179,12 +180,7 @@ export function upgrade(cluster: Cluster, options: UpgradeOptions): Promise<Resu
 export function saveSnapshot(cluster: Cluster, options: SaveSnapshotOptions = {}): Promise<SavedSnapshot> {
   return operate('saveSnapshot', cluster, options, { name: 'a string' }, async (loaded, context) => {
     const { snapshot } = requireSuccess(await save(loaded, options, context));
-    if (snapshot === undefined)
-      throw new FleetError({
-        code: 'SNAPSHOT_NOT_LISTED',
-        message: 'the snapshot was saved, but its server did not list it afterwards',
-        fix: 'List the snapshots to find its name.',
-      });
+    if (snapshot === undefined) throw new FleetError(snapshotNotListed());
     if (snapshot.warning !== undefined) warn(context, snapshot.warning);
     return { name: snapshot.name, host: snapshot.host };
   });
@@ -256,11 +252,7 @@ async function operate<Options extends OperationOptions, Value>(
     checkOptions(name, options, types);
     const found = loadedClusters.get(cluster);
     if (found !== undefined) return found;
-    throw usageError({
-      code: 'OPTION_INVALID',
-      message: `${name}(): the first argument is not a loaded cluster`,
-      fix: 'Pass the result of `await loadCluster(…)`.',
-    });
+    throw usageError(clusterNotLoaded({ call: name }));
   });
   return call(loaded.options, options, (context) => operation(loaded, context));
 }
