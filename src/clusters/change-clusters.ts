@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ErrorCode } from '../core/declare-error.ts';
 import { type Problem, usageError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { count, oneLine } from '../core/wording.ts';
@@ -15,6 +16,7 @@ import {
   overallStatus,
   type PassObserver,
 } from './context.ts';
+import { completionNotRecorded, rolloutNeedsTerminal } from './error-codes.ts';
 import { inspectClusters } from './inspect-clusters.ts';
 import { type ClusterOrder, filterOrder, membersOf } from './load-clusters.ts';
 import type { Member } from './member.ts';
@@ -27,7 +29,7 @@ import { type MemberOperation, runOnMember } from './run-on-member.ts';
 const LONGEST_WAIT_MS = 2 ** 31 - 1;
 
 /** Warnings of a cluster that has work left although no task would change it. */
-const openRollout: readonly string[] = ['ROLLOUT_HELD', 'LOSS_ACCEPTED'];
+const openRollout: readonly ErrorCode[] = ['ROLLOUT_HELD', 'LOSS_ACCEPTED'];
 
 export interface ChangeOptions {
   /** The clusters that earlier runs have completed. Absent for operations that interrupt nothing, which need no approval either. */
@@ -160,11 +162,7 @@ async function confirmPlans(
 ): Promise<'confirmed' | 'declined' | 'unchanged' | 'failed'> {
   const { command } = order;
   if (context.confirm === undefined) {
-    throw usageError({
-      code: 'NOBODY_TO_ASK',
-      message: `fleet ${command} --all asks before it acts, and there is no terminal to ask on`,
-      fix: `Add --yes to act, or run \`fleet ${command} --all --check\` to see what would change.`,
-    });
+    throw usageError(rolloutNeedsTerminal({ command }));
   }
   let hasChanges = false;
   const results = await inspectClusters({ ...order, kind: 'plan' }, operation, context, {
@@ -189,11 +187,7 @@ function endOf(state: ClusterState): End {
 
 /** Only a warning: an unrecorded cluster just runs again. */
 function notRecorded({ name }: Member, error: unknown): Problem {
-  return {
-    code: 'NO_RECORD',
-    message: `cannot record that ${oneLine(name)} is done: ${whyFailed(error)}`,
-    fix: 'Run fleet in a directory where .fleet/waves is writable. Until then the next run works on this cluster again.',
-  };
+  return completionNotRecorded({ cluster: name, reason: whyFailed(error) });
 }
 
 /** @returns whether the rollout continues */

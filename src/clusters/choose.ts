@@ -1,7 +1,7 @@
 import { hostsOfTerms, type PatternTerm, selectHosts, termsOf } from '../ansible/inventory/host-selection.ts';
 import { FleetError, usageError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
-import { nameList } from '../core/wording.ts';
+import { clusterOrLabelUnknown } from './error-codes.ts';
 import type { Member } from './member.ts';
 
 /**
@@ -16,11 +16,7 @@ export function chooseClusters(members: readonly Member[], pattern: string): rea
   const hosts = new Map(members.map((member) => [member.name, member]));
   const unknown = (name: string): FleetError => {
     const labels = [...groups.keys()].filter((group) => group.includes('='));
-    return usageError({
-      code: 'CLUSTER_UNKNOWN',
-      message: `there is no cluster and no label "${name}"`,
-      fix: `Known clusters: ${nameList([...hosts.keys()])}.${labels.length === 0 ? '' : ` Known labels: ${nameList(labels)}.`}`,
-    });
+    return usageError(clusterOrLabelUnknown({ name, clusters: [...hosts.keys()], labels }));
   };
   // Try an exact label first: its value may contain spaces and colons, which separate patterns.
   const whole = groups.get(pattern)?.hosts;

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../core/declare-error.ts';
 import { FleetErrors } from '../core/errors.ts';
 import { confined } from '../k3s/load/read-inventory.ts';
 import { type InventoryOptions, toleratedByExisting } from '../k3s/operation/loaded-cluster.ts';
@@ -27,7 +28,7 @@ export interface ClusterSetOptions extends Pick<ReadOptions, 'fingerprint' | 'ch
   /** Default: waves.yml beside the inventories. */
   readonly wavesFile?: string;
   /** Codes of errors that do not keep a change from starting. */
-  readonly tolerates?: readonly string[];
+  readonly tolerates?: readonly ErrorCode[];
 }
 
 /** Finds all clusters of the inventories, and chooses those that `inventory.cluster` matches. */

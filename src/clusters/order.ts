@@ -1,8 +1,8 @@
 import { FleetError, FleetErrors, usageError } from '../core/errors.ts';
-import { nameList } from '../core/wording.ts';
 import { batchesOf } from '../engine/tasks/batches.ts';
 import type { RolloutPause } from '../k3s/inventory/rollout-pauses.ts';
 import { chooseClusters } from './choose.ts';
+import { clustersInNoWave, wavePatternInvalid } from './error-codes.ts';
 import type { Member } from './member.ts';
 import type { Wave, Waves } from './waves-file.ts';
 
@@ -46,9 +46,7 @@ export function inOrder(
   if (left.size > 0 && errors.length === 0)
     errors.push(
       usageError({
-        code: 'WAVES_FILE',
-        message: `no wave includes ${nameList([...left].map(({ name }) => name))}`,
-        fix: 'Add a last wave for the remaining clusters: "- clusters: all".',
+        ...clustersInNoWave({ clusters: [...left].map(({ name }) => name) }),
         where: waves.at(-1)?.where,
       }),
     );
@@ -66,7 +64,7 @@ function membersOf(
     return chooseClusters(all, clusters);
   } catch (error) {
     if (!(error instanceof FleetError)) throw error;
-    errors.push(usageError({ ...error.toFault(), code: 'WAVES_FILE', where }));
+    errors.push(usageError({ ...error.toFault(), ...wavePatternInvalid({ cause: error }), where }));
     return [];
   }
 }

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../core/declare-error.ts';
 import type { Problem } from '../core/errors.ts';
 import type { Finding } from '../k3s/preflight/finding.ts';
 import { compareVersions, parseVersion } from '../k3s/rules/version.ts';
@@ -5,6 +6,7 @@ import type { CertificateStatus } from '../k3s/status/certificate-status.ts';
 import type { NodeStatus } from '../k3s/status/node-status.ts';
 import type { ClusterStatus, StatusReport } from '../k3s/status/status.ts';
 import type { MemberOutcome } from './context.ts';
+import { certificatesExpired, noApiServerAnswers, nodeNotReady, workloadsUnhealthy } from './error-codes.ts';
 
 export function statusOutcome({ isHealthy, report }: ClusterStatus): MemberOutcome<StatusReport> {
   const {
@@ -37,11 +39,9 @@ export function checkOutcome(
   const error = findings.find(({ severity }) => severity === 'error');
   if (error === undefined) return { status: 'unchanged', report };
   const { check, evidence: message, fix, host } = error;
-  return {
-    status: 'failed',
-    report,
-    summary: { fault: { code: check.toUpperCase().replaceAll('-', '_'), message, fix, host } },
-  };
+  // The name of the check serves as the code: `fleet explain` takes it in both spellings.
+  const code = check.toUpperCase().replaceAll('-', '_') as ErrorCode;
+  return { status: 'failed', report, summary: { fault: { code, message, fix, host } } };
 }
 
 export function certificatesOutcome({
@@ -51,9 +51,7 @@ export function certificatesOutcome({
   const report = { nodes };
   if (isHealthy) return { status: 'unchanged', report };
   const fault = firstUnreachable(nodes) ?? {
-    code: 'CERTIFICATE_ENDED',
-    message: 'certificates have expired',
-    fix: 'k3s renews them when it starts: fleet restart.',
+    ...certificatesExpired(),
     host: nodes.find(({ certificates: [first] }) => first !== undefined && first.days < 0)?.host,
   };
   return { status: 'failed', report, summary: { fault } };
@@ -71,23 +69,13 @@ function firstUnreachable(
 function nodeProblem(nodes: readonly NodeStatus[], apiAnswers: boolean): Problem | undefined {
   const unreachable = firstUnreachable(nodes);
   if (unreachable !== undefined) return unreachable;
-  if (!apiAnswers)
-    return {
-      code: 'API_AWAY',
-      message: 'no API server answers',
-      fix: 'Check whether k3s is running on the servers: fleet status. To start it: fleet start.',
-    };
+  if (!apiAnswers) return noApiServerAnswers();
   const unready = nodes.find(({ ready }) => ready !== true);
   if (unready === undefined) return undefined;
-  return {
-    code: 'NODE_NOT_READY',
-    message: `the node is not ready: ${unready.reason ?? 'the reason is unknown'}`,
-    fix: 'Run fleet status on this cluster only, then fleet up.',
-    host: unready.host,
-  };
+  return { ...nodeNotReady({ reason: unready.reason }), host: unready.host };
 }
 
 /** With --wait only: without it, a cluster with ready nodes has not failed. */
-function workloadProblem(message: string): Problem {
-  return { code: 'NOT_WELL', message, fix: 'Run fleet status on this cluster only for details.' };
+function workloadProblem(condition: string): Problem {
+  return workloadsUnhealthy({ condition });
 }

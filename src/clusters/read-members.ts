@@ -3,14 +3,8 @@ import pLimit from 'p-limit';
 import { folderEntries, wavesFileNames } from '../ansible/inventory/folder-entries.ts';
 import { type InventoryFiles, realFiles } from '../ansible/inventory/inventory-files.ts';
 import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
-import {
-  asFleetErrors,
-  FleetError,
-  FleetErrors,
-  formatPlace,
-  type Problem,
-  usageError,
-} from '../core/errors.ts';
+import type { ErrorCode } from '../core/declare-error.ts';
+import { asFleetErrors, FleetError, FleetErrors, type Problem, usageError } from '../core/errors.ts';
 import { expandHome } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
 import { ifReadable } from '../core/or-else.ts';
@@ -22,6 +16,7 @@ import { validateFleet } from '../k3s/inventory/validate.ts';
 import { confined, readInventory } from '../k3s/load/read-inventory.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
+import { clusterNameTwice, directoryWithoutInventory } from './error-codes.ts';
 import { inputsOf } from './inputs.ts';
 import { inventoryOfMember, type Member } from './member.ts';
 import { type Claim, claimsOf, sharedClaims } from './shared-addresses.ts';
@@ -35,7 +30,7 @@ export interface ReadOptions {
   /** Whether settings are checked too, as for a command that changes clusters. */
   readonly checks: boolean;
   /** Codes of errors that a command for existing clusters accepts. */
-  readonly tolerates: readonly string[];
+  readonly tolerates: readonly ErrorCode[];
   /** Whether addresses and names are compared between the clusters. */
   readonly compares?: boolean;
   /** The waves file in use, which must not be read as an inventory. */
@@ -101,12 +96,7 @@ export async function inventoriesIn(
     if (kind !== 'skipped' && !wavesFileNames.includes(name))
       found.push({ path: at, name: kind === 'folder' ? name : withoutExtension(name) });
   if (found.length > 0) return found;
-  throw usageError({
-    code: 'CLUSTERS_NONE',
-    message: `the directory ${source} contains no inventory`,
-    fix: 'With --all, each file and subdirectory in it is the inventory of one or more clusters.',
-    where: { file: path },
-  });
+  throw usageError({ ...directoryWithoutInventory({ directory: source }), where: { file: path } });
 }
 
 function withoutExtension(path: string): string {
@@ -200,7 +190,11 @@ function otherNamesOf(server: Host): readonly string[] {
   return [...(typeof context === 'string' ? [context] : []), ...server.groups];
 }
 
-function errorsOf(fleet: LoadedFleet, cluster: Cluster, tolerates: readonly string[]): readonly FleetError[] {
+function errorsOf(
+  fleet: LoadedFleet,
+  cluster: Cluster,
+  tolerates: readonly ErrorCode[],
+): readonly FleetError[] {
   const { errors } = validateFleet(fleet, { cluster: cluster.name, asksHosts: true });
   return errors.filter(({ code }) => !tolerates.includes(code));
 }
@@ -214,9 +208,7 @@ function refuseSharedNames(members: readonly Member[]): void {
     else
       errors.push(
         usageError({
-          code: 'CLUSTER_TWICE',
-          message: `two clusters are called "${member.name}": in ${formatPlace(other.where)} and in ${formatPlace(member.where)}`,
-          fix: 'Rename one: a cluster is named after its file or directory, or after its group if the inventory has several.',
+          ...clusterNameTwice({ name: member.name, first: other.where, second: member.where }),
           where: member.where,
         }),
       );

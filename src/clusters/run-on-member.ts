@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../core/declare-error.ts';
 import { asFleetErrors, type Problem } from '../core/errors.ts';
 import { oncePer } from '../core/once-per.ts';
 import type { StampedEvent } from '../engine/event.ts';
@@ -16,6 +17,7 @@ import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
 import type { ApprovalOptions, RunOutcome } from '../k3s/operation/run.ts';
 import type { ClusterRow, ClusterState } from './cluster-row.ts';
 import type { EndedRun, MemberOutcome, MemberRun } from './context.ts';
+import { failedOnCluster } from './error-codes.ts';
 import { inventoryOfMember, type Member } from './member.ts';
 
 /** An operation on one of several clusters. It loads the cluster itself and never prompts. */
@@ -29,7 +31,7 @@ export type MemberOperation<Report = undefined> = (
 ) => Promise<MemberOutcome<Report>>;
 
 /** Error codes that postpone a cluster instead of failing it. */
-const postponingCodes: ReadonlySet<string> = new Set(['OUTSIDE_WINDOW', 'PAUSED']);
+const postponingCodes: ReadonlySet<ErrorCode> = new Set(['OUTSIDE_WINDOW', 'PAUSED']);
 
 const invocationOf = oncePer((_observer: object) => newRunId());
 
@@ -75,7 +77,7 @@ export async function runOnMember<Report>(
   const drift = isPlanned ? toChange + undecided : figures.drift;
   const fault =
     status === 'failed'
-      ? (thrown[0] ?? firstError ?? reported ?? genericFailure(pass.command))
+      ? (thrown[0] ?? firstError ?? reported ?? failedOnCluster({ command: pass.command }))
       : closedWindow;
   const row: ClusterRow = {
     ...rowHeadOf(member),
@@ -105,14 +107,7 @@ export function rowHeadOf({
 
 function stateOf(status: RunOutcome['status'], error: Problem | undefined, drift = 0): ClusterState {
   if (status === 'interrupted') return 'working';
-  if (status === 'failed') return postponingCodes.has(error?.code ?? '') ? 'postponed' : 'failed';
+  if (status === 'failed')
+    return error !== undefined && postponingCodes.has(error.code) ? 'postponed' : 'failed';
   return status === 'changed' || status === 'would-change' || drift > 0 ? 'changed' : 'well';
-}
-
-function genericFailure(command: string): Problem {
-  return {
-    code: 'COMMAND_FAILED',
-    message: `fleet ${command} failed`,
-    fix: 'Run the command on this cluster only for details.',
-  };
 }

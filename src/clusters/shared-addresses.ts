@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { formatPlace, type Place, type Problem } from '../core/errors.ts';
+import type { Place, Problem } from '../core/errors.ts';
 import { groupBy } from '../core/grouping.ts';
 import { ifReadable } from '../core/or-else.ts';
 import { connectionSettingsOf } from '../engine/hosts/connection-settings.ts';
@@ -15,19 +15,17 @@ import { apiEndpointOf } from '../k3s/inventory/settings.ts';
 import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';
 import { isLoopback } from '../k3s/node/api-address.ts';
+import { type ClaimSubject, clustersOverlap } from './error-codes.ts';
 import { routeTo } from './shared-machines.ts';
 
 /** An address or a name that only one cluster can have. */
-export interface Claim {
-  readonly kind: 'node' | 'api_vip' | 'pool' | 'api_endpoint' | 'cluster_context';
-  /** `api_vip 192.0.2.50` */
-  readonly what: string;
+export type Claim = ClaimSubject & {
   /** Claims are compared within one scope: private addresses are the same at many sites. */
   readonly scope: string;
   /** Absent for a name, which is part of the scope. */
   readonly range?: AddressRange;
   readonly where: Place;
-}
+};
 
 export function claimsOf({ nodes, servers }: Cluster, inventory: string): readonly Claim[] {
   const [first] = nodes;
@@ -36,25 +34,19 @@ export function claimsOf({ nodes, servers }: Cluster, inventory: string): readon
   const values = new SettingValues(first);
   const whereOf = (variable: string, host = first): Place =>
     host.vars.where(variable) ?? host.where ?? { file: inventory };
-  const ranges = (
-    kind: Claim['kind'],
-    label: string,
-    texts: readonly string[],
-    where: Place,
-  ): readonly Claim[] =>
-    texts.flatMap((text) => {
-      const range = addressRange(kind === 'pool' ? text : text.replace(/\/\d+$/, ''));
-      return range === undefined || isLoopback(text)
-        ? []
-        : [{ kind, what: `${label} ${text}`, scope: route, range, where }];
+  const ranges = (subjects: readonly ClaimSubject[], where: Place): readonly Claim[] =>
+    subjects.flatMap((subject) => {
+      const { kind, value } = subject;
+      const range = addressRange(kind === 'pool' ? value : value.replace(/\/\d+$/, ''));
+      return range === undefined || isLoopback(value) ? [] : [{ ...subject, scope: route, range, where }];
     });
   const nodeClaims = nodes.flatMap((host) => {
     const login = ifReadable(() => connectionSettingsOf(host))?.ansible_host ?? host.name;
     const addresses = new Set([login, ...(ifReadable(() => new SettingValues(host).list('node_ip')) ?? [])]);
     return ranges(
-      'node',
-      `the node ${host.name} at`,
-      [...addresses].filter((one) => isIP(one) !== 0),
+      [...addresses]
+        .filter((one) => isIP(one) !== 0)
+        .map((value) => ({ kind: 'node', host: host.name, value })),
       whereOf('ansible_host', host),
     );
   });
@@ -63,19 +55,20 @@ export function claimsOf({ nodes, servers }: Cluster, inventory: string): readon
   const { host: endpoint, port = 6443 } = ifReadable(() => apiEndpointOf(values)) ?? {};
   // Agents whose servers are managed elsewhere share an endpoint on purpose.
   const hasEndpoint = servers.length > 0 && endpoint !== undefined && !isLoopback(endpoint);
-  const named = (kind: Claim['kind'], text: string, scope: string): Claim => ({
+  const named = (kind: 'api_endpoint' | 'cluster_context', value: string, scope: string): Claim => ({
     kind,
-    what: `${kind} ${text}`,
-    scope: `${kind} ${text} ${scope}`,
+    value,
+    scope: `${kind} ${value} ${scope}`,
     where: whereOf(kind),
   });
   return [
     ...nodeClaims,
-    ...ranges('api_vip', 'api_vip', vips, whereOf('api_vip')),
     ...ranges(
-      'pool',
-      "MetalLB's addresses",
-      poolsOf(ifReadable(() => chartsOf(first)) ?? []),
+      vips.map((value) => ({ kind: 'api_vip', value })),
+      whereOf('api_vip'),
+    ),
+    ...ranges(
+      poolsOf(ifReadable(() => chartsOf(first)) ?? []).map((value) => ({ kind: 'pool', value })),
       whereOf('charts'),
     ),
     ...(hasEndpoint && !vips.includes(endpoint)
@@ -120,15 +113,7 @@ export function sharedClaims(
           (one.range === undefined || claim.range === undefined || rangesOverlap(one.range, claim.range)),
       );
       if (other === undefined) return [];
-      const warning: Problem = {
-        code: 'CLUSTERS_OVERLAP',
-        message: `${claim.what} of ${claim.cluster} (${formatPlace(claim.where)}) conflicts with ${other.what} of ${other.cluster} (${formatPlace(other.where)})`,
-        fix:
-          claim.kind === 'cluster_context'
-            ? 'Give each cluster a unique cluster_context.'
-            : 'Change one of them, unless the clusters are in separate networks.',
-        where: claim.where,
-      };
+      const warning: Problem = { ...clustersOverlap({ claim, other }), where: claim.where };
       return [{ clusters: [other.cluster, claim.cluster], warning }];
     });
   });

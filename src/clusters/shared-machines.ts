@@ -1,9 +1,10 @@
-import { type FleetError, formatPlace, type Place, usageError } from '../core/errors.ts';
+import { type FleetError, type Place, usageError } from '../core/errors.ts';
 import { kept } from '../core/once-per.ts';
 import { ifReadable } from '../core/or-else.ts';
 import type { Host } from '../engine/fleet.ts';
 import { connectionSettingsOf } from '../engine/hosts/connection-settings.ts';
 import type { ConnectionSettings } from '../ssh/read-settings.ts';
+import { machineInTwoClusters } from './error-codes.ts';
 
 /** A node, and the key that identifies its machine. */
 export interface Machine {
@@ -53,9 +54,7 @@ export class Machines {
       }
       if (other.cluster === cluster) return [];
       const error = usageError({
-        code: 'MACHINE_TWICE',
-        message: `${machine.host} of ${cluster} is the same machine as ${other.host} of ${other.cluster} (${formatPlace(other.where)}): ${machine.address}`,
-        fix: 'Correct ansible_host in one of them: one machine can be only one node.',
+        ...machineInTwoClusters({ host: machine.host, cluster, address: machine.address, other }),
         where: machine.where,
       });
       kept(this.ofEarlier, other.cluster, () => []).push(error);

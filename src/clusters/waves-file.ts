@@ -6,15 +6,15 @@ import { wavesFileNames } from '../ansible/inventory/folder-entries.ts';
 import type { InventoryFiles } from '../ansible/inventory/inventory-files.ts';
 import { readYamlDocument } from '../ansible/jinja/yaml-document.ts';
 import type { YamlNode } from '../ansible/jinja/yaml-node.ts';
-import { shown } from '../ansible/playbook/shown.ts';
 import { builtinSchemaValidator } from '../core/builtin-schemas.ts';
+import type { DeclaredProblem } from '../core/declare-error.ts';
 import { type FleetError, FleetErrors, type Place, usageError } from '../core/errors.ts';
 import { expandHome } from '../core/local-system.ts';
 import { nearest } from '../core/nearest.ts';
 import { readNamedFile } from '../core/readable.ts';
 import { SourceText } from '../core/source-text.ts';
-import { listed } from '../core/words.ts';
 import { parsePause, type RolloutPause } from '../k3s/inventory/rollout-pauses.ts';
+import { wavesDictExpected, wavesKeyUnknown, wavesValueInvalid, waveWithoutClusters } from './error-codes.ts';
 
 /** The order in which a command changes clusters, and when it stops. */
 export interface Waves {
@@ -59,7 +59,7 @@ const amount = (description: string): TSchema =>
   );
 const expectsAmount = 'a number from 1 or a percentage such as 5%';
 
-const waveKeywords: Readonly<Record<string, Keyword>> = {
+const waveKeywords = {
   clusters: {
     schema: Type.String({
       minLength: 1,
@@ -87,7 +87,7 @@ const waveKeywords: Readonly<Record<string, Keyword>> = {
     schema: amount('Like the top-level stop_after, but counts only the failures in this wave.'),
     expects: expectsAmount,
   },
-};
+} satisfies Readonly<Record<string, Keyword>>;
 
 const fileKeywords: Readonly<Record<string, Keyword>> = {
   at_once: {
@@ -174,9 +174,10 @@ function waveIn(node: YamlNode, errors: FleetError[]): Wave {
   const before = errors.length;
   const { clusters, batch, pause, stop_after: stopAfter } = valuesIn(node, waveKeywords, errors);
   const length = pause && parsePause(String(pause.value));
-  if (pause !== undefined && length === undefined) errors.push(invalidValue('pause', waveKeywords, pause));
+  if (pause !== undefined && length === undefined)
+    errors.push(invalidValue('pause', waveKeywords.pause, pause));
   if (clusters === undefined && errors.length === before)
-    errors.push(wavesError('this wave has no "clusters"', 'Add one, such as "clusters: all".', node));
+    errors.push(wavesError(waveWithoutClusters(), node));
   return {
     clusters: String(clusters?.value),
     where: (clusters ?? node).place,
@@ -192,34 +193,28 @@ function valuesIn(
   keywords: Readonly<Record<string, Keyword>>,
   errors: FleetError[],
 ): Readonly<Record<string, YamlNode | undefined>> {
-  const known = `Valid keys are ${listed(Object.keys(keywords))}.`;
+  const keys = Object.keys(keywords);
   if (node.entries === undefined) {
-    errors.push(wavesError(`expected a dict, not ${shown(node.value)}`, known, node));
+    errors.push(wavesError(wavesDictExpected({ value: node.value, keys }), node));
     return {};
   }
   const values: Record<string, YamlNode> = {};
   for (const { key, keyNode, node: value } of node.entries) {
     const keyword = Object.hasOwn(keywords, key) ? keywords[key] : undefined;
     if (keyword === undefined) {
-      const near = nearest(key, Object.keys(keywords));
-      errors.push(
-        wavesError(`unknown key "${key}"`, near === undefined ? known : `Did you mean "${near}"?`, keyNode),
-      );
+      errors.push(wavesError(wavesKeyUnknown({ key, keys, near: nearest(key, keys) }), keyNode));
     } else if (problemsBy(keyword.outside ?? keyword.schema, value.value).length > 0)
-      errors.push(invalidValue(key, keywords, value));
+      errors.push(invalidValue(key, keyword, value));
     else values[key] = value;
   }
   return values;
 }
 
-function invalidValue(name: string, keywords: Readonly<Record<string, Keyword>>, node: YamlNode): FleetError {
-  return wavesError(
-    `"${name}" must be ${keywords[name]?.expects}, not ${shown(node.value)}`,
-    String(keywords[name]?.schema.description),
-    node,
-  );
+function invalidValue(key: string, { expects, schema }: Keyword, node: YamlNode): FleetError {
+  const description = String(schema.description);
+  return wavesError(wavesValueInvalid({ key, value: node.value, expects, description }), node);
 }
 
-function wavesError(message: string, fix: string, node: YamlNode): FleetError {
-  return usageError({ code: 'WAVES_FILE', message, fix, where: node.place });
+function wavesError(problem: DeclaredProblem, node: YamlNode): FleetError {
+  return usageError({ ...problem, where: node.place });
 }
