@@ -6,7 +6,6 @@ import { type ClusterSet, orderClusters } from '../../clusters/load-clusters.ts'
 import type { Member } from '../../clusters/member.ts';
 import type { MemberOperation } from '../../clusters/run-on-member.ts';
 import type { FleetError } from '../../core/errors.ts';
-import { nameList } from '../../core/wording.ts';
 import { fileNameFor } from '../../engine/run-id.ts';
 import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
@@ -48,8 +47,8 @@ export async function checkDrift(
     clusters: [last, ...others],
   } = report;
   const target = await prepareDrift(loaded, { name, salt, forks }, context);
-  if (others.length > 0) throw foreignReportError(path, report, `${name} alone`);
-  if (last !== undefined && !isSameCluster(last, target)) throw foreignReportError(path, report, name);
+  if (others.length > 0) throw foreignReportError(path, report, [name], true);
+  if (last !== undefined && !isSameCluster(last, target)) throw foreignReportError(path, report, [name]);
   const { drift, next } = compareWithBaseline(last, await detectDrift(target, context));
   return { drift, saveBaseline: () => writeReport(path, { salt, clusters: [next] }) };
 }
@@ -107,7 +106,7 @@ export async function checkDriftOfAll(
   const { salt } = report;
   const baselines = new Map(report.clusters.map((one) => [one.name, one]));
   const names = set.all.map(({ name }) => name);
-  const foreignReport = (): FleetError => foreignReportError(path, report, nameList(names));
+  const foreignReport = (): FleetError => foreignReportError(path, report, names);
   // An unreadable inventory may hold any cluster.
   const areAllKnown = !set.all.some(({ isUnread }) => isUnread === true);
   if (baselines.size > 0 && areAllKnown && !names.some((name) => baselines.has(name))) throw foreignReport();

@@ -1,5 +1,6 @@
 import { inputsOf } from '../../clusters/inputs.ts';
 import { machineOf } from '../../clusters/shared-machines.ts';
+import type { ErrorCode } from '../../core/declare-error.ts';
 import type { Problem } from '../../core/errors.ts';
 import { version } from '../../core/fleet-version.ts';
 import { KeyedDigests } from '../../core/keyed-digest.ts';
@@ -120,7 +121,7 @@ function unreached(events: readonly StampedEvent[], checked: ReadonlySet<string>
 }
 
 /** Warnings about nodes and objects in the cluster that are not in the inventory, and that `fleet up` leaves alone. */
-const unmanagedCodes: ReadonlySet<string> = new Set([
+const unmanagedCodes: ReadonlySet<ErrorCode> = new Set([
   'CHART_KEPT',
   'MANIFEST_DATA_KEPT',
   'MANIFEST_LEFT',

@@ -1,12 +1,18 @@
 import { access } from 'node:fs/promises';
 import { type Static, Type } from '@sinclair/typebox';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { isDict } from '../../core/dict.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { newSalt } from '../../core/keyed-digest.ts';
 import { readNamedFile } from '../../core/readable.ts';
-import { nameList } from '../../core/wording.ts';
 import { writeWhole } from '../../engine/actions/save.ts';
 import { schemaProblem } from '../../k3s/facts/schema-problem.ts';
+import {
+  driftReportInvalid,
+  driftReportOfOtherClusters,
+  driftReportTooNew,
+  driftReportUnusable,
+} from './error-codes.ts';
 
 /** The default without `--report`, relative to the working directory. */
 export const driftFolder = '.fleet/drift';
@@ -60,16 +66,14 @@ export async function readReport(path: string): Promise<DriftReport> {
   if (!(await exists(path))) return { salt: newSalt(), clusters: [] };
   const found = parsed(path, await readNamedFile(path));
   if (!isDict(found) || found.kind !== 'drift')
-    throw unusableReport(path, 'it was not written by fleet drift');
+    throw unusableReport(path, driftReportUnusable({ path, state: 'other kind' }));
   if (typeof found.format === 'number' && found.format > format)
     throw usageError({
-      code: 'DRIFT_REPORT_FORMAT',
-      message: `the drift report ${path} has format ${found.format}, and this fleet knows only format ${format}`,
-      fix: 'Use the fleet that wrote it or a newer one, or name another file with --report.',
+      ...driftReportTooNew({ path, format: found.format, known: format }),
       where: { file: path },
     });
   const problem = schemaProblem(reportSchema, found);
-  if (problem !== undefined) throw unusableReport(path, problem);
+  if (problem !== undefined) throw unusableReport(path, driftReportInvalid({ path, reason: problem }));
   const { salt, clusters } = found as Static<typeof reportSchema>;
   return { salt, clusters };
 }
@@ -81,12 +85,15 @@ export async function writeReport(path: string, { salt, clusters }: DriftReport)
 }
 
 /** The report belongs to other clusters, whose drift must not be lost. */
-export function foreignReportError(path: string, { clusters }: DriftReport, instead: string): FleetError {
-  const about = nameList(clusters.map(({ name }) => name));
+export function foreignReportError(
+  path: string,
+  { clusters }: DriftReport,
+  checked: readonly string[],
+  isAlone = false,
+): FleetError {
+  const reported = clusters.map(({ name }) => name);
   return usageError({
-    code: 'DRIFT_REPORT_OTHER',
-    message: `the drift report ${path} belongs to ${about}, not to ${instead}`,
-    fix: 'Name another file with --report, or check all of its clusters with --all. If the cluster was only renamed or has new machines, delete the file: then all drift counts as new.',
+    ...driftReportOfOtherClusters({ path, reported, checked, isAlone }),
     where: { file: path },
   });
 }
@@ -102,15 +109,13 @@ function parsed(path: string, text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw unusableReport(path, text.trim() === '' ? 'it is empty' : 'it is cut off or damaged');
+    throw unusableReport(
+      path,
+      driftReportUnusable({ path, state: text.trim() === '' ? 'empty' : 'not JSON' }),
+    );
   }
 }
 
-function unusableReport(path: string, why: string): FleetError {
-  return usageError({
-    code: 'DRIFT_REPORT',
-    message: `the drift report ${path} cannot be used: ${why}`,
-    fix: 'Restore the last good copy, or delete the file: then all drift counts as new.',
-    where: { file: path },
-  });
+function unusableReport(path: string, problem: DeclaredProblem): FleetError {
+  return usageError({ ...problem, where: { file: path } });
 }

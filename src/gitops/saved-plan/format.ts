@@ -1,6 +1,6 @@
 import { type Static, Type } from '@sinclair/typebox';
 import { isDict } from '../../core/dict.ts';
-import { type FleetError, usageError } from '../../core/errors.ts';
+import { usageError } from '../../core/errors.ts';
 import { version } from '../../core/fleet-version.ts';
 import { orElse } from '../../core/or-else.ts';
 import { readNamedFile } from '../../core/readable.ts';
@@ -9,6 +9,7 @@ import { jsonText } from '../../core/whole-number.ts';
 import { writeWhole } from '../../engine/actions/save.ts';
 import { eventSchemas, type StampedEvent } from '../../engine/event.ts';
 import { schemaProblem } from '../../k3s/facts/schema-problem.ts';
+import { notASavedPlan, planDamaged, planOfOtherFormat, planTruncated } from './error-codes.ts';
 
 /** Incremented when older versions of fleet would misread the file. All earlier formats must stay readable. */
 const FORMAT = 1;
@@ -98,34 +99,21 @@ export async function readPlan(path: string): Promise<SavedPlan> {
   const found = orElse((): unknown => JSON.parse(text), undefined);
   if (!isHeader(found)) {
     const isCut = text.startsWith('{"format":');
-    throw isCut
-      ? damaged(path, 'it is truncated')
-      : usageError({
-          code: 'PLAN_UNREADABLE',
-          message: `${path} is not a saved plan`,
-          fix: 'Name a file that `fleet plan --out FILE` wrote. An inventory is named with -i.',
-          where: { file: path },
-        });
+    throw usageError({ ...(isCut ? planTruncated : notASavedPlan)({ path }), where: { file: path } });
   }
   if (found.format !== FORMAT)
     throw usageError({
-      code: 'PLAN_FORMAT',
-      message: `${path} was saved by fleet ${String(found.fleet)} in format ${String(found.format)}, and fleet ${version} reads format ${FORMAT}`,
-      fix: `Use fleet ${String(found.fleet)} for it, or save a new plan with this one.`,
+      ...planOfOtherFormat({
+        path,
+        saved: { fleet: String(found.fleet), format: String(found.format) },
+        known: { fleet: version, format: String(FORMAT) },
+      }),
       where: { file: path },
     });
   const problem = schemaProblem(planSchema, found) ?? eventProblem(found as unknown as SavedPlan);
-  if (problem !== undefined) throw damaged(path, problem);
+  if (problem !== undefined)
+    throw usageError({ ...planDamaged({ path, reason: problem }), where: { file: path } });
   return found as unknown as SavedPlan;
-}
-
-function damaged(path: string, problem: string): FleetError {
-  return usageError({
-    code: 'PLAN_UNREADABLE',
-    message: `the plan ${path} is damaged: ${problem}`,
-    fix: 'Fetch it again, or save a new one with `fleet plan --out FILE`.',
-    where: { file: path },
-  });
 }
 
 function isHeader(value: unknown): value is { readonly format: unknown; readonly fleet: unknown } {

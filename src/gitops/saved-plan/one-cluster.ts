@@ -10,6 +10,7 @@ import { planRun, type RunOutcome, verifyAndApply } from '../../k3s/operation/ru
 import { prepareUp, type UpOptions } from '../../k3s/up/up.ts';
 import { applyUntilUsable, type UpOutcome } from '../../k3s/up/usable-cluster.ts';
 import { differencesFrom } from './compare.ts';
+import { planNotSaved, planStale } from './error-codes.ts';
 import { type PlannedCluster, type PlanOptions, planCommand, type SavedPlan, writePlan } from './format.ts';
 import { digestsOfVariables } from './variable-digests.ts';
 
@@ -40,7 +41,7 @@ export async function savePlan(
   const salt = newSalt();
   const { outcome, name, planned } = await planWithDigests(loaded, { ...options, salt }, context);
   if (outcome.status === 'interrupted') return outcome;
-  if (planned === undefined) throw notSaved(options.path, 'the plan has errors');
+  if (planned === undefined) throw new FleetError(planNotSaved({ path: options.path }));
   await writePlan(options.path, { options: options.stored, salt, clusters: [{ name, ...planned }] });
   return outcome;
 }
@@ -77,14 +78,6 @@ function plannedCluster(
   };
 }
 
-export function notSaved(path: string, reason: string): FleetError {
-  return new FleetError({
-    code: 'PLAN_NOT_SAVED',
-    message: `${path} was not written, because ${reason}`,
-    fix: 'Fix the errors and run it again. To skip unreachable hosts, add --tolerate-down.',
-  });
-}
-
 /** Plans again, and applies the plan if it does the same as the saved one. @throws FleetError PLAN_STALE */
 export async function applySavedPlan(
   loaded: LoadedCluster,
@@ -110,18 +103,6 @@ export async function applySavedPlan(
   );
 }
 
-const SHOWN = 20;
-
 export function stale(differences: readonly string[], file: PlanFile | undefined): FleetError {
-  const shown = differences.slice(0, SHOWN);
-  const more = differences.length - shown.length;
-  return new FleetError({
-    code: 'PLAN_STALE',
-    message: [
-      'the saved plan is stale, and nothing was changed:',
-      ...shown.map((one) => `- ${one}`),
-      ...(more === 0 ? [] : [`- and ${more} more`]),
-    ].join('\n'),
-    fix: `Revert the differences and run it again, or save a new plan and have it approved${file ? `: ${planCommand(file.plan, file.path)}` : '.'}`,
-  });
+  return new FleetError(planStale({ differences, planCommand: file && planCommand(file.plan, file.path) }));
 }

@@ -24,12 +24,12 @@ import { nameList, oneLine } from '../../core/wording.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import type { UpOptions } from '../../k3s/up/up.ts';
 import { whatIsCompared } from './compare.ts';
+import { planNotSaved, planStaleForSomeClusters } from './error-codes.ts';
 import type { PlannedCluster, Rollout, SavedPlan } from './format.ts';
 import { planCommand, writePlan } from './format.ts';
 import {
   type ApplyPlanOptions,
   applySavedPlan,
-  notSaved,
   type PlanFile,
   planWithDigests,
   type SavePlanOptions,
@@ -65,7 +65,7 @@ export async function savePlans(
   const results = await inspectClusters(pass, planToSave({ ...options, salt }), context);
   const plans = new Map(results.flatMap(({ row, report }) => (report ? [[row.name, report] as const] : [])));
   const failed = membersOf(order).flatMap(({ name }) => (plans.has(name) ? [] : oneLine(name)));
-  if (failed.length > 0) throw notSaved(options.path, `there are errors in ${nameList(failed)}`);
+  if (failed.length > 0) throw new FleetError(planNotSaved({ path: options.path, failedClusters: failed }));
   await writePlan(options.path, {
     options: options.stored,
     salt,
@@ -136,11 +136,7 @@ export async function applySavedPlans(
   const pending = filterOrder(order, (member) => record.doneAt(member) === undefined);
   const results = await inspectClusters({ ...pending, command: 'plan', kind: 'plan' }, operation, context);
   if (results.some(({ thrown }) => thrown.some(({ code }) => code === 'PLAN_STALE')))
-    throw new FleetError({
-      code: 'PLAN_STALE',
-      message: 'the saved plan is stale for some clusters, and no cluster was changed',
-      fix: `Revert the differences and run it again, or save a new plan and have it approved: ${planCommand(plan, path)}`,
-    });
+    throw new FleetError(planStaleForSomeClusters({ planCommand: planCommand(plan, path) }));
   const status = overallStatus(results);
   if (status !== 'would-change' || options.dryRun) return status;
   return changeClusters(order, operation, { record, approved: true }, context);
