@@ -16,6 +16,7 @@ import {
   releaseFolders,
 } from '../k3s/facts/airgap-folder.ts';
 import { airgapInspection } from '../k3s/facts/airgap-inspection.ts';
+import { airgapArchiveRefused, airgapFileRefused } from './error-codes.ts';
 
 /**
  * The files of an airgap directory that a run would refuse for their content or checksum.
@@ -38,24 +39,15 @@ export async function airgapErrors(
   };
   const used = files.filter((file) => releaseFolders([file]).every((own) => own === (release ?? own)));
   const errors = used.map(async (file): Promise<readonly FleetError[]> => {
-    const named = `${file.name} in airgap_dir ${folder}`;
     const problem = archives.includes(file) ? await ofArchive(file) : ignored.get(file.name);
     if (problem !== undefined)
-      return [
-        usageError({ code: 'AIRGAP_ARCHIVE', message: `${named}: ${problem.because}`, fix: problem.fix }),
-      ];
+      return [usageError(airgapArchiveRefused({ file: file.name, directory: folder, problem }))];
     const isSent = inspection.files.has(file.name) && (archives.includes(file) || !isImageArchive(file));
     const damage = isSent
       ? (otherFileProblem(file, inspection) ?? checksumProblems(file, inspection)[0])
       : undefined;
     if (damage === undefined) return [];
-    return [
-      usageError({
-        code: 'AIRGAP_FILE',
-        message: `in airgap_dir ${folder}, ${damage}`,
-        fix: 'Download the file again, or move it out of airgap_dir.',
-      }),
-    ];
+    return [usageError(airgapFileRefused({ directory: folder, reason: damage }))];
   });
   return (await Promise.all(errors)).flat();
 }

@@ -3,6 +3,7 @@ import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
 import { isBundledFolder } from '../ansible/playbook/bundled.ts';
 import { compilePlaybook } from '../ansible/playbook/compile.ts';
 import { STAND_IN_HOST } from '../ansible/playbook/play-hosts.ts';
+import type { ErrorCode } from '../core/declare-error.ts';
 import { asFleetErrors, FleetError, FleetErrors, type Problem } from '../core/errors.ts';
 import { Secret } from '../core/secret.ts';
 import { projectSteps } from '../k3s/all-steps/project-steps.ts';
@@ -11,6 +12,7 @@ import { learnSecrets } from '../k3s/load/learn-secrets.ts';
 import { decrypterOf, readInventory } from '../k3s/load/read-inventory.ts';
 import type { Decrypt, InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import { magicVariables, type PlaybookOptions } from '../k3s/operation/playbook-run.ts';
+import { encryptedContentNotChecked } from './error-codes.ts';
 
 /** The result of a syntax check. The playbook is valid if it has no errors. */
 export interface PlaybookReport {
@@ -28,7 +30,7 @@ export interface CheckOptions extends Pick<PlaybookOptions, 'tags' | 'skipTags'>
 }
 
 /** Errors for encrypted files, without which the rest can still be checked. */
-const ENCRYPTED: ReadonlySet<string> = new Set([
+const ENCRYPTED: ReadonlySet<ErrorCode> = new Set([
   'VAULT_PASSWORD_MISSING',
   'VAULT_PASSWORD_SOURCE',
   'SOPS_FAILED',
@@ -93,14 +95,7 @@ function decrypterFor({ vault }: LoadedFleet, { redactor }: InventoryOptions, wa
   if (vault.passwords.length > 0) return decrypterOf(vault, redactor);
   const files = new Set<string | undefined>();
   return (_ciphertext, where) => {
-    if (!files.has(where?.file))
-      warnings.push({
-        code: 'VAULT_PASSWORD_MISSING',
-        message: 'encrypted content was not checked, because no vault password was given',
-        fix: 'To check it too, give --vault-password-file FILE, --vault-id ID@FILE or --ask-vault-pass.',
-        where,
-        blame: 'usage',
-      });
+    if (!files.has(where?.file)) warnings.push({ ...encryptedContentNotChecked(), where, blame: 'usage' });
     files.add(where?.file);
     return new Secret('');
   };

@@ -26,6 +26,7 @@ import type { Decrypt } from '../k3s/operation/loaded-cluster.ts';
 import { readCustomCas } from '../k3s/rotation/facts/custom-cas.ts';
 import { parseVersion } from '../k3s/rules/version.ts';
 import { airgapErrors } from './airgap-files.ts';
+import { localFileAbsent, localFileOutside, localFileUnreadable } from './error-codes.ts';
 
 /** A file or directory on the control node that a variable names. */
 interface LocalFile {
@@ -37,8 +38,8 @@ interface LocalFile {
   readonly variant?: string;
   /** Reads it as a run does. @throws FleetError */
   readonly check: () => Promise<readonly FleetError[]>;
-  /** The fix for a file that is usually not committed. If set, a missing file is only a warning. */
-  readonly ifAbsent?: string;
+  /** The file is usually not committed, so a missing one is only a warning. */
+  readonly mayBeAbsent?: boolean;
 }
 
 /**
@@ -81,26 +82,17 @@ async function errorsOf(
   file: LocalFile,
   confinement: Confinement | undefined,
 ): Promise<readonly FleetError[]> {
-  const { variable, named, candidates, check, ifAbsent } = file;
+  const { variable, named, candidates, check, mayBeAbsent } = file;
   try {
     if (confinement?.leadsOutside(candidates) === true)
-      throw usageError({
-        code: 'FILE_OUTSIDE',
-        message: `"${variable}": ${named} is outside the project and was not read`,
-        fix: 'Move the file into the project, or run `fleet validate` without --no-programs if you trust the inventory.',
-      });
-    if (ifAbsent !== undefined && !candidates.some((path) => existsSync(path)))
-      throw usageError({
-        code: 'FILE_ABSENT',
-        message: `"${variable}": ${named} does not exist on this machine`,
-        fix: ifAbsent,
-      });
+      throw usageError(localFileOutside({ variable, path: named }));
+    if (mayBeAbsent && !candidates.some((path) => existsSync(path)))
+      throw usageError(localFileAbsent({ variable, path: named }));
     return await check();
   } catch (error) {
     if (error instanceof FleetError) return [usageError(error.toFault())];
     if (!(error instanceof Error && 'syscall' in error)) throw error;
-    const message = `"${variable}": cannot read ${named}: ${whyFailed(error)}`;
-    return [usageError({ code: 'FILE_UNREADABLE', message, fix: 'Check the path and its permissions.' })];
+    return [usageError(localFileUnreadable({ variable, path: named, reason: whyFailed(error) }))];
   }
 }
 
@@ -133,20 +125,19 @@ function filesOfNode(host: Host, isConfined: boolean): readonly LocalFile[] {
         ...(await airgapManifests(airgap).read()).flatMap(manifestErrors),
         ...(await airgapErrors(airgap, release, isConfined)),
       ],
-      ifAbsent: 'Correct the path, or download the bundle before a run: fleet airgap pull',
+      mayBeAbsent: true,
     });
   // With --no-programs, as in a pull request check, SSH keys are not available.
   for (const variable of isConfined ? [] : ['ansible_ssh_private_key_file', 'ansible_private_key_file']) {
     const key = textOf(host, variable);
     // ssh fills in tokens such as %h.
     if (key === undefined || /[%$]/.test(key)) continue;
-    const ifAbsent = 'Correct the path, unless fleet runs on another machine.';
     files.push({
       variable,
       named: key,
       candidates: [resolve(expandHome(key))],
       check: async () => [],
-      ifAbsent,
+      mayBeAbsent: true,
     });
   }
   return files;
@@ -164,9 +155,6 @@ function filesOfServer(host: Host, view: HostView, isConfined: boolean): readonl
   const caDir = textOf(host, 'ca_dir');
   if (caDir === undefined) return manifests;
   const candidates = candidatesFor(caDir, view.searchPath, 'files');
-  const ifAbsent = isConfined
-    ? { ifAbsent: 'Correct the path, unless its keys are kept out of the repository.' }
-    : {};
   return [
     ...manifests,
     {
@@ -174,7 +162,7 @@ function filesOfServer(host: Host, view: HostView, isConfined: boolean): readonl
       named: caDir,
       candidates,
       check: noErrors(readCustomCas(candidates).read),
-      ...ifAbsent,
+      mayBeAbsent: isConfined,
     },
   ];
 }

@@ -1,10 +1,12 @@
 import { unreadCodes } from '../ansible/inventory/confinement.ts';
+import type { ErrorCode } from '../core/declare-error.ts';
 import { type FleetError, usageError } from '../core/errors.ts';
 import type { Fleet } from '../engine/fleet.ts';
 import type { ValidationResult } from '../k3s/inventory/validate.ts';
+import { nothingChecked } from './error-codes.ts';
 
 /** Errors about a missing setting or host, which may be defined in a file that was not read. */
-const missingCodes: ReadonlySet<string> = new Set([
+const missingCodes: ReadonlySet<ErrorCode> = new Set([
   'CLUSTER_NONE',
   'CLUSTER_UNKNOWN',
   'HOSTS_NONE',
@@ -29,12 +31,7 @@ export function checkedOf(
     isUnread(error) || (lacksFiles && missingCodes.has(error.code));
   const unread = read.find(isUnread);
   if (unread !== undefined && hosts.size === 0) {
-    const error = usageError({
-      code: 'NOTHING_CHECKED',
-      message: `no host of ${sources.join(', ')} was read, so nothing was checked: ${unread.message}`,
-      fix: unread.fix ?? '',
-      where: unread.where,
-    });
+    const error = usageError({ ...nothingChecked({ sources, cause: unread }), where: unread.where });
     return { errors: [error], warnings: [], notChecked: read.filter(isUnread) };
   }
   return {

@@ -3,6 +3,7 @@ import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
 import type { Member } from '../clusters/member.ts';
 import { claimsOf, sharedClaims } from '../clusters/shared-addresses.ts';
 import { Machines, machineOf } from '../clusters/shared-machines.ts';
+import type { ErrorCode } from '../core/declare-error.ts';
 import { asFleetErrors, type FleetError, type Problem, usageError } from '../core/errors.ts';
 import { ifReadable } from '../core/or-else.ts';
 import type { Fleet } from '../engine/fleet.ts';
@@ -32,6 +33,9 @@ export interface Validation {
   readonly unread: number;
 }
 
+/** Errors after which the clusters of the inventory are not checked further. */
+const refusingCodes: ReadonlySet<ErrorCode> = new Set(['CLUSTERS_MERGED', 'INVENTORY_TOO_LARGE']);
+
 /**
  * Finds all errors of an inventory and of the local files that it names, without connecting.
  * @param conflicts with the clusters of other inventories, if those were compared
@@ -57,9 +61,7 @@ export async function validateInventory(
     });
     const { cluster } = options;
     const found = validateFleet(fleet, cluster === undefined ? {} : { cluster });
-    const isRefused = found.errors.some(({ code }) =>
-      ['CLUSTERS_MERGED', 'INVENTORY_TOO_LARGE'].includes(code),
-    );
+    const isRefused = found.errors.some(({ code }) => refusingCodes.has(code));
     const chosen = isRefused
       ? []
       : (ifReadable(() => (cluster === undefined ? clustersOf(fleet) : [clusterOf(fleet, cluster)])) ?? []);
