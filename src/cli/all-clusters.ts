@@ -13,6 +13,7 @@ import {
 } from '../clusters/load-clusters.ts';
 import { DoneRecord } from '../clusters/record.ts';
 import type { MemberOperation } from '../clusters/run-on-member.ts';
+import type { ErrorCode } from '../core/declare-error.ts';
 import { version } from '../core/fleet-version.ts';
 import { type Comparison, loadClustersSince } from '../gitops/since/since.ts';
 import { statePaints, stateWords } from '../ui/clusters-states.ts';
@@ -93,7 +94,10 @@ export class AllClusters {
 }
 
 /** Loads every cluster of the inventories, and chooses by `--cluster` and `--since`. */
-export async function loadAll(invocation: Invocation, tolerates?: readonly string[]): Promise<AllClusters> {
+export async function loadAll(
+  invocation: Invocation,
+  tolerates?: readonly ErrorCode[],
+): Promise<AllClusters> {
   const { command, settings, flags, console } = invocation;
   const { name, groups } = command;
   const { extraVars, limit, tags, skipTags, since } = settings;

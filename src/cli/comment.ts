@@ -3,6 +3,7 @@ import type { StampedEvent } from '../engine/event.ts';
 import type { PlannedCluster } from '../ui/plan-comment.ts';
 import type { Invocation } from './command.ts';
 import type { Console } from './console.ts';
+import { flagValueMalformed } from './error-codes.ts';
 import type { Parsed } from './parse.ts';
 import type { Settings } from './settings.ts';
 
@@ -12,11 +13,7 @@ import type { Settings } from './settings.ts';
 export function refuseLabel({ own }: Parsed): void {
   const label = own.text('label');
   if (label !== undefined && !/^[\w./]+(?:-[\w./]+)*$/.test(label)) {
-    throw usageError({
-      code: 'FLAG_VALUE',
-      message: `--label takes letters, digits, dots, slashes and single hyphens, not ${JSON.stringify(label)}`,
-      fix: 'Write for example --label production.',
-    });
+    throw usageError(flagValueMalformed({ name: 'label', value: label }));
   }
 }
 

@@ -10,6 +10,7 @@ import { truthOf } from '../core/truth.ts';
 import type { ConfiguredLogin } from '../k3s/operation/loaded-cluster.ts';
 import { becomeOf, words } from '../ssh/read-settings.ts';
 import { parseSshArgs, portNumber } from '../ssh/ssh-args.ts';
+import { ansibleSettingsIgnored } from './error-codes.ts';
 
 /** The settings that fleet takes from Ansible's configuration. Flags, keywords and variables override them. */
 export interface ConfiguredSettings {
@@ -139,9 +140,7 @@ function unusedWarning(unused: readonly (readonly [ConfigValue, string])[]): Pro
   const sorted = unused.toSorted(([a], [b]) => (a.where?.line ?? 0) - (b.where?.line ?? 0));
   if (sorted.length === 0) return undefined;
   return {
-    code: 'ANSIBLE_CFG_NOT_READ',
-    message: `fleet ignores these settings of Ansible's configuration, or a part of them: ${sorted.map(([{ name }]) => name).join(', ')}`,
-    fix: `Use the fleet equivalents: ${sorted.map(([{ name }, equivalent]) => `for ${name}, ${equivalent}`).join('; ')}.`,
+    ...ansibleSettingsIgnored({ settings: sorted.map(([{ name }, equivalent]) => ({ name, equivalent })) }),
     where: sorted.find(([{ where }]) => where !== undefined)?.[0].where,
     blame: 'usage',
   };

@@ -3,7 +3,7 @@ import { isAbsolute, join, relative } from 'node:path';
 import type { AnsibleConfig, ConfigValue } from '../ansible/config/config-file.ts';
 import { realPath } from '../ansible/inventory/control-machine.ts';
 import type { Problem } from '../core/errors.ts';
-import { quote } from '../core/shell.ts';
+import { configuredInventoryMissing, defaultInventoryMissing, inventoryAmbiguous } from './error-codes.ts';
 
 const USUAL_FILE = 'inventory.yml';
 
@@ -29,9 +29,7 @@ export function defaultInventory(config: AnsibleConfig): DefaultInventory {
   const origin = originOf(value, config.cwd);
   if (existsSync(usual)) {
     const warning: Problem = {
-      code: 'INVENTORY_AMBIGUOUS',
-      message: `${USUAL_FILE} of the current directory is used, although ${origin} names ${sources.join(', ')}`,
-      fix: `Choose one with -i ${USUAL_FILE} or ${sources.map((source) => `-i ${quote(source)}`).join(' ')}, or set FLEET_INVENTORY.`,
+      ...inventoryAmbiguous({ used: USUAL_FILE, origin, sources }),
       where: value.where,
       blame: 'usage',
     };
@@ -41,9 +39,7 @@ export function defaultInventory(config: AnsibleConfig): DefaultInventory {
   if (absent === undefined)
     return { sources, note: `Using the inventory ${sources.join(', ')}, which ${origin} names.` };
   const missing: Problem = {
-    code: 'INVENTORY_MISSING',
-    message: `there is no inventory ${absent}, which ${origin} names`,
-    fix: 'Correct the path, or name an inventory with -i or FLEET_INVENTORY.',
+    ...configuredInventoryMissing({ source: absent, origin }),
     where: value.where,
     blame: 'usage',
   };
@@ -51,12 +47,7 @@ export function defaultInventory(config: AnsibleConfig): DefaultInventory {
 }
 
 function noInventory(): Problem {
-  return {
-    code: 'INVENTORY_MISSING',
-    message: `${USUAL_FILE} was not found in the current directory, and no other inventory was given`,
-    fix: 'Name one with -i or FLEET_INVENTORY, or write one with: fleet init',
-    blame: 'usage',
-  };
+  return { ...defaultInventoryMissing({ file: USUAL_FILE }), blame: 'usage' };
 }
 
 function originOf({ name, where }: ConfigValue, cwd: string): string {

@@ -3,6 +3,7 @@ import { usageError } from '../core/errors.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import type { AllClusters } from './all-clusters.ts';
 import type { Invocation } from './command.ts';
+import { flagNeedsOneCluster } from './error-codes.ts';
 import { type ExitCode, exit } from './exit-codes.ts';
 import { inventoryOptions } from './options.ts';
 
@@ -47,11 +48,7 @@ const singleClusterFlags: Readonly<Record<string, string>> = {
 export function refuseSingleClusterFlags({ flags }: Invocation): void {
   const [, given] = Object.entries(singleClusterFlags).find(([key]) => flags.has(key)) ?? [];
   if (given === undefined) return;
-  throw usageError({
-    code: 'FLAG_MEANINGLESS',
-    message: `${given} works only on a single cluster`,
-    fix: 'Choose one by its name: --cluster NAME.',
-  });
+  throw usageError(flagNeedsOneCluster({ flag: given }));
 }
 
 /** For the flags in `singleClusterFlags`, which `oneOrAll` refuses for several clusters. */

@@ -1,9 +1,22 @@
 import { CommanderError, Option, Command as Parser } from 'commander';
-import { type FleetError, usageError } from '../core/errors.ts';
+import type { DeclaredProblem } from '../core/declare-error.ts';
+import { usageError } from '../core/errors.ts';
 import { nearest } from '../core/nearest.ts';
 import { flagHint } from '../ui/other-tools.ts';
 import type { Command } from './command.ts';
 import { commands, findCommand, findSubcommand, flagsOf, ownFlagsOf } from './commands.ts';
+import {
+  commandArgumentMissing,
+  commandLineInvalid,
+  flagChoiceUnknown,
+  flagOfOtherCommands,
+  flagUnknown,
+  flagValueMissing,
+  formatOfOtherCommands,
+  severalPlaybooks,
+  tooManyArguments,
+  trailingWords,
+} from './error-codes.ts';
 import { type Flag, flagGroups, flagKey, flagName, OwnFlags, takesValue } from './flags.ts';
 import { unknownCommand } from './unknown-command.ts';
 
@@ -60,7 +73,7 @@ export function parseCommandLine(argv: readonly string[]): Parsed {
     rejectTerraformFlag(words, named);
     root.parse([...words], { from: 'user' });
   } catch (error) {
-    throw error instanceof CommanderError ? parserError(error, named) : error;
+    throw error instanceof CommanderError ? usageError(parserProblem(error, named)) : error;
   }
   if (parsed === undefined) throw new Error('the command line was not parsed');
   return parsed;
@@ -102,8 +115,7 @@ function commandIn(words: readonly string[]): Command | undefined {
 function rejectTerraformFlag(words: readonly string[], command: Command | undefined): void {
   for (const word of withoutValues(words, [...sharedFlags, ...flagsOf(command)])) {
     const flag = /^-[a-z][a-z-]+(?==|$)/.exec(word)?.[0];
-    const hint = flag && flagHint(flag);
-    if (hint) throw misuse('UNKNOWN_FLAG', `${commandLineOf(command)} has no flag ${flag}`, command, hint);
+    if (flag && flagHint(flag)) throw usageError(flagUnknown({ command: command?.name, flag }));
   }
 }
 
@@ -121,43 +133,28 @@ function withoutValues(words: readonly string[], flags: readonly Flag[]): string
   return kept;
 }
 
-function commandLineOf(command: Command | undefined): string {
-  return command === undefined ? 'fleet' : `fleet ${command.name}`;
-}
-
 function check(parsed: Parsed): void {
   const { command } = parsed;
-  for (const [index, argument] of command.arguments.entries()) {
-    if (argument.name.startsWith('<') && parsed.arguments[index] === undefined) {
-      throw misuse(
-        'MISSING_ARGUMENT',
-        `fleet ${command.name} needs ${argument.name}: ${argument.description}`,
-        command,
-      );
+  for (const [index, { name, description }] of command.arguments.entries()) {
+    if (name.startsWith('<') && parsed.arguments[index] === undefined) {
+      throw usageError(commandArgumentMissing({ command: command.name, name, description }));
     }
   }
   if (command.name === 'play' && parsed.arguments.length > 1 && !parsed.own.has('syntaxCheck')) {
-    const fix = 'Run them one by one, or list them in one playbook with import_playbook.';
-    throw misuse(
-      'EXCESS_ARGUMENT',
-      'fleet play takes at most 1 playbook without --syntax-check',
-      command,
-      fix,
-    );
+    throw usageError(severalPlaybooks());
   }
   if (parsed.trailing !== undefined && command.trailing === undefined) {
-    throw misuse('EXCESS_ARGUMENT', `fleet ${command.name} takes nothing after --`, command);
+    throw usageError(trailingWords({ command: command.name }));
   }
   const { output } = parsed.shared;
   const formats = formatsOf(command);
   if (typeof output === 'string' && !formats.includes(output)) {
-    const message = `--output is one of ${formats.join(', ')} here, not ${JSON.stringify(output)}`;
-    throw misuse('FLAG_VALUE', message, command);
+    throw usageError(formatOfOtherCommands({ command: command.name, formats, value: output }));
   }
   const taken = new Set(flagsOf(command).map(flagKey));
   for (const flag of sharedFlags) {
     if (parsed.shared[flagKey(flag)] !== undefined && !taken.has(flagKey(flag)) && command.hidden !== true) {
-      throw misuse('UNKNOWN_FLAG', `fleet ${command.name} has no flag --${flagName(flag)}`, command);
+      throw usageError(flagOfOtherCommands({ command: command.name, flag: `--${flagName(flag)}` }));
     }
   }
 }
@@ -166,67 +163,40 @@ function formatsOf(command: Command | undefined): readonly string[] {
   return ['text', 'json', ...(command?.formats ?? [])];
 }
 
-function parserError(error: CommanderError, command: Command | undefined): FleetError {
+function parserProblem(error: CommanderError, named: Command | undefined): DeclaredProblem {
   const [, quoted = ''] = /'([^']*)'/.exec(error.message) ?? [];
-  const name = commandLineOf(command);
+  const command = named?.name;
   switch (error.code) {
     case 'commander.unknownOption': {
+      // The value may be a password.
       const flag = quoted.replace(/=.*$/s, '');
       const near = nearest(
         flag,
-        flagsOf(command).map((each) => `--${flagName(each)}`),
+        flagsOf(named).map((each) => `--${flagName(each)}`),
       );
-      return misuse(
-        'UNKNOWN_FLAG',
-        // The value may be a password.
-        `${name} has no flag ${flag}`,
-        command,
-        flagHint(flag) ?? (near && `Did you mean ${near}?`),
-      );
+      return flagUnknown({ command, flag, near });
     }
     case 'commander.optionMissingArgument':
-      return misuse('FLAG_VALUE', `${longName(quoted)} needs a value`, command);
+      return flagValueMissing({ command, flag: longName(quoted) });
     case 'commander.invalidArgument': {
-      const [, value = '', choices = ''] =
+      const [, value = '', allowed = ''] =
         /argument '([\s\S]*)' is invalid\. Allowed choices are ([\s\S]*)\.$/.exec(error.message) ?? [];
       const flag = longName(quoted);
-      const known = flag === '--output' ? formatsOf(command) : choices.split(', ');
-      const near = nearest(value, known);
-      return misuse(
-        'FLAG_VALUE',
-        `${flag} is one of ${known.join(', ')}, not ${JSON.stringify(value)}`,
-        command,
-        near && `Did you mean ${near}?`,
-      );
+      const choices = flag === '--output' ? formatsOf(named) : allowed.split(', ');
+      return flagChoiceUnknown({ command, flag, choices, value, near: nearest(value, choices) });
     }
     case 'commander.excessArguments': {
-      const most = command?.arguments.length ?? 0;
-      const isTarget = most === 0 && command?.flags.some((flag) => flagName(flag) === 'to');
-      const fix =
-        (command?.trailing && 'Write the command after --: `fleet run server -- uptime`.') ??
-        (isTarget ? `Write it as \`${name} --to …\`.` : undefined);
-      return misuse(
-        'EXCESS_ARGUMENT',
-        `${name} takes ${most === 0 ? 'no argument' : `at most ${most}`}`,
-        command,
-        fix,
-      );
+      const most = named?.arguments.length ?? 0;
+      const isTarget = most === 0 && named?.flags.some((flag) => flagName(flag) === 'to');
+      const belongsAfter = named?.trailing ? '--' : isTarget ? '--to' : undefined;
+      return tooManyArguments({ command, most, belongsAfter });
     }
     default:
-      return misuse('USAGE', error.message.replace(/^error: /, ''), command);
+      return commandLineInvalid({ command, reason: error.message.replace(/^error: /, '') });
   }
 }
 
 /** `-i, --inventory <path>` as commander quotes it becomes `--inventory`. */
 function longName(flags: string): string {
   return /--[a-z0-9-]+/.exec(flags)?.[0] ?? flags;
-}
-
-function misuse(code: string, message: string, command: Command | undefined, fix?: string): FleetError {
-  const help = command === undefined ? 'See `fleet help`.' : `See \`fleet help ${command.name}\`.`;
-  return usageError({
-    code,
-    message,
-    fix: fix === undefined || fix === '' ? help : `${fix} ${help}`,
-  });
 }

@@ -5,6 +5,7 @@ import { usageError } from '../core/errors.ts';
 import { Secret } from '../core/secret.ts';
 import { oneLine } from '../core/wording.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
+import { promptNeedsTerminal, stepFlagNeedsTerminal } from './error-codes.ts';
 
 /** Whether there is a terminal to prompt on. Prompts go to stderr, so stdout may be redirected. */
 export function canAsk(): boolean {
@@ -36,11 +37,7 @@ export async function confirm(question: string): Promise<boolean> {
 
 function readLine(prompt: string, output: NodeJS.WritableStream): Promise<string> {
   if (!canAsk()) {
-    throw usageError({
-      code: 'NOBODY_TO_ASK',
-      message: `there is no terminal to ask on${prompt === '' ? '' : `: ${prompt.trim()}`}`,
-      fix: 'Pass the value with a flag.',
-    });
+    throw usageError(promptNeedsTerminal({ prompt }));
   }
   const lines = createInterface({ input: process.stdin, output, terminal: true });
   return new Promise((resolve, reject) => {
@@ -69,11 +66,7 @@ export function stepByStep(
   aside: (ask: () => Promise<string>) => Promise<string>,
 ): (name: string) => Promise<boolean> {
   if (!canAsk()) {
-    throw usageError({
-      code: 'NOBODY_TO_ASK',
-      message: '--step asks before each step, and there is no terminal to ask on',
-      fix: 'Run it on a terminal, or leave out --step.',
-    });
+    throw usageError(stepFlagNeedsTerminal());
   }
   let skipsQuestions = false;
   let last: Promise<unknown> = Promise.resolve();

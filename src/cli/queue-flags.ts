@@ -4,6 +4,7 @@ import { flagOf } from '../gitops/saved-plan/format.ts';
 import { parseQueueAddress, type QueueAddress } from '../queue/address.ts';
 import type { HandOutOptions } from '../queue/hand-out.ts';
 import type { Invocation } from './command.ts';
+import { flagNotInJob } from './error-codes.ts';
 import { flagGroups, flagKey } from './flags.ts';
 
 const DEFAULT_TIMEOUT_MS = 5 * 60_000;
@@ -40,12 +41,7 @@ export function handOutOptions(invocation: Invocation): Omit<HandOutOptions, 'co
   // A saved plan brings flags that were not typed. With --wait, --timeout is how long the status is waited for.
   const given = { ...typed, ...settings, ...flags.values, ...(flags.has('wait') ? { timeout: false } : {}) };
   const wrong = notInJobs.find((key) => [given[key as keyof typeof given] ?? []].flat().some(Boolean));
-  if (wrong !== undefined)
-    throw usageError({
-      code: 'FLAG_NOT_IN_JOB',
-      message: `${flagOf(wrong)} cannot be used with a queue: a job names only a commit, a cluster and an operation`,
-      fix: "Set it in the inventory and commit that, give it to `fleet worker`, or run without workers: --queue ''.",
-    });
+  if (wrong !== undefined) throw usageError(flagNotInJob({ flag: flagOf(wrong) }));
   const { queueTimeoutMs = DEFAULT_TIMEOUT_MS, diff, verbose } = settings;
   return { address: queueAddress(invocation), timeoutMs: scaled(queueTimeoutMs), diff, verbose };
 }

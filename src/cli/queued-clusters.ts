@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../core/declare-error.ts';
 import { commitOf } from '../queue/commit.ts';
 import { withWorkers } from '../queue/hand-out.ts';
 import { type AllClusters, loadAll } from './all-clusters.ts';
@@ -6,7 +7,7 @@ import type { ExitCode } from './exit-codes.ts';
 import { handOutOptions } from './queue-flags.ts';
 
 /** Errors of values that only the workers may have: files that templates read, and vault passwords. */
-const leftToWorkers = ['TEMPLATE_FAILED', 'VAULT_PASSWORD_MISSING'];
+const leftToWorkers: readonly ErrorCode[] = ['TEMPLATE_FAILED', 'VAULT_PASSWORD_MISSING'];
 
 /** Runs a command on the clusters that `--all` selects, through the workers of `--queue`. */
 export async function withQueuedClusters(

@@ -30,12 +30,8 @@ async function runForExitCode(argv: readonly string[]): Promise<ExitCode> {
 
 /** A full disk does not stop a run either (`fleet status > FILE`), but the output is incomplete, which must not go unnoticed. */
 async function endWithoutOutput(cause: Error): Promise<ExitCode> {
-  const error = new FleetError({
-    code: 'OUTPUT_LOST',
-    message: `the output is incomplete, because it could not be written: ${whyFailed(cause)}`,
-    fix: 'Free some space or write elsewhere, then run it again.',
-    cause,
-  });
+  const { outputLost } = await import('./error-codes.ts');
+  const error = new FleetError({ ...outputLost({ reason: whyFailed(cause) }), cause });
   const { Console } = await import('./console.ts');
   new Console({ color: 'auto', quiet: false }, process).errors([error]);
   return exit.failed;

@@ -4,6 +4,7 @@ import type { Invocation } from './command.ts';
 import { findSubcommand } from './commands.ts';
 import { commentOnErrors, type ReportErrors, refuseLabel } from './comment.ts';
 import { Console } from './console.ts';
+import { flagNeedsAll, workingDirectoryGone } from './error-codes.ts';
 import { type ExitCode, exit, exitCodeOf } from './exit-codes.ts';
 import { commandText } from './help-text.ts';
 import { commandLoaders } from './load-command.ts';
@@ -76,11 +77,7 @@ function refuseWithoutAll({ fromStart, waves, queue, queueTimeout }: Invocation[
   };
   const [flag] = Object.entries(given).find(([, value]) => value) ?? [];
   if (flag === undefined) return;
-  throw usageError({
-    code: 'FLAG_MEANINGLESS',
-    message: `${flag} applies only to runs on several clusters`,
-    fix: 'Add --all, or leave it out.',
-  });
+  throw usageError(flagNeedsAll({ flag }));
 }
 
 /** @throws FleetError if the current directory was deleted, because every relative path would fail with a misleading error */
@@ -88,12 +85,7 @@ function requireWorkingDirectory(): void {
   try {
     process.cwd();
   } catch (cause) {
-    throw usageError({
-      code: 'FOLDER_GONE',
-      message: 'the current directory no longer exists',
-      fix: 'Change to an existing directory, then run it again.',
-      cause,
-    });
+    throw usageError({ ...workingDirectoryGone(), cause });
   }
 }
 

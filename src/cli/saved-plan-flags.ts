@@ -10,6 +10,7 @@ import type { PlanOptions, SavedPlan } from '../gitops/saved-plan/format.ts';
 import { flagOf } from '../gitops/saved-plan/format.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';
 import type { Invocation } from './command.ts';
+import { flagChangesPlan, planVariablesMissing, variableChangesPlan } from './error-codes.ts';
 import { OwnFlags } from './flags.ts';
 import { inventorySources } from './options.ts';
 import { settingsFrom } from './settings.ts';
@@ -89,11 +90,7 @@ function refuseFixedFlags({ typed, flags }: Invocation): void {
   const fixed = [...shared, ...planFlags, 'step', 'fromStart', 'listHosts', 'listSteps', 'listTags'];
   const wrong = fixed.find((key) => given[key] !== undefined && !overridable.includes(key));
   if (wrong === undefined) return;
-  throw usageError({
-    code: 'PLAN_FIXED',
-    message: `${flagOf(wrong)} cannot be used with a saved plan, whose options are fixed`,
-    fix: `Leave it out, or save a new plan with it: fleet plan ${flagOf(wrong)} … --out FILE`,
-  });
+  throw usageError(flagChangesPlan({ flag: flagOf(wrong) }));
 }
 
 /**
@@ -123,18 +120,8 @@ async function extraVarsFor({ options }: SavedPlan, given: readonly string[]): P
     for (const name of argument.startsWith('@') ? [argument] : await namesIn(argument))
       byName.set(name, argument);
   const missing = saved.filter((name) => !name.startsWith('@') && !byName.has(name));
-  if (missing.length > 0)
-    throw usageError({
-      code: 'PLAN_VARIABLES',
-      message: `the plan was made with -e ${missing.join(', ')}, whose values are not saved`,
-      fix: `Give them again: ${missing.map((name) => `-e ${name}=…`).join(' ')}`,
-    });
+  if (missing.length > 0) throw usageError(planVariablesMissing({ variables: missing }));
   const added = [...byName.keys()].find((name) => !saved.includes(name) && !isForLogin(name));
-  if (added !== undefined)
-    throw usageError({
-      code: 'PLAN_FIXED',
-      message: `the plan was made without -e ${added}`,
-      fix: 'Leave it out, or save a new plan with it.',
-    });
+  if (added !== undefined) throw usageError(variableChangesPlan({ variable: added }));
   return [...new Set([...saved.map((name) => byName.get(name) ?? name), ...given])];
 }

@@ -5,6 +5,7 @@ import { type Environment, expandPath } from '../core/local-system.ts';
 import { checkTimeoutFactor } from '../core/timeout-factor.ts';
 import { commaParts } from '../core/words.ts';
 import type { ColorChoice } from '../ui/color.ts';
+import { flagTimeMalformed, flagValueMalformed } from './error-codes.ts';
 import { OwnFlags } from './flags.ts';
 
 /** The shared flags, checked and typed. */
@@ -23,9 +24,9 @@ export function settingsFrom(options: Readonly<Record<string, unknown>>, env: En
   };
   const inventory = flags.list('inventory');
   const vaultPasswordFiles = flags.list('vaultPasswordFile');
-  const forks = countOf('--forks', flags.text('forks'));
-  const timeout = secondsOf('--timeout', flags.text('timeout'));
-  const queueTimeout = secondsOf('--queue-timeout', flags.text('queueTimeout'));
+  const forks = countOf('forks', flags.text('forks'));
+  const timeout = secondsOf('timeout', flags.text('timeout'));
+  const queueTimeout = secondsOf('queue-timeout', flags.text('queueTimeout'));
   return {
     /** As named on the command line or by FLEET_INVENTORY; empty means the default. */
     inventory: (inventory.length > 0 ? inventory : present(env.FLEET_INVENTORY)).map(path),
@@ -74,23 +75,15 @@ function present(value: string | undefined): readonly string[] {
   return value === undefined || value === '' ? [] : [value];
 }
 
-function secondsOf(flag: string, text: string | undefined): number | undefined {
+function secondsOf(name: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const seconds = Number.isFinite(Number(text)) ? Number(text) : (secondsIn(text) ?? 0);
   if (seconds > 0) return seconds;
-  throw usageError({
-    code: 'FLAG_VALUE',
-    message: `${flag} takes a time greater than 0, not ${JSON.stringify(text)}`,
-    fix: `Write seconds or a unit: ${flag} 20, ${flag} 10m.`,
-  });
+  throw usageError(flagTimeMalformed({ name, value: text }));
 }
 
-export function countOf(flag: string, text: string | undefined): number | undefined {
+export function countOf(name: 'forks' | 'at-once', text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   if (/^[1-9][0-9]{0,5}$/.test(text)) return Number(text);
-  throw usageError({
-    code: 'FLAG_VALUE',
-    message: `${flag} takes a whole number from 1, not ${JSON.stringify(text)}`,
-    fix: `Write for example ${flag} 20.`,
-  });
+  throw usageError(flagValueMalformed({ name, value: text }));
 }

@@ -1,7 +1,8 @@
 import { type FleetError, usageError } from '../core/errors.ts';
 import { nearest } from '../core/nearest.ts';
-import { actionsMeantBy, commandHint } from '../ui/other-tools.ts';
+import { actionsMeantBy } from '../ui/other-tools.ts';
 import { actionOf, commands, findCommand, findSubcommand } from './commands.ts';
+import { commandUnknown, subcommandUnknown } from './error-codes.ts';
 
 export function unknownCommand(name: string): FleetError {
   const shown = commands.filter((command) => command.hidden !== true).map((command) => command.name);
@@ -9,23 +10,13 @@ export function unknownCommand(name: string): FleetError {
   // Error codes and variables have underscores.
   const meant =
     subcommand?.name ?? (/^[A-Za-z]\w*_\w+$/.test(name) ? `explain ${name}` : nearest(name, shown));
-  return usageError({
-    code: 'UNKNOWN_COMMAND',
-    message: `there is no command ${JSON.stringify(name)}`,
-    fix:
-      commandHint(name) ?? (meant === undefined ? 'See `fleet help`.' : `Did you mean \`fleet ${meant}\`?`),
-  });
+  return usageError(commandUnknown({ name, meant }));
 }
 
 export function unknownAction(command: string, name: string): FleetError {
   const actions = findCommand(command)?.subcommands.map(actionOf) ?? [];
   const meant = actionsMeantBy(name).find((action) => actions.includes(action)) ?? nearest(name, actions);
-  const guess = meant === undefined ? '' : `Did you mean \`fleet ${command} ${meant}\`? `;
-  return usageError({
-    code: 'UNKNOWN_ACTION',
-    message: `fleet ${command} has no command ${JSON.stringify(name)}`,
-    fix: `${guess}Choose one of ${actions.join(', ')}. See \`fleet help ${command}\`.`,
-  });
+  return usageError(subcommandUnknown({ command, name, subcommands: actions, meant }));
 }
 
 /** The action of a command such as `snapshot`. @throws FleetError UNKNOWN_ACTION */

@@ -2,7 +2,7 @@ import { pullDialTimeoutMs, toleratedByPull } from '../../airgap/inventory-needs
 import { unpackBundle } from '../../airgap/pack.ts';
 import { packVerified } from '../../airgap/pack-verified.ts';
 import { pruneBundle } from '../../airgap/prune.ts';
-import { defaultFolder, misuse, type PullOptions, pullAirgap } from '../../airgap/pull-airgap.ts';
+import { defaultFolder, type PullOptions, pullAirgap } from '../../airgap/pull-airgap.ts';
 import { verifyFolder } from '../../airgap/verify.ts';
 import { usageError } from '../../core/errors.ts';
 import { count, formatBytes } from '../../core/wording.ts';
@@ -14,11 +14,13 @@ import { withConnection } from '../../k3s/operation/loaded-cluster.ts';
 import { safeJson } from '../../ui/json.ts';
 import { type Cell, columnText } from '../../ui/table.ts';
 import type { Invocation, RunCommand } from '../command.ts';
+import { flagValueMalformed } from '../error-codes.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { flagGroups, flagKey, flagName } from '../flags.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
 import { stageViewFor } from '../renderer-for.ts';
 import { actionNamed } from '../unknown-command.ts';
+import { airgapFlagNeedsInventory, archiveNotNamed, jobsMalformed } from './error-codes.ts';
 
 const actions: Readonly<Record<string, RunCommand>> = { pull, verify, ls, prune, pack, unpack };
 
@@ -34,18 +36,13 @@ function refuseInventoryFlags({ typed }: Invocation): void {
   const flags = [...flagGroups.inventory, ...flagGroups.connection];
   const meaningless = flags.find((flag) => typed[flagKey(flag)] !== undefined);
   if (meaningless === undefined) return;
-  throw usageError({
-    code: 'FLAG_MEANINGLESS',
-    message: `--${flagName(meaningless)} applies only to fleet airgap pull with -i`,
-    fix: 'Leave it out, or write for example fleet airgap pull -i inventory.yml.',
-  });
+  throw usageError(airgapFlagNeedsInventory({ flag: `--${flagName(meaningless)}` }));
 }
 
 async function pull(invocation: Invocation): Promise<ExitCode> {
   const { flags, settings, console, typed } = invocation;
   const concurrency = Number(flags.text('jobs') ?? 4);
-  if (!Number.isInteger(concurrency) || concurrency < 1)
-    throw misuse('--jobs takes a whole number from 1', '--jobs 4');
+  if (!Number.isInteger(concurrency) || concurrency < 1) throw usageError(jobsMalformed());
   const context = noticeContext(invocation);
   const connection = { dialTimeoutMs: settings.timeoutMs ?? pullDialTimeoutMs };
   // Only an explicit -i counts: FLEET_INVENTORY and ansible.cfg must not change what is downloaded.
@@ -174,8 +171,7 @@ async function pack({
 }
 
 async function unpack({ arguments: [, path], flags, settings, console }: Invocation): Promise<ExitCode> {
-  if (path === undefined)
-    throw misuse('unpack needs an archive from fleet airgap pack', 'fleet airgap unpack k3s.tar');
+  if (path === undefined) throw usageError(archiveNotNamed());
   const folder = flags.text('out') ?? defaultFolder;
   await unpackBundle(path, folder);
   const verdict = await verifyFolder(folder);
@@ -190,5 +186,5 @@ function sizeOf(text: string | undefined): number | undefined {
   const [, amount, unit = ''] = /^(\d+)([kmg]?)$/.exec(text.toLowerCase()) ?? [];
   const size = Number(amount) * 1000 ** ['', 'k', 'm', 'g'].indexOf(unit);
   if (size >= 1) return size;
-  throw misuse(`--split takes a size, not ${JSON.stringify(text)}`, '--split 3900M');
+  throw usageError(flagValueMalformed({ name: 'split', value: text }));
 }

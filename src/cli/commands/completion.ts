@@ -67,11 +67,8 @@ complete -c fleet -f -a '(__fleet_complete)'`,
 export const completion: StandaloneCommand = async ({ arguments: [shell = ''], console }) => {
   const script = scripts[shell];
   if (script === undefined) {
-    throw usageError({
-      code: 'UNKNOWN_SHELL',
-      message: `there is no completion for ${JSON.stringify(shell)}`,
-      fix: `Choose one of ${Object.keys(scripts).join(', ')}.`,
-    });
+    const { shellUnknown } = await import('./error-codes.ts');
+    throw usageError(shellUnknown({ shell, shells: Object.keys(scripts) }));
   }
   console.result(script);
   return exit.ok;

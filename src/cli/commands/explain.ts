@@ -16,6 +16,7 @@ import type { RunCommand } from '../command.ts';
 import { findCommand } from '../commands.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { variableTexts } from '../variable-texts.ts';
+import { nothingToExplain } from './error-codes.ts';
 
 /** Explains an error code, a variable of the inventory or a check of `fleet check`, or lists all variables. */
 export const explain: RunCommand = async ({ arguments: [name], settings, console }) => {
@@ -48,15 +49,7 @@ function unknownName(name: string): FleetError {
   const names = [...allVariables().map((one) => one.name), ...checks];
   const codes = errorCodes.map(({ code }) => code);
   const near = nearest(name, name === name.toUpperCase() ? [...codes, ...names] : [...names, ...codes]);
-  const meant = findCommand(name) === undefined ? near && `explain ${near}` : `help ${name}`;
-  return usageError({
-    code: 'VARIABLE_UNKNOWN',
-    message: `${JSON.stringify(name)} is not a fleet setting, check or error code`,
-    fix:
-      meant === undefined
-        ? 'See `fleet explain` for all variables, and `fleet doc` for steps.'
-        : `Did you mean \`fleet ${meant}\`?`,
-  });
+  return usageError(nothingToExplain({ name, isCommand: findCommand(name) !== undefined, near }));
 }
 
 /** The scope of a variable as shown to users. */

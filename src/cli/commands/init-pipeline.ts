@@ -4,6 +4,7 @@ import { saveFile } from '../../engine/actions/save.ts';
 import { type Platform, pipeline, pipelineFiles } from '../../gitops/pipelines/pipeline.ts';
 import type { Invocation } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
+import { inventoryFlagWithCi, pipelineFileExists } from './error-codes.ts';
 
 /** Flags of `fleet init` that describe an inventory, and so conflict with --ci. */
 const inventoryFlags = {
@@ -32,11 +33,7 @@ export async function writePipeline(
 ): Promise<ExitCode> {
   const misplaced = Object.entries(inventoryFlags).find(([key]) => [flags.values[key]].flat().some(Boolean));
   if (misplaced !== undefined) {
-    throw usageError({
-      code: 'FLAG_MEANINGLESS',
-      message: `${misplaced[1]} describes an inventory and cannot be combined with --ci`,
-      fix: 'Run `fleet init` once for the inventory and once for the pipeline.',
-    });
+    throw usageError(inventoryFlagWithCi({ flag: misplaced[1] }));
   }
   const path = flags.text('out');
   const settings = `add ${next[platform]}: see docs/automation.md.`;
@@ -48,11 +45,7 @@ export async function writePipeline(
     return exit.ok;
   }
   if (existsSync(path) && !flags.has('force')) {
-    throw usageError({
-      code: 'FILE_EXISTS',
-      message: `${path} already exists`,
-      fix: 'Leave out --out to print the pipeline, and compare the two, or overwrite the file with --force.',
-    });
+    throw usageError(pipelineFileExists({ path }));
   }
   await saveFile({ kind: 'save', path, content: pipeline(platform), mode: '0644' });
   console.note(`Wrote ${path}.`);

@@ -21,6 +21,13 @@ import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 import type { OwnFlags } from '../flags.ts';
 import { ask, canAsk } from '../prompt.ts';
+import {
+  initServerCount,
+  inventoryFileExists,
+  machineNamedTwice,
+  serversNotNamed,
+  tokenFlagsConflict,
+} from './error-codes.ts';
 import { ignoreAdvice, writePipeline } from './init-pipeline.ts';
 
 type Token = FirstInventory['token'];
@@ -37,11 +44,7 @@ export const init: RunCommand = async ({ flags, console }) => {
   if (platform !== undefined) return writePipeline(platform, { flags, console });
   const path = flags.text('out') ?? 'inventory.yml';
   if (existsSync(path) && !flags.has('force')) {
-    throw usageError({
-      code: 'FILE_EXISTS',
-      message: `${path} already exists`,
-      fix: 'Choose another name with --out, or overwrite it with --force.',
-    });
+    throw usageError(inventoryFileExists({ path }));
   }
   const token = tokenFrom(flags, path);
   const given = flags.list('server').length > 0 ? fromFlags(flags, token) : await fromPrompts(flags, token);
@@ -107,11 +110,7 @@ function fromFlags(flags: OwnFlags, token: Token): FirstInventory {
 
 async function fromPrompts(flags: OwnFlags, token: Token): Promise<FirstInventory> {
   if (!canAsk()) {
-    throw usageError({
-      code: 'MISSING_ARGUMENT',
-      message: 'fleet init needs at least one --server, and there is no terminal to ask on',
-      fix: 'Write: fleet init --server debian@10.0.0.1 --agent debian@10.0.0.2',
-    });
+    throw usageError(serversNotNamed());
   }
   const servers = await askMachines('Servers, as user@host, separated by spaces (one, three or five)');
   const agents = await askMachines('Agents, likewise (none: press Enter)');
@@ -129,11 +128,7 @@ async function askMachines(question: string) {
 function tokenFrom(flags: OwnFlags, path: string): Token {
   const text = flags.text('token');
   if (flags.has('noToken') && (text !== undefined || flags.has('tokenFromEnv'))) {
-    throw usageError({
-      code: 'FLAG_MEANINGLESS',
-      message: `--no-token cannot be combined with ${text === undefined ? '--token-from-env' : '--token'}`,
-      fix: 'Leave one of them out.',
-    });
+    throw usageError(tokenFlagsConflict({ flag: text === undefined ? '--token-from-env' : '--token' }));
   }
   if (flags.has('tokenFromEnv')) return { from: 'environment' };
   if (text !== undefined) return { from: 'text', text };
@@ -149,21 +144,13 @@ function isInGitRepository(path: string): boolean {
 function checked(desired: FirstInventory): FirstInventory {
   const problem = serverCountProblem(desired.servers.length);
   if (problem !== undefined) {
-    throw usageError({
-      code: 'SERVER_COUNT',
-      message: problem,
-      fix: 'Name one, three or five servers; make the others agents.',
-    });
+    throw usageError(initServerCount({ reason: problem }));
   }
   const addresses = new Set<string>();
   for (const machine of [...desired.servers, ...desired.agents]) {
     const address = `${machine.host}:${machine.port ?? 22}`;
     if (addresses.has(address)) {
-      throw usageError({
-        code: 'DUPLICATE_ADDRESS',
-        message: `${machine.host} is named twice`,
-        fix: 'A machine is a server or an agent; a server runs workloads too.',
-      });
+      throw usageError(machineNamedTwice({ host: machine.host }));
     }
     addresses.add(address);
   }

@@ -12,6 +12,7 @@ import { safeJson } from '../../ui/json.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
+import { shownHostUnknown } from './error-codes.ts';
 
 /** Shows the inventory as a tree or as Ansible lists it, or the variables of a host. */
 export const inventory: RunCommand = async (invocation) => {
@@ -41,11 +42,7 @@ export const inventory: RunCommand = async (invocation) => {
   const host = fleet.hosts.get(name);
   if (host === undefined) {
     const near = nearest(name, fleet.hosts.keys());
-    throw usageError({
-      code: 'HOST_UNKNOWN',
-      message: `${JSON.stringify(name)} is not in the inventory`,
-      fix: near === undefined ? 'See `fleet inventory --graph`.' : `Did you mean ${near}?`,
-    });
+    throw usageError(shownHostUnknown({ name, near }));
   }
   show(invocation, varsOf(host));
   return exit.ok;

@@ -5,6 +5,7 @@ import { journalPath, lastJournals, readJournal } from '../../k3s/operation/jour
 import { htmlReport } from '../../ui/html.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
+import { pageUnwritable } from './error-codes.ts';
 
 /** Draws the journals of one command as an HTML timeline. */
 export const report: RunCommand = async ({ arguments: [named], flags, console }) => {
@@ -28,10 +29,6 @@ export function writePage(path: string, html: string): void {
     // Private like the journal.
     writeFileSync(path, html, { mode: 0o600 });
   } catch (error) {
-    throw usageError({
-      code: 'FILE_UNWRITABLE',
-      message: `cannot write ${path}: ${whyFailed(error)}`,
-      fix: 'Name another file with --out.',
-    });
+    throw usageError(pageUnwritable({ path, reason: whyFailed(error) }));
   }
 }

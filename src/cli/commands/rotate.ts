@@ -9,6 +9,7 @@ import type { Invocation, RunCommand } from '../command.ts';
 import type { ExitCode } from '../exit-codes.ts';
 import { existingCluster, runChange } from '../operate.ts';
 import { actionNamed } from '../unknown-command.ts';
+import { pathNeedsCaRotation } from './error-codes.ts';
 
 const subjects: Readonly<Record<string, RunCommand>> = {
   certs: (invocation) =>
@@ -22,11 +23,7 @@ const subjects: Readonly<Record<string, RunCommand>> = {
 export const rotate: RunCommand = async (invocation) => {
   const [name = ''] = invocation.arguments;
   if (name !== 'ca' && invocation.flags.text('path') !== undefined) {
-    throw usageError({
-      code: 'FLAG_MEANINGLESS',
-      message: `--path is only for fleet rotate ca`,
-      fix: 'Leave it out, or run fleet rotate ca.',
-    });
+    throw usageError(pathNeedsCaRotation());
   }
   return actionNamed('rotate', subjects, name)(invocation);
 };

@@ -9,6 +9,7 @@ import type { Invocation, RunCommand } from '../command.ts';
 import { exit, exitCodeOfRun } from '../exit-codes.ts';
 import { operate } from '../operate.ts';
 import { inventoryOptions, noticeContext, runOptions } from '../options.ts';
+import { commandAndStep, nothingToRun } from './error-codes.ts';
 
 /** Runs one command, or one step, on the hosts of a pattern. */
 export const run: RunCommand = async (invocation) => {
@@ -39,21 +40,13 @@ async function requestedStep({ trailing, flags }: Invocation): Promise<{ step: A
   const module = flags.text('module');
   const given = flags.text('args');
   if (trailing !== undefined && (module !== undefined || given !== undefined)) {
-    throw usageError({
-      code: 'USAGE',
-      message: 'fleet run takes a command after --, or a step with -m and -a, not both',
-      fix: 'Leave one of them out.',
-    });
+    throw usageError(commandAndStep());
   }
   const step = module === undefined ? shellStep : await stepNamed(module);
   // The local shell has split the command line; joined again it is parsed by the shells of the hosts.
   const args = trailing === undefined ? given : { cmd: trailing.join(' ') };
   if (step === shellStep && (args === undefined || trailing?.length === 0)) {
-    throw usageError({
-      code: 'MISSING_ARGUMENT',
-      message: 'fleet run needs a command',
-      fix: 'Write it after --: `fleet run server -- uptime`.',
-    });
+    throw usageError(nothingToRun());
   }
   return { step, args };
 }

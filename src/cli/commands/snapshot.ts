@@ -17,6 +17,7 @@ import { runChange } from '../operate.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
 import { askSecret, canAsk } from '../prompt.ts';
 import { actionNamed } from '../unknown-command.ts';
+import { snapshotArgumentMissing, snapshotOfAllClusters } from './error-codes.ts';
 
 const actions: Readonly<Record<string, RunCommand>> = {
   save,
@@ -32,22 +33,14 @@ const actions: Readonly<Record<string, RunCommand>> = {
 export const snapshot: RunCommand = async (invocation) => {
   const [name = ''] = invocation.arguments;
   if (invocation.settings.all && name !== 'save') {
-    throw usageError({
-      code: 'UNKNOWN_FLAG',
-      message: `fleet snapshot ${name} has no flag --all`,
-      fix: 'Name one inventory with -i, and its cluster with --cluster if it has several.',
-    });
+    throw usageError(snapshotOfAllClusters({ subcommand: name }));
   }
   return actionNamed('snapshot', actions, name)(invocation);
 };
 
 function nameFrom({ arguments: [, name] }: Invocation): string {
   if (name !== undefined) return name;
-  throw usageError({
-    code: 'MISSING_ARGUMENT',
-    message: 'no snapshot was named',
-    fix: 'Name one: fleet snapshot ls lists them.',
-  });
+  throw usageError(snapshotArgumentMissing());
 }
 
 /** `2026-11-21 00:30` in UTC. */

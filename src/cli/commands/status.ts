@@ -13,6 +13,7 @@ import type { Console } from '../console.ts';
 import { exit, exitCodeOfRun } from '../exit-codes.ts';
 import { oneOrAll } from '../one-or-all.ts';
 import { noticeContext } from '../options.ts';
+import { pageNeedsAll } from './error-codes.ts';
 import { writePage } from './report.ts';
 
 /** Shows the nodes with their role, version, service, etcd state, certificates and drift, and below them the workloads. */
@@ -25,11 +26,7 @@ export const status: RunCommand = (invocation) => {
   const options = { waitMs, forks: settings.forks };
   const refusePage = (): void => {
     if (page === undefined) return;
-    throw usageError({
-      code: 'FLAG_MEANINGLESS',
-      message: '--out writes a page of all clusters and cannot be used for a single cluster',
-      fix: 'Add --all, or remove --out.',
-    });
+    throw usageError(pageNeedsAll());
   };
   if (!settings.all) refusePage();
   return oneOrAll(

@@ -6,11 +6,13 @@ import { startTryCluster, type TryOptions } from '../../try/start-cluster.ts';
 import type { Palette } from '../../ui/color.ts';
 import { alignColumns } from '../../ui/table.ts';
 import type { Invocation, RunCommand } from '../command.ts';
+import { flagValueMalformed } from '../error-codes.ts';
 import { type ExitCode, exit, exitCodeOfRun } from '../exit-codes.ts';
 import type { OwnFlags } from '../flags.ts';
 import { operate } from '../operate.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
 import { stageViewFor } from '../renderer-for.ts';
+import { trySubcommandUnknown } from './error-codes.ts';
 
 const defaultName = 'fleet-try';
 
@@ -22,11 +24,7 @@ export const tryOut: RunCommand = async (invocation) => {
     await removeTryCluster(cluster, noticeContext(invocation));
     return exit.ok;
   }
-  throw usageError({
-    code: 'UNKNOWN_ACTION',
-    message: `fleet try cannot ${JSON.stringify(action)}`,
-    fix: 'Run `fleet try` to create a cluster, or `fleet try down` to remove it.',
-  });
+  throw usageError(trySubcommandUnknown({ name: action }));
 };
 
 async function bringUp(invocation: Invocation, name: string): Promise<ExitCode> {
@@ -52,11 +50,7 @@ function machineCount(flags: OwnFlags, key: 'servers' | 'agents'): number | unde
   const typed = flags.text(key);
   if (typed === undefined) return undefined;
   if (/^\d{1,2}$/.test(typed)) return Number(typed);
-  throw usageError({
-    code: 'FLAG_VALUE',
-    message: `--${key} takes a number of machines, not ${JSON.stringify(typed)}`,
-    fix: `Write for example --${key} 3.`,
-  });
+  throw usageError(flagValueMalformed({ name: key, value: typed }));
 }
 
 /** Suggests commands to try. @param last the machine whose failure does the least harm */
@@ -78,9 +72,5 @@ function nextSteps(cluster: string, inventory: string, last: string, palette: Pa
 function nameFrom(flags: OwnFlags): string {
   const name = flags.text('name') ?? defaultName;
   if (/^[a-z0-9][a-z0-9-]{0,39}$/.test(name)) return name;
-  throw usageError({
-    code: 'FLAG_VALUE',
-    message: `--name takes up to 40 lowercase letters, digits and hyphens, not ${JSON.stringify(name)}`,
-    fix: 'Write for example --name lab.',
-  });
+  throw usageError(flagValueMalformed({ name: 'name', value: name }));
 }

@@ -14,6 +14,7 @@ import { listenForInterrupts } from '../interrupts.ts';
 import { isJobProcess, serveJobs, startJobProcess } from '../job-process.ts';
 import { inventoryOptions, noticeContext, runOptions } from '../options.ts';
 import { countOf, type Settings } from '../settings.ts';
+import { workerFlagsInvalid } from './error-codes.ts';
 
 /** The flags of a worker, as its job processes get them. */
 type Given = { readonly settings: Settings; readonly flags: OwnFlags['values'] };
@@ -23,13 +24,9 @@ export const worker: RunCommand = async (invocation) => {
   if (isJobProcess) return serveJobs((given: Given, tree) => performer(invocation, given, tree));
   const { settings, flags, console } = invocation;
   if (settings.queue === undefined || settings.askPass || settings.askBecomePass || settings.askVaultPass)
-    throw usageError({
-      code: 'WORKER_FLAGS',
-      message: 'fleet worker needs a queue, and cannot ask for passwords',
-      fix: 'Set FLEET_QUEUE=redis://HOST, and use keys and --vault-password-file instead of -k, -K and -J.',
-    });
+    throw usageError(workerFlagsInvalid());
   const address = (await import('../queue-flags.ts')).queueAddress(invocation);
-  const atOnce = countOf('--at-once', flags.text('atOnce')) ?? 10;
+  const atOnce = countOf('at-once', flags.text('atOnce')) ?? 10;
   const operations = operationsNamed(flags.list('operations').flatMap(commaParts));
   const { sources, cluster: clusters = 'all' } = inventoryOptions(invocation);
   clusterMatcher([])(clusters);

@@ -6,6 +6,7 @@ import { FleetError } from '../../core/errors.ts';
 import { refuseForeignDirectory } from '../../core/foreign-directory.ts';
 import { makeFolder } from '../../core/make-folder.ts';
 import { whyFailed } from '../../core/system-failure.ts';
+import { programNotUnpacked } from './error-codes.ts';
 import type { Program, ProgramFile } from './program.ts';
 
 /** The mtime of every unpacked file, so that a change is detected without reading it. Even, because some file systems round to 2 s. */
@@ -33,11 +34,7 @@ export function unpackedProgram(program: Program, bytes: () => Uint8Array): stri
       failures.push(whyFailed(error));
     }
   }
-  throw new FleetError({
-    code: 'PROGRAM_NOT_UNPACKED',
-    message: `fleet cannot unpack its own files: ${failures.join('; ')}`,
-    fix: 'Set FLEET_CACHE to a writable directory that you own.',
-  });
+  throw new FleetError(programNotUnpacked({ reasons: failures }));
 }
 
 function unpackInto(place: string, { name, files }: Program, bytes: () => Uint8Array): string {

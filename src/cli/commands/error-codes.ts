@@ -1,0 +1,146 @@
+import { declareError, variantOf } from '../../core/declare-error.ts';
+import { commandLineInvalid, flagUnknown, subcommandUnknown } from '../error-codes.ts';
+
+export const airgapFlagNeedsInventory = variantOf('FLAG_MEANINGLESS', {
+  message: ({ flag }: { flag: string }) => `${flag} applies only to fleet airgap pull with -i`,
+  fix: 'Leave it out, or write for example fleet airgap pull -i inventory.yml.',
+  example: { flag: '--limit' },
+});
+
+export const jobsMalformed = variantOf('FLAG_VALUE', {
+  message: '--jobs takes a whole number from 1',
+  fix: 'Write for example --jobs 4.',
+});
+
+export const archiveNotNamed = variantOf('FLAG_VALUE', {
+  message: 'unpack needs an archive from fleet airgap pack',
+  fix: 'Write for example fleet airgap unpack k3s.tar.',
+});
+
+export const shellUnknown = declareError('UNKNOWN_SHELL', {
+  explanation: '`fleet completion` has no script for this shell.',
+  message: ({ shell }: { shell: string; shells: readonly string[] }) =>
+    `there is no completion for ${JSON.stringify(shell)}`,
+  fix: ({ shells }) => `Choose one of ${shells.join(', ')}.`,
+  example: { shell: 'tcsh', shells: ['bash', 'zsh', 'fish', 'powershell'] },
+});
+
+export const nothingToExplain = declareError('VARIABLE_UNKNOWN', {
+  explanation:
+    '`fleet explain` knows no variable, preflight check or error code of this name. Without a name, it lists all variables.',
+  message: ({ name }: { name: string; isCommand: boolean; near: string | undefined }) =>
+    `${JSON.stringify(name)} is not a fleet setting, check or error code`,
+  fix: ({ name, isCommand, near }) => {
+    if (isCommand) return `Did you mean \`fleet help ${name}\`?`;
+    return near === undefined
+      ? 'See `fleet explain` for all variables, and `fleet doc` for steps.'
+      : `Did you mean \`fleet explain ${near}\`?`;
+  },
+  example: { name: 'api_endpont', isCommand: false, near: 'api_endpoint' },
+});
+
+export const inventoryFileExists = variantOf('FILE_EXISTS', {
+  message: ({ path }: { path: string }) => `${path} already exists`,
+  fix: 'Choose another name with --out, or overwrite it with --force.',
+  example: { path: 'inventory.yml' },
+});
+
+export const pipelineFileExists = variantOf('FILE_EXISTS', {
+  message: ({ path }: { path: string }) => `${path} already exists`,
+  fix: 'Leave out --out to print the pipeline, and compare the two, or overwrite the file with --force.',
+  example: { path: '.gitlab-ci.yml' },
+});
+
+export const inventoryFlagWithCi = variantOf('FLAG_MEANINGLESS', {
+  message: ({ flag }: { flag: string }) => `${flag} describes an inventory and cannot be combined with --ci`,
+  fix: 'Run `fleet init` once for the inventory and once for the pipeline.',
+  example: { flag: '--server' },
+});
+
+export const serversNotNamed = variantOf('MISSING_ARGUMENT', {
+  message: 'fleet init needs at least one --server, and there is no terminal to ask on',
+  fix: 'Write: fleet init --server debian@10.0.0.1 --agent debian@10.0.0.2',
+});
+
+export const tokenFlagsConflict = variantOf('FLAG_MEANINGLESS', {
+  message: ({ flag }: { flag: '--token' | '--token-from-env' }) =>
+    `--no-token cannot be combined with ${flag}`,
+  fix: 'Leave one of them out.',
+  example: { flag: '--token' },
+});
+
+export const initServerCount = variantOf('SERVER_COUNT', {
+  message: ({ reason }: { reason: string }) => reason,
+  fix: 'Name one, three or five servers; make the others agents.',
+  example: { reason: '2 servers survive no more failures than 1' },
+});
+
+export const machineNamedTwice = declareError('DUPLICATE_ADDRESS', {
+  explanation: '`fleet init` was given the same host and port more than once.',
+  message: ({ host }: { host: string }) => `${host} is named twice`,
+  fix: 'A machine is a server or an agent; a server runs workloads too.',
+  example: { host: '192.0.2.10' },
+});
+
+export const shownHostUnknown = variantOf('HOST_UNKNOWN', {
+  message: ({ name }: { name: string; near: string | undefined }) =>
+    `${JSON.stringify(name)} is not in the inventory`,
+  fix: ({ near }) => (near === undefined ? 'See `fleet inventory --graph`.' : `Did you mean ${near}?`),
+  example: { name: 'sever1', near: 'server1' },
+});
+
+export const licensesMissing = declareError('LICENSES_MISSING', {
+  explanation: 'This copy of fleet lacks the licence texts or the bill of materials, which the build writes.',
+  message: ({ path }: { path: string }) => `the licence file ${path} does not exist`,
+  fix: 'In a clone, run: npm run build. Otherwise install fleet again.',
+  example: { path: '/home/ops/fleet/dist/LICENSES.txt' },
+});
+
+export const pageUnwritable = variantOf('FILE_UNWRITABLE', {
+  message: ({ path, reason }: { path: string; reason: string }) => `cannot write ${path}: ${reason}`,
+  fix: 'Name another file with --out.',
+  example: { path: '/var/www/run.html', reason: 'permission denied' },
+});
+
+export const pathNeedsCaRotation = variantOf('FLAG_MEANINGLESS', {
+  message: '--path is only for fleet rotate ca',
+  fix: 'Leave it out, or run fleet rotate ca.',
+});
+
+export const commandAndStep = commandLineInvalid.variant({
+  message: 'fleet run takes a command after --, or a step with -m and -a, not both',
+  fix: 'Leave one of them out.',
+});
+
+export const nothingToRun = variantOf('MISSING_ARGUMENT', {
+  message: 'fleet run needs a command',
+  fix: 'Write it after --: `fleet run server -- uptime`.',
+});
+
+export const snapshotOfAllClusters = flagUnknown.variant({
+  message: ({ subcommand }: { subcommand: string }) => `fleet snapshot ${subcommand} has no flag --all`,
+  fix: 'Name one inventory with -i, and its cluster with --cluster if it has several.',
+  example: { subcommand: 'restore' },
+});
+
+export const snapshotArgumentMissing = variantOf('MISSING_ARGUMENT', {
+  message: 'no snapshot was named',
+  fix: 'Name one: fleet snapshot ls lists them.',
+});
+
+export const pageNeedsAll = variantOf('FLAG_MEANINGLESS', {
+  message: '--out writes a page of all clusters and cannot be used for a single cluster',
+  fix: 'Add --all, or remove --out.',
+});
+
+export const trySubcommandUnknown = subcommandUnknown.variant({
+  message: ({ name }: { name: string }) => `fleet try cannot ${JSON.stringify(name)}`,
+  fix: 'Run `fleet try` to create a cluster, or `fleet try down` to remove it.',
+  example: { name: 'stop' },
+});
+
+export const workerFlagsInvalid = declareError('WORKER_FLAGS', {
+  explanation: '`fleet worker` was started without a queue, or with a flag that prompts for a password.',
+  message: 'fleet worker needs a queue, and cannot ask for passwords',
+  fix: 'Set FLEET_QUEUE=redis://HOST, and use keys and --vault-password-file instead of -k, -K and -J.',
+});
