@@ -20,10 +20,11 @@ import { statePaints, stateWords } from '../ui/clusters-states.ts';
 import type { Palette } from '../ui/color.ts';
 import { safeJson } from '../ui/json.ts';
 import { type Cell, columnText } from '../ui/table.ts';
+import type { OwnFlagKey } from './catalogue/entries.ts';
 import { clustersContext, clustersText } from './clusters-context.ts';
 import type { Invocation } from './command.ts';
 import { type ExitCode, exitCodeOfRun } from './exit-codes.ts';
-import type { OwnFlags } from './flags.ts';
+import type { OwnFlags } from './flag-values.ts';
 import { inventoryOptions, noticeContext } from './options.ts';
 import { printComparison } from './since.ts';
 
@@ -141,7 +142,7 @@ function reportsText(
 }
 
 /** Flags that only override or add a check. They are not in the fingerprint, so a run with them resumes one that stopped without them. */
-const permissions = [
+const permissions: readonly OwnFlagKey[] = [
   'now',
   'tolerateDown',
   'forceBootstrap',
@@ -152,5 +153,5 @@ const permissions = [
 ];
 
 function decidingFlags({ values }: OwnFlags): readonly (readonly [string, unknown])[] {
-  return Object.entries(values).filter(([key]) => !permissions.includes(key));
+  return Object.entries(values).filter(([key]) => !permissions.some((permission) => permission === key));
 }

@@ -1,24 +1,9 @@
-import { airgapCommand } from './catalogue/airgap.ts';
-import { clusterCommands } from './catalogue/cluster.ts';
-import { commandsAboutFleet } from './catalogue/fleet-itself.ts';
-import { inventoryCommands } from './catalogue/inventory-and-hosts.ts';
-import { operationCommands } from './catalogue/operation.ts';
-import { rotateCommand } from './catalogue/rotate.ts';
-import { snapshotCommand } from './catalogue/snapshot.ts';
-import { tryCommand } from './catalogue/try.ts';
-import type { CatalogueEntry, Command } from './command.ts';
+import { entries } from './catalogue/entries.ts';
+import type { CatalogueEntry } from './catalogue/entry.ts';
+import type { Command } from './command.ts';
 import { type Flag, type FlagGroup, flagGroups, flagName, outputFlag } from './flags.ts';
 
-export const commands: readonly Command[] = [
-  ...inventoryCommands,
-  ...clusterCommands,
-  ...operationCommands,
-  snapshotCommand,
-  rotateCommand,
-  airgapCommand,
-  tryCommand,
-  ...commandsAboutFleet,
-].map(commandOf);
+export const commands: readonly Command[] = entries.map(commandOf);
 
 function commandOf(entry: CatalogueEntry): Command {
   const subcommands = (entry.subcommands ?? []).map((sub) =>

@@ -1,6 +1,7 @@
 import { declareError, variantOf } from '../core/declare-error.ts';
 import { quote } from '../core/shell.ts';
 import { commandHint, flagHint } from '../ui/other-tools.ts';
+import type { OwnFlagName, SharedFlagName } from './catalogue/entries.ts';
 
 /** The words after `fleet`; `undefined` if the command line names no command. */
 type CommandName = string | undefined;
@@ -144,7 +145,7 @@ const valueForms = {
   name: { takes: 'up to 40 lowercase letters, digits and hyphens', example: 'lab' },
   label: { takes: 'letters, digits, dots, slashes and single hyphens', example: 'production' },
   split: { takes: 'a size', example: '3900M' },
-};
+} satisfies Partial<Record<SharedFlagName | OwnFlagName, typeof wholeNumber>>;
 
 export const flagValueMalformed = variantOf('FLAG_VALUE', {
   message: ({ name, value }: { name: keyof typeof valueForms; value: string }) =>

@@ -22,11 +22,15 @@ const formatTexts = {
   line: '`line` is a one-line chat message.',
 };
 
+const outputSpelling = '-o, --output <format>';
+
 /** @param more the formats besides `text` and `json` */
-export function outputFlag(more: readonly (keyof typeof formatTexts)[] = []): Flag {
+export function outputFlag(
+  more: readonly (keyof typeof formatTexts)[] = [],
+): Flag & { readonly flags: typeof outputSpelling } {
   const json = '`json` is one event per line during a run, otherwise one document.';
   return {
-    flags: '-o, --output <format>',
+    flags: outputSpelling,
     description: ['Output format.', json, ...more.map((format) => formatTexts[format])].join(' '),
     choices: ['text', 'json', ...more],
   };
@@ -195,35 +199,37 @@ export const groupTitles: Readonly<Record<FlagGroup, string>> = {
   output: 'Output flags',
 };
 
+/** `never` for a flag whose text is not a literal type. */
+export type NameOf<Defined> = Defined extends { readonly flags: `${string}--${infer Rest}` }
+  ? Rest extends `${infer Name} ${string}`
+    ? Name
+    : Rest
+  : never;
+
+export type SpellingOf<Defined> =
+  | `--${NameOf<Defined>}`
+  | (Defined extends { readonly flags: `${infer Short}, ${string}` } ? Short : never);
+
+export type CamelCase<Name extends string> = Name extends `${infer First}-${infer Rest}`
+  ? `${First}${Capitalize<CamelCase<Rest>>}`
+  : Name;
+
+type NameOrString<Defined extends Flag> = string extends Defined['flags'] ? string : NameOf<Defined>;
+
 /** The long name without dashes: `skip-tags`. */
-export function flagName(flag: Flag): string {
-  return /--([a-z][a-z0-9-]*)/.exec(flag.flags)?.[1] ?? flag.flags;
+export function flagName<Defined extends Flag>(flag: Defined): NameOrString<Defined> {
+  return (/--([a-z][a-z0-9-]*)/.exec(flag.flags)?.[1] ?? flag.flags) as NameOrString<Defined>;
 }
 
-/** The key under which commander keeps it: `skipTags`. */
-export function flagKey(flag: Flag): string {
-  return flagName(flag).replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
+/** The key under which commander keeps a flag of this name: `skipTags`. */
+export function keyOfName<Name extends string>(name: Name): CamelCase<Name> {
+  return name.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase()) as CamelCase<Name>;
+}
+
+export function flagKey<Defined extends Flag>(flag: Defined): CamelCase<NameOrString<Defined>> {
+  return keyOfName(flagName(flag));
 }
 
 export function takesValue(flag: Flag): boolean {
   return flag.flags.includes('<');
-}
-
-/** Typed access to parsed flags. */
-export class OwnFlags {
-  constructor(readonly values: Readonly<Record<string, unknown>>) {}
-
-  has(key: string): boolean {
-    return this.values[key] === true;
-  }
-
-  text(key: string): string | undefined {
-    const value = this.values[key];
-    return typeof value === 'string' ? value : undefined;
-  }
-
-  list(key: string): readonly string[] {
-    const value = this.values[key];
-    return Array.isArray(value) ? value.map(String) : [];
-  }
 }

@@ -2,6 +2,7 @@ import { readAnsibleConfig } from '../ansible/config/config-file.ts';
 import { loadFleet } from '../ansible/inventory/load-fleet.ts';
 import type { Fleet } from '../engine/fleet.ts';
 import { clustersOf } from '../k3s/inventory/cluster.ts';
+import type { SharedFlagSpelling } from './catalogue/entries.ts';
 import { defaultInventory } from './default-inventory.ts';
 
 type Names = readonly (readonly [name: string, what: string])[];
@@ -16,7 +17,7 @@ export function inventoryNames(words: readonly string[]): Promise<Names> {
 
 /** Cluster names for completion. With --all, the names of the inventory files and directories. */
 export async function clusterNames(words: readonly string[]): Promise<Names> {
-  if (words.includes('--all')) {
+  if (words.includes('--all' satisfies SharedFlagSpelling)) {
     const { inventoriesIn } = await import('../clusters/read-members.ts');
     const found = await Promise.all(sourcesIn(words).map((source) => inventoriesIn(source).catch(() => [])));
     return found.flat().map(({ name, path }) => [name, path] as const);
@@ -26,7 +27,8 @@ export async function clusterNames(words: readonly string[]): Promise<Names> {
   );
 }
 
-function valuesOf(words: readonly string[], ...flags: readonly string[]): readonly string[] {
+function valuesOf(words: readonly string[], ...spellings: readonly SharedFlagSpelling[]): readonly string[] {
+  const flags: readonly string[] = spellings;
   return words.flatMap((word, index) => {
     if (flags.includes(word)) return words[index + 1] ?? [];
     const [flag = '', ...value] = word.split('=');

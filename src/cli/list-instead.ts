@@ -10,7 +10,7 @@ import { onlyOne } from './one-or-all.ts';
 import { noticeContext, runOptions } from './options.ts';
 
 export function wantsListing({ flags }: Invocation): boolean {
-  return ['listHosts', 'listSteps', 'listTags'].some((key) => flags.has(key));
+  return (['listHosts', 'listSteps', 'listTags'] as const).some((key) => flags.has(key));
 }
 
 /** Lists the hosts, steps or tags of the playbook behind `up`. */

@@ -2,9 +2,11 @@ import { inventoryOfMember } from '../clusters/member.ts';
 import { usageError } from '../core/errors.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import type { AllClusters } from './all-clusters.ts';
+import type { OwnFlagName } from './catalogue/entries.ts';
 import type { Invocation } from './command.ts';
 import { flagNeedsOneCluster } from './error-codes.ts';
 import { type ExitCode, exit } from './exit-codes.ts';
+import { keyOfName } from './flags.ts';
 import { inventoryOptions } from './options.ts';
 
 /** Runs a command on one cluster, or with `--all` on several. If `--cluster` names one of these exactly, it is shown in full. */
@@ -36,19 +38,12 @@ export async function withAllClusters(
   return (await import('./queued-clusters.ts')).withQueuedClusters(invocation, use);
 }
 
-/** Flags that work only on a single cluster, by key. */
-const singleClusterFlags: Readonly<Record<string, string>> = {
-  step: '--step',
-  listHosts: '--list-hosts',
-  listSteps: '--list-steps',
-  listTags: '--list-tags',
-  print: '--print',
-};
+const singleClusterFlags: readonly OwnFlagName[] = ['step', 'list-hosts', 'list-steps', 'list-tags', 'print'];
 
 export function refuseSingleClusterFlags({ flags }: Invocation): void {
-  const [, given] = Object.entries(singleClusterFlags).find(([key]) => flags.has(key)) ?? [];
+  const given = singleClusterFlags.find((name) => flags.has(keyOfName(name)));
   if (given === undefined) return;
-  throw usageError(flagNeedsOneCluster({ flag: given }));
+  throw usageError(flagNeedsOneCluster({ flag: `--${given}` }));
 }
 
 /** For the flags in `singleClusterFlags`, which `oneOrAll` refuses for several clusters. */

@@ -17,7 +17,8 @@ import {
   tooManyArguments,
   trailingWords,
 } from './error-codes.ts';
-import { type Flag, flagGroups, flagKey, flagName, OwnFlags, takesValue } from './flags.ts';
+import { OwnFlags } from './flag-values.ts';
+import { type Flag, flagGroups, flagKey, flagName, takesValue } from './flags.ts';
 import { unknownCommand } from './unknown-command.ts';
 
 export interface Parsed {

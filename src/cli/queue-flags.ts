@@ -3,6 +3,7 @@ import { scaled } from '../core/timeout-factor.ts';
 import { flagOf } from '../gitops/saved-plan/format.ts';
 import { parseQueueAddress, type QueueAddress } from '../queue/address.ts';
 import type { HandOutOptions } from '../queue/hand-out.ts';
+import type { FlagKey } from './catalogue/entries.ts';
 import type { Invocation } from './command.ts';
 import { flagNotInJob } from './error-codes.ts';
 import { flagGroups, flagKey } from './flags.ts';
@@ -10,17 +11,22 @@ import { flagGroups, flagKey } from './flags.ts';
 const DEFAULT_TIMEOUT_MS = 5 * 60_000;
 
 /** Flags that would tell a worker what to do or how to log in, by key. */
-const notInJobs = [
-  ...['extraVars', 'playbookDir', 'limit', 'tags', 'skipTags', 'startAt', 'to', 'upgradePath'],
-  ...[
-    'tolerateDown',
-    'now',
-    'prune',
-    'allowRemovedApis',
-    'acceptUnavailable',
-    'forceBootstrap',
-    'allowOlderCommit',
-  ],
+const notInJobs: readonly FlagKey[] = [
+  'extraVars',
+  'playbookDir',
+  'limit',
+  'tags',
+  'skipTags',
+  'startAt',
+  'to',
+  'upgradePath',
+  'tolerateDown',
+  'now',
+  'prune',
+  'allowRemovedApis',
+  'acceptUnavailable',
+  'forceBootstrap',
+  'allowOlderCommit',
   ...flagGroups.connection.map(flagKey),
 ];
 
@@ -40,7 +46,7 @@ export function handOutOptions(invocation: Invocation): Omit<HandOutOptions, 'co
   const { settings, typed, flags } = invocation;
   // A saved plan brings flags that were not typed. With --wait, --timeout is how long the status is waited for.
   const given = { ...typed, ...settings, ...flags.values, ...(flags.has('wait') ? { timeout: false } : {}) };
-  const wrong = notInJobs.find((key) => [given[key as keyof typeof given] ?? []].flat().some(Boolean));
+  const wrong = notInJobs.find((key) => [given[key] ?? []].flat().some(Boolean));
   if (wrong !== undefined) throw usageError(flagNotInJob({ flag: flagOf(wrong) }));
   const { queueTimeoutMs = DEFAULT_TIMEOUT_MS, diff, verbose } = settings;
   return { address: queueAddress(invocation), timeoutMs: scaled(queueTimeoutMs), diff, verbose };

@@ -1,11 +1,13 @@
 import { asFleetErrors, usageError } from '../core/errors.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
+import type { SharedFlagName } from './catalogue/entries.ts';
 import type { Invocation } from './command.ts';
 import { findSubcommand } from './commands.ts';
 import { commentOnErrors, type ReportErrors, refuseLabel } from './comment.ts';
 import { Console } from './console.ts';
 import { flagNeedsAll, workingDirectoryGone } from './error-codes.ts';
 import { type ExitCode, exit, exitCodeOf } from './exit-codes.ts';
+import { keyOfName } from './flags.ts';
 import { commandText } from './help-text.ts';
 import { commandLoaders } from './load-command.ts';
 import { parseCommandLine } from './parse.ts';
@@ -67,17 +69,12 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
   }
 }
 
+const flagsOfAll: readonly SharedFlagName[] = ['from-start', 'waves', 'queue', 'queue-timeout'];
+
 /** @throws FleetError for flags that apply only with --all */
-function refuseWithoutAll({ fromStart, waves, queue, queueTimeout }: Invocation['typed']): void {
-  const given = {
-    '--from-start': fromStart,
-    '--waves': waves,
-    '--queue': queue,
-    '--queue-timeout': queueTimeout,
-  };
-  const [flag] = Object.entries(given).find(([, value]) => value) ?? [];
-  if (flag === undefined) return;
-  throw usageError(flagNeedsAll({ flag }));
+function refuseWithoutAll(typed: Invocation['typed']): void {
+  const given = flagsOfAll.find((name) => typed[keyOfName(name)]);
+  if (given !== undefined) throw usageError(flagNeedsAll({ flag: `--${given}` }));
 }
 
 /** @throws FleetError if the current directory was deleted, because every relative path would fail with a misleading error */

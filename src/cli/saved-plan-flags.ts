@@ -9,9 +9,10 @@ import { portablePath } from '../core/local-system.ts';
 import type { PlanOptions, SavedPlan } from '../gitops/saved-plan/format.ts';
 import { flagOf } from '../gitops/saved-plan/format.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';
+import type { FlagKey, OwnFlagKey, SharedFlagKey } from './catalogue/entries.ts';
 import type { Invocation } from './command.ts';
 import { flagChangesPlan, planVariablesMissing, variableChangesPlan } from './error-codes.ts';
-import { OwnFlags } from './flags.ts';
+import { type FlagValues, OwnFlags } from './flag-values.ts';
 import { inventorySources } from './options.ts';
 import { settingsFrom } from './settings.ts';
 
@@ -19,10 +20,18 @@ import { settingsFrom } from './settings.ts';
  * The flags that determine a plan, by key. Login and vault flags are not saved: they may differ on the machine that
  * applies the plan.
  */
-const shared = ['limit', 'cluster', 'playbookDir', 'all', 'waves', 'tags', 'skipTags'];
+const shared: readonly SharedFlagKey[] = [
+  'limit',
+  'cluster',
+  'playbookDir',
+  'all',
+  'waves',
+  'tags',
+  'skipTags',
+];
 /** Saved only to be repeated in fixes: the plan already lists the selected clusters. */
-const selectionFlags = ['since'];
-const planFlags = [
+const selectionFlags: readonly SharedFlagKey[] = ['since'];
+const planFlags: readonly OwnFlagKey[] = [
   'startAt',
   'tolerateDown',
   'forceBootstrap',
@@ -34,8 +43,10 @@ const planFlags = [
   'refuseOlderCommit',
 ];
 
+const pathFlags: readonly SharedFlagKey[] = ['playbookDir', 'waves'];
+
 /** Flags that may be overridden: for a checkout that has moved or is behind, or to apply a plan outside the maintenance window. */
-const overridable = ['playbookDir', 'now', 'allowOlderCommit', 'refuseOlderCommit'];
+const overridable: readonly FlagKey[] = ['playbookDir', 'now', 'allowOlderCommit', 'refuseOlderCommit'];
 
 /** The flags of a plan as they are saved. */
 export async function optionsOf(invocation: Invocation): Promise<PlanOptions> {
@@ -51,7 +62,7 @@ export async function optionsOf(invocation: Invocation): Promise<PlanOptions> {
   const given = Object.entries({
     ...chosen(typed, [...shared, ...selectionFlags]),
     ...chosen(flags.values, planFlags),
-  }).map(([key, value]) => [key, ['playbookDir', 'waves'].includes(key) ? portable(String(value)) : value]);
+  }).map(([key, value]) => [key, pathFlags.some((flag) => flag === key) ? portable(String(value)) : value]);
   return {
     inventory: inventory.map(portable),
     ...(Object.fromEntries(given) as PlanOptions),
@@ -59,9 +70,9 @@ export async function optionsOf(invocation: Invocation): Promise<PlanOptions> {
   };
 }
 
-function chosen(
-  values: Readonly<Record<string, unknown>>,
-  keys: readonly string[],
+function chosen<Key extends FlagKey>(
+  values: FlagValues<Key>,
+  keys: readonly NoInfer<Key>[],
 ): Readonly<Record<string, unknown>> {
   return Object.fromEntries(keys.flatMap((key) => (values[key] === undefined ? [] : [[key, values[key]]])));
 }
@@ -87,7 +98,15 @@ function isForLogin(variable: string): boolean {
 /** @throws FleetError if a flag would change what the saved plan does */
 function refuseFixedFlags({ typed, flags }: Invocation): void {
   const given = { ...typed, ...flags.values };
-  const fixed = [...shared, ...planFlags, 'step', 'fromStart', 'listHosts', 'listSteps', 'listTags'];
+  const fixed: readonly FlagKey[] = [
+    ...shared,
+    ...planFlags,
+    'step',
+    'fromStart',
+    'listHosts',
+    'listSteps',
+    'listTags',
+  ];
   const wrong = fixed.find((key) => given[key] !== undefined && !overridable.includes(key));
   if (wrong === undefined) return;
   throw usageError(flagChangesPlan({ flag: flagOf(wrong) }));
@@ -105,10 +124,10 @@ export async function plannedInvocation(invocation: Invocation, plan: SavedPlan)
     ...invocation,
     arguments: [],
     settings: settingsFrom(
-      { ...chosen(plan.options, ['inventory', ...shared]), ...typed, extraVars },
+      { ...chosen<SharedFlagKey>(plan.options, ['inventory', ...shared]), ...typed, extraVars },
       process.env,
     ),
-    flags: new OwnFlags({ ...chosen(plan.options, planFlags), ...flags.values }),
+    flags: new OwnFlags({ ...chosen<OwnFlagKey>(plan.options, planFlags), ...flags.values }),
   };
 }
 

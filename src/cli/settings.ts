@@ -5,20 +5,21 @@ import { type Environment, expandPath } from '../core/local-system.ts';
 import { checkTimeoutFactor } from '../core/timeout-factor.ts';
 import { commaParts } from '../core/words.ts';
 import type { ColorChoice } from '../ui/color.ts';
+import type { SharedFlagKey, SharedFlagName } from './catalogue/entries.ts';
 import { flagTimeMalformed, flagValueMalformed } from './error-codes.ts';
-import { OwnFlags } from './flags.ts';
+import { type FlagValues, OwnFlags } from './flag-values.ts';
 
 /** The shared flags, checked and typed. */
 export type Settings = Readonly<ReturnType<typeof settingsFrom>>;
 
 /** @throws FleetError (usage) for an invalid flag value. The parser has already checked choices. */
-export function settingsFrom(options: Readonly<Record<string, unknown>>, env: Environment) {
+export function settingsFrom(options: FlagValues<SharedFlagKey>, env: Environment) {
   checkTimeoutFactor(env.FLEET_TIMEOUT_FACTOR);
-  const flags = new OwnFlags(options);
+  const flags = new OwnFlags<SharedFlagKey>(options);
   // A shell expands nothing in quotes or in a CI variable, and no `~` after `=` or `@`.
   const path = (written: string): string => (existsSync(written) ? written : expandPath(written, env));
   const afterAt = (text: string): string => text.replace(/(?<=^@).+/s, path);
-  const optional = (key: string, expand: (text: string) => string): string | undefined => {
+  const optional = (key: SharedFlagKey, expand: (text: string) => string): string | undefined => {
     const text = flags.text(key);
     return text && expand(text);
   };
@@ -75,7 +76,7 @@ function present(value: string | undefined): readonly string[] {
   return value === undefined || value === '' ? [] : [value];
 }
 
-function secondsOf(name: string, text: string | undefined): number | undefined {
+function secondsOf(name: SharedFlagName, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const seconds = Number.isFinite(Number(text)) ? Number(text) : (secondsIn(text) ?? 0);
   if (seconds > 0) return seconds;

@@ -1,6 +1,6 @@
 import { exampleMinor, exampleVersion } from '../../k3s/rules/example-version.ts';
-import type { Argument, CatalogueEntry } from '../command.ts';
 import type { Flag } from '../flags.ts';
+import type { Argument, CatalogueEntry } from './entry.ts';
 
 const bundle: Argument = {
   name: '[path]',
@@ -8,7 +8,7 @@ const bundle: Argument = {
   completes: 'file',
 };
 
-const pullFlags: readonly Flag[] = [
+const pullFlags = [
   {
     flags: '-i, --inventory <path>',
     description:
@@ -110,9 +110,9 @@ const pullFlags: readonly Flag[] = [
     description: 'Sign the file list with this private key (Ed25519 or P-256, as PEM).',
     completes: 'file',
   },
-];
+] as const satisfies readonly Flag[];
 
-const subcommands: readonly CatalogueEntry[] = [
+const subcommands = [
   {
     name: 'pull',
     summary: 'Download k3s, images and charts into a bundle',
@@ -202,9 +202,9 @@ const subcommands: readonly CatalogueEntry[] = [
       ['Extract an archive, or all its parts', 'fleet airgap unpack /media/stick/k3s.tar --out ./airgap'],
     ],
   },
-];
+] as const satisfies readonly CatalogueEntry[];
 
-export const airgapCommand: CatalogueEntry = {
+export const airgapCommand = {
   name: 'airgap',
   summary: 'Make a bundle for nodes without internet access',
   arguments: [
@@ -217,4 +217,4 @@ export const airgapCommand: CatalogueEntry = {
     ['Download everything that an inventory needs', 'fleet airgap pull -i inventory.yml'],
     ['Write it to an archive, to carry it to the site', 'fleet airgap pack ./airgap --out k3s.tar'],
   ],
-};
+} as const satisfies CatalogueEntry;

@@ -1,6 +1,6 @@
 import { exampleVersion } from '../../k3s/rules/example-version.ts';
-import type { CatalogueEntry } from '../command.ts';
 import { diffFlag, type Flag } from '../flags.ts';
+import type { CatalogueEntry } from './entry.ts';
 import {
   acceptUnavailable,
   changeClusterGroups,
@@ -12,53 +12,53 @@ import {
   waveGroups,
 } from './shared.ts';
 
-const startAt: readonly Flag[] = [
+const startAt = [
   { flags: '--start-at <task>', description: 'Start at the first task with this name.' },
   { flags: '--step', description: 'Ask before each step.' },
   { flags: '--list-hosts', description: 'Only list the hosts of each play.' },
   { flags: '--list-steps', description: 'Only list the steps.' },
   { flags: '--list-tags', description: 'Only list the tags.' },
-];
+] as const satisfies readonly Flag[];
 
-const become: readonly Flag[] = [
+const become = [
   { flags: '-b, --become', description: 'Run tasks as root unless they set a user.' },
   { flags: '--become-user <name>', description: 'Run tasks as this user instead of root.' },
-];
+] as const satisfies readonly Flag[];
 
-const forceBootstrap: Flag = {
+const forceBootstrap = {
   flags: '--force-bootstrap',
   description:
     'Bootstrap a new cluster even if servers that may hold an existing one are unreachable. Use only if they are permanently lost.',
-};
+} as const satisfies Flag;
 
-const syntaxCheck: Flag = {
+const syntaxCheck = {
   flags: '--syntax-check',
   description:
     'Only list all errors of the playbook, its roles, includes and templates, such as modules that fleet does not have. Needs no inventory, vault password or connection.',
-};
+} as const satisfies Flag;
 
-const now: Flag = {
+const now = {
   flags: '--now',
   description: 'Restart and upgrade nodes even outside their maintenance_window.',
-};
+} as const satisfies Flag;
 
-const allowRemovedApis: Flag = {
+const allowRemovedApis = {
   flags: '--allow-removed-apis',
   description: 'Continue even if extra_manifests use APIs that the target version does not serve.',
-};
+} as const satisfies Flag;
 
-const prune: Flag = {
+const prune = {
   flags: '--prune',
   description: 'Remove cluster nodes that are missing from the inventory.',
-};
+} as const satisfies Flag;
 
-const commentLabel: Flag = {
+const commentLabel = {
   flags: '--label <name>',
   description:
     'With --output markdown: a label in the first line of the comment, so that each pipeline can find and update its own comment.',
-};
+} as const satisfies Flag;
 
-const upPermissions: readonly Flag[] = [
+const upPermissions = [
   tolerateDown,
   now,
   prune,
@@ -66,9 +66,9 @@ const upPermissions: readonly Flag[] = [
   acceptUnavailable,
   forceBootstrap,
   ...olderCommit,
-];
+] as const satisfies readonly Flag[];
 
-export const clusterCommands: readonly CatalogueEntry[] = [
+export const clusterCommands = [
   {
     name: 'plan',
     summary: 'Show what `up` would change, and change nothing',
@@ -332,4 +332,4 @@ export const clusterCommands: readonly CatalogueEntry[] = [
       ['Write a separate file', 'fleet kubeconfig --print > lab.yaml'],
     ],
   },
-];
+] as const satisfies readonly CatalogueEntry[];

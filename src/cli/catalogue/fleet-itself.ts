@@ -1,6 +1,6 @@
-import type { CatalogueEntry } from '../command.ts';
+import type { CatalogueEntry } from './entry.ts';
 
-export const commandsAboutFleet: readonly CatalogueEntry[] = [
+export const commandsAboutFleet = [
   {
     name: 'doc',
     summary: 'Explain a step (module) and its arguments',
@@ -110,4 +110,4 @@ export const commandsAboutFleet: readonly CatalogueEntry[] = [
     examples: [],
     hidden: true,
   },
-];
+] as const satisfies readonly CatalogueEntry[];

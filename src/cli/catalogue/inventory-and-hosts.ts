@@ -1,8 +1,8 @@
 import { exampleMinor, exampleVersion } from '../../k3s/rules/example-version.ts';
-import type { CatalogueEntry } from '../command.ts';
+import type { CatalogueEntry } from './entry.ts';
 import { pattern, readOnlyGroups } from './shared.ts';
 
-export const inventoryCommands: readonly CatalogueEntry[] = [
+export const inventoryCommands = [
   {
     name: 'init',
     summary: 'Create an inventory, or a CI pipeline for inventories in git',
@@ -119,4 +119,4 @@ export const inventoryCommands: readonly CatalogueEntry[] = [
       ['Print the facts of all hosts as JSON', 'fleet facts --output json'],
     ],
   },
-];
+] as const satisfies readonly CatalogueEntry[];

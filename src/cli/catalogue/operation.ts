@@ -1,4 +1,4 @@
-import type { CatalogueEntry } from '../command.ts';
+import type { CatalogueEntry } from './entry.ts';
 import {
   acceptUnavailable,
   changeClusterGroups,
@@ -9,7 +9,7 @@ import {
   waveGroups,
 } from './shared.ts';
 
-export const operationCommands: readonly CatalogueEntry[] = [
+export const operationCommands = [
   {
     name: 'reset',
     summary: 'Uninstall k3s from all hosts and delete the cluster data',
@@ -131,4 +131,4 @@ export const operationCommands: readonly CatalogueEntry[] = [
       ['Check all clusters from a script', 'fleet certs --all -i clusters/ --output json'],
     ],
   },
-];
+] as const satisfies readonly CatalogueEntry[];

@@ -1,4 +1,4 @@
-import type { CatalogueEntry } from '../command.ts';
+import type { CatalogueEntry } from './entry.ts';
 import { acceptUnavailable, changeGroups, olderCommit } from './shared.ts';
 
 const wholeCluster = {
@@ -6,9 +6,9 @@ const wholeCluster = {
   flags: [acceptUnavailable],
   usual: ['inventory', 'check', 'yes'],
   without: ['limit'],
-};
+} as const;
 
-const subcommands: readonly CatalogueEntry[] = [
+const subcommands = [
   {
     name: 'certs',
     summary: 'Renew the certificates and keys of the nodes, and the kubeconfig',
@@ -51,9 +51,9 @@ const subcommands: readonly CatalogueEntry[] = [
       ['Install custom CAs', 'fleet rotate ca --path ./new-ca'],
     ],
   },
-];
+] as const satisfies readonly CatalogueEntry[];
 
-export const rotateCommand: CatalogueEntry = {
+export const rotateCommand = {
   name: 'rotate',
   summary: 'Rotate certificates, CAs, the token or the encryption keys',
   details: 'Servers restart one at a time. Except for `certs`, a snapshot is saved first.',
@@ -66,4 +66,4 @@ export const rotateCommand: CatalogueEntry = {
     ['Renew the certificates of every node', 'fleet rotate certs'],
     ['Replace a token that has leaked', 'fleet rotate token'],
   ],
-};
+} as const satisfies CatalogueEntry;

@@ -1,5 +1,5 @@
-import type { Argument } from '../command.ts';
 import type { Flag } from '../flags.ts';
+import type { Argument } from './entry.ts';
 
 export const pattern: Argument = {
   name: '[pattern]',
@@ -20,21 +20,21 @@ export const readOnlyClusterGroups = ['inventory', 'connection', 'clusters', 'ou
 export const waveGroups = ['inventory', 'connection', 'run', 'clusters', 'waves', 'output'] as const;
 
 /** For commands that touch every node. */
-export const tolerateDown: Flag = {
+export const tolerateDown = {
   flags: '--tolerate-down',
   description:
     'Skip unreachable agents, and unreachable servers as long as the others keep quorum. Skipped hosts are listed and do not count as failures.',
-};
+} as const satisfies Flag;
 
 /** For commands that wait for workloads. */
-export const acceptUnavailable: Flag = {
+export const acceptUnavailable = {
   flags: '--accept-unavailable',
   description:
     'Continue without the workloads that an earlier run has left unavailable. All others are still protected.',
-};
+} as const satisfies Flag;
 
 /** For commands that apply the inventory. */
-export const olderCommit: readonly Flag[] = [
+export const olderCommit = [
   {
     flags: '--allow-older-commit',
     description:
@@ -45,10 +45,10 @@ export const olderCommit: readonly Flag[] = [
     description:
       'Refuse to go back also on a detached HEAD, as in a pipeline that is run again. Overrides --allow-older-commit.',
   },
-];
+] as const satisfies readonly Flag[];
 
 /** For commands that destroy data. */
-export const confirm: Flag = {
+export const confirm = {
   flags: '--confirm <cluster>',
   description: 'The name of the cluster, for use without a terminal.',
-};
+} as const satisfies Flag;

@@ -1,16 +1,16 @@
-import type { Argument, CatalogueEntry } from '../command.ts';
 import type { Flag } from '../flags.ts';
+import type { Argument, CatalogueEntry } from './entry.ts';
 import { changeClusterGroups, changeGroups, confirm, readOnlyGroups } from './shared.ts';
 
 const name: Argument = { name: '<snapshot>', description: 'A name that `fleet snapshot ls` shows.' };
 
-const passphraseFile: Flag = {
+const passphraseFile = {
   flags: '--passphrase-file <path>',
   description: 'A file with the passphrase of the token. Default: FLEET_SNAPSHOT_PASSPHRASE, or a prompt.',
   completes: 'file',
-};
+} as const satisfies Flag;
 
-const subcommands: readonly CatalogueEntry[] = [
+const subcommands = [
   {
     name: 'save',
     summary: 'Take a snapshot on a server',
@@ -121,9 +121,9 @@ const subcommands: readonly CatalogueEntry[] = [
       ],
     ],
   },
-];
+] as const satisfies readonly CatalogueEntry[];
 
-export const snapshotCommand: CatalogueEntry = {
+export const snapshotCommand = {
   name: 'snapshot',
   summary: 'Save, download and restore snapshots of the datastore',
   arguments: [
@@ -137,4 +137,4 @@ export const snapshotCommand: CatalogueEntry = {
     ['Take a snapshot before a risky change', 'fleet snapshot save before-migration'],
     ['Go back to it', 'fleet snapshot restore before-migration-server1-1763682000'],
   ],
-};
+} as const satisfies CatalogueEntry;

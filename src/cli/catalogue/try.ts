@@ -1,6 +1,6 @@
-import type { CatalogueEntry } from '../command.ts';
+import type { CatalogueEntry } from './entry.ts';
 
-export const tryCommand: CatalogueEntry = {
+export const tryCommand = {
   name: 'try',
   summary: 'Create a local test cluster in Docker containers',
   details:
@@ -50,4 +50,4 @@ export const tryCommand: CatalogueEntry = {
       examples: [['Remove the cluster and all its resources', 'fleet try down']],
     },
   ],
-};
+} as const satisfies CatalogueEntry;

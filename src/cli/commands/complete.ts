@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
-import type { Argument, StandaloneCommand } from '../command.ts';
+import type { Argument } from '../catalogue/entry.ts';
+import type { StandaloneCommand } from '../command.ts';
 import {
   actionOf,
   commands,

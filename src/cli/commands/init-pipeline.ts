@@ -2,20 +2,22 @@ import { existsSync } from 'node:fs';
 import { usageError } from '../../core/errors.ts';
 import { saveFile } from '../../engine/actions/save.ts';
 import { type Platform, pipeline, pipelineFiles } from '../../gitops/pipelines/pipeline.ts';
+import type { OwnFlagName } from '../catalogue/entries.ts';
 import type { Invocation } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
+import { keyOfName } from '../flags.ts';
 import { inventoryFlagWithCi, pipelineFileExists } from './error-codes.ts';
 
 /** Flags of `fleet init` that describe an inventory, and so conflict with --ci. */
-const inventoryFlags = {
-  server: '--server',
-  agent: '--agent',
-  k3sVersion: '--k3s-version',
-  token: '--token',
-  noToken: '--no-token',
-  tokenFromEnv: '--token-from-env',
-  clusterName: '--cluster-name',
-};
+const inventoryFlags: readonly OwnFlagName[] = [
+  'server',
+  'agent',
+  'k3s-version',
+  'token',
+  'no-token',
+  'token-from-env',
+  'cluster-name',
+];
 
 export const ignoreAdvice = 'Add .fleet/ to .gitignore: fleet writes journals and rotated tokens there.';
 
@@ -31,9 +33,9 @@ export async function writePipeline(
   platform: Platform,
   { flags, console }: Pick<Invocation, 'flags' | 'console'>,
 ): Promise<ExitCode> {
-  const misplaced = Object.entries(inventoryFlags).find(([key]) => [flags.values[key]].flat().some(Boolean));
+  const misplaced = inventoryFlags.find((name) => [flags.values[keyOfName(name)]].flat().some(Boolean));
   if (misplaced !== undefined) {
-    throw usageError(inventoryFlagWithCi({ flag: misplaced[1] }));
+    throw usageError(inventoryFlagWithCi({ flag: `--${misplaced}` }));
   }
   const path = flags.text('out');
   const settings = `add ${next[platform]}: see docs/automation.md.`;

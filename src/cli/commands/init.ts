@@ -19,7 +19,7 @@ import { parseChannels, releaseOn } from '../../k3s/rules/channels.ts';
 import { isChannel } from '../../k3s/rules/version.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
-import type { OwnFlags } from '../flags.ts';
+import type { OwnFlags } from '../flag-values.ts';
 import { ask, canAsk } from '../prompt.ts';
 import {
   initServerCount,

@@ -8,7 +8,7 @@ import { alignColumns } from '../../ui/table.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { flagValueMalformed } from '../error-codes.ts';
 import { type ExitCode, exit, exitCodeOfRun } from '../exit-codes.ts';
-import type { OwnFlags } from '../flags.ts';
+import type { OwnFlags } from '../flag-values.ts';
 import { operate } from '../operate.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
 import { stageViewFor } from '../renderer-for.ts';

@@ -9,7 +9,7 @@ import { JobProcesses } from '../../queue/job-processes.ts';
 import { performerIn } from '../../queue/perform.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
-import { OwnFlags } from '../flags.ts';
+import { OwnFlags } from '../flag-values.ts';
 import { listenForInterrupts } from '../interrupts.ts';
 import { isJobProcess, serveJobs, startJobProcess } from '../job-process.ts';
 import { inventoryOptions, noticeContext, runOptions } from '../options.ts';
