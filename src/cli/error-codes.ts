@@ -99,8 +99,13 @@ export const commandArgumentMissing = variantOf('MISSING_ARGUMENT', {
   example: { command: 'show', name: '<plan>', description: 'A plan file from `fleet plan --out FILE`.' },
 });
 
-export const commandLineInvalid = declareError('USAGE', {
+export const commandAndStep = declareError('USAGE', {
   explanation: 'The command line cannot be parsed, or has parts that exclude each other.',
+  message: 'fleet run takes a command after --, or a step with -m and -a, not both',
+  fix: 'Leave one of them out.',
+});
+
+export const commandLineInvalid = commandAndStep.variant({
   message: ({ reason }: { command: CommandName; reason: string }) => reason,
   fix: ({ command }) => withHelp(command),
   example: { command: 'run', reason: "missing required argument 'pattern'" },

@@ -27,7 +27,8 @@ export function statusOutcome({ isHealthy, report }: ClusterStatus): MemberOutco
     fault:
       nodeProblem(nodes, apiAnswers) ??
       error ??
-      (problem === undefined ? undefined : workloadProblem(problem)),
+      // With --wait only: without it, a cluster with ready nodes has not failed.
+      (problem === undefined ? undefined : workloadsUnhealthy({ condition: problem })),
   };
   return { status: isHealthy ? 'unchanged' : 'failed', report, summary };
 }
@@ -73,9 +74,4 @@ function nodeProblem(nodes: readonly NodeStatus[], apiAnswers: boolean): Problem
   const unready = nodes.find(({ ready }) => ready !== true);
   if (unready === undefined) return undefined;
   return { ...nodeNotReady({ reason: unready.reason }), host: unready.host };
-}
-
-/** With --wait only: without it, a cluster with ready nodes has not failed. */
-function workloadProblem(condition: string): Problem {
-  return workloadsUnhealthy({ condition });
 }

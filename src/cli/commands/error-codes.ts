@@ -1,5 +1,5 @@
 import { declareError, variantOf } from '../../core/declare-error.ts';
-import { commandLineInvalid, flagUnknown, subcommandUnknown } from '../error-codes.ts';
+import { flagUnknown, subcommandUnknown } from '../error-codes.ts';
 
 export const airgapFlagNeedsInventory = variantOf('FLAG_MEANINGLESS', {
   message: ({ flag }: { flag: string }) => `${flag} applies only to fleet airgap pull with -i`,
@@ -105,11 +105,6 @@ export const pageUnwritable = variantOf('FILE_UNWRITABLE', {
 export const pathNeedsCaRotation = variantOf('FLAG_MEANINGLESS', {
   message: '--path is only for fleet rotate ca',
   fix: 'Leave it out, or run fleet rotate ca.',
-});
-
-export const commandAndStep = commandLineInvalid.variant({
-  message: 'fleet run takes a command after --, or a step with -m and -a, not both',
-  fix: 'Leave one of them out.',
 });
 
 export const nothingToRun = variantOf('MISSING_ARGUMENT', {

@@ -6,10 +6,11 @@ import { runStep } from '../../k3s/adhoc/step.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { AdhocRenderer } from '../../ui/adhoc.ts';
 import type { Invocation, RunCommand } from '../command.ts';
+import { commandAndStep } from '../error-codes.ts';
 import { exit, exitCodeOfRun } from '../exit-codes.ts';
 import { operate } from '../operate.ts';
 import { inventoryOptions, noticeContext, runOptions } from '../options.ts';
-import { commandAndStep, nothingToRun } from './error-codes.ts';
+import { nothingToRun } from './error-codes.ts';
 
 /** Runs one command, or one step, on the hosts of a pattern. */
 export const run: RunCommand = async (invocation) => {
