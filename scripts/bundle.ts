@@ -22,14 +22,14 @@ const nativeBinding: Plugin = {
 };
 
 /**
- * Lists that are drawn from all steps or variables: the bundle has the result, so that completion at a Tab need not load what they are
- * drawn from. Also the error codes, which are read from the sources.
+ * Lists that are drawn from all steps, variables or errors: the bundle has the result, so that completion at a Tab need not load what they are
+ * drawn from.
  */
 const listsAsData: Plugin = {
   name: 'lists-as-data',
   setup: ({ onLoad }) => {
     onLoad(
-      { filter: /[\\/](?:cli[\\/](?:step|variable)-texts|error-codes[\\/]error-codes)\.ts$/ },
+      { filter: /[\\/]cli[\\/](?:step-texts|variable-texts|error-catalogue)\.ts$/ },
       async ({ path }) => {
         const outfile = join(root, '.cache/lists', `${process.pid}-${basename(path)}.mjs`);
         await build({ ...common, entryPoints: [path], outfile, plugins: [nativeBinding] });

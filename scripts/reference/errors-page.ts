@@ -1,16 +1,17 @@
-import { errorCodes } from '../../src/ui/error-codes/error-codes.ts';
+import { errorCodes } from '../../src/cli/error-catalogue.ts';
 import { cell, code, page, table } from './markdown.ts';
 
 /** docs/reference/errors.md */
 export function errorsPage(): string {
   const rows = errorCodes.map(({ code: name, meaning, messages, fixes }) => [
     `<a id="${name.toLowerCase()}"></a>${code(name)}`,
-    [meaning ?? [], messages].flat().map(cell).join('<br>'),
+    cell(meaning),
+    messages.map(cell).join('<br>'),
     fixes.map(cell).join('<br>'),
   ]);
-  return page('Errors', 'the errors in src/', [
-    'Codes are stable; texts are not. `…` is a placeholder for a value. `fleet explain CODE` prints one row. ' +
+  return page('Errors', 'the files error-codes.ts in src/', [
+    'Codes are stable; texts are not. The values in messages and fixes are examples. `fleet explain CODE` prints one row. ' +
       '`fleet check --all` also reports the name of a [preflight check](preflight.md) as a code: `PATH_MTU`.',
-    table(['Code', 'Message', 'What to do'], rows),
+    table(['Code', 'Meaning', 'Message', 'What to do'], rows),
   ]);
 }

@@ -1,9 +1,13 @@
-import { declareError, variantOf } from '../core/declare-error.ts';
+import { declareError } from '../core/declare-error.ts';
 import { fileUnreadable } from '../core/error-codes.ts';
 import { fleetPlatforms } from '../core/fleet-file.ts';
+import { imagesPossiblyMissing } from '../k3s/airgap/error-codes.ts';
 import { bundleListName } from '../k3s/facts/airgap-bundle.ts';
+import { manifestReplacesAddon } from '../k3s/rules/error-codes.ts';
 import { type SelinuxTarget, selinuxTargets } from '../k3s/rules/selinux-source.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
+import { recipientInvalid } from '../k3s/snapshots/error-codes.ts';
+import { intermediateVersionsNeeded } from '../k3s/upgrade/error-codes.ts';
 
 export const bundleListMissing = declareError('NO_BUNDLE', {
   explanation:
@@ -64,49 +68,49 @@ export const invalidFleetFileName = declareError('FLEET_FILE_NAME', {
   example: { source: 'downloads/fleet' },
 });
 
-export const notAManifestName = variantOf('MANIFEST_NAME', {
+export const notAManifestName = manifestReplacesAddon.variant({
   message: ({ source }: { source: string }) => `${source} does not have the file extension of a manifest`,
   fix: 'k3s applies files that end in .yaml, .yml or .json.',
   example: { source: 'https://example.com/install' },
 });
 
-export const upgradePathNeedsTwoVersions = variantOf('UPGRADE_PATH', {
+export const upgradePathNeedsTwoVersions = intermediateVersionsNeeded.variant({
   message: 'an upgrade path needs a first and a last version',
   fix: 'Give both: --version OLDEST,NEWEST --upgrade-path',
 });
 
-export const unknownArchitecture = variantOf('FLAG_VALUE', {
+export const unknownArchitecture = recipientInvalid.variant({
   message: ({ name }: { name: string }) => `k3s is not released for the architecture ${JSON.stringify(name)}`,
   fix: 'Write for example --arch amd64,arm64,arm.',
   example: { name: 'x86' },
 });
 
-export const unknownSelinuxTarget = variantOf('FLAG_VALUE', {
+export const unknownSelinuxTarget = recipientInvalid.variant({
   message: ({ name }: { name: string }) =>
     `k3s has no SELinux policy for ${JSON.stringify(name)}, only for ${selinuxTargets.join(', ')}`,
   fix: 'Write for example --selinux el9,slemicro.',
   example: { name: 'debian' },
 });
 
-export const invalidRpmRepoFlag = variantOf('FLAG_VALUE', {
+export const invalidRpmRepoFlag = recipientInvalid.variant({
   message: ({ value }: { value: string }) =>
     `--rpm-repo takes a system and a repository URL, not ${JSON.stringify(value)}`,
   fix: 'Write for example --rpm-repo el9=https://mirror.example.org/rocky/9/AppStream/x86_64/os.',
   example: { value: 'el9' },
 });
 
-export const rpmRepoWithoutTarget = variantOf('FLAG_VALUE', {
+export const rpmRepoWithoutTarget = recipientInvalid.variant({
   message: ({ target }: { target: SelinuxTarget }) => `--rpm-repo names ${target}, but --selinux does not`,
   fix: ({ target }) => `Write for example --selinux ${target}.`,
   example: { target: 'el9' },
 });
 
-export const selinuxFlagMissing = variantOf('FLAG_VALUE', {
+export const selinuxFlagMissing = recipientInvalid.variant({
   message: '--selinux-url or --rpm-key is set, but --selinux is missing',
   fix: 'Write for example --selinux el9.',
 });
 
-export const invalidKeepCount = variantOf('FLAG_VALUE', {
+export const invalidKeepCount = recipientInvalid.variant({
   message: '--keep takes a whole number from 1',
   fix: 'Write for example --keep 2.',
 });
@@ -198,7 +202,7 @@ export const invalidHelmRepositories = chartVersionNotFound.variant({
   example: { path: helmRepositories },
 });
 
-export const chartImagesUnknown = variantOf('AIRGAP_IMAGES', {
+export const chartImagesUnknown = imagesPossiblyMissing.variant({
   message: ({ by, because }: { by: string; because: string; isHelmMissing: boolean }) =>
     `the images of ${by} are not known: ${because}`,
   fix: ({ isHelmMissing }) =>

@@ -1,5 +1,10 @@
-import { declareError, variantOf } from '../core/declare-error.ts';
+import { inventoryMissing } from '../ansible/inventory/error-codes.ts';
+import { missingArgument } from '../ansible/steps/error-codes.ts';
+import { declareError } from '../core/declare-error.ts';
 import { quote } from '../core/shell.ts';
+import { nobodyToConfirm } from '../k3s/operation/error-codes.ts';
+import { recipientInvalid } from '../k3s/snapshots/error-codes.ts';
+import { waitWithoutServer } from '../k3s/status/error-codes.ts';
 import { commandHint, flagHint } from '../ui/other-tools.ts';
 import type { OwnFlagName, SharedFlagName } from './catalogue/entries.ts';
 
@@ -92,7 +97,7 @@ export const trailingWords = tooManyArguments.variant({
   example: { command: 'up' },
 });
 
-export const commandArgumentMissing = variantOf('MISSING_ARGUMENT', {
+export const commandArgumentMissing = missingArgument.variant({
   message: ({ command, name, description }: { command: string; name: string; description: string }) =>
     `fleet ${command} needs ${name}: ${description}`,
   fix: ({ command }) => withHelp(command),
@@ -111,13 +116,13 @@ export const commandLineInvalid = commandAndStep.variant({
   example: { command: 'run', reason: "missing required argument 'pattern'" },
 });
 
-export const flagValueMissing = variantOf('FLAG_VALUE', {
+export const flagValueMissing = recipientInvalid.variant({
   message: ({ flag }: { command: CommandName; flag: string }) => `${flag} needs a value`,
   fix: ({ command }) => withHelp(command),
   example: { command: 'up', flag: '--inventory' },
 });
 
-export const flagChoiceUnknown = variantOf('FLAG_VALUE', {
+export const flagChoiceUnknown = recipientInvalid.variant({
   message: ({
     flag,
     choices,
@@ -133,7 +138,7 @@ export const flagChoiceUnknown = variantOf('FLAG_VALUE', {
   example: { command: 'status', flag: '--output', choices: ['text', 'json'], value: 'jsn', near: 'json' },
 });
 
-export const formatOfOtherCommands = variantOf('FLAG_VALUE', {
+export const formatOfOtherCommands = recipientInvalid.variant({
   message: ({ formats, value }: { command: string; formats: readonly string[]; value: string }) =>
     `--output is one of ${formats.join(', ')} here, not ${JSON.stringify(value)}`,
   fix: ({ command }) => withHelp(command),
@@ -152,27 +157,27 @@ const valueForms = {
   split: { takes: 'a size', example: '3900M' },
 } satisfies Partial<Record<SharedFlagName | OwnFlagName, typeof wholeNumber>>;
 
-export const flagValueMalformed = variantOf('FLAG_VALUE', {
+export const flagValueMalformed = recipientInvalid.variant({
   message: ({ name, value }: { name: keyof typeof valueForms; value: string }) =>
     `--${name} takes ${valueForms[name].takes}, not ${JSON.stringify(value)}`,
   fix: ({ name }) => `Write for example --${name} ${valueForms[name].example}.`,
   example: { name: 'forks', value: 'all' },
 });
 
-export const flagTimeMalformed = variantOf('FLAG_VALUE', {
+export const flagTimeMalformed = recipientInvalid.variant({
   message: ({ name, value }: { name: string; value: string }) =>
     `--${name} takes a time greater than 0, not ${JSON.stringify(value)}`,
   fix: ({ name }) => `Write seconds or a unit: --${name} 20, --${name} 10m.`,
   example: { name: 'timeout', value: 'soon' },
 });
 
-export const flagNeedsAll = variantOf('FLAG_MEANINGLESS', {
+export const flagNeedsAll = waitWithoutServer.variant({
   message: ({ flag }: { flag: string }) => `${flag} applies only to runs on several clusters`,
   fix: 'Add --all, or leave it out.',
   example: { flag: '--waves' },
 });
 
-export const flagNeedsOneCluster = variantOf('FLAG_MEANINGLESS', {
+export const flagNeedsOneCluster = waitWithoutServer.variant({
   message: ({ flag }: { flag: string }) => `${flag} works only on a single cluster`,
   fix: 'Choose one by its name: --cluster NAME.',
   example: { flag: '--list-hosts' },
@@ -230,28 +235,28 @@ export const inventoryAmbiguous = declareError('INVENTORY_AMBIGUOUS', {
   example: { used: 'inventory.yml', origin: 'ansible.cfg', sources: ['hosts.ini'] },
 });
 
-export const defaultInventoryMissing = variantOf('INVENTORY_MISSING', {
+export const defaultInventoryMissing = inventoryMissing.variant({
   message: ({ file }: { file: string }) =>
     `${file} was not found in the current directory, and no other inventory was given`,
   fix: 'Name one with -i or FLEET_INVENTORY, or write one with: fleet init',
   example: { file: 'inventory.yml' },
 });
 
-export const configuredInventoryMissing = variantOf('INVENTORY_MISSING', {
+export const configuredInventoryMissing = inventoryMissing.variant({
   message: ({ source, origin }: { source: string; origin: string }) =>
     `there is no inventory ${source}, which ${origin} names`,
   fix: 'Correct the path, or name an inventory with -i or FLEET_INVENTORY.',
   example: { source: 'hosts.ini', origin: 'ansible.cfg' },
 });
 
-export const promptNeedsTerminal = variantOf('NOBODY_TO_ASK', {
+export const promptNeedsTerminal = nobodyToConfirm.variant({
   message: ({ prompt }: { prompt: string }) =>
     `there is no terminal to ask on${prompt === '' ? '' : `: ${prompt.trim()}`}`,
   fix: 'Pass the value with a flag.',
   example: { prompt: '' },
 });
 
-export const stepFlagNeedsTerminal = variantOf('NOBODY_TO_ASK', {
+export const stepFlagNeedsTerminal = nobodyToConfirm.variant({
   message: '--step asks before each step, and there is no terminal to ask on',
   fix: 'Run it on a terminal, or leave out --step.',
 });

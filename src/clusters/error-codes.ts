@@ -1,8 +1,12 @@
 import { shown } from '../ansible/playbook/shown.ts';
-import { declareError, variantOf } from '../core/declare-error.ts';
+import { declareError } from '../core/declare-error.ts';
 import { formatPlace, type Place } from '../core/errors.ts';
 import { nameList, oneLine } from '../core/wording.ts';
 import { listed } from '../core/words.ts';
+import { commandExited } from '../engine/actions/error-codes.ts';
+import { clusterUnknown } from '../k3s/inventory/error-codes.ts';
+import { nobodyToConfirm } from '../k3s/operation/error-codes.ts';
+import { stillUnhealthy } from '../k3s/status/error-codes.ts';
 
 export const directoryWithoutInventory = declareError('CLUSTERS_NONE', {
   explanation: 'With --all, -i names a directory that has no file or subdirectory to read as an inventory.',
@@ -11,7 +15,7 @@ export const directoryWithoutInventory = declareError('CLUSTERS_NONE', {
   example: { directory: 'clusters' },
 });
 
-export const clusterOrLabelUnknown = variantOf('CLUSTER_UNKNOWN', {
+export const clusterOrLabelUnknown = clusterUnknown.variant({
   message: ({ name }: { name: string; clusters: readonly string[]; labels: readonly string[] }) =>
     `there is no cluster and no label "${name}"`,
   fix: ({ clusters, labels }) =>
@@ -128,7 +132,7 @@ export const waveWithoutClusters = clustersInNoWave.variant({
   fix: 'Add one, such as "clusters: all".',
 });
 
-export const rolloutNeedsTerminal = variantOf('NOBODY_TO_ASK', {
+export const rolloutNeedsTerminal = nobodyToConfirm.variant({
   message: ({ command }: { command: string }) =>
     `fleet ${command} --all asks before it acts, and there is no terminal to ask on`,
   fix: ({ command }) =>
@@ -145,7 +149,7 @@ export const completionNotRecorded = declareError('NO_RECORD', {
   example: { cluster: 'shop-01', reason: 'permission denied' },
 });
 
-export const failedOnCluster = variantOf('COMMAND_FAILED', {
+export const failedOnCluster = commandExited.variant({
   message: ({ command }: { command: string }) => `fleet ${command} failed`,
   fix: 'Run the command on this cluster only for details.',
   example: { command: 'up' },
@@ -166,7 +170,7 @@ export const nodeNotReady = declareError('NODE_NOT_READY', {
 });
 
 /** `condition` is the first entry of `missing` in the status report. */
-export const workloadsUnhealthy = variantOf('NOT_WELL', {
+export const workloadsUnhealthy = stillUnhealthy.variant({
   message: ({ condition }: { condition: string }) => condition,
   fix: 'Run fleet status on this cluster only for details.',
   example: { condition: 'the chart longhorn has failed' },

@@ -58,20 +58,28 @@ type Amendment = (texts: Texts, context: TextContext) => Texts;
 /** The key of a problem's details. As a symbol it survives a spread, and stays out of JSON, where details could reveal secrets. */
 export const declared = Symbol('declared');
 
-/** The part of a problem that its declaration makes. The caller adds host, step and position. */
-export interface DeclaredProblem<Code = ErrorCode> extends Texts {
-  readonly code: Code;
+/** A problem without its code. The type for a problem among the details of another: `ErrorCode` is derived from their declarations. */
+export interface ProblemTexts extends Texts {
   readonly [declared]?: Occurrence;
+}
+
+/** The part of a problem that its declaration makes. The caller adds host, step and position. */
+export interface DeclaredProblem extends ProblemTexts {
+  readonly code: ErrorCode;
+}
+
+interface ProblemWith<Code> extends ProblemTexts {
+  readonly code: Code;
 }
 
 /** One wording of a code. Calling it makes a problem. */
 export interface Declaration<Code, Details> {
-  (details: Details): DeclaredProblem<Code>;
+  (details: Details): ProblemWith<Code>;
   readonly code: Code;
   readonly explanation: string;
   /** False for the declaration of the code itself. */
   readonly isVariant: boolean;
-  example(): DeclaredProblem<Code>;
+  example(): ProblemWith<Code>;
   /** `undefined` unless this very wording made the problem, in this process. */
   detailsOf(problem: { readonly [declared]?: Occurrence }): Details | undefined;
   /** Declares another situation with the same code. */
@@ -136,21 +144,13 @@ export function declareError<const Code extends string, Details = NoDetails>(
   return declarationOf(code, declaration.explanation, declaration, false);
 }
 
-/** TEMPORARY: becomes `base.variant(…)` when the folders are merged. */
-export function variantOf<const Code extends string, Details = NoDetails>(
-  code: Code,
-  wording: Wording<Details>,
-): Declaration<Code, Details> {
-  return declarationOf(code, '', wording, true);
-}
-
 function declarationOf<Code, Details>(
   code: Code,
   explanation: string,
   wording: Wording<Details>,
   isVariant: boolean,
 ): Declaration<Code, Details> {
-  const make = (details: Details): DeclaredProblem<Code> => {
+  const make = (details: Details): ProblemWith<Code> => {
     const occurrence = new Occurrence(wording, details);
     return { code, ...occurrence.texts(), [declared]: occurrence };
   };
@@ -166,10 +166,7 @@ function declarationOf<Code, Details>(
 }
 
 /** The problem with its texts drawn again. A text that was replaced or masked after it was made stays, and is not masked again. */
-export function wordedFor<Shown extends Texts & { readonly [declared]?: Occurrence }>(
-  problem: Shown,
-  context: TextContext,
-): Shown {
+export function wordedFor<Shown extends ProblemTexts>(problem: Shown, context: TextContext): Shown {
   const before = problem[declared];
   if (before === undefined) return problem;
   const after = before.within(context);
@@ -183,9 +180,7 @@ export function wordedFor<Shown extends Texts & { readonly [declared]?: Occurren
 }
 
 /** The problem with options in place of flags. */
-export function wordedForLibrary<Shown extends Texts & { readonly [declared]?: Occurrence }>(
-  problem: Shown,
-): Shown {
+export function wordedForLibrary<Shown extends ProblemTexts>(problem: Shown): Shown {
   return wordedFor(problem, { audience: 'library' });
 }
 

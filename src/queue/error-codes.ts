@@ -1,6 +1,7 @@
-import { declareError, variantOf } from '../core/declare-error.ts';
+import { declareError } from '../core/declare-error.ts';
 import { formatDeadline } from '../core/duration-text.ts';
 import { count, nameList, oneLine } from '../core/wording.ts';
+import { recipientInvalid } from '../k3s/snapshots/error-codes.ts';
 
 /** The URL of Redis, without user and password. */
 interface AtRedis {
@@ -260,9 +261,9 @@ export const jobFormatUnknown = declareError('JOB_REFUSED', {
   explanation:
     'A worker got a job from another version of fleet, or one that its -i, --cluster and --operations do not allow.',
   message: ({ format }: { format: number; version: string }) =>
-    `${refusesJob}: it reads only jobs of format ${format}`,
+    `${refusesJob}: it reads only jobs up to format ${format}`,
   fix: useSameVersion,
-  example: { format: 1, version: '0.1.0' },
+  example: { format: 2, version: '0.1.0' },
 });
 
 export const jobInvalid = jobFormatUnknown.variant({
@@ -284,7 +285,7 @@ export const operationNotServed = jobFormatUnknown.variant({
   example: { operation: 'upgrade' },
 });
 
-export const unknownOperation = variantOf('FLAG_VALUE', {
+export const unknownOperation = recipientInvalid.variant({
   message: ({ name, operations }: { name: string; operations: readonly string[] }) =>
     `--operations takes some of ${operations.join(', ')}, not ${JSON.stringify(name)}`,
   fix: 'Write for example --operations plan,status,drift.',

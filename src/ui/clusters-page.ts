@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { ClusterRow, ClusterState } from '../clusters/cluster-row.ts';
+import type { ErrorCode } from '../core/declare-error.ts';
 import { quote } from '../core/shell.ts';
 import { visible } from '../core/terminal-text.ts';
 import { count, oneLine } from '../core/wording.ts';
@@ -89,7 +90,7 @@ function pageCluster(row: ClusterRow): PageCluster {
     nodes,
     drift,
     fault: fault && {
-      code: oneLine(fault.code),
+      code: oneLine(fault.code) as ErrorCode,
       message: visible(fault.message),
       fix: fault.fix && visible(fault.fix),
       host: fault.host && oneLine(fault.host),

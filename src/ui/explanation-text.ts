@@ -1,10 +1,17 @@
 import type { Explanation } from '../k3s/preflight/explanations.ts';
 import type { Palette } from './color.ts';
-import type { ErrorCode } from './error-codes/error-codes.ts';
 import { paragraph } from './paragraphs.ts';
 
+export interface ExplainedCode {
+  readonly code: string;
+  readonly meaning: string;
+  /** With example values. */
+  readonly messages: readonly string[];
+  readonly fixes: readonly string[];
+}
+
 /** The output of `fleet explain CODE`. */
-export function errorText({ code, meaning, messages, fixes }: ErrorCode, palette: Palette): string {
+export function errorText({ code, meaning, messages, fixes }: ExplainedCode, palette: Palette): string {
   const list = (title: string, texts: readonly string[]): string[] =>
     texts.length === 0
       ? []
@@ -17,8 +24,8 @@ export function errorText({ code, meaning, messages, fixes }: ErrorCode, palette
         ];
   return [
     `${palette.bold(code)} ${palette.dim('(the code of an error or a warning)')}`,
-    ...paragraph(meaning ?? '', '  '),
-    ...list('Reported as', messages),
+    ...paragraph(meaning, '  '),
+    ...list('Reported, for example, as', messages),
     ...list('What to do', fixes),
   ].join('\n');
 }

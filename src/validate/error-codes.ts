@@ -1,4 +1,7 @@
-import { declareError, variantOf } from '../core/declare-error.ts';
+import { symlinkOutside, vaultPasswordMissing } from '../ansible/inventory/error-codes.ts';
+import { declareError } from '../core/declare-error.ts';
+import { fileUnreadable } from '../core/error-codes.ts';
+import { archiveDefective } from '../k3s/airgap/error-codes.ts';
 
 /** A path on the control node, as a variable of the inventory names it. */
 interface NamedPath {
@@ -20,14 +23,14 @@ export const localFileAbsent = declareError('FILE_ABSENT', {
   example: { variable: 'ansible_ssh_private_key_file', path: '~/.ssh/lab' },
 });
 
-export const localFileOutside = variantOf('FILE_OUTSIDE', {
+export const localFileOutside = symlinkOutside.variant({
   message: ({ variable, path }: NamedPath) =>
     `"${variable}": ${path} is outside the project and was not read`,
   fix: 'Move the file into the project, or run `fleet validate` without --no-programs if you trust the inventory.',
   example: { variable: 'extra_manifests', path: '/srv/manifests/shop.yaml' },
 });
 
-export const localFileUnreadable = variantOf('FILE_UNREADABLE', {
+export const localFileUnreadable = fileUnreadable.variant({
   message: ({ variable, path, reason }: NamedPath & { reason: string }) =>
     `"${variable}": cannot read ${path}: ${reason}`,
   fix: 'Check the path and its permissions.',
@@ -35,7 +38,7 @@ export const localFileUnreadable = variantOf('FILE_UNREADABLE', {
 });
 
 /** `problem` is from the checks that a run applies to an archive. */
-export const airgapArchiveRefused = variantOf('AIRGAP_ARCHIVE', {
+export const airgapArchiveRefused = archiveDefective.variant({
   message: ({
     file,
     directory,
@@ -65,7 +68,7 @@ export const airgapFileRefused = declareError('AIRGAP_FILE', {
   example: { directory: 'airgap', reason: 'k3s-arm64 is not an executable' },
 });
 
-export const encryptedContentNotChecked = variantOf('VAULT_PASSWORD_MISSING', {
+export const encryptedContentNotChecked = vaultPasswordMissing.variant({
   message: 'encrypted content was not checked, because no vault password was given',
   fix: 'To check it too, give --vault-password-file FILE, --vault-id ID@FILE or --ask-vault-pass.',
 });

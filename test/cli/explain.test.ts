@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { errorCodes } from '../../src/cli/error-catalogue.ts';
 import { variableInfo } from '../../src/k3s/inventory/variables.ts';
 import { explanations } from '../../src/k3s/preflight/explanations.ts';
-import { errorCodes } from '../../src/ui/error-codes/error-codes.ts';
 import { fleet } from './run-fleet.ts';
 
 test.each(['maintenance_window', 'pause_after', 'server_config_yaml', 'token'])(

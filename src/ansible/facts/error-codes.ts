@@ -1,4 +1,5 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
+import { fileUnreadable } from '../../core/error-codes.ts';
 
 export const packagesUnreadable = declareError('PACKAGES_UNREADABLE', {
   explanation: 'The package manager of a host failed when fleet queried its packages.',
@@ -16,7 +17,7 @@ export const packagesUnreadable = declareError('PACKAGES_UNREADABLE', {
   example: { manager: 'dnf', output: ["Error: Failed to download metadata for repo 'epel'"] },
 });
 
-export const localTextUnreadable = variantOf('FILE_UNREADABLE', {
+export const localTextUnreadable = fileUnreadable.variant({
   message: ({ path, reason }: { path: string; reason: string }) => `cannot read ${path}: ${reason}`,
   fix: 'Check its permissions.',
   example: { path: '/home/ops/.kube/config', reason: 'permission denied' },

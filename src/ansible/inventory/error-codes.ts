@@ -1,4 +1,5 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
+import { fileUnreadable } from '../../core/error-codes.ts';
 import { formatPlace, type Place } from '../../core/errors.ts';
 import type { LookAlike } from '../../core/look-alikes.ts';
 import { quote } from '../../core/shell.ts';
@@ -204,7 +205,7 @@ export const symlinkOutside = declareError('FILE_OUTSIDE', {
   example: { path: 'group_vars/all.yml' },
 });
 
-export const directoryTooLarge = variantOf('FILE_UNREADABLE', {
+export const directoryTooLarge = fileUnreadable.variant({
   message: ({ path, limit }: { path: string; limit: number }) =>
     `${path} has more than ${limit} entries, or links in a loop`,
   fix: 'Use a directory that contains only the required files.',

@@ -1,4 +1,5 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
+import { yamlSyntax } from '../../core/error-codes.ts';
 import type { LookAlike } from '../../core/look-alikes.ts';
 
 const syntaxFixes = {
@@ -22,7 +23,7 @@ export interface Diagnosis {
   readonly fix?: string;
 }
 
-export const yamlMalformed = variantOf('YAML_SYNTAX', {
+export const yamlMalformed = yamlSyntax.variant({
   message: ({ reason }: { reason: string; mistake: YamlMistake }) => `not YAML: ${reason}`,
   fix: ({ mistake }) => syntaxFixes[mistake],
   example: { reason: 'All mapping items must start at the same column', mistake: 'indentation' },

@@ -1,6 +1,7 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
 import { meant } from '../../core/nearest.ts';
 import { quote } from '../../core/shell.ts';
+import { flushInHandler, handlerUnknown, keywordNotANumber } from '../../engine/tasks/error-codes.ts';
 import { ENCODING_NAMES } from '../jinja/encodings.ts';
 import {
   type Diagnosis,
@@ -291,7 +292,7 @@ interface InvalidKeyword {
   readonly extraKey?: string;
 }
 
-export const keywordValueInvalid = variantOf('PLAYBOOK_VALUE', {
+export const keywordValueInvalid = keywordNotANumber.variant({
   message: ({ name, keyword, value, extraKey }: InvalidKeyword) =>
     `'${name}' must be ${keyword.expects}, not ${extraKey === undefined ? shown(value) : `with '${extraKey}'`}`,
   fix: ({ keyword }) => keyword.description,
@@ -302,35 +303,35 @@ export const keywordValueInvalid = variantOf('PLAYBOOK_VALUE', {
   },
 });
 
-export const strategyUnknown = variantOf('PLAYBOOK_VALUE', {
+export const strategyUnknown = keywordNotANumber.variant({
   message: ({ strategy }: { strategy: string }) => `no strategy is called '${strategy}'`,
   fix: ({ strategy }) =>
     meant(strategy, ['linear', 'free', 'rolling'], "Write 'linear', 'free' or 'rolling'."),
   example: { strategy: 'serial' },
 });
 
-export const maxFailPercentageInvalid = variantOf('PLAYBOOK_VALUE', {
+export const maxFailPercentageInvalid = keywordNotANumber.variant({
   message: ({ value }: { value: unknown }) =>
     `'max_fail_percentage' is a number from 0 to 100, not ${shown(value)}`,
   fix: 'Write e.g. 30.',
   example: { value: 150 },
 });
 
-export const importNotFileName = variantOf('PLAYBOOK_VALUE', {
+export const importNotFileName = keywordNotANumber.variant({
   message: ({ key, value }: { key: string; value: unknown }) =>
     `'${key}' must be a file name, not ${shown(value)}`,
   fix: 'Name one playbook; write one import per playbook.',
   example: { key: 'import_playbook', value: ['storage.yml', 'network.yml'] },
 });
 
-export const applyNotMapping = variantOf('PLAYBOOK_VALUE', {
+export const applyNotMapping = keywordNotANumber.variant({
   message: ({ value }: { value: unknown }) =>
     `'apply' must be a mapping of task keywords, not ${shown(value)}`,
   fix: "Write e.g. 'apply: {tags: [web]}'.",
   example: { value: 'web' },
 });
 
-export const tasksAndSteps = variantOf('PLAYBOOK_VALUE', {
+export const tasksAndSteps = keywordNotANumber.variant({
   message: "a play has 'tasks' or 'steps', not both: they mean the same",
   fix: 'Move all tasks under one of them.',
 });
@@ -563,19 +564,19 @@ export const outputEncodingUnsupported = invalidArgument.variant({
   example: { reason: `the encoding "ebcdic" is not supported; use one of ${ENCODING_NAMES}` },
 });
 
-export const metaActionUnknown = variantOf('PLAYBOOK_META', {
+export const metaActionUnknown = flushInHandler.variant({
   message: ({ action }: { action: string; known: readonly string[] }) =>
     action === '' ? "'meta' has no action" : `'meta' has no action '${action}'`,
   fix: ({ action, known }) => meant(action, known, `Write one of ${known.join(', ')}.`),
   example: { action: 'flush_handler', known: ['flush_handlers', 'end_play', 'end_host'] },
 });
 
-export const refreshInventoryUnsupported = variantOf('PLAYBOOK_META', {
+export const refreshInventoryUnsupported = flushInHandler.variant({
   message: "'meta: refresh_inventory' is not supported: the inventory is read once, at the start",
   fix: 'Move the tasks after it into a separate playbook, and run that next.',
 });
 
-export const endRoleOutsideRole = variantOf('PLAYBOOK_META', {
+export const endRoleOutsideRole = flushInHandler.variant({
   message: "'meta: end_role' must be a task of a role",
   fix: "Use 'meta: end_host', or 'when' on the tasks after it.",
 });
@@ -632,7 +633,7 @@ export const loopTooLong = loopNotList.variant({
 
 // Handlers
 
-export const notifiedHandlerUnknown = variantOf('PLAYBOOK_HANDLER_UNKNOWN', {
+export const notifiedHandlerUnknown = handlerUnknown.variant({
   message: ({ name }: { name: string; known: readonly string[] }) =>
     `no handler is called '${name}', and none listens to it`,
   fix: ({ name, known }) =>

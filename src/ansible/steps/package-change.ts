@@ -186,8 +186,6 @@ function packageChange(
   });
 }
 
-export { repositoriesSkipped };
-
 /** `curl, jq are`. */
 function namesWithVerb(packages: readonly PackageName[]): string {
   return `${packages.map((one) => one.name).join(', ')} ${packages.length === 1 ? 'is' : 'are'}`;

@@ -1,18 +1,24 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { missingArgument } from '../../ansible/steps/error-codes.ts';
+import { declareError } from '../../core/declare-error.ts';
+import { fileUnwritable } from '../../engine/actions/error-codes.ts';
+import { hostUnknown } from '../../engine/hosts/error-codes.ts';
+import { recipientInvalid } from '../../k3s/snapshots/error-codes.ts';
+import { waitWithoutServer } from '../../k3s/status/error-codes.ts';
+import { invalidServerCount, inventoryNotOfTry } from '../../try/error-codes.ts';
 import { flagUnknown, subcommandUnknown } from '../error-codes.ts';
 
-export const airgapFlagNeedsInventory = variantOf('FLAG_MEANINGLESS', {
+export const airgapFlagNeedsInventory = waitWithoutServer.variant({
   message: ({ flag }: { flag: string }) => `${flag} applies only to fleet airgap pull with -i`,
   fix: 'Leave it out, or write for example fleet airgap pull -i inventory.yml.',
   example: { flag: '--limit' },
 });
 
-export const jobsMalformed = variantOf('FLAG_VALUE', {
+export const jobsMalformed = recipientInvalid.variant({
   message: '--jobs takes a whole number from 1',
   fix: 'Write for example --jobs 4.',
 });
 
-export const archiveNotNamed = variantOf('FLAG_VALUE', {
+export const archiveNotNamed = recipientInvalid.variant({
   message: 'unpack needs an archive from fleet airgap pack',
   fix: 'Write for example fleet airgap unpack k3s.tar.',
 });
@@ -39,37 +45,37 @@ export const nothingToExplain = declareError('VARIABLE_UNKNOWN', {
   example: { name: 'api_endpont', isCommand: false, near: 'api_endpoint' },
 });
 
-export const inventoryFileExists = variantOf('FILE_EXISTS', {
+export const inventoryFileExists = inventoryNotOfTry.variant({
   message: ({ path }: { path: string }) => `${path} already exists`,
   fix: 'Choose another name with --out, or overwrite it with --force.',
   example: { path: 'inventory.yml' },
 });
 
-export const pipelineFileExists = variantOf('FILE_EXISTS', {
+export const pipelineFileExists = inventoryNotOfTry.variant({
   message: ({ path }: { path: string }) => `${path} already exists`,
   fix: 'Leave out --out to print the pipeline, and compare the two, or overwrite the file with --force.',
   example: { path: '.gitlab-ci.yml' },
 });
 
-export const inventoryFlagWithCi = variantOf('FLAG_MEANINGLESS', {
+export const inventoryFlagWithCi = waitWithoutServer.variant({
   message: ({ flag }: { flag: string }) => `${flag} describes an inventory and cannot be combined with --ci`,
   fix: 'Run `fleet init` once for the inventory and once for the pipeline.',
   example: { flag: '--server' },
 });
 
-export const serversNotNamed = variantOf('MISSING_ARGUMENT', {
+export const serversNotNamed = missingArgument.variant({
   message: 'fleet init needs at least one --server, and there is no terminal to ask on',
   fix: 'Write: fleet init --server debian@10.0.0.1 --agent debian@10.0.0.2',
 });
 
-export const tokenFlagsConflict = variantOf('FLAG_MEANINGLESS', {
+export const tokenFlagsConflict = waitWithoutServer.variant({
   message: ({ flag }: { flag: '--token' | '--token-from-env' }) =>
     `--no-token cannot be combined with ${flag}`,
   fix: 'Leave one of them out.',
   example: { flag: '--token' },
 });
 
-export const initServerCount = variantOf('SERVER_COUNT', {
+export const initServerCount = invalidServerCount.variant({
   message: ({ reason }: { reason: string }) => reason,
   fix: 'Name one, three or five servers; make the others agents.',
   example: { reason: '2 servers survive no more failures than 1' },
@@ -82,7 +88,7 @@ export const machineNamedTwice = declareError('DUPLICATE_ADDRESS', {
   example: { host: '192.0.2.10' },
 });
 
-export const shownHostUnknown = variantOf('HOST_UNKNOWN', {
+export const shownHostUnknown = hostUnknown.variant({
   message: ({ name }: { name: string; near: string | undefined }) =>
     `${JSON.stringify(name)} is not in the inventory`,
   fix: ({ near }) => (near === undefined ? 'See `fleet inventory --graph`.' : `Did you mean ${near}?`),
@@ -96,18 +102,18 @@ export const licensesMissing = declareError('LICENSES_MISSING', {
   example: { path: '/home/ops/fleet/dist/LICENSES.txt' },
 });
 
-export const pageUnwritable = variantOf('FILE_UNWRITABLE', {
+export const pageUnwritable = fileUnwritable.variant({
   message: ({ path, reason }: { path: string; reason: string }) => `cannot write ${path}: ${reason}`,
   fix: 'Name another file with --out.',
   example: { path: '/var/www/run.html', reason: 'permission denied' },
 });
 
-export const pathNeedsCaRotation = variantOf('FLAG_MEANINGLESS', {
+export const pathNeedsCaRotation = waitWithoutServer.variant({
   message: '--path is only for fleet rotate ca',
   fix: 'Leave it out, or run fleet rotate ca.',
 });
 
-export const nothingToRun = variantOf('MISSING_ARGUMENT', {
+export const nothingToRun = missingArgument.variant({
   message: 'fleet run needs a command',
   fix: 'Write it after --: `fleet run server -- uptime`.',
 });
@@ -118,12 +124,12 @@ export const snapshotOfAllClusters = flagUnknown.variant({
   example: { subcommand: 'restore' },
 });
 
-export const snapshotArgumentMissing = variantOf('MISSING_ARGUMENT', {
+export const snapshotArgumentMissing = missingArgument.variant({
   message: 'no snapshot was named',
   fix: 'Name one: fleet snapshot ls lists them.',
 });
 
-export const pageNeedsAll = variantOf('FLAG_MEANINGLESS', {
+export const pageNeedsAll = waitWithoutServer.variant({
   message: '--out writes a page of all clusters and cannot be used for a single cluster',
   fix: 'Add --all, or remove --out.',
 });

@@ -6,7 +6,6 @@ import { allVariables, type VariableInfo, variableInfo } from '../../k3s/invento
 import { explanations } from '../../k3s/preflight/explanations.ts';
 import { checks } from '../../k3s/preflight/finding.ts';
 import type { Palette } from '../../ui/color.ts';
-import { errorCodes } from '../../ui/error-codes/error-codes.ts';
 import { checkText, errorText } from '../../ui/explanation-text.ts';
 import { safeJson } from '../../ui/json.ts';
 import { paragraph } from '../../ui/paragraphs.ts';
@@ -14,6 +13,7 @@ import { type ShownSchema, typeWords, valueWords } from '../../ui/schema-words.t
 import { definitionLines } from '../../ui/table.ts';
 import type { RunCommand } from '../command.ts';
 import { findCommand } from '../commands.ts';
+import { errorCodes } from '../error-catalogue.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { variableTexts } from '../variable-texts.ts';
 import { nothingToExplain } from './error-codes.ts';

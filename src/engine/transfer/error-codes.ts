@@ -1,4 +1,5 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
+import { fileUnreadable } from '../../core/error-codes.ts';
 
 export const uploadUnwritable = declareError('UPLOAD_FAILED', {
   explanation: 'A file could not be sent to a host completely. The existing file on the host is unchanged.',
@@ -38,7 +39,7 @@ export const uploadRefused = declareError('UPLOAD_REFUSED', {
   example: { source: 'airgap/k3s', path: '/usr/local/bin/k3s', output: 'it does not run: Exec format error' },
 });
 
-export const sourceUnreadable = variantOf('FILE_UNREADABLE', {
+export const sourceUnreadable = fileUnreadable.variant({
   message: ({ path, reason }: { path: string; reason: string }) => `cannot read ${path}: ${reason}`,
   fix: 'Check that the file exists and may be read.',
   example: { path: 'airgap/k3s', reason: 'no such file or directory' },

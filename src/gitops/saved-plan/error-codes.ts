@@ -71,11 +71,11 @@ interface PlanFormat {
 export const planOfOtherFormat = declareError('PLAN_FORMAT', {
   explanation: 'Another version of fleet has saved the plan, in a format that this one cannot read.',
   message: ({ path, saved, known }: { path: string; saved: PlanFormat; known: PlanFormat }) =>
-    `${path} was saved by fleet ${saved.fleet} in format ${saved.format}, and fleet ${known.fleet} reads format ${known.format}`,
+    `${path} was saved by fleet ${saved.fleet} in format ${saved.format}, and fleet ${known.fleet} reads up to format ${known.format}`,
   fix: ({ saved }) => `Use fleet ${saved.fleet} for it, or save a new plan with this one.`,
   example: {
     path: 'lab.plan',
-    saved: { fleet: '2.0.0', format: '2' },
-    known: { fleet: '1.0.0', format: '1' },
+    saved: { fleet: '2.0.0', format: '3' },
+    known: { fleet: '1.0.0', format: '2' },
   },
 });

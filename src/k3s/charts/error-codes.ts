@@ -1,4 +1,5 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
+import { fileUnreadable } from '../../core/error-codes.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 
 export const chartInstallFailed = declareError('CHART_FAILED', {
@@ -129,7 +130,7 @@ interface UnreadableFile {
   readonly searched: readonly string[];
 }
 
-export const chartFileUnreadable = variantOf('FILE_UNREADABLE', {
+export const chartFileUnreadable = fileUnreadable.variant({
   message: ({ chart, path, kind, searched }: UnreadableFile) => {
     const reasons = {
       directory: 'is a directory',

@@ -1,4 +1,5 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
+import { fileUnreadable } from '../../core/error-codes.ts';
 import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 
@@ -75,7 +76,7 @@ export const installScriptTooLarge = installScriptChecksumDiffers.variant({
   example: { source: '/srv/airgap/k3s', largestBytes: 1_048_576 },
 });
 
-export const installScriptUnreadable = variantOf('FILE_UNREADABLE', {
+export const installScriptUnreadable = fileUnreadable.variant({
   message: ({ path }: { path: string }) => `cannot read the k3s install script ${path}`,
   fix: 'Save https://get.k3s.io there, or correct k3s_install_script.',
   example: { path: 'files/k3s-install.sh' },

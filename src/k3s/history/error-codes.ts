@@ -1,4 +1,4 @@
-import { type DeclaredProblem, declareError, wordedForLibrary } from '../../core/declare-error.ts';
+import { declareError, type ProblemTexts, wordedForLibrary } from '../../core/declare-error.ts';
 import type { Revision } from '../checkout/checkout.ts';
 import { gitMissing } from '../checkout/error-codes.ts';
 import { appliedText, type ComparedCommits, type Divergence, timesText } from './applied-commit.ts';
@@ -54,7 +54,7 @@ export const applyingOlderCommit = declareError('GOING_BACK', {
 export const checkoutUnknown = declareError('CHECKOUT_UNKNOWN', {
   explanation:
     'git is missing, or fails in the directory of the inventory, where `git status` shows the error. The run continues without the check for an old checkout.',
-  message: ({ cause }: { cause: DeclaredProblem }) =>
+  message: ({ cause }: { cause: ProblemTexts }) =>
     `the commit of this checkout is neither compared with the applied one nor recorded: ${cause.message}`,
   fix: ({ cause }) => cause.fix,
   library: {

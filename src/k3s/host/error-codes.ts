@@ -1,5 +1,6 @@
 import { manualInstallHint, type NextBootInstaller } from '../../ansible/facts/read-only-system.ts';
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { sysctlReplacedAtBoot } from '../../ansible/steps/error-codes.ts';
+import { declareError } from '../../core/declare-error.ts';
 import { count } from '../../core/wording.ts';
 import { notLoadedMessage, type SelinuxPolicy } from './facts/selinux-policy.ts';
 
@@ -18,14 +19,14 @@ export const hostsFileGenerated = declareError('HOSTS_FILE_GENERATED', {
   fix: 'Write [network] and generateHosts=false to /etc/wsl.conf.',
 });
 
-export const ipv6DisabledAtBoot = variantOf('SYSCTL_REPLACED_AT_BOOT', {
+export const ipv6DisabledAtBoot = sysctlReplacedAtBoot.variant({
   message: ({ file, laterFile }: { file: string; laterFile: string }) =>
     `IPv6 is on only until the next boot, because ${laterFile} then switches it off, after ${file}`,
   fix: ({ laterFile }) => `Remove the line with disable_ipv6 from ${laterFile}.`,
   example: { file: '/etc/sysctl.d/zz-fleet-k3s-ipv6.conf', laterFile: '/etc/sysctl.conf' },
 });
 
-export const kubeletParameterReplacedAtBoot = variantOf('SYSCTL_REPLACED_AT_BOOT', {
+export const kubeletParameterReplacedAtBoot = sysctlReplacedAtBoot.variant({
   message: ({
     name,
     desired,

@@ -7,7 +7,7 @@ import {
 } from '../../ansible/facts/reboot-needed.ts';
 import { type SystemUpgrades, systemUpgrades } from '../../ansible/facts/system-upgrades.ts';
 import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
-import { repositoriesSkipped } from '../../ansible/steps/package-change.ts';
+import { repositoriesSkipped } from '../../ansible/steps/error-codes.ts';
 import { waitForPackages } from '../../ansible/steps/package-wait.ts';
 import { allUpToDate, upgradeAllScripts } from '../../ansible/steps/upgrade-all.ts';
 import { sh } from '../../core/shell.ts';

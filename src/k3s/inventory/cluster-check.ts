@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { amended } from '../../core/declare-error.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
@@ -14,7 +15,6 @@ import { type Cluster, clusterName, groupToSetIn } from './cluster.ts';
 import {
   addressTwice,
   embeddedRegistryUnsupported,
-  extraManifestMisnamed,
   hostInBothRoles,
   localHostTwice,
   serversDisagree,
@@ -174,5 +174,6 @@ function checkManifestNames({ host, values, config, args }: WrittenNode, finding
   const names = paths.map((path) => basename(path));
   const problem = manifestProblem(names, disabledComponents(config, args));
   if (problem === undefined) return;
-  findings.report('error', variableProblem(host, 'extra_manifests', extraManifestMisnamed({ problem })));
+  const named = amended(problem, ({ message, fix }) => ({ message: `"extra_manifests": ${message}`, fix }));
+  findings.report('error', variableProblem(host, 'extra_manifests', named));
 }

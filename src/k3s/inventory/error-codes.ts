@@ -1,7 +1,8 @@
-import { type DeclaredProblem, declareError, variantOf } from '../../core/declare-error.ts';
+import { inventoryTooLarge } from '../../ansible/inventory/error-codes.ts';
+import { declareError } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
-import { manifestReplacesAddon } from '../rules/error-codes.ts';
+import { variableType } from '../../engine/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 import type { SettingDetails } from '../rules/setting-problem.ts';
 import type { VariableName } from './variable-problem.ts';
@@ -128,7 +129,7 @@ export const serverNeeded = declareError('NO_SERVER', {
   example: { command: 'fleet kubeconfig', agentGroup: 'agent' },
 });
 
-export const tooManyNodes = variantOf('INVENTORY_TOO_LARGE', {
+export const tooManyNodes = inventoryTooLarge.variant({
   message: ({ maxNodes }: { maxNodes: number }) =>
     `the inventory has more than ${maxNodes.toLocaleString('en')} nodes`,
   fix: 'Correct the ranges, or split the inventory into one for each cluster.',
@@ -305,12 +306,6 @@ export const installVariableIgnored = settingInVariableInvalid.variant({
   example: { setting: 'INSTALL_K3S_VERSION', replacement: 'k3s_version', hasReplacement: true },
 });
 
-export const extraManifestMisnamed = manifestReplacesAddon.variant({
-  message: ({ problem }: { problem: DeclaredProblem }) => `"extra_manifests": ${problem.message}`,
-  fix: ({ problem }) => problem.fix,
-  example: { problem: manifestReplacesAddon.example() },
-});
-
 export const networkInvalid = declareError('K3S_NETWORK', {
   explanation: 'The pod, service or node addresses of the cluster do not fit together.',
   message: ({ setting, reason }: { setting: string; reason: string; correction: string }) =>
@@ -484,7 +479,7 @@ interface WrongType {
   readonly validLine: string | undefined;
 }
 
-export const variableMistyped = variantOf('VARIABLE_TYPE', {
+export const variableMistyped = variableType.variant({
   message: ({ variable, reason, value = 'this secret' }: WrongType) =>
     `${quoted(variable)} ${reason}, not ${value.length > 60 ? `${value.slice(0, 57)}...` : value}`,
   fix: ({ variable, validLine }) =>
@@ -497,67 +492,67 @@ export const variableMistyped = variantOf('VARIABLE_TYPE', {
   },
 });
 
-export const apiEndpointMalformed = variantOf('VARIABLE_TYPE', {
+export const apiEndpointMalformed = variableType.variant({
   message: ({ value, reason }: { value: string; reason: string }) =>
     `"api_endpoint": ${JSON.stringify(value)} ${reason}`,
   fix: 'Write HOST, HOST:PORT or https://HOST:PORT, for example k3s.example.org:6443 or "[2001:db8::10]:6443".',
   example: { value: 'https://k3s.example.com/api', reason: 'has a path or a prefix length after the host' },
 });
 
-export const apiPortsDiffer = variantOf('VARIABLE_TYPE', {
+export const apiPortsDiffer = variableType.variant({
   message: ({ value, port, apiPort }: { value: string; port: number; apiPort: number }) =>
     `"api_endpoint": ${JSON.stringify(value)} has the port ${port}, but api_port is ${apiPort}`,
   fix: 'Remove api_port: both name the port of the endpoint. The port on which the servers listen is https-listen-port in server_config_yaml.',
   example: { value: 'k3s.example.com:443', port: 443, apiPort: 6443 },
 });
 
-export const labelMalformed = variantOf('VARIABLE_TYPE', {
+export const labelMalformed = variableType.variant({
   message: ({ value }: { value: string }) => `"node_labels": ${JSON.stringify(value)} is not a label`,
   fix: 'Write key=value, e.g. disk=ssd, or a dict: {disk: ssd}.',
   example: { value: 'disk ssd' },
 });
 
-export const taintMalformed = variantOf('VARIABLE_TYPE', {
+export const taintMalformed = variableType.variant({
   message: ({ value }: { value: string }) => `"node_taints": ${JSON.stringify(value)} is not a taint`,
   fix: 'Write key=value:Effect, where Effect is NoSchedule, PreferNoSchedule or NoExecute.',
   example: { value: 'gpu=true' },
 });
 
 /** The item may hold a password, so the message does not quote it. */
-export const assignmentMalformed = variantOf('VARIABLE_TYPE', {
+export const assignmentMalformed = variableType.variant({
   message: ({ variable, index }: { variable: VariableName; index: number }) =>
     `${quoted(variable)}: item ${index + 1} is not NAME=value`,
   fix: 'Write for example [HTTPS_PROXY=http://proxy.example.org:3128].',
   example: { variable: { name: 'extra_service_envs' }, index: 0 },
 });
 
-export const maintenanceWindowMalformed = variantOf('VARIABLE_TYPE', {
+export const maintenanceWindowMalformed = variableType.variant({
   message: ({ value }: { value: string }) =>
     `"maintenance_window": ${JSON.stringify(value)} is not a valid maintenance window`,
   fix: 'Write for example Sat 02:00-05:00 Europe/Berlin, Mon-Fri 22:00-06:00 UTC or 02:00-04:00, or a list of these.',
   example: { value: 'weekends' },
 });
 
-export const exemptWorkloadMalformed = variantOf('VARIABLE_TYPE', {
+export const exemptWorkloadMalformed = variableType.variant({
   message: ({ value }: { value: string }) =>
     `"workload_exempt": ${JSON.stringify(value)} is not NAMESPACE/NAME`,
   fix: 'Write for example [shop/reports, staging/*].',
   example: { value: 'reports' },
 });
 
-export const pauseMalformed = variantOf('VARIABLE_TYPE', {
+export const pauseMalformed = variableType.variant({
   message: ({ value, isKey }: { value: string; isKey: boolean }) =>
     `"pause_after": ${JSON.stringify(value)} is not a valid ${isKey ? 'pause point' : 'pause'}`,
   fix: 'Write canary and servers, each with a time (30s, 10m, 2h), ask, or both: ask 10m.',
   example: { value: 'agents', isKey: true },
 });
 
-export const pauseWithoutCanary = variantOf('VARIABLE_TYPE', {
+export const pauseWithoutCanary = variableType.variant({
   message: '"pause_after": a pause after the canary hosts is set, but there are no canary hosts',
   fix: 'Set them: canary: [agent1].',
 });
 
-export const kubeconfigServerMalformed = variantOf('VARIABLE_TYPE', {
+export const kubeconfigServerMalformed = variableType.variant({
   message: ({ value }: { value: string }) =>
     `"kubeconfig_server": ${JSON.stringify(value)} is not https://HOST:PORT`,
   fix: 'Write for example https://127.0.0.1:16443.',

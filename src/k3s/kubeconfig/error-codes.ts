@@ -1,5 +1,7 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
+import { fileUnreadable } from '../../core/error-codes.ts';
 import { quote } from '../../core/shell.ts';
+import { targetKeptChanging } from '../../engine/actions/error-codes.ts';
 
 const examplePath = '/home/ops/.kube/config';
 
@@ -22,13 +24,13 @@ export const kubeconfigInvalid = declareError('KUBECONFIG_FAULT', {
   example: { path: examplePath, reason: 'it is not a YAML mapping' },
 });
 
-export const kubeconfigUnreadable = variantOf('FILE_UNREADABLE', {
+export const kubeconfigUnreadable = fileUnreadable.variant({
   message: ({ path, reason }: { path: string; reason: string }) => `cannot read ${path}: ${reason}`,
   fix: 'Check the file and its permissions, or set kubeconfig to another path.',
   example: { path: examplePath, reason: 'permission denied' },
 });
 
-export const kubeconfigNotText = variantOf('FILE_UNREADABLE', {
+export const kubeconfigNotText = fileUnreadable.variant({
   message: ({ path, cause }: { path: string; cause: { message: string; fix: string } }) =>
     `cannot read ${path}: it is ${cause.message}`,
   fix: ({ cause }) => cause.fix,
@@ -72,7 +74,7 @@ export const contextTaken = declareError('CONTEXT_TAKEN', {
   ...conflictWording,
 });
 
-export const contextTakenMeanwhile = variantOf('CHANGED_MEANWHILE', conflictWording);
+export const contextTakenMeanwhile = targetKeptChanging.variant(conflictWording);
 
 export const contextRenamed = declareError('CONTEXT_NAMED', {
   explanation: 'Another cluster has the default context name, so this cluster gets a different one.',

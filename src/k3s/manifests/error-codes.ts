@@ -1,4 +1,6 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
+import { fileUnreadable } from '../../core/error-codes.ts';
+import { manifestReplacesAddon } from '../rules/error-codes.ts';
 import { type NamedObject, objectNames } from './kept-data.ts';
 
 const correctManifest =
@@ -26,20 +28,20 @@ export const manifestInvalid = declareError('MANIFEST_INVALID', {
   example: { name: 'shop.yaml', reason: 'this Deployment has no apiVersion' },
 });
 
-export const manifestNotFound = variantOf('FILE_UNREADABLE', {
+export const manifestNotFound = fileUnreadable.variant({
   message: ({ path, searched }: { path: string; searched: readonly string[] }) =>
     `extra_manifests: ${path} was not found; searched ${searched.join(', ')}`,
   fix: 'Give full paths, or paths relative to the inventory.',
   example: { path: 'shop.yaml', searched: ['/home/ops/infra/shop.yaml'] },
 });
 
-export const manifestIsDirectory = variantOf('FILE_UNREADABLE', {
+export const manifestIsDirectory = fileUnreadable.variant({
   message: ({ path }: { path: string }) => `extra_manifests: ${path} is a directory`,
   fix: 'List each file in it.',
   example: { path: 'manifests' },
 });
 
-export const manifestUnreadable = variantOf('FILE_UNREADABLE', {
+export const manifestUnreadable = fileUnreadable.variant({
   message: ({ path, reason }: { path: string; reason: string }) =>
     `extra_manifests: cannot read ${path}: ${reason}`,
   fix: 'Check its permissions.',
@@ -54,7 +56,7 @@ interface ServerFile {
 
 const exampleFolder = '/var/lib/rancher/k3s/server/manifests';
 
-export const unmanagedManifestConflicts = variantOf('MANIFEST_NAME', {
+export const unmanagedManifestConflicts = manifestReplacesAddon.variant({
   message: ({ host, folder, reason }: ServerFile & { reason: string }) =>
     `${folder} of ${host} contains a file that is not in the inventory: ${reason}`,
   fix: ({ folder, name }) =>

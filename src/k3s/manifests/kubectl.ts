@@ -1,5 +1,5 @@
 import type { Static } from '@sinclair/typebox';
-import { anything, argumentsOf, choice, flag, list, text } from '../../ansible/steps/arguments.ts';
+import { anything, argumentsOf, choice, flag, ignored, list, text } from '../../ansible/steps/arguments.ts';
 import { maskSecretArguments, withSecretArgumentsMasked } from '../../core/given-secrets.ts';
 import { jsonOf, reveal, Secret, secretsIn } from '../../core/secret.ts';
 import { scaled } from '../../core/timeout-factor.ts';
@@ -47,10 +47,22 @@ const args = argumentsOf(
       'Whether the objects exist. Default present (kubectl apply).',
     ),
     ...waiting,
-    apply: anything('Ignored: objects are always applied.'),
+    apply: ignored(anything('Ignored: objects are always applied.')),
     force: flag('Replaces objects that cannot be changed in place.'),
   },
-  'Not supported: `server_side_apply`, `generate_name`, `delete_options`, `label_selectors`, `merge_type`, `validate`, `append_hash`, `continue_on_error`; use `command: k3s kubectl …`.',
+  {
+    names: [
+      'server_side_apply',
+      'generate_name',
+      'delete_options',
+      'label_selectors',
+      'merge_type',
+      'validate',
+      'append_hash',
+      'continue_on_error',
+    ],
+    text: 'Not supported: `server_side_apply`, `generate_name`, `delete_options`, `label_selectors`, `merge_type`, `validate`, `append_hash`, `continue_on_error`; use `command: k3s kubectl …`.',
+  },
 );
 
 interface Observed {

@@ -1,4 +1,4 @@
-import { anything, dictionary, flag, optional, text, whole } from '../../ansible/steps/arguments.ts';
+import { anything, dictionary, flag, ignored, optional, text, whole } from '../../ansible/steps/arguments.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { type DesiredCondition, objectReady } from '../rules/object-readiness.ts';
@@ -6,7 +6,7 @@ import type { FoundObjects } from './facts/kubernetes.ts';
 
 export const defaultWaitSeconds = 120;
 
-const ignored = 'Ignored: kubectl on the server uses the kubeconfig of k3s.';
+const usesK3sKubeconfig = 'Ignored: kubectl on the server uses the kubeconfig of k3s.';
 
 /** The arguments that `kubectl` and `k8s_info` share. */
 export const waiting = {
@@ -21,14 +21,14 @@ export const waiting = {
     ),
   ),
   wait_sleep: optional(whole('Seconds between two checks while waiting. Default 1.', { minimum: 1 })),
-  kubeconfig: optional(anything(ignored)),
-  context: optional(anything(ignored)),
-  host: optional(anything(ignored)),
-  api_key: optional(anything(ignored)),
-  ca_cert: optional(anything(ignored, { aliases: ['ssl_ca_cert'] })),
-  client_cert: optional(anything(ignored, { aliases: ['cert_file'] })),
-  client_key: optional(anything(ignored, { aliases: ['key_file'] })),
-  validate_certs: optional(anything(ignored, { aliases: ['verify_ssl'] })),
+  kubeconfig: optional(ignored(anything(usesK3sKubeconfig))),
+  context: optional(ignored(anything(usesK3sKubeconfig))),
+  host: optional(ignored(anything(usesK3sKubeconfig))),
+  api_key: optional(ignored(anything(usesK3sKubeconfig))),
+  ca_cert: optional(ignored(anything(usesK3sKubeconfig, { aliases: ['ssl_ca_cert'] }))),
+  client_cert: optional(ignored(anything(usesK3sKubeconfig, { aliases: ['cert_file'] }))),
+  client_key: optional(ignored(anything(usesK3sKubeconfig, { aliases: ['key_file'] }))),
+  validate_certs: optional(ignored(anything(usesK3sKubeconfig, { aliases: ['verify_ssl'] }))),
 };
 
 interface Waiting {

@@ -1,15 +1,15 @@
 import {
-  type DeclaredProblem,
   declareError,
+  type ProblemTexts,
   runAgain,
   type TextContext,
-  variantOf,
   wordedFor,
 } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
 import { waitHopeless, waitTimedOut } from '../../engine/actions/error-codes.ts';
 import { refused } from '../../engine/error-codes.ts';
+import { argsQuoteUnclosed, serverNeeded, settingInVariableInvalid } from '../inventory/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 import { configPath } from '../rules/paths.ts';
 import { renameAdvice } from './rename-advice.ts';
@@ -76,7 +76,7 @@ export const startTimedOut = waitTimedOut.variant({
 });
 
 interface Rollback {
-  readonly failure: DeclaredProblem;
+  readonly failure: ProblemTexts;
   readonly restored: readonly string[];
   /** The k3s version that runs again. */
   readonly version: string;
@@ -179,7 +179,7 @@ export const volumesUnknown = declareError('VOLUMES_UNKNOWN', {
   example: { nodes: ['node1'] },
 });
 
-export const settingRejected = variantOf('K3S_SETTING', {
+export const settingRejected = settingInVariableInvalid.variant({
   message: ({ setting, because }: { setting: string; because: string; fix: string }) =>
     `${setting} ${because}`,
   fix: ({ fix }) => fix,
@@ -191,12 +191,12 @@ export const settingRejected = variantOf('K3S_SETTING', {
   },
 });
 
-export const extraArgsUnclosedQuote = variantOf('ARGS_QUOTES', {
+export const extraArgsUnclosedQuote = argsQuoteUnclosed.variant({
   message: 'the extra flags of k3s contain a quote that is not closed',
   fix: 'Close the quote in extra_server_args or extra_agent_args.',
 });
 
-export const noServerToJoin = variantOf('NO_SERVER', {
+export const noServerToJoin = serverNeeded.variant({
   message: 'the cluster has no server',
   fix: 'Put at least one host into the server group.',
 });

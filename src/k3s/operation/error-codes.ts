@@ -1,6 +1,7 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
 import { formatDeadline } from '../../core/duration-text.ts';
 import { slowHostAdvice } from '../../core/timeout-factor.ts';
+import { hostUnreachable } from '../../ssh/error-codes.ts';
 
 export const nobodyToConfirm = declareError('NOBODY_TO_ASK', {
   explanation:
@@ -100,14 +101,14 @@ export const journalLineInvalid = journalUnreadable.variant({
   fix: 'Name a .jsonl file that fleet wrote.',
 });
 
-export const queryTimedOut = variantOf('HOST_UNREACHABLE', {
+export const queryTimedOut = hostUnreachable.variant({
   message: ({ host, timeoutMs }: { host: string; timeoutMs: number }) =>
     `${host} has not answered for ${formatDeadline(timeoutMs)}`,
   fix: ({ host }) => `Check that it is up (fleet ping ${host}). ${slowHostAdvice}`,
   example: { host: 'node1', timeoutMs: 30_000 },
 });
 
-export const queryFailed = variantOf('HOST_UNREACHABLE', {
+export const queryFailed = hostUnreachable.variant({
   message: ({ reason }: { reason: string }) => reason,
   example: { reason: 'read ECONNRESET' },
 });

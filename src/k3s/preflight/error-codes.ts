@@ -1,4 +1,4 @@
-import { type DeclaredProblem, declareError } from '../../core/declare-error.ts';
+import { declareError, type ProblemTexts } from '../../core/declare-error.ts';
 import { nameList } from '../../core/wording.ts';
 import { refused } from '../../engine/error-codes.ts';
 import { settingInvalid } from '../inventory/error-codes.ts';
@@ -156,7 +156,7 @@ export const nodesUnhealthy = declareError('NOT_UPGRADABLE', {
 
 /** `problem` is the reason why the server cannot go to `version`. */
 export const serverNotUpgradable = nodesUnhealthy.variant({
-  message: ({ node, problem }: { node: string; version: string; problem: DeclaredProblem }) =>
+  message: ({ node, problem }: { node: string; version: string; problem: ProblemTexts }) =>
     `${node}: ${problem.message}`,
   fix: ({ problem }) => `${problem.fix} Or let fleet do this: fleet upgrade --upgrade-path auto.`,
   library: {
@@ -215,7 +215,7 @@ export const channelBehindInstalled = declareError('CHANNEL_BEHIND', {
 /** A step has only one warning, so those about the version that a channel resolves to are joined. */
 interface ChannelWarnings {
   readonly version: string;
-  readonly warnings: readonly DeclaredProblem[];
+  readonly warnings: readonly ProblemTexts[];
 }
 
 const joinedWarnings = {

@@ -1,9 +1,12 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
 import { count, nameList } from '../../core/wording.ts';
 import { refused } from '../../engine/error-codes.ts';
+import { hostUnknown } from '../../engine/hosts/error-codes.ts';
+import { notAK3sNode } from '../node/error-codes.ts';
+import { lastServerDemoted } from '../planner/error-codes.ts';
 import { goneHostReachable, noApiReady } from '../snapshots/error-codes.ts';
 
-export const hostOutsideCluster = variantOf('NOT_A_K3S_NODE', {
+export const hostOutsideCluster = notAK3sNode.variant({
   message: ({ host, cluster }: { host: string; cluster: string }) =>
     `${host} is not a node of the cluster ${cluster}`,
   fix: 'See `fleet inventory --graph`.',
@@ -11,21 +14,21 @@ export const hostOutsideCluster = variantOf('NOT_A_K3S_NODE', {
   example: { host: 'node1', cluster: 'production' },
 });
 
-export const nodeToRemoveUnknown = variantOf('HOST_UNKNOWN', {
+export const nodeToRemoveUnknown = hostUnknown.variant({
   message: ({ name }: { name: string; nodes: readonly string[] }) =>
     `${name} is neither in the inventory nor a node of the cluster`,
   fix: ({ nodes }) => `The cluster has ${count(nodes.length, 'node')}: ${nameList(nodes, 12)}.`,
   example: { name: 'node9', nodes: ['server1', 'node1'] },
 });
 
-export const nodeToRemoveUnmanaged = variantOf('HOST_UNKNOWN', {
+export const nodeToRemoveUnmanaged = hostUnknown.variant({
   message: ({ name }: { name: string }) => `${name} is a node of the cluster, but not in the inventory`,
   fix: 'Add --gone to remove it from the cluster; k3s stays installed on it.',
   library: { fix: 'Set the option gone to remove it from the cluster; k3s stays installed on it.' },
   example: { name: 'node1' },
 });
 
-export const removingAllServers = variantOf('LAST_SERVER', {
+export const removingAllServers = lastServerDemoted.variant({
   message: ({ servers }: { servers: readonly string[] }) =>
     `without ${nameList(servers)} the cluster has no server`,
   fix: 'fleet reset removes a whole cluster.',

@@ -43,7 +43,7 @@ export async function removeNodes(
   options: RemoveOptions,
   context: OperationContext,
 ): Promise<RemoveOutcome> {
-  refuseLimit(loaded, 'fleet remove does not take --limit', 'Name the hosts as arguments.');
+  refuseLimit(loaded, { operation: 'remove' });
   const cluster = loaded.cluster();
   requireServer(cluster, 'fleet remove');
   const named = namedIn(options.hosts, loaded, cluster);

@@ -110,7 +110,7 @@ export async function rotateCa(
 }
 
 function requireWholeCluster(loaded: LoadedCluster, reason: string): void {
-  refuseLimit(loaded, `this needs the whole cluster: ${reason}`);
+  refuseLimit(loaded, { operation: 'rotate', reason });
 }
 
 /** A full token contains the hash of the CA, so only one of the two may change at a time. */

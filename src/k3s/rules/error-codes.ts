@@ -1,4 +1,5 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
+import { fileUnreadable } from '../../core/error-codes.ts';
 import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
 import { apiVipFix } from './api-vip-fix.ts';
@@ -193,7 +194,7 @@ function resetCall(hosts: Servers): string {
   return `call reset on a cluster that is loaded with the option limit set to ${hosts.join(',')}`;
 }
 
-export const localFileNotUtf8 = variantOf('FILE_UNREADABLE', {
+export const localFileNotUtf8 = fileUnreadable.variant({
   message: ({ path, reason }: { path: string; reason: string; correction: string }) =>
     `cannot read ${path}: ${reason}`,
   fix: ({ correction }) => correction,
@@ -204,7 +205,7 @@ export const localFileNotUtf8 = variantOf('FILE_UNREADABLE', {
   },
 });
 
-export const localFileNotText = variantOf('FILE_UNREADABLE', {
+export const localFileNotText = fileUnreadable.variant({
   message: ({ path, format }: { path: string; format: string; correction: string }) =>
     `cannot read ${path}: it is ${format}`,
   fix: ({ correction }) => correction,

@@ -1,6 +1,11 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { missingArgument } from '../../ansible/steps/error-codes.ts';
+import { declareError } from '../../core/declare-error.ts';
+import { fileUnreadable } from '../../core/error-codes.ts';
 import { nameList, oneLine } from '../../core/wording.ts';
+import { fetchDamaged } from '../../engine/actions/error-codes.ts';
 import { refused } from '../../engine/error-codes.ts';
+import { hostUnknown } from '../../engine/hosts/error-codes.ts';
+import { serverNeeded } from '../inventory/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 
 const exampleSnapshot = 'nightly-server1-1763682000';
@@ -57,7 +62,7 @@ export const snapshotToRestoreNotFound = snapshotNotFound.variant({
   example: { name: 'nightly-server1-176368200', nearest: exampleSnapshot },
 });
 
-export const snapshotNotSpecified = variantOf('MISSING_ARGUMENT', {
+export const snapshotNotSpecified = missingArgument.variant({
   message: 'no snapshot was specified',
   fix: 'Specify a snapshot name or a file: fleet snapshot ls lists the snapshots on the servers.',
 });
@@ -105,7 +110,7 @@ interface Download {
   readonly expectedSha256: string;
 }
 
-export const snapshotDownloadDamaged = variantOf('FETCH_DAMAGED', {
+export const snapshotDownloadDamaged = fetchDamaged.variant({
   message: ({ source, stderr, bytes, expectedBytes, sha256, expectedSha256 }: Download) =>
     `${source} was not downloaded intact: ${stderr.trim() || `${bytes} bytes of ${expectedBytes}, sha256 ${sha256}, expected ${expectedSha256}`}`,
   fix: 'Run it again. If it is in an object store, check the etcd-s3 settings first.',
@@ -184,7 +189,7 @@ export const otherDatastore = declareError('OTHER_DATASTORE', {
   example: { snapshot: exampleSnapshot, host: 'server1', isSqlite: false, isServerEmpty: false },
 });
 
-export const goneHostUnknown = variantOf('HOST_UNKNOWN', {
+export const goneHostUnknown = hostUnknown.variant({
   message: ({ host }: { host: string }) => `${host} is not a host of the cluster`,
   fix: 'See fleet inventory --graph.',
   library: { fix: 'Name only servers and agents of the cluster in the option gone.' },
@@ -212,7 +217,7 @@ export const goneHostReachable = declareError('HOST_ALIVE', {
   example: { host: 'server2' },
 });
 
-export const noServerToRestoreOn = variantOf('NO_SERVER', {
+export const noServerToRestoreOn = serverNeeded.variant({
   message: 'no server is left to restore on',
   fix: 'Put a new machine into the server group, and run this again.',
 });
@@ -249,7 +254,7 @@ export const serverHasNoToken = refused.variant({
   library: { fix: 'Name the token of the snapshot in the option tokenFile.' },
 });
 
-export const tokenFileUnreadable = variantOf('FILE_UNREADABLE', {
+export const tokenFileUnreadable = fileUnreadable.variant({
   message: ({ path, reason }: { path: string; reason: string }) => `cannot read ${path}: ${reason}`,
   fix: 'Check its permissions.',
   example: { path: '.fleet/production.token', reason: 'permission denied' },

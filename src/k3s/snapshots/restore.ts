@@ -134,11 +134,7 @@ async function participants(
   gone: readonly string[],
   context: OperationContext,
 ): Promise<{ readonly servers: readonly ServerState[]; readonly withoutK3s: readonly string[] }> {
-  refuseLimit(
-    loaded,
-    'a restore applies to the whole cluster',
-    'Leave out --limit; name machines that are permanently lost with --gone.',
-  );
+  refuseLimit(loaded, { operation: 'restore' });
   const servers = presentServers(loaded, await queryServers(loaded, context), gone);
   // Halfway through a restore a server has no database, as if it were external.
   if (servers.every(({ restore }) => restore?.pending === undefined)) refuseWithoutSnapshots(servers);

@@ -1,5 +1,6 @@
-import { declareError, variantOf } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
 import { labelsNeedServer } from '../node/error-codes.ts';
+import { nodesUnhealthy } from '../preflight/error-codes.ts';
 import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
 
 interface NeededPath {
@@ -76,7 +77,7 @@ export const unsuitableIntermediateVersion = intermediateVersionsNeeded.variant(
   },
 });
 
-export const runningVersionUnknown = variantOf('NOT_UPGRADABLE', {
+export const runningVersionUnknown = nodesUnhealthy.variant({
   message: 'no server answers, so the running version is unknown',
   fix: 'Bring the cluster up first: fleet up.',
 });

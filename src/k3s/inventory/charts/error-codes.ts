@@ -1,4 +1,5 @@
-import { declareError, variantOf } from '../../../core/declare-error.ts';
+import { declareError } from '../../../core/declare-error.ts';
+import { variableType } from '../../../engine/error-codes.ts';
 
 export const chartSettingInvalid = declareError('CHART_SETTING', {
   explanation: 'An entry of `charts` is not valid, or does not fit the other charts or the cluster.',
@@ -30,7 +31,7 @@ export const chartNotDict = chartSettingInvalid.variant({
   example: { index: 0 },
 });
 
-export const chartsNotList = variantOf('VARIABLE_TYPE', {
+export const chartsNotList = variableType.variant({
   message: '"charts" must be a list',
   fix: 'Begin each chart with a hyphen: - name: podinfo',
 });
