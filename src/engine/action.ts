@@ -1,7 +1,7 @@
 import type { DeclaredProblem } from '../core/declare-error.ts';
 import type { Secret } from '../core/secret.ts';
 import type { ShellScript } from '../core/shell.ts';
-import type { DangerKind } from './approval/danger.ts';
+import type { DangerKind, DangerSubject } from './approval/danger.ts';
 import type { ControlFact, Fact } from './fact.ts';
 
 /** The closed set of operations on a host. */
@@ -36,6 +36,10 @@ export interface Run {
    * commands in the script.
    */
   readonly danger?: DangerKind | 'none';
+  /** For built-in scripts that are or may be a danger: it identifies the script in approvals and saved plans. Default: `what`. */
+  readonly subject?: DangerSubject;
+  /** See `plural` of a danger. */
+  readonly plural?: string;
 }
 
 /** The exit status of a script with `checksFirst`. EX_TEMPFAIL in sysexits.h. */

@@ -1,4 +1,5 @@
 import { type Static, Type } from '@sinclair/typebox';
+import { flag } from './event-parts.ts';
 import type { Task } from './play.ts';
 import type { AnyChange } from './step.ts';
 
@@ -6,13 +7,15 @@ export const changeSummarySchema = Type.Object(
   {
     imperative: Type.String({ description: 'For plans and running tasks: `enable IP forwarding`.' }),
     past: Type.String({ description: 'For logs: `enabled IP forwarding`.' }),
-    minor: Type.Optional(
-      Type.Literal(true, { description: 'Bookkeeping of fleet, which text shows only with `--verbose`.' }),
-    ),
-    hostless: Type.Optional(
-      Type.Literal(true, {
-        description: 'The change is to the cluster or the control node, not to the host of the task.',
-      }),
+    minor: flag('Bookkeeping of fleet, which text shows only with `--verbose`.'),
+    hostless: flag('The change is to the cluster or the control node, not to the host of the task.'),
+    aroundHosts: Type.Optional(
+      Type.Object(
+        { verb: Type.String(), rest: Type.String() },
+        {
+          description: 'For a change to the node itself: the words before and after the names of the hosts.',
+        },
+      ),
     ),
   },
   {

@@ -1,4 +1,4 @@
-import { type TProperties, Type } from '@sinclair/typebox';
+import { type TLiteral, type TOptional, type TProperties, Type } from '@sinclair/typebox';
 import type { ErrorCode } from '../core/declare-error.ts';
 import { Secret } from '../core/secret.ts';
 import { jsonText } from '../core/whole-number.ts';
@@ -10,6 +10,11 @@ export const names = Type.Array(Type.String());
 /** Counts from 1. */
 export const position = Type.Integer({ minimum: 1 });
 export const durationMs = Type.Number({ description: 'Milliseconds.' });
+
+/** A field that is `true` or absent. */
+export function flag(description: string): TOptional<TLiteral<true>> {
+  return Type.Optional(Type.Literal(true, { description }));
+}
 
 const place = Type.Object(
   {

@@ -3,7 +3,7 @@ import type { Origin } from '../core/secret.ts';
 import { dangerKinds } from './approval/danger.ts';
 import { changeSummarySchema } from './change-summary.ts';
 import { clustersEventSchemas } from './clusters-event.ts';
-import { durationMs, errorSchema, event, host, names, position } from './event-parts.ts';
+import { durationMs, errorSchema, event, flag, host, names, position } from './event-parts.ts';
 
 /**
  * The events of a run. Terminal, logs and journal show nothing else. Programs may rely on kinds, codes and data, but not on
@@ -32,10 +32,18 @@ const dangers = Type.Optional(
   Type.Array(
     Type.Object({
       kind: Type.Union(dangerKinds.map((kind) => Type.Literal(kind))),
-      what: Type.String(),
-      cluster: Type.Optional(
-        Type.Literal(true, { description: 'The danger affects the cluster, not only the host of the task.' }),
+      subject: Type.Optional(
+        Type.Object(
+          { type: Type.String(), values: names },
+          { description: 'What the danger affects. Approvals compare it and the kind; without it, `what`.' },
+        ),
       ),
+      what: Type.String(),
+      plural: Type.Optional(
+        Type.String({ description: 'Replaces `what` in a line that several hosts share.' }),
+      ),
+      undecided: flag('The task is known only after apply. This stands for all its dangers of this kind.'),
+      cluster: flag('The danger affects the cluster, not only the host of the task.'),
     }),
     {
       description:
@@ -102,6 +110,13 @@ export const eventSchemas = [
               description: 'The operation: `restart k3s`. Equal for waves with the same operation.',
             }),
           ),
+          installs: flag('The wave installs k3s on new nodes.'),
+          versions: Type.Optional(
+            Type.Array(Type.Object({ from: Type.String(), to: Type.String() }), {
+              description: 'The k3s versions that the wave replaces.',
+            }),
+          ),
+          harmless: flag('Users of the cluster notice nothing.'),
           role: Type.Optional(Type.String({ description: 'The role of its hosts: `server` or `agent`.' })),
           interrupts: Type.Optional(
             Type.String({
@@ -172,6 +187,7 @@ export const eventSchemas = [
     what: Type.String({ description: 'The awaited condition.' }),
     reason: Type.String({ description: 'Why the condition is not met yet.' }),
     deadlineMs: Type.Number({ description: 'Timeout, counted from the start of the wait.' }),
+    slow: flag('It waits only for its own script, which is slow.'),
   }),
   event('task-progress', 'Progress of a long task.', {
     ...task,
@@ -188,6 +204,7 @@ export const eventSchemas = [
     diff: Type.Optional(Type.Array(diff)),
     actions: Type.Optional(Type.Array(Type.String(), { description: 'The actions, in order.' })),
     dangers,
+    allDanger: flag('`dangers` covers all of the actions.'),
     knownAfterApply: Type.Optional(
       Type.Boolean({
         description: 'The result is only known once an earlier change has been made.',
@@ -204,6 +221,9 @@ export const eventSchemas = [
           'Only if plans are compared: a digest of the change. It covers secrets without revealing them.',
       }),
     ),
+    identity: Type.Optional(
+      Type.String({ description: 'Like `digest`, but it stays the same if a danger is reworded.' }),
+    ),
     rescued: Type.Optional(
       Type.Boolean({ description: 'It failed inside of a block whose `rescue` runs next.' }),
     ),
@@ -211,7 +231,14 @@ export const eventSchemas = [
     durationMs,
   }),
   event('message', 'A message of a playbook (`debug`).', { ...task, text: Type.String() }),
-  event('warning', 'A warning. The run continues.', { ...errorSchema.properties, dangers }),
+  event('warning', 'A warning. The run continues.', {
+    ...errorSchema.properties,
+    dangers,
+    leftOut: Type.Optional({
+      ...errorSchema,
+      description: 'The error of a host that the run continues without.',
+    }),
+  }),
   event('host-failed', 'A host leaves the run; no later task runs on it.', { host, error: errorSchema }),
   event('run-failed', 'An error that belongs to no single host.', { error: errorSchema }),
   event('interrupted', 'Ctrl-C: running actions are completed, and no new one is started.', {
@@ -249,7 +276,19 @@ const stamp = {
 const origins: Readonly<Record<Exclude<Origin, 'name'>, readonly string[]>> = {
   outside: ['output', 'before', 'after'],
   error: ['because', 'message', 'reason'],
-  own: ['fix', 'text', 'what', 'item', 'actions', 'awaits', 'running', 'imperative', 'past'],
+  own: [
+    'fix',
+    'text',
+    'what',
+    'plural',
+    'values',
+    'item',
+    'actions',
+    'awaits',
+    'running',
+    'imperative',
+    'past',
+  ],
 };
 
 const originByField: ReadonlyMap<string, Origin> = new Map(

@@ -9,6 +9,7 @@ import { refused } from './error-codes.ts';
 import type { Queries } from './fact.ts';
 import type { Fleet, Host, Variables } from './fleet.ts';
 import type { ImpactCheck, Notice } from './impact.ts';
+import type { Phrase } from './phrase.ts';
 
 export type { Notice };
 
@@ -57,7 +58,7 @@ export interface Unchanged {
 export interface Change<Observed> {
   readonly verdict: 'change';
   readonly because: string;
-  /** For built-in steps: what this change does, if the step's usual phrase is too vague: `install the chart traefik 34.2.0`. */
+  /** For built-in steps: what this change does, if the step's `does` is too vague: `install the chart traefik 34.2.0`. */
   readonly does?: readonly string[];
   readonly diff?: readonly Diff[];
   /** Checksums of the replaced files, to compare plans where the diff is hidden. */
@@ -113,6 +114,11 @@ export interface Step<Args extends TSchema, Observed> {
   readonly aliases?: readonly string[];
   /** One sentence that describes the state of a host after the step. */
   readonly summary: string;
+  /**
+   * For built-in steps: what its change usually does. It also stands for a task that has failed, or that a plan cannot decide yet, whose
+   * arguments may be unknown.
+   */
+  readonly does?: string | Phrase | ((args: Partial<Static<Args>>) => string | Phrase);
   /** Used for validation, editor help and the docs page. Every property needs a description. */
   readonly args: Args;
   /** The argument that a bare string stands for: `command: uptime`. */

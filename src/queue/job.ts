@@ -7,6 +7,7 @@ import { version } from '../core/fleet-version.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { baselineSchema } from '../gitops/drift/report-file.ts';
 import { clusterSchema } from '../gitops/saved-plan/format.ts';
+import { migrateEvents } from '../gitops/saved-plan/format-1.ts';
 import { schemaProblem } from '../k3s/facts/schema-problem.ts';
 import type { OperationNotice } from '../k3s/operation/context.ts';
 import { jobFormatUnknown, jobInvalid, operationNotServed, unknownOperation } from './error-codes.ts';
@@ -15,7 +16,7 @@ const operations = ['up', 'upgrade', 'plan', 'status', 'drift'] as const;
 export type Operation = (typeof operations)[number];
 
 /** Incremented when an older worker would misread a job. */
-export const JOB_FORMAT = 1;
+export const JOB_FORMAT = 2;
 
 /** `status --wait` holds a worker for at most a day. */
 const LONGEST_WAIT_MS = 24 * 3_600_000;
@@ -25,7 +26,7 @@ const id = Type.String({ pattern: '^[0-9a-f-]{1,64}$' });
 /** Everything that Redis can tell a worker. No field reaches a shell, or changes what an operation does to a host. */
 const jobSchema = Type.Object(
   {
-    format: Type.Literal(JOB_FORMAT),
+    format: Type.Union([Type.Literal(1), Type.Literal(JOB_FORMAT)]),
     commit: Type.String({ pattern: '^(?:[0-9a-f]{40}|[0-9a-f]{64})$' }),
     /** From the root of the repository. The worker looks it up among its own inventories. */
     inventory: Type.String(),
@@ -92,13 +93,19 @@ export function operationsNamed(names: readonly string[]): Operation[] {
 
 /** @throws FleetError JOB_REFUSED */
 export function checkedJob(data: unknown, allowed: readonly Operation[]): Job {
-  if (!isDict(data) || data.format !== JOB_FORMAT)
+  if (!isDict(data) || (data.format !== 1 && data.format !== JOB_FORMAT))
     throw new FleetError(jobFormatUnknown({ format: JOB_FORMAT, version }));
   const problem = schemaProblem(jobSchema, data);
   if (problem !== undefined) throw new FleetError(jobInvalid({ reason: problem, version }));
-  const job = data as Job;
+  const job = migrated(data as Job);
   if (allowed.includes(job.operation)) return job;
   throw new FleetError(operationNotServed({ operation: job.operation }));
+}
+
+/** The keys of `approval` stay: `Approval` accepts those of format 1. */
+function migrated(job: Job): Job {
+  if (job.format === JOB_FORMAT || job.saved === undefined) return job;
+  return { ...job, saved: { ...job.saved, events: migrateEvents(job.saved.events as StampedEvent[]) } };
 }
 
 /** The result of a job that ended with an error outside of its operation. */

@@ -1,19 +1,12 @@
-import type { Danger } from '../engine/approval/danger.ts';
 import {
   dangersOfRun,
+  dangersOfWave,
   groupDangers,
   type HostDanger,
   type ShownDanger,
 } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
-
-export function dangersOfWave(wave: {
-  readonly hosts: readonly string[];
-  readonly dangers?: readonly Danger[];
-}): readonly HostDanger[] {
-  return (wave.dangers ?? []).flatMap((danger) => wave.hosts.map((host) => ({ ...danger, host })));
-}
 
 /** The dangers that an event starts. They count from the start, because a task that fails may already have deleted something. */
 export function dangersStarted(event: StampedEvent): readonly HostDanger[] {

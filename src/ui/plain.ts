@@ -21,7 +21,6 @@ import {
 } from './renderer.ts';
 import { RunningWork } from './running-work.ts';
 import { taskLines } from './task-lines.ts';
-import { isInstallation } from './task-words.ts';
 import { pausedLine, wavesView } from './waves-view.ts';
 
 export interface PlainOptions extends RunDisplay {
@@ -198,7 +197,7 @@ export class PlainRenderer implements Renderer {
     this.#nextHosts(hosts);
     const planned = this.#waves.find((one) => one.wave === wave && one.hosts[0] === hosts[0]);
     const what = planned?.what ?? wave;
-    this.#installs = isInstallation({ what });
+    this.#installs = planned?.installs === true;
     if (!verbose && (this.#installs || of === 1)) return;
     const why = verbose ? ` (${oneLine(because)})` : '';
     this.#line(`wave ${number} of ${of}: ${oneLine(what)} on ${namesOf(hosts)}${why}`);

@@ -7,7 +7,7 @@ import type { ShownProblem } from '../engine/event-error.ts';
 import { createPalette } from './color.ts';
 import { asAdvice, asHtml, asText, bytesOf, fenced, folded, MOST_BYTES, table } from './markdown.ts';
 import { type PlanSummary, summarizePlan } from './plan-summary.ts';
-import { countsText, detailViews } from './plan-view.ts';
+import { changeCounts, detailViews } from './plan-view.ts';
 import { sortProblems, withoutRepeats } from './problem-view.ts';
 
 /** The plan of one cluster. */
@@ -100,7 +100,7 @@ function planOf({ name, events, fault }: PlannedCluster): Plan {
   const found = withoutRepeats(summary.errors);
   const errors = found.length === 0 && fault !== undefined ? [fault] : sortProblems(found);
   const isQuiet = toChange + undecided + errors.length === 0;
-  const counted = countsText(summary.counts, plain).replace(/^Plan: |\.$/g, '');
+  const counted = changeCounts(summary.counts, plain);
   const state = isQuiet ? 'nothing to change' : toChange + undecided === 0 ? 'failed' : counted;
   return { name, events, summary, errors, state };
 }

@@ -4,6 +4,7 @@ import { capitalized, nameList, oneLine } from '../core/wording.ts';
 import { listed } from '../core/words.ts';
 import {
   dangersOfRun,
+  dangersOfWave,
   groupDangers,
   type HostDanger,
   type ShownDanger,
@@ -11,9 +12,8 @@ import {
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/event-error.ts';
 import { countPlan, type PlanCounts } from '../engine/plan-counts.ts';
-import { dangersOfWave } from './dangers.ts';
 import type { StampedEventOf } from './renderer.ts';
-import { imperativeOf, isInstallation } from './task-words.ts';
+import { imperativeOf } from './task-words.ts';
 
 /** A short plan for the person who approves it, rendered as text or Markdown. All strings are plain single lines. */
 export interface PlanSummary {
@@ -51,13 +51,13 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
   ).flatMap((all) => all.at(-1) ?? []);
   const waves = rollouts.flatMap((rollout) => rollout.waves);
   const rolled = new Set(waves.flatMap(({ hosts }) => hosts));
-  const installed = new Set(waves.filter(isInstallation).flatMap(({ hosts }) => hosts));
+  const installed = new Set(waves.filter(({ installs }) => installs).flatMap(({ hosts }) => hosts));
   const changes = ends.filter(({ status }) => status === 'would-change' || status === 'changed');
   const isCovered = ({ step, host, summary }: TaskEnd): boolean =>
     summary?.minor === true ||
     (partOfWave.has(step) && rolled.has(host)) ||
     (partOfInstallation.has(step) && installed.has(host));
-  const reported = changes.filter((end) => !isCovered(end) && !isOnlyDanger(end));
+  const reported = changes.filter((end) => !isCovered(end) && end.allDanger !== true);
   const undecided = reported.filter(({ knownAfterApply }) => knownAfterApply === true);
   const decided = reported.filter(({ knownAfterApply }) => knownAfterApply !== true);
   // The files of a node are written before its wave restarts k3s.
@@ -106,11 +106,6 @@ function interruptionLines({ interrupted = [] }: Waves): readonly string[] {
   );
 }
 
-/** Whether the dangers of a task cover all its actions. */
-function isOnlyDanger({ actions = [], dangers = [] }: TaskEnd): boolean {
-  return actions.length > 0 && actions.every((action) => dangers.some(({ what }) => action.startsWith(what)));
-}
-
 /** Steps of every k3s installation, upgrade or restart. The line for the wave covers them. */
 const partOfWave: ReadonlySet<string> = new Set([
   'k3s_binary',
@@ -142,7 +137,10 @@ function leftOutOf({ leftOut }: Waves): readonly ShownDanger[] {
 
 /** `v1.35.2+k3s1 → v1.36.3+k3s1` for each version that a plan replaces. */
 export function versionChanges(events: readonly StampedEvent[]): readonly string[] {
-  return [...new Set(versionLines(events).flatMap((line) => line.match(/v\S+ → v[^\s,]+/g) ?? []))];
+  const waves = events.findLast((event) => event.kind === 'waves-planned')?.waves ?? [];
+  return [
+    ...new Set(waves.flatMap(({ versions = [] }) => versions.map(({ from, to }) => `${from} → ${to}`))),
+  ];
 }
 
 /** The summary lines of waves that change the k3s version. */
@@ -192,10 +190,8 @@ function withHosts(phrase: string, ends: readonly [TaskEnd, ...TaskEnd[]]): stri
   const [{ summary }] = ends;
   if (summary?.hostless === true) return phrase;
   const hosts = hostsInWords([...new Set(ends.map(({ host }) => host))]);
-  const node = /(?<=^\w+ )the node\b/;
-  return summary !== undefined && node.test(phrase)
-    ? phrase.replace(node, () => hosts)
-    : `${phrase} on ${hosts}`;
+  const around = summary?.aroundHosts;
+  return around === undefined ? `${phrase} on ${hosts}` : oneLine(`${around.verb} ${hosts} ${around.rest}`);
 }
 
 /** With more changes than this, only the task names are shown. */

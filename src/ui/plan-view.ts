@@ -35,14 +35,17 @@ export function detailViews(events: readonly StampedEvent[], palette: Palette): 
 
 /** `Plan: 9 to change on 3 hosts (2 known after apply), 45 unchanged.` The first number is the one that the run reports. */
 export function countsText(counts: PlanCounts, palette: Palette): string {
+  return counts.toChange === 0 && counts.undecided === 0 && counts.failed === 0
+    ? `${palette.green(palette.bold('Nothing to change.'))} ${palette.dim(`${counts.unchanged} checked.`)}`
+    : `${palette.bold('Plan:')} ${changeCounts(counts, palette)}.`;
+}
+
+export function changeCounts(counts: PlanCounts, palette: Palette): string {
   const failed = counts.failed === 0 ? '' : `, ${palette.red(`${counts.failed} failed`)}`;
   const undecided = counts.undecided === 0 ? '' : ` (${counts.undecided} known after apply)`;
-  if (counts.toChange === 0 && counts.undecided === 0 && counts.failed === 0) {
-    return `${palette.green(palette.bold('Nothing to change.'))} ${palette.dim(`${counts.unchanged} checked.`)}`;
-  }
   return (
-    `${palette.bold('Plan:')} ${palette.yellow(`${counts.toChange + counts.undecided} to change`)} on ` +
-    `${count(counts.hostsToChange, 'host')}${undecided}, ${counts.unchanged} unchanged${failed}.`
+    `${palette.yellow(`${counts.toChange + counts.undecided} to change`)} on ` +
+    `${count(counts.hostsToChange, 'host')}${undecided}, ${counts.unchanged} unchanged${failed}`
   );
 }
 

@@ -2,7 +2,6 @@ import { formatDeadline, formatDuration } from '../core/duration-text.ts';
 import { escapeRegExp } from '../core/glob.ts';
 import { groupBy } from '../core/grouping.ts';
 import { formatBytes, oneLine } from '../core/wording.ts';
-import { stillRunning } from '../engine/slow-script.ts';
 import { type StampedEventOf, taskKey } from './renderer.ts';
 import { imperativeOf } from './task-words.ts';
 import { WaitReasons } from './wait-reasons.ts';
@@ -37,7 +36,7 @@ export class RunningWork {
   waiting(event: Waiting): void {
     const work = this.#workOf(event);
     const before = work.awaited;
-    if (event.reason === stillRunning && !this.immediate) {
+    if (event.kind === 'task-waiting' && event.slow === true && !this.immediate) {
       endWait(work);
       return;
     }

@@ -12,8 +12,3 @@ interface DescribedTask {
 export function imperativeOf(event: DescribedTask): string {
   return event.summary === undefined ? taskTitle(event) : oneLine(event.summary.imperative);
 }
-
-/** Whether a wave installs k3s on new nodes. A `join` may also bring back a node that has k3s. */
-export function isInstallation({ what = '' }: { readonly what?: string }): boolean {
-  return what.startsWith('install ');
-}

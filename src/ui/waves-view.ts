@@ -18,11 +18,11 @@ export function wavesView(event: StampedEventOf<'waves-planned'>, palette: Palet
     ]),
     palette,
   );
-  const waves = event.waves.map(({ because, awaits, disruption, parts }, index) =>
+  const waves = event.waves.map(({ because, awaits, disruption, harmless, parts }, index) =>
     [
       heads[index],
       `    ${oneLine(because)}`,
-      ...(isNoDisruption(disruption) ? [] : [`    notice: ${oneLine(disruption)}`]),
+      ...(harmless === true ? [] : [`    notice: ${oneLine(disruption)}`]),
       ...(parts === undefined
         ? []
         : [
@@ -42,11 +42,6 @@ export function wavesView(event: StampedEventOf<'waves-planned'>, palette: Palet
         ];
   const rows = [...waves, ...leftOut, ...unmanaged].map((row) => indent(row, '  '));
   return [`${bold('Order of work')} ${dim(`(${oneLine(event.play)})`)}`, ...rows].join('\n');
-}
-
-/** A wave without disruption needs no notice line. */
-function isNoDisruption(disruption: string): boolean {
-  return /^(?:none\b|$)/.test(disruption);
 }
 
 /** `paused after the servers: continues in 10m`. */

@@ -9,7 +9,6 @@ import { checksumIn, fetchText, fetchVerified } from '../http/download.ts';
 import { retryTimeoutMs } from '../http/web-retry.ts';
 import { handoverOf } from '../locks/fence.ts';
 import type { RunContext } from '../run-context.ts';
-import { stillRunning } from '../slow-script.ts';
 import type { Decider } from '../tasks/decide.ts';
 import type { ReadyTask } from '../tasks/prepare.ts';
 import type { TaskReport } from '../tasks/report.ts';
@@ -173,9 +172,6 @@ const slowAfterMs = 5_000;
 
 /** Reports a script as a wait if it has not ended after some seconds. @returns a function to call when the script has ended */
 export function reportIfSlow(report: TaskReport, ready: ReadyTask, run: Run, deadlineMs: number): () => void {
-  const timer = setTimeout(
-    () => report.waiting(ready, `"${run.what}" to end`, stillRunning, scaled(deadlineMs)),
-    slowAfterMs,
-  );
+  const timer = setTimeout(() => report.slow(ready, run.what, scaled(deadlineMs)), slowAfterMs);
   return () => clearTimeout(timer);
 }

@@ -1,6 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import type { Event } from '../event.ts';
-import { type Danger, isUndecided } from './danger.ts';
+import type { Danger } from './danger.ts';
 import { dangerNotPlanned } from './error-codes.ts';
 
 /** The task on a host that a danger belongs to. */
@@ -24,7 +24,7 @@ export class Approval {
       if (event.kind === 'warning') for (const danger of event.dangers ?? []) this.#named.add(keyOf(danger));
       if (event.kind !== 'task-finished') continue;
       for (const danger of event.dangers ?? [])
-        this.#named.add(isUndecided(danger) ? keyOfTask(danger, event) : keyOf(danger, event));
+        this.#named.add(danger.undecided === true ? keyOfTask(danger, event) : keyOf(danger, event));
     }
   }
 
@@ -40,14 +40,17 @@ export class Approval {
     return dangers.filter(
       (danger) =>
         !this.#named.has(keyOf(danger, source)) &&
+        // Plans and jobs of format 1 have no subjects.
+        !this.#named.has(keyOf({ ...danger, subject: undefined }, source)) &&
         (source === undefined || !this.#named.has(keyOfTask(danger, source))),
     );
   }
 }
 
 /** A danger to the cluster is the same whichever host carries it out. */
-function keyOf({ kind, what, cluster }: Danger, source?: DangerSource): string {
-  return JSON.stringify([kind, what, cluster === true ? undefined : source?.host]);
+function keyOf({ kind, subject, what, cluster }: Danger, source?: DangerSource): string {
+  const identity = subject === undefined ? what : [subject.type, ...subject.values];
+  return JSON.stringify([kind, identity, cluster === true ? undefined : source?.host]);
 }
 
 /** A key that matches all of a task's dangers of one kind. */

@@ -6,16 +6,24 @@ import { describeAction } from '../actions/action-text.ts';
 import type { AnyChange } from '../step.ts';
 import type { NamedTask } from '../tasks/prepare.ts';
 
+/** Two digests of a change. They differ in how an action counts. */
+export interface ChangeDigests {
+  /** By its description. Drift reports and saved plans of format 1 have only this one. */
+  readonly digest: string;
+  /** By its fields, and a script by its subject, so that a reworded danger is the same change. */
+  readonly identity: string;
+}
+
 /**
- * A digest of a change's effect on its host, secrets included: two plans with equal digests make the same changes. Reasons, scripts and
+ * Digests of a change's effect on its host, secrets included: two plans with equal digests make the same changes. Reasons, scripts and
  * paths of the control node do not count, because they can vary without affecting the host.
  * @returns `undefined` for a change that only writes files of the control node
  */
-export function changeDigest(
+export function changeDigests(
   digests: KeyedDigests,
   { task, secrets = [] }: NamedTask,
   { actions, diff = [], replaces }: AnyChange,
-): string | undefined {
+): ChangeDigests | undefined {
   const onHost = actions.filter((action) =>
     action.kind === 'wait'
       ? action.isPreparation !== true
@@ -23,26 +31,47 @@ export function changeDigest(
   );
   if (onHost.length === 0) return undefined;
   const contents = onHost.flatMap((action) => (action.kind === 'write' ? [action.content] : []));
-  const text = JSON.stringify([
-    onHost.map(identityOf),
-    diff.map(({ subject, before, after }) => [subject, before ?? null, after ?? null]),
-    replaces ?? null,
-    secrets.map(reveal),
-  ]);
   const isHidden = task.noLog || task.diff === false;
-  const hidden = isHidden ? [text] : [...secrets, ...contents].flatMap(partsOf);
-  return digests.of(text, hidden);
+  const digestWith = (nameOf: (action: Action) => unknown): string => {
+    const text = JSON.stringify([
+      onHost.map((action) => withContent(action, nameOf(action))),
+      diff.map(({ subject, before, after }) => [subject, before ?? null, after ?? null]),
+      replaces ?? null,
+      secrets.map(reveal),
+    ]);
+    return digests.of(text, isHidden ? [text] : [...secrets, ...contents].flatMap(partsOf));
+  };
+  return { digest: digestWith(describeAction), identity: digestWith(fieldsOf) };
 }
 
 function partsOf(value: unknown): readonly string[] {
   return value instanceof Secret ? value.parts : [];
 }
 
-function identityOf(action: Action): unknown {
-  if (action.kind === 'write') return [describeAction(action), contentOf(action.content)];
-  if (action.kind !== 'upload') return describeAction(action);
+function fieldsOf(action: Action): unknown {
+  switch (action.kind) {
+    case 'run':
+      return [action.kind, action.subject ?? action.what, action.host];
+    case 'write':
+      return [action.kind, action.path, action.mode, action.owner, action.group];
+    case 'remove':
+      return [action.kind, action.path, action.recursive];
+    case 'upload':
+      return [action.kind, action.path];
+    case 'wait':
+      return [action.kind, action.what, action.deadlineMs];
+    case 'pause':
+      return [action.kind, action.prompt === undefined && action.durationMs];
+    default:
+      return [action.kind];
+  }
+}
+
+function withContent(action: Action, name: unknown): unknown {
+  if (action.kind === 'write') return [name, contentOf(action.content)];
+  if (action.kind !== 'upload') return name;
   const { source } = action;
-  return [describeAction(action), source.from === 'file' ? source.sha256 : source.url];
+  return [name, source.from === 'file' ? source.sha256 : source.url];
 }
 
 function contentOf(content: Extract<Action, { kind: 'write' }>['content']): string {

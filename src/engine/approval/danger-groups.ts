@@ -20,6 +20,13 @@ export function dangersOfRun(event: Event): readonly HostDanger[] {
   return event.kind === 'warning' ? (event.dangers ?? []).map((danger) => ({ ...danger, host: '' })) : [];
 }
 
+export function dangersOfWave(wave: {
+  readonly hosts: readonly string[];
+  readonly dangers?: readonly Danger[];
+}): readonly HostDanger[] {
+  return (wave.dangers ?? []).flatMap((danger) => wave.hosts.map((host) => ({ ...danger, host })));
+}
+
 /** Replaces the host in a text that names it, so that the same danger of several hosts becomes one line. */
 const HOST_PLACEHOLDER = '\0';
 
@@ -30,8 +37,8 @@ export function groupDangers(dangers: readonly HostDanger[]): readonly ShownDang
     .map((alike) => {
       const [first] = alike;
       const hosts = [...new Set(alike.map(({ host }) => host))];
-      const phrase = withVerb(first.kind, withoutName(first));
-      const what = capitalized(hosts.length === 1 ? phrase : inPlural(phrase));
+      const { plural = first.what } = first;
+      const what = capitalized(withoutName(hosts.length === 1 ? first : { ...first, what: plural }));
       const names = allHosts(hosts);
       const namesTarget = first.cluster === true || what.includes(HOST_PLACEHOLDER);
       const text = namesTarget ? what.replaceAll(HOST_PLACEHOLDER, () => names) : `${what} on ${names}`;
@@ -48,18 +55,4 @@ function withoutName({ what, host }: HostDanger): string {
   if (host === '') return oneLine(what);
   const name = new RegExp(`(?<=\\s)${escapeRegExp(host)}(?=$|[\\s,;:)])`, 'g');
   return oneLine(what).replace(name, HOST_PLACEHOLDER);
-}
-
-/** The text of a danger cannot change, because saved plans are compared by it. */
-function withVerb(kind: DangerKind, what: string): string {
-  return kind === 'downgrades' && /^\S+ from \S+ to \S+$/.test(what) ? `downgrade ${what}` : what;
-}
-
-function inPlural(what: string): string {
-  return what
-    .replace(
-      `the node ${HOST_PLACEHOLDER} and its node password`,
-      `the nodes ${HOST_PLACEHOLDER} and their node passwords`,
-    )
-    .replace(`the Node of ${HOST_PLACEHOLDER}`, `the Nodes of ${HOST_PLACEHOLDER}`);
 }

@@ -7,7 +7,7 @@ export interface Decision {
   readonly play: string;
   readonly task: string;
   readonly item?: string;
-  /** Identifies the change, as `changeDigest` makes it. Absent if it is only known once an earlier change has been made. */
+  /** Identifies the change, as `changeDigests` makes it. Absent if it is only known once an earlier change has been made. */
   readonly digest?: string;
 }
 
@@ -17,10 +17,13 @@ export interface Difference extends Omit<Decision, 'digest'> {
 }
 
 /** The decisions in the events of a plan that was made with digests. Changes that only write files on the control node are excluded. */
-export function decisionsOf(events: readonly StampedEvent[]): readonly Decision[] {
+export function decisionsOf(
+  events: readonly StampedEvent[],
+  by: 'digest' | 'identity' = 'digest',
+): readonly Decision[] {
   return events.flatMap((event) => {
     if (event.kind !== 'task-finished' || event.status !== 'would-change') return [];
-    const { host, play, task, item, digest, knownAfterApply } = event;
+    const { host, play, task, item, [by]: digest, knownAfterApply } = event;
     if (digest === undefined && knownAfterApply !== true) return [];
     return { host, play, task, ...(item === undefined ? {} : { item }), ...(digest && { digest }) };
   });

@@ -2,7 +2,7 @@ import { Secret } from '../../core/secret.ts';
 import type { Action } from '../action.ts';
 import { describeAction } from '../actions/action-text.ts';
 import type { AnyChange } from '../step.ts';
-import { type Danger, type DangerKind, undecidedRemoval } from './danger.ts';
+import { type Danger, type DangerKind, type DangerSubject, dangerSubject } from './danger.ts';
 
 /** The dangers of a change: those that its step names, and those of its actions. */
 export function dangersOf({
@@ -12,11 +12,28 @@ export function dangersOf({
   const inActions = actions.flatMap((action): readonly Danger[] => {
     const kind = dangerOf(action);
     if (kind === 'none') return [];
-    return action.kind === 'run' && action.host !== undefined
-      ? [{ kind, what: action.what, cluster: true }]
-      : [{ kind, what: describeAction(action) }];
+    const subject = subjectOf(action);
+    if (action.kind !== 'run') return [{ kind, subject, what: describeAction(action) }];
+    const { what, plural, host } = action;
+    return [{ kind, subject, what, plural, cluster: host === undefined ? undefined : true }];
   });
   return [...dangers, ...inActions];
+}
+
+/** Whether the dangers of a change leave nothing else to say about it. */
+export function isAllDanger({ actions, dangers = [] }: Pick<AnyChange, 'dangers' | 'actions'>): boolean {
+  const named = new Set(dangers.map(({ subject }) => JSON.stringify(subject)));
+  return actions.every((action) => {
+    const subject = subjectOf(action);
+    return dangerOf(action) !== 'none' || (subject !== undefined && named.has(JSON.stringify(subject)));
+  });
+}
+
+function subjectOf(action: Action): DangerSubject | undefined {
+  if (action.kind === 'reboot') return dangerSubject('reboot');
+  if (action.kind === 'remove')
+    return dangerSubject(action.recursive === true ? 'tree' : 'path', action.path);
+  return action.kind === 'run' ? action.subject : undefined;
 }
 
 function dangerOf(action: Action): DangerKind | 'none' {
@@ -48,7 +65,8 @@ export function possibleDangers(task: string, args: unknown, presumed?: AnyChang
   if (known.some(({ kind }) => kind === 'removes')) return known;
   const words = wordsIn(args).join('\n');
   if (!removal.test(words) && !/\babsent\b/.test(words)) return known;
-  return [...known, { kind: 'removes', what: `${task}${undecidedRemoval}` }];
+  const what = `${task}: this may remove something, which is decided only after an earlier change`;
+  return [...known, { kind: 'removes', what, undecided: true }];
 }
 
 /** All strings in the arguments, and the names of the flags that are set. */

@@ -145,7 +145,7 @@ export class InitialFacts {
     state.failed = error;
     if (this.isLeftOut(host)) {
       const warning = amended(error, ({ message, fix }) => ({ message: `left out: ${message}`, fix }));
-      context.emit({ kind: 'warning', ...warning, host });
+      context.emit({ kind: 'warning', ...warning, host, leftOut: error.toFault() });
     } else context.emit({ kind: 'host-failed', host, error: error.toFault() });
   }
 

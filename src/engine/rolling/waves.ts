@@ -43,6 +43,11 @@ export interface Wave {
 export interface WaveSummary {
   /** `upgrade k3s v1.35.6+k3s1 → v1.36.3+k3s1` */
   readonly what?: string;
+  /** The wave installs k3s on new nodes. */
+  readonly installs?: true;
+  readonly versions?: readonly { readonly from: string; readonly to: string }[];
+  /** Users of the cluster notice nothing. */
+  readonly harmless?: true;
   /** The role of all hosts in the wave: `server`. */
   readonly role?: string;
   /** The certain impact on users. */

@@ -2,9 +2,9 @@ import type { FleetError } from '../../core/errors.ts';
 import { maskSecretArguments } from '../../core/given-secrets.ts';
 import { type Origin, withHiddenParts } from '../../core/secret.ts';
 import { describeAction } from '../actions/action-text.ts';
-import { changeDigest } from '../approval/change-digest.ts';
+import { changeDigests } from '../approval/change-digest.ts';
 import type { Danger } from '../approval/danger.ts';
-import { dangersOf, possibleDangers } from '../approval/detect-dangers.ts';
+import { dangersOf, isAllDanger, possibleDangers } from '../approval/detect-dangers.ts';
 import type { ChangeSummary } from '../change-summary.ts';
 import type { TaskStatus } from '../event.ts';
 import { textOf } from '../event-parts.ts';
@@ -92,9 +92,14 @@ export class TaskReport {
     return this.context.unapproved?.(shownDangers({ change }, named) ?? [], this.#names(named)) ?? [];
   }
 
-  waiting(named: NamedTask, what: string, reason: string, deadlineMs: number): void {
+  waiting(named: NamedTask, what: string, reason: string, deadlineMs: number, slow?: true): void {
     const hidden = named.task.noLog ? { what: hiddenText, reason: hiddenText } : { what, reason };
-    this.context.emit({ kind: 'task-waiting', ...this.#names(named), ...hidden, deadlineMs });
+    this.context.emit({ kind: 'task-waiting', ...this.#names(named), ...hidden, deadlineMs, slow });
+  }
+
+  /** A script that has not ended yet. */
+  slow(named: NamedTask, script: string, deadlineMs: number): void {
+    this.waiting(named, `"${script}" to end`, 'it is still running', deadlineMs, true);
   }
 
   progress(named: NamedTask, text: string, done: number, total: number): void {
@@ -138,6 +143,7 @@ export class TaskReport {
       : {
           because: hide(because, 'error'),
           actions: change?.actions.map((action) => hide(describeAction(action), 'own')),
+          allDanger: (change && isAllDanger(change)) || undefined,
           diff: task.diff === false ? undefined : change?.diff?.map((diff) => shownDiff(diff, hide)),
           output: output && hide(output, 'outside'),
           error: error && { ...error.toFault(), message: hide(error.message, 'error') },
@@ -154,7 +160,7 @@ export class TaskReport {
       durationMs: startedAt === undefined ? 0 : Date.now() - startedAt,
       knownAfterApply,
       dangers: shownDangers(ending, named),
-      digest: change && this.context.digests && changeDigest(this.context.digests, named, change),
+      ...(change && this.context.digests && changeDigests(this.context.digests, named, change)),
       rescued,
     });
   }
@@ -172,12 +178,19 @@ function shownDangers(
       : inDoubt
         ? [...(presumed?.impact ?? []), ...possibleDangers(name, args ?? task.args, presumed?.change)]
         : [];
+  const hide = (text: string): string => maskSecretArguments(text, secrets, 'own');
   return dangers.length === 0
     ? undefined
-    : dangers.map(({ what, ...more }) => ({
-        ...more,
-        what: task.noLog ? hiddenText : maskSecretArguments(what, secrets, 'own'),
-      }));
+    : dangers.map(({ what, plural, subject, ...more }) =>
+        task.noLog
+          ? { ...more, what: hiddenText }
+          : {
+              ...more,
+              subject: subject && { type: subject.type, values: subject.values.map(hide) },
+              what: hide(what),
+              plural: plural && hide(plural),
+            },
+      );
 }
 
 /** A file on a host may contain secrets that the inventory does not know, such as the previous password. */

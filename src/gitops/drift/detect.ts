@@ -113,9 +113,10 @@ function unreached(events: readonly StampedEvent[], checked: ReadonlySet<string>
   const errors = new Map<string, Problem>();
   for (const event of events) {
     if (event.kind !== 'warning' || event.host === undefined) continue;
-    const { code, host, fix, message } = event;
+    const { host } = event;
+    const { code, fix, message } = event.leftOut ?? event;
     if (!checked.has(host) || reached.has(host) || errors.has(host)) continue;
-    errors.set(host, { code, host, fix, message: message.replace(/^left out: /, '') });
+    errors.set(host, { code, host, fix, message });
   }
   return [...errors.values()];
 }

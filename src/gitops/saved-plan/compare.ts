@@ -1,7 +1,7 @@
 import { groupBy } from '../../core/grouping.ts';
 import { nameList, oneLine, taskTitle } from '../../core/wording.ts';
 import { Approval } from '../../engine/approval/approval.ts';
-import { dangersOfRun, groupDangers } from '../../engine/approval/danger-groups.ts';
+import { dangersOfRun, dangersOfWave, groupDangers } from '../../engine/approval/danger-groups.ts';
 import {
   compareDecisions,
   type Decision,
@@ -29,7 +29,12 @@ export function differencesFrom(saved: PlannedCluster, now: PlannedCluster): rea
       ),
     ].map(oneLine);
   if (saved.tokenDigest !== now.tokenDigest) return ['the token in the inventory has changed'];
-  const [before, after] = [decisionsOf(saved.events), decisionsOf(now.events)];
+  // A plan of format 1 has no identities.
+  const hasIdentities = saved.events.some(
+    (event) => event.kind === 'task-finished' && event.identity !== undefined,
+  );
+  const by = hasIdentities ? 'identity' : 'digest';
+  const [before, after] = [decisionsOf(saved.events, by), decisionsOf(now.events, by)];
   // The approval covers any result of a task that was known only after apply, and a later fleet may decide that task in advance.
   const open = undecidedKeys(before);
   const decisions = compareDecisions(before, after).filter((one) => !open.has(decisionKey(one)));
@@ -70,9 +75,9 @@ function newDangers(saved: PlannedCluster, now: PlannedCluster): readonly string
       : [],
   );
   const ofRun = decisionsOf(now.events).length === 0 ? [] : now.events.flatMap(dangersOfRun);
-  return groupDangers([...ofRun.filter((danger) => approval.unnamed([danger]).length > 0), ...unnamed]).map(
-    ({ text }) => `new: ${text}`,
-  );
+  const ofWaves = wavesIn(now.events)?.waves.flatMap(dangersOfWave) ?? [];
+  const hostless = [...ofRun, ...ofWaves].filter((danger) => approval.unnamed([danger]).length > 0);
+  return groupDangers([...hostless, ...unnamed]).map(({ text }) => `new: ${text}`);
 }
 
 /** Hides follow-on differences: one new change may turn all later tasks into "known after apply". */

@@ -10,9 +10,10 @@ import { writeWhole } from '../../engine/actions/save.ts';
 import { eventSchemas, type StampedEvent } from '../../engine/event.ts';
 import { schemaProblem } from '../../k3s/facts/schema-problem.ts';
 import { notASavedPlan, planDamaged, planOfOtherFormat, planTruncated } from './error-codes.ts';
+import { migrateEvents } from './format-1.ts';
 
 /** Incremented when older versions of fleet would misread the file. All earlier formats must stay readable. */
-const FORMAT = 1;
+const FORMAT = 2;
 
 const names = Type.Array(Type.String());
 
@@ -53,7 +54,7 @@ const rolloutSchema = Type.Object({
 });
 
 const planSchema = Type.Object({
-  format: Type.Literal(FORMAT),
+  format: Type.Union([Type.Literal(1), Type.Literal(FORMAT)]),
   /** The version of fleet that saved it. */
   fleet: Type.String(),
   /** UTC, in ISO 8601. */
@@ -101,7 +102,7 @@ export async function readPlan(path: string): Promise<SavedPlan> {
     const isCut = text.startsWith('{"format":');
     throw usageError({ ...(isCut ? planTruncated : notASavedPlan)({ path }), where: { file: path } });
   }
-  if (found.format !== FORMAT)
+  if (found.format !== 1 && found.format !== FORMAT)
     throw usageError({
       ...planOfOtherFormat({
         path,
@@ -113,7 +114,9 @@ export async function readPlan(path: string): Promise<SavedPlan> {
   const problem = schemaProblem(planSchema, found) ?? eventProblem(found as unknown as SavedPlan);
   if (problem !== undefined)
     throw usageError({ ...planDamaged({ path, reason: problem }), where: { file: path } });
-  return found as unknown as SavedPlan;
+  const plan = found as unknown as SavedPlan;
+  if (plan.format === FORMAT) return plan;
+  return { ...plan, clusters: plan.clusters.map((one) => ({ ...one, events: migrateEvents(one.events) })) };
 }
 
 function isHeader(value: unknown): value is { readonly format: unknown; readonly fleet: unknown } {
