@@ -3,6 +3,7 @@
  * has the events of a short run on three hosts, ten are in work at a time, and one in fifty fails.
  */
 
+import type { ErrorCode } from '../src/core/declare-error.ts';
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { ClusterRow } from '../src/clusters/cluster-row.ts';
@@ -61,7 +62,7 @@ export function clustersViews(): string {
 
 function endOf(at: number): ClusterRow {
   const name = `shop-${at}`;
-  const fault = { code: 'DISK_FULL', message: `no room on server${at}`, fix: 'Free some space: df -h' };
+  const fault = { code: 'DISK_FULL' as ErrorCode, message: `no room on server${at}`, fix: 'Free some space: df -h' };
   return {
     name,
     inventory: `clusters/${name}.yml`,

@@ -142,7 +142,7 @@ function byName([a]: readonly [string, unknown], [b]: readonly [string, unknown]
 }
 
 function explained(wordings: readonly [AnyDeclaration, ...AnyDeclaration[]]): ExplainedCode {
-  const [{ code, explanation }] = wordings;
+  const [{ code, explanation, advice }] = wordings;
   const examples = wordings
     .toSorted((a, b) => Number(a.isVariant) - Number(b.isVariant))
     .slice(0, mostExamples)
@@ -151,7 +151,7 @@ function explained(wordings: readonly [AnyDeclaration, ...AnyDeclaration[]]): Ex
     code,
     meaning: explanation,
     messages: [...new Set(examples.map(({ message }) => unwrapped(message)))],
-    fixes: [...new Set(examples.flatMap(({ fix }) => (fix === undefined ? [] : unwrapped(fix))))],
+    fixes: [...new Set([advice, ...examples.map(({ fix }) => fix)].flatMap((fix) => fix ?? []).map(unwrapped))],
   };
 }
 

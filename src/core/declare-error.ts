@@ -42,6 +42,14 @@ type Wording<Details> = {
   readonly about?: (details: Details) => Subject | undefined;
 } & Example<NoInfer<Details>>;
 
+/** What `fleet explain` and the reference say about a code. */
+interface Explained {
+  /** What the code means, in one or two sentences that hold for all of its variants. */
+  readonly explanation: string;
+  /** What to do, for a routine warning that is printed without a fix. */
+  readonly advice?: string;
+}
+
 /** Details for `fleet explain` and the reference. */
 type Example<Details> = [Details] extends [NoDetails] ? unknown : { readonly example: Details };
 
@@ -77,6 +85,7 @@ export interface Declaration<Code, Details> {
   (details: Details): ProblemWith<Code>;
   readonly code: Code;
   readonly explanation: string;
+  readonly advice: string | undefined;
   /** False for the declaration of the code itself. */
   readonly isVariant: boolean;
   example(): ProblemWith<Code>;
@@ -136,17 +145,16 @@ export class Occurrence {
   }
 }
 
-/** @param declaration.explanation what the code means, in one or two sentences that hold for all of its variants */
 export function declareError<const Code extends string, Details = NoDetails>(
   code: Code,
-  declaration: { readonly explanation: string } & Wording<Details>,
+  declaration: Explained & Wording<Details>,
 ): Declaration<Code, Details> {
-  return declarationOf(code, declaration.explanation, declaration, false);
+  return declarationOf(code, declaration, declaration, false);
 }
 
 function declarationOf<Code, Details>(
   code: Code,
-  explanation: string,
+  explained: Explained,
   wording: Wording<Details>,
   isVariant: boolean,
 ): Declaration<Code, Details> {
@@ -156,12 +164,13 @@ function declarationOf<Code, Details>(
   };
   return Object.assign(make, {
     code,
-    explanation,
+    explanation: explained.explanation,
+    advice: explained.advice,
     isVariant,
     example: () => make((wording as { readonly example?: Details }).example as Details),
     detailsOf: (problem: { readonly [declared]?: Occurrence }) =>
       problem[declared]?.detailsFor(wording) as Details | undefined,
-    variant: <Other>(other: Wording<Other>) => declarationOf(code, explanation, other, true),
+    variant: <Other>(other: Wording<Other>) => declarationOf(code, explained, other, true),
   });
 }
 

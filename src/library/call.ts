@@ -1,6 +1,6 @@
 import { wordedForLibrary } from '../core/declare-error.ts';
 import { asFleetErrors, FleetErrors, type Problem, usageError } from '../core/errors.ts';
-import type { StampedEvent } from '../engine/event.ts';
+import { originOf, type StampedEvent } from '../engine/event.ts';
 import {
   Interrupted,
   type OperationContext,
@@ -45,7 +45,7 @@ export async function call<Result>(
     },
     confirm: async (request) => {
       try {
-        return (await confirm?.(planOf(request.plan))) === true;
+        return (await confirm?.(planOf(request.plan, inventory))) === true;
       } catch (error) {
         onCallbackError(error);
         return false;
@@ -90,11 +90,18 @@ function publicEvent(event: Exclude<OperationEvent, PlanReady>, inventory: Inven
   if (event.kind === 'note') return { kind: 'note', message: inventory.redactor.mask(event.message, 'own') };
   if (event.kind === 'notice') return { kind: 'notice', warning: detailsOf(event.warning, inventory) };
   // A copy, because the approval is derived from the same events.
-  return structuredClone(event);
+  return structuredClone(worded(event, inventory));
 }
 
-export function planOf(events: readonly StampedEvent[]): Plan {
-  const { dangers, errors } = summarizePlan(events);
+/** The event with options in place of flags. */
+function worded(event: StampedEvent, { redactor }: InventoryOptions): StampedEvent {
+  const reworded = <Shown extends Problem>(problem: Shown): Shown => redactor.maskDeep(wordedForLibrary(problem), originOf);
+  if (event.kind === 'warning') return { ...reworded(event), ...(event.leftOut && { leftOut: reworded(event.leftOut) }) };
+  return 'error' in event && event.error !== undefined ? { ...event, error: reworded(event.error) } : event;
+}
+
+export function planOf(events: readonly StampedEvent[], inventory: InventoryOptions): Plan {
+  const { dangers, errors } = summarizePlan(events.map((event) => worded(event, inventory)));
   return {
     changes: events.flatMap((event) =>
       event.kind === 'task-finished' && (event.status === 'would-change' || event.status === 'changed')

@@ -100,7 +100,7 @@ const resetTypes: OptionTypes<ResetOptions> = { confirm: ['a function'], cluster
 /** The changes that `apply` would make. Changes nothing. */
 export function plan(cluster: Cluster, options: PlanOptions = {}): Promise<Plan> {
   return operate('plan', cluster, options, planTypes, async (loaded, context) =>
-    planOf(requireSuccess(await planChanges(loaded, options, context)).plan),
+    planOf(requireSuccess(await planChanges(loaded, options, context)).plan, loaded.options),
   );
 }
 

@@ -1,3 +1,4 @@
+import { gitFailed } from '../k3s/checkout/error-codes.ts';
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative, sep } from 'node:path';
@@ -159,7 +160,8 @@ export class Checkout {
     return retry(
       () => git(this.top, ...args),
       (error, retries) => {
-        if (retries >= 5 || !/\block\b|commondir/.test(String(error))) throw error;
+        const output = error instanceof FleetError ? gitFailed.detailsOf(error)?.stderr : undefined;
+        if (retries >= 5 || !/\block\b|commondir/.test(output ?? '')) throw error;
         return 200;
       },
     );

@@ -118,7 +118,7 @@ export const closedBeforeLogin = declareError('CONNECT_DROPPED', {
 export const connectRetried = declareError('CONNECT_RETRIED', {
   explanation: 'A connection was dropped and is being retried.',
   message: ({ cause }: { cause: { readonly message: string } }) => cause.message,
-  fix: 'No action is needed unless it happens often.',
+  advice: 'No action is needed unless it happens often.',
   example: { cause: closedBeforeLogin.example() },
 });
 
@@ -366,19 +366,16 @@ export const hostKeyRevokedForOpenssh = hostKeyRevoked.variant({
   example: { host: 'node1' },
 });
 
-const compareFingerprint = 'Compare its fingerprint with the fingerprint on the host.';
-
 export const hostKeyAccepted = declareError('HOST_KEY_ACCEPTED', {
   explanation: 'Host key checking is set to accept-new, so fleet has trusted the key of an unknown host.',
   message: ({ file, refusal }: { file: string; refusal: { readonly message: string } }) =>
     `a new host key was accepted and written to ${file}: ${refusal.message}`,
-  fix: compareFingerprint,
+  advice: 'Compare its fingerprint with the fingerprint on the host.',
   example: { file: entry.file, refusal: hostKeyUnknown.example() },
 });
 
 export const hostKeyAcceptedByOpenssh = hostKeyAccepted.variant({
   message: ({ output }: { output: string }) => output,
-  fix: compareFingerprint,
   example: { output: "Warning: Permanently added '192.0.2.11' (ED25519) to the list of known hosts." },
 });
 
@@ -387,8 +384,7 @@ export const hostKeyUnchecked = declareError('HOST_KEY_UNCHECKED', {
     'fleet has logged in to a host whose key is unknown or has changed, without verifying its identity.',
   message: ({ refusal }: { refusal: { readonly message: string } }) =>
     `host key checking is off: ${refusal.message}`,
-  fix: 'Use --host-key-checking accept-new, which adds unknown keys and refuses changed ones.',
-  library: { fix: 'Set host_key_checking: accept-new, which adds unknown keys and refuses changed ones.' },
+  advice: 'Use --host-key-checking accept-new, which adds unknown keys and refuses changed ones.',
   example: { refusal: hostKeyUnknown.example() },
 });
 
@@ -644,7 +640,7 @@ export const sshOptionIgnored = declareError('SSH_OPTION_IGNORED', {
   explanation: 'An ssh option has no effect on the built-in SSH client.',
   message: ({ option }: { option: string }) =>
     `fleet's built-in SSH client ignores the ssh option ${jsonText(option)}; ssh_transport: openssh honours it`,
-  fix: 'Remove it, or use ssh_transport: openssh.',
+  advice: 'Remove it, or use ssh_transport: openssh.',
   example: { option: '-o ciphers=aes256-ctr' },
 });
 

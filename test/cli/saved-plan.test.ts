@@ -52,9 +52,9 @@ describe.each(['show', 'up'])('fleet %s refuses', (command) => {
 
   test('a plan of a later format, and names the fleet that reads it', () => {
     const cwd = folderWith((text) =>
-      text.replace('"format":1,"fleet":"0.1.0"', '"format":2,"fleet":"9.8.7"'),
+      text.replace('"format":1,"fleet":"0.1.0"', '"format":3,"fleet":"9.8.7"'),
     );
-    expect(refused(cwd)).toMatch(/PLAN_FORMAT.*saved by fleet 9\.8\.7 in format 2.*reads format 1/);
+    expect(refused(cwd)).toMatch(/PLAN_FORMAT.*saved by fleet 9\.8\.7 in format 3.*reads up to format 2/);
   });
 
   test('a plan that was cut off', () => {

@@ -1,14 +1,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type Declaration, wordedForLibrary } from '../../src/core/declare-error.ts';
+import { errorCodes } from '../../src/cli/error-catalogue.ts';
+import { type Declaration, type ErrorCode, wordedForLibrary } from '../../src/core/declare-error.ts';
 
 const src = join(import.meta.dirname, '../../src');
 const sources = readdirSync(src, { recursive: true, encoding: 'utf8' }).filter((path) =>
   path.endsWith('.ts'),
 );
-const isDeclarations = (path: string): boolean =>
-  basename(path) === 'error-codes.ts' && !path.startsWith('ui/error-codes/');
+const isDeclarations = (path: string): boolean => basename(path) === 'error-codes.ts';
 const textOf = (path: string): string => readFileSync(join(src, path), 'utf8');
 
 const declarations = (
@@ -46,22 +46,31 @@ describe('the files error-codes.ts', () => {
     expect(namesOf(declarations.filter(({ name }) => !words.has(name)))).toEqual([]);
   });
 
-  test('explain each code in a sentence, and give an example with a fix', () => {
-    const incomplete = declarations.filter(({ declaration }) => {
-      const { message, fix } = declaration.example();
-      const isWhole =
-        message !== '' &&
-        !/undefined\b(?! variable)|\[object/.test(
-          declaration.code === 'INTERNAL' || declaration.code.includes('UNDEFINED')
-            ? ''
-            : `${message} ${fix ?? ''}`,
-        );
-      return (
-        !isWhole ||
-        (!declaration.isVariant && (fix === undefined || !/^\S.*\.$/.test(declaration.explanation)))
-      );
-    });
+  test('explain each code in a sentence, and say what to do', () => {
+    const incomplete = declarations.filter(
+      ({ declaration: { isVariant, explanation, advice, example } }) =>
+        !isVariant && (!/^\S.*\.$/.test(explanation) || (example().fix ?? advice) === undefined),
+    );
     expect(namesOf(incomplete)).toEqual([]);
+  });
+
+  test('are all in the catalogue', () => {
+    const listed = [...textOf('cli/error-catalogue.ts').matchAll(/^import \* as \w+ from '(.+)'/gm)];
+    expect(listed.map(([, path = '']) => join('cli', path)).sort()).toEqual(sources.filter(isDeclarations).sort());
+    expect(errorCodes.length).toBeGreaterThan(450);
+  });
+
+  test('make every error: no other file writes a code with a message', () => {
+    const adHoc = /\bcode: '[A-Z][A-Z0-9_]+',\s*(?:message|fix)\b|\brefuse\([^;]*?,\s*'[A-Z]+_[A-Z_]+',?\s*\)|\bdeclareError\(|\.variant\(/;
+    const others = sources.filter((path) => !isDeclarations(path) && path !== 'core/declare-error.ts');
+    expect(others.filter((path) => adHoc.test(textOf(path)))).toEqual([]);
+  });
+
+  test('are the only codes that compile', () => {
+    const known: ErrorCode = 'HOST_UNREACHABLE';
+    // @ts-expect-error
+    const unknown: ErrorCode = 'HOST_UNREACHBLE';
+    expect(errorCodes.map(({ code }) => code).filter((code) => code === known || code === unknown)).toEqual([known]);
   });
 
   test('tell users of the library of options, not of flags', () => {

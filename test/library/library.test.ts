@@ -3,7 +3,10 @@ import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Redactor } from '../../src/core/secret.ts';
 import * as library from '../../src/index.ts';
+import { hostsUnavailable } from '../../src/k3s/planner/error-codes.ts';
+import { call } from '../../src/library/call.ts';
 import { emptyFolder } from '../cli/run-fleet.ts';
 
 const { apply, FleetError, listSnapshots, loadCluster, plan, removeNodes, reset } = library;
@@ -192,4 +195,21 @@ it('lists unreachable servers beside the snapshots', async () => {
     snapshots: [],
     errors: [{ code: 'HOST_UNREACHABLE', host: 'server-1' }],
   });
+});
+
+it('names the option, not the flag, in errors and in events', async () => {
+  const [first] = Object.values(inventory()) as { hosts: object }[];
+  const hosts = { ...first?.hosts, 'server-2': { ansible_host: '127.0.0.2' } };
+  const limited = await loadCluster({ server: { ...first, hosts } }, { limit: 'server-1' });
+  const { message, fix } = await errorOf(removeNodes(limited, { confirm, hosts: ['server-2'] }));
+  expect(`${message} ${fix}`).toMatch(/option limit/);
+  expect(`${message} ${fix}`).not.toMatch(/--limit/);
+
+  const error = { ...hostsUnavailable.example(), host: 'server-1' };
+  expect(error.fix).toMatch(/--[a-z]/);
+  const events: library.FleetEvent[] = [];
+  await call({ sources: [], redactor: new Redactor() }, { emit: (event) => events.push(event) }, async ({ emit }) =>
+    emit({ kind: 'run-failed', at: '', sequence: 1, error }),
+  );
+  expect(events).toMatchObject([{ error: { fix: expect.not.stringMatching(/--[a-z]/) } }]);
 });

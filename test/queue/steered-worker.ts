@@ -1,4 +1,5 @@
 /** A worker whose operation only waits: until its parent process names its end, or with WAIT_MS for that time. */
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Deferred, deferred } from '../../src/core/deferred.ts';
 import { FleetError } from '../../src/core/errors.ts';
@@ -49,7 +50,7 @@ const steered: PerformJob = async ({ cluster }, { signal, emit }) => {
     });
   return end === 'interrupted' || end === 'LOCK_LOST'
     ? interruptedJob
-    : failureOf(new FleetError({ code: end, message: 'as ordered' }));
+    : failureOf(new FleetError({ code: end as ErrorCode, message: 'as ordered' }));
 };
 
 const [source] = process.env.EARLIER_FLEET ? [] : await sourcesOfHead(process.cwd());

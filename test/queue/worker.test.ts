@@ -111,7 +111,8 @@ describe('a worker for one site that only looks', () => {
     };
     const cases = [
       [{}, 'HOST_UNREACHABLE'],
-      [{ format: 2 }, 'JOB_REFUSED'],
+      [{ format: 2 }, 'HOST_UNREACHABLE'],
+      [{ format: 3 }, 'JOB_REFUSED'],
       [{ operation: 'up' }, 'JOB_REFUSED'],
       [{ operation: 'reset' }, 'JOB_REFUSED'],
       [{ extraVars: ['k3s_version=v1.30.0+k3s1'] }, 'JOB_REFUSED'],

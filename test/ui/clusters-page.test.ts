@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { clustersPage } from '../../src/ui/clusters-page.ts';
@@ -82,7 +83,7 @@ describe('the page over all clusters', () => {
       inventory: evil,
       versions: [evil],
       state: 'failed',
-      fault: { code: evil, message: evil, fix: evil, host: evil, step: evil, where: { file: evil } },
+      fault: { code: evil as ErrorCode, message: evil, fix: evil, host: evil, step: evil, where: { file: evil } },
     });
     const html = clustersPage([odd], at);
     expect(html.match(/<\/?script/g)).toHaveLength(4);

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { ClusterRow } from '../../src/clusters/cluster-row.ts';
 
 /** A cluster that is well, or what is given instead. */
@@ -15,7 +16,7 @@ export function row(name: string, over: Partial<ClusterRow> = {}): ClusterRow {
 }
 
 export const diskFull = {
-  code: 'DISK_FULL',
+  code: 'DISK_FULL' as ErrorCode,
   message: 'no room for 68 MB under /usr/local/bin',
   fix: 'Free some space: df -h /usr/local/bin',
   host: 'server3',
@@ -38,6 +39,6 @@ export function manyRows(count: number): readonly ClusterRow[] {
 }
 
 export const windowClosed = {
-  code: 'OUTSIDE_WINDOW',
+  code: 'OUTSIDE_WINDOW' as ErrorCode,
   message: 'the next maintenance window opens on Sunday at 02:00',
 } as const;

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { expect, onTestFinished, test } from 'vitest';
 import { ClustersTerminal } from '../../src/ui/clusters-terminal.ts';
 import { createPalette } from '../../src/ui/color.ts';
@@ -7,7 +8,7 @@ import { numbered, started, taskOn, waiting } from './large-run.ts';
 import { recordedRun, stamp } from './recorded-run.ts';
 
 const start = new Date(2026, 10, 20, 12, 0, 0).getTime();
-const diskFull = { code: 'DISK_FULL', message: 'no room for 68 MB', fix: 'Free some space.' };
+const diskFull = { code: 'DISK_FULL' as ErrorCode, message: 'no room for 68 MB', fix: 'Free some space.' };
 
 function clusters(amount: number) {
   const terminal = new EmulatedTerminal();

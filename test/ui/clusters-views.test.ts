@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { Ajv } from 'ajv';
 import { describe, expect, test } from 'vitest';
 import { eventJsonSchema } from '../../src/engine/event.ts';
@@ -109,7 +110,7 @@ Stopped because 1 cluster has failed (1 changed, 1 postponed, 1 failed, 1 not st
     const view = new ClustersLines({ command: 'up', palette, out });
     view.begin(['a\nshop-9: changed']);
     view.working('a\nshop-9: changed');
-    const fault = { code: 'X', message: 'it broke\u001b[2J' };
+    const fault = { code: 'X' as ErrorCode, message: 'it broke\u001b[2J' };
     view.ended(row('a\nshop-9: changed', { state: 'failed', fault }));
     await view.end();
     expect(out.text).not.toMatch(/^shop-9|\u001b/m);

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { describe, expect, test } from 'vitest';
 import type { Event } from '../../src/engine/event.ts';
 import { htmlReport } from '../../src/ui/html.ts';
@@ -37,7 +38,7 @@ describe('the HTML report', () => {
       {
         kind: 'host-failed',
         host: evil,
-        error: { code: evil, message: evil, fix: evil, step: evil, where: { file: evil } },
+        error: { code: evil as ErrorCode, message: evil, fix: evil, step: evil, where: { file: evil } },
       },
       {
         kind: 'run-finished',

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { Event, EventOf } from '../../src/engine/event.ts';
 
 export const largePlay = 'Servers and agents';
@@ -19,7 +20,7 @@ export function waiting(host: string, reason = 'it is NotReady'): Event {
 }
 
 export function failed(host: string, code = 'DISK_FULL', message = 'no room for 68 MB'): Event {
-  return { kind: 'host-failed', host, error: { code, message } };
+  return { kind: 'host-failed', host, error: { code: code as ErrorCode, message } };
 }
 
 export function started(host: string): EventOf<'task-started'> {

@@ -1,6 +1,6 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Event, EventOf } from '../../src/engine/event.ts';
-import { stillRunning } from '../../src/engine/slow-script.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { HOLD_MS } from '../../src/ui/grouped-lines.ts';
 import { MAX_SILENCE_MS, type PlainOptions, PlainRenderer } from '../../src/ui/plain.ts';
@@ -119,7 +119,7 @@ describe('the changes in a log', () => {
 
   test('name a failure, and leave its message to the recap', () => {
     begin(['a', 'b']);
-    const error = { code: 'K3S_FAILED', message: 'k3s exited:\nits log' };
+    const error = { code: 'K3S_FAILED' as ErrorCode, message: 'k3s exited:\nits log' };
     send(
       did('a', 'started k3s', { step: 'k3s_service', status: 'failed', rescued: true, error }),
       changeOf('a', 'Report the failure', { step: 'k3s_failed', status: 'failed', error }),
@@ -208,7 +208,7 @@ describe('a silent log', () => {
     const summary = { imperative: 'download k3s v1', past: '' };
     for (const host of ['a', 'b']) send({ kind: 'task-started', ...task(host), because: '', summary });
     send({ kind: 'task-progress', ...task('a'), text: 'sending', done: 1e6, total: 68e6, unit: 'bytes' });
-    send(waits('b', stillRunning));
+    send({ ...waits('b', 'it is still running'), slow: true } as Event);
     vi.advanceTimersByTime(2 * MAX_SILENCE_MS);
     expect(out.text).toBe(
       'a, b: still running: download k3s v1 (30s, 1.0 MB of 68.0 MB)\na, b: still running: download k3s v1 (1m 00s, 1.0 MB of 68.0 MB)\n',

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { describe, expect, test } from 'vitest';
 import type { Event } from '../../src/engine/event.ts';
 import { createPalette } from '../../src/ui/color.ts';
@@ -113,13 +114,13 @@ describe('plain lines', () => {
         step: evil,
         status: 'failed',
         because: evil,
-        error: { code: evil, message: evil, fix: evil, host: evil, step: evil, where: { file: evil } },
+        error: { code: evil as ErrorCode, message: evil, fix: evil, host: evil, step: evil, where: { file: evil } },
         diff: [{ subject: evil, before: evil, after: `${evil}!` }],
         durationMs: 1,
       },
-      { kind: 'warning', code: evil, message: evil, fix: evil, where: { file: evil, line: 1 } },
-      { kind: 'host-failed', host: evil, error: { code: evil, message: evil } },
-      { kind: 'run-failed', error: { code: evil, message: evil } },
+      { kind: 'warning', code: evil as ErrorCode, message: evil, fix: evil, where: { file: evil, line: 1 } },
+      { kind: 'host-failed', host: evil, error: { code: evil as ErrorCode, message: evil } },
+      { kind: 'run-failed', error: { code: evil as ErrorCode, message: evil } },
       { kind: 'interrupted', running: [evil] },
       {
         kind: 'run-finished',

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { micromark } from 'micromark';
 import { gfm, gfmHtml } from 'micromark-extension-gfm';
 import { describe, expect, test } from 'vitest';
@@ -99,7 +100,7 @@ describe('a comment', () => {
 
   test('says why there is no plan', () => {
     const fault = {
-      code: 'INVENTORY_NOT_FOUND',
+      code: 'INVENTORY_NOT_FOUND' as ErrorCode,
       message: 'there is no inventory x',
       fix: 'Correct the path.',
     };
@@ -111,7 +112,7 @@ describe('a comment', () => {
 
   test('over several clusters has a row for each that changes, and names the others', () => {
     const events = plannedUpgrade(2);
-    const fault = { code: 'UNREACHABLE', message: 'no answer' };
+    const fault = { code: 'UNREACHABLE' as ErrorCode, message: 'no answer' };
     const text = planComment([
       { name: 'north', events },
       { name: 'south', events: [] },

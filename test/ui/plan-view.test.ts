@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { describe, expect, test } from 'vitest';
 import type { Event, StampedEvent } from '../../src/engine/event.ts';
 import { countPlan } from '../../src/engine/plan-counts.ts';
@@ -97,7 +98,7 @@ describe('a plan', () => {
     const lost: Event = {
       kind: 'host-failed',
       host: 'agent7',
-      error: { code: 'HOST_UNREACHABLE', message: 'no answer from 10.0.0.7:22', host: 'agent7' },
+      error: { code: 'HOST_UNREACHABLE' as ErrorCode, message: 'no answer from 10.0.0.7:22', host: 'agent7' },
     };
     const text = inFull(stamp([lost]));
     expect(text).toContain('error[HOST_UNREACHABLE] agent7: no answer from 10.0.0.7:22');
@@ -105,7 +106,7 @@ describe('a plan', () => {
   });
 
   test('shows a failure once if its rescue fails in the same way, and counts its host', () => {
-    const error = { code: 'REFUSED', message: 'no install script' };
+    const error = { code: 'REFUSED' as ErrorCode, message: 'no install script' };
     const failed = (task: string): Event => ({
       kind: 'task-finished',
       play: 'p',
@@ -122,7 +123,7 @@ describe('a plan', () => {
       failed('install'),
       failed('what has failed'),
       lost,
-      { kind: 'run-failed', error: { code: 'X', message: 'so no more', host: 'h' } },
+      { kind: 'run-failed', error: { code: 'X' as ErrorCode, message: 'so no more', host: 'h' } },
     ]);
     expect(inFull(events).match(/error\[.*\]/g)).toEqual(['error[REFUSED]', 'error[X]']);
     expect(countPlan(events).failed).toBe(1);

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { describe, expect, test } from 'vitest';
 import { createPalette } from '../../src/ui/color.ts';
 import { problemsView, problemView } from '../../src/ui/problem-view.ts';
@@ -8,7 +9,7 @@ describe('an error', () => {
   test('has its code, host, place and fix', () => {
     const text = problemView(
       {
-        code: 'HOST_KEY_CHANGED',
+        code: 'HOST_KEY_CHANGED' as ErrorCode,
         host: 'server2',
         message: 'the host key of 10.0.0.2 is another one than in known_hosts',
         where: { file: 'inventory.yml', line: 12, column: 7 },
@@ -27,10 +28,10 @@ describe('an error', () => {
   test('is sorted by file, line and host', () => {
     const text = problemsView(
       [
-        { code: 'D', message: 'no place, host10', host: 'host10' },
-        { code: 'C', message: 'no place, host9', host: 'host9' },
-        { code: 'B', message: 'line 10', where: { file: 'a.yml', line: 10 } },
-        { code: 'A', message: 'line 9', where: { file: 'a.yml', line: 9 } },
+        { code: 'D' as ErrorCode, message: 'no place, host10', host: 'host10' },
+        { code: 'C' as ErrorCode, message: 'no place, host9', host: 'host9' },
+        { code: 'B' as ErrorCode, message: 'line 10', where: { file: 'a.yml', line: 10 } },
+        { code: 'A' as ErrorCode, message: 'line 9', where: { file: 'a.yml', line: 9 } },
       ],
       palette,
     );
@@ -38,7 +39,7 @@ describe('an error', () => {
   });
 
   test('that several hosts share is shown once, with all their names', () => {
-    const problem = { code: 'KEY_UNREADABLE', message: 'there is no private key at /nope' };
+    const problem = { code: 'KEY_UNREADABLE' as ErrorCode, message: 'there is no private key at /nope' };
     const hosts = ['agent1', 'agent2', 'server1'];
     expect(
       problemsView(

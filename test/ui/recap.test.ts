@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { expect, it } from 'vitest';
 import { createPalette } from '../../src/ui/color.ts';
 import { recapView } from '../../src/ui/recap.ts';
@@ -29,7 +30,7 @@ it('a first installation ends with a line for each host and the result', () => {
 it('a host that Ctrl-C stopped has not failed', () => {
   const text = recapView(
     finished('interrupted', 1),
-    [{ code: 'INTERRUPTED', message: 'interrupted', host: 'a1' }],
+    [{ code: 'INTERRUPTED' as ErrorCode, message: 'interrupted', host: 'a1' }],
     palette,
   );
   expect(text).toMatch(/a1 .* 1 interrupted\n/);
@@ -37,8 +38,8 @@ it('a host that Ctrl-C stopped has not failed', () => {
 });
 
 it('a rollback is one error, without the task that reports it and the refusal that follows from it', () => {
-  const error = { code: 'ROLLED_BACK', message: 'k3s failed to start', host: 'a1' };
-  const refusal = { code: 'TOO_MANY_UNAVAILABLE', message: 'work on a1 failed in this run', host: 'a1' };
+  const error = { code: 'ROLLED_BACK' as ErrorCode, message: 'k3s failed to start', host: 'a1' };
+  const refusal = { code: 'TOO_MANY_UNAVAILABLE' as ErrorCode, message: 'work on a1 failed in this run', host: 'a1' };
   const all = [{ ...error, step: 'Report the failure' }, { ...error, step: 'k3s_service' }, refusal];
   const text = recapView(finished('failed', 1), all, palette);
   expect(text.match(/^error.*/gm)).toEqual(['error[ROLLED_BACK] a1: k3s failed to start']);
@@ -48,7 +49,7 @@ it('a rollback is one error, without the task that reports it and the refusal th
 
 it('errors that differ only in the name of their host are one error', () => {
   const errors = ['a1', 'a2'].map((host) => ({
-    code: 'REFUSED',
+    code: 'REFUSED' as ErrorCode,
     message: `cannot serve ${host}: no file`,
     host,
   }));

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { Event, StampedEvent } from '../../src/engine/event.ts';
 
 /** Stamps events as the engine does: one second apart unless a time (in seconds from the start) is given. */
@@ -77,7 +78,7 @@ export const recordedRun: readonly StampedEvent[] = stamp([
     because: 'v1.33.1+k3s1 is installed',
     durationMs: 0,
   },
-  { kind: 'warning', code: 'EVEN_SERVERS', message: 'two servers have no quorum to lose', host: 'server2' },
+  { kind: 'warning', code: 'EVEN_SERVERS' as ErrorCode, message: 'two servers have no quorum to lose', host: 'server2' },
   { kind: 'task-started', ...install, host: 'server3', because: 'k3s is not installed' },
   {
     kind: 'task-finished',
@@ -86,7 +87,7 @@ export const recordedRun: readonly StampedEvent[] = stamp([
     status: 'failed',
     because: 'k3s is not installed',
     error: {
-      code: 'DISK_FULL',
+      code: 'DISK_FULL' as ErrorCode,
       message: 'no room for 68 MB under /usr/local/bin',
       fix: 'Free some space: df -h /usr/local/bin',
       where: { file: 'playbooks/site.yml', line: 12, column: 5 },
@@ -97,7 +98,7 @@ export const recordedRun: readonly StampedEvent[] = stamp([
   {
     kind: 'host-failed',
     host: 'server3',
-    error: { code: 'DISK_FULL', message: 'no room for 68 MB under /usr/local/bin' },
+    error: { code: 'DISK_FULL' as ErrorCode, message: 'no room for 68 MB under /usr/local/bin' },
   },
   {
     kind: 'run-finished',
@@ -160,7 +161,7 @@ export const recordedPlan: readonly StampedEvent[] = stamp([
     status: 'failed',
     because: 'a downgrade from v1.34.0+k3s1',
     error: {
-      code: 'PLAN_REFUSED',
+      code: 'PLAN_REFUSED' as ErrorCode,
       message: 'k3s cannot go from v1.34.0+k3s1 back to v1.33.1+k3s1',
       fix: 'Set k3s_version to v1.34.0+k3s1 or newer.',
       host: 'server4',
@@ -179,7 +180,7 @@ export const recordedPlan: readonly StampedEvent[] = stamp([
     kind: 'host-failed',
     host: 'server4',
     error: {
-      code: 'PLAN_REFUSED',
+      code: 'PLAN_REFUSED' as ErrorCode,
       message: 'k3s cannot go from v1.34.0+k3s1 back to v1.33.1+k3s1',
       host: 'server4',
     },

@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Event } from '../../src/engine/event.ts';
 import { createPalette } from '../../src/ui/color.ts';
@@ -218,7 +219,7 @@ describe('what stays on the screen', () => {
 
   test('does not blame the last wave for a host that is in no wave', async () => {
     const { terminal, renderer, at } = view();
-    const error = { code: 'PLAN_REFUSED', message: 'a downgrade' };
+    const error = { code: 'PLAN_REFUSED' as ErrorCode, message: 'a downgrade' };
     at(0, ...startOn(three), wave(1, 1, ['server-1']));
     at(1, {
       kind: 'task-finished',
@@ -243,7 +244,7 @@ describe('what stays on the screen', () => {
       ...taskOn(host, rescued ? 'Node is ready' : 'Report the failure'),
       status: 'failed',
       because: '',
-      error: { code, message: `${host} is broken\nlog line` },
+      error: { code: code as ErrorCode, message: `${host} is broken\nlog line` },
       rescued,
       durationMs: 0,
     });

@@ -114,7 +114,7 @@ function withoutRecordUpdates(
 function recordedDiffs({ events }: PlannedCluster): ReadonlyMap<string, string> {
   return new Map(
     events.flatMap((event) =>
-      event.kind === 'task-finished' && event.actions?.some((action) => action.includes(writtenRecord))
+      event.kind === 'task-finished' && event.writes?.includes(writtenRecord)
         ? [[decisionKey(event), JSON.stringify(event.diff ?? [])] as const]
         : [],
     ),
