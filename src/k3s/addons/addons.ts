@@ -5,6 +5,7 @@ import { scaled } from '../../core/timeout-factor.ts';
 import { commaParts } from '../../core/words.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
+import { hostless } from '../../engine/phrase.ts';
 import { change, defineStep, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
@@ -32,6 +33,7 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
   name: 'k3s_addons',
   summary:
     'Checks that the enabled k3s add-ons are running: CoreDNS, local storage, metrics-server, Traefik. A warning names the pods that cannot start, and the reason. Skipped once they have run with the installed version.',
+  does: ({ wait }) => hostless(wait === true ? 'wait for the add-ons' : 'check the add-ons'),
   readsOnly: true,
   args,
   examples: ['- k3s_addons: {wait: true}\n  run_once: true\n', '- k3s_addons:\n  run_once: true\n'],
@@ -56,7 +58,7 @@ export const k3sAddonsStep = defineStep<typeof args, Observed>({
       return change(
         `${addons.enabled.join(', ')} run`,
         [run('record that they run', sh`mkdir -p /run/k3s && touch ${addonsRanMarker}`)],
-        { changesNothing: true, after: { addons: { kind: 'ran' } } },
+        { does: ['record that the add-ons run'], changesNothing: true, after: { addons: { kind: 'ran' } } },
       );
     }
     const waitsForNetwork = usesCustomCni(node);

@@ -64,9 +64,11 @@ export class ChartWork {
       const because = there === undefined ? 'not installed' : 'differs';
       this.#change(desired, next, there, chartActions(desired, next, there, false), because);
       this.diffs.push(specDiff(desired, next, there));
+      this.phrases.push(chartPhrase(chart.name, there, next.spec.version));
       this.#warn(chart, there, next);
     } else if (there.state === 'failed') {
       this.#change(desired, next, there, chartActions(desired, next, there, true), `failed: ${there.reason}`);
+      this.phrases.push(`retry the chart ${chart.name}`);
     } else {
       if (there.state === 'installing') this.#wait(chart, installWaits(chart), 'Helm is running');
       else if (there.isAwaited && chart.wait)
@@ -114,7 +116,6 @@ export class ChartWork {
     this.isOnlyWaiting = false;
     this.actions.push(...actions);
     this.reasons.push(`${chart.name}: ${because}`);
-    this.phrases.push(chartPhrase(chart.name, there, spec.version));
     if (newSecret !== undefined && secretValues !== undefined)
       this.secrets.set(newSecret, secretDigest(secretValues));
     if (access !== undefined) this.secrets.set(accessSecretName(chart.name), secretDigest(access));

@@ -1,6 +1,7 @@
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { secretsIn } from '../../core/secret.ts';
 import { ask, askControl } from '../../engine/fact.ts';
+import { hostless } from '../../engine/phrase.ts';
 import {
   change,
   defineStep,
@@ -48,6 +49,7 @@ export const k3sHelmChartsStep = defineStep<typeof args, Partial<Observed>>({
   name: 'k3s_helm_charts',
   summary:
     'The Helm charts of the variable charts are installed, in order. Charts removed from the variable are uninstalled, except for those with volumes or custom resources. After a failed upgrade, nothing is uninstalled.',
+  does: ({ state }) => hostless(state === 'checked' ? 'check the Helm charts' : 'update the Helm charts'),
   args,
   examples: [
     '- k3s_helm_charts:\n  run_once: true\n',

@@ -6,6 +6,7 @@ import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
+import { hostless } from '../../engine/phrase.ts';
 import { change, defineStep, type HostView, type Plan, unchanged } from '../../engine/step.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
@@ -41,6 +42,7 @@ export const k3sAppliedManifestsStep = defineStep<typeof args, Observed>({
   name: 'k3s_applied_manifests',
   summary:
     "k3s has applied the manifests that `k3s_manifests` wrote. Waits for that, at most node_ready_timeout, and fails with k3s' own reason.",
+  does: ({ state }) => hostless(state === 'checked' ? 'check the manifests' : 'apply the manifests'),
   args,
   examples: [
     '- k3s_applied_manifests:\n  run_once: true\n',
@@ -74,7 +76,10 @@ export const k3sAppliedManifestsStep = defineStep<typeof args, Observed>({
       const because = `the API does not answer: ${states.unavailable}`;
       return isPlan
         ? unchanged(because)
-        : change(because, [appliedWait(desired, host)], { changesNothing: true });
+        : change(because, [appliedWait(desired, host)], {
+            does: ['wait for k3s to apply the manifests'],
+            changesNothing: true,
+          });
     }
     const unapplied = unappliedIn(states.manifests, desired);
     const hasFailed = unapplied.some(({ state }) => state === 'failed');

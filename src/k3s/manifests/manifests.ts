@@ -45,6 +45,7 @@ export const k3sManifestsStep = nodeStep<Observed>({
   name: 'k3s_manifests',
   summary:
     'The files of extra_manifests and the manifests of airgap_dir are in server/manifests. k3s applies them whenever they change. Files that fleet wrote earlier and that are no longer in the inventory are removed, and `k3s_removed_manifests` deletes their objects.',
+  does: 'update the manifests',
   look: ({ settings }, host) => ({
     local: askControl(localManifests(settings.extraManifests, host)),
     airgap: askControl(airgapManifests(settings.airgapDir)),
@@ -86,6 +87,7 @@ export const k3sManifestsStep = nodeStep<Observed>({
         ? { ...unchanged(because), ...more }
         : change(`${because}; fleet records them as its own`, [first, ...rest], {
             ...more,
+            does: ['update the record of the manifests'],
             changesNothing: true,
             after: { written },
           });

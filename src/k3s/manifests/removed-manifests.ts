@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile } from '../../engine/action.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
+import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, unchanged, unchangedBut } from '../../engine/step.ts';
 import { forgetWritten } from '../facts/written-files.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
@@ -42,6 +43,7 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
   name: 'k3s_removed_manifests',
   summary:
     'The objects of manifests that fleet wrote earlier, and that have left the inventory, are deleted. Objects with data (volumes, namespaces with other content, CRDs with other custom resources) stay, and a warning names them.',
+  does: hostless('clean up after removed manifests'),
   examples: ['- k3s_removed_manifests:\n  run_once: true\n'],
   look: (node, host) => ({
     local: askControl(localManifests(node.settings.extraManifests, host)),

@@ -21,6 +21,7 @@ export const k3sAbsentStep = nodeStep({
   name: 'k3s_absent',
   summary:
     'k3s, its data, its configuration and its pod network are removed from the host. Unmanaged files, links and mount points stay.',
+  does: 'uninstall k3s',
   look: (node) => ({ traces: ask(k3sTraces(placesOf(node))) }),
   plan({ traces }, node) {
     const places = placesOf(node);

@@ -2,6 +2,7 @@ import { argumentsOf, list, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { askEach } from '../../engine/fact.ts';
+import { hostless, toTheNode } from '../../engine/phrase.ts';
 import {
   change,
   defineStep,
@@ -50,6 +51,10 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
   name: 'k3s_node_absent',
   summary:
     'The cluster has no Node, etcd member or node password of this host. Refused if the cluster would lose its last server or its quorum.',
+  does: ({ node }) =>
+    node === undefined
+      ? toTheNode('remove', 'from the cluster')
+      : hostless(`remove ${node} from the cluster`),
   args,
   examples: ['- k3s_node_absent:\n', '- k3s_node_absent: {node: agent-7}\n'],
   look(args, host) {

@@ -36,6 +36,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
   name: 'k3s_other_role',
   summary:
     'The host is not a k3s node in its former role. If it was one, it is drained, its Node (and etcd member) is deleted, and k3s is uninstalled. Refused if the cluster would lose its last server or its quorum.',
+  does: 'uninstall k3s to change its role',
   look: (node, host) => ({
     there: askInstallation(node),
     service: ask(inUse(node.role === 'server' ? 'agent' : 'server', node.settings.systemdDir)),

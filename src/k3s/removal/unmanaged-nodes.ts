@@ -1,6 +1,7 @@
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
 import { askEach } from '../../engine/fact.ts';
+import { hostless } from '../../engine/phrase.ts';
 import {
   change,
   defineStep,
@@ -43,6 +44,7 @@ export const k3sUnmanagedNodesStep = defineStep<typeof args, Observed>({
   name: 'k3s_strangers',
   summary:
     'Reports cluster nodes that are missing from the inventory, or removes them with their etcd members.',
+  does: hostless('remove the nodes that are not in the inventory'),
   args,
   examples: ['- k3s_strangers:\n  run_once: true\n', '- k3s_strangers: {prune: true}\n  run_once: true\n'],
   alters: ['nodes'],

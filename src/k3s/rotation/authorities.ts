@@ -20,6 +20,7 @@ export const k3sAuthoritiesStep = nodeStep({
   name: 'k3s_authorities',
   summary:
     'A new cluster starts with the certificate authorities of ca_dir. An existing cluster keeps its CAs; the step warns if they differ.',
+  does: 'install the CAs from ca_dir',
   alters: ['there'],
   look({ settings, role, servers }, host) {
     const { caDir, k3sServerLocation } = settings;

@@ -2,6 +2,7 @@ import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
+import { hostless } from '../../engine/phrase.ts';
 import { change, defineStep, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type CaRotation, caRotation, caRotationFolder } from '../facts/ca-rotation.ts';
 import type { InUse } from '../facts/in-use.ts';
@@ -41,6 +42,7 @@ export const k3sCaRotationStep = defineStep<typeof args, Observed>({
   name: 'k3s_ca_rotation',
   summary:
     'The datastore of the cluster contains new certificate authorities, signed by the old ones or taken from `path`. Servers use them after a restart, and `server/token` of this server contains the hash of the new one. Until `k3s_ca_rotation_end` the step creates no others.',
+  does: hostless('load new CAs into the datastore'),
   args,
   examples: ['- k3s_ca_rotation:\n', '- k3s_ca_rotation: {path: /home/me/ca}\n'],
   look({ path }, host) {
@@ -181,6 +183,7 @@ export const k3sCaRotationEndStep = nodeStep<ObservedRotation>({
   name: 'k3s_ca_rotation_end',
   summary:
     'All nodes have the new CAs. The files that the rotation used are removed, and the next `k3s_ca_rotation` creates new ones.',
+  does: hostless('finish the CA rotation'),
   look: (node) => ({ rotation: ask(caRotation(node.settings.k3sServerLocation)) }),
   plan(observed, node): Plan<ObservedRotation> {
     if (observed.rotation === 'none') return unchanged('there is no rotation to finish');

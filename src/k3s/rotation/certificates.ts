@@ -17,6 +17,7 @@ export const k3sCertificatesStep = nodeStep({
   name: 'k3s_certificates',
   summary:
     'k3s runs with new certificates and keys, and keeps the old ones in server/tls-TIME. The step waits until the node is Ready and, on a server with etcd, until its member votes.',
+  does: { does: ['rotate the certificates', 'restart k3s'] },
   look: (node) => ({
     hostName: askIdentity(node),
     service: askService(node),

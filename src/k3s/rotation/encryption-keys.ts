@@ -1,6 +1,7 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { waitUntil } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
+import { hostless } from '../../engine/phrase.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { lastLogLines } from '../facts/start.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -22,6 +23,7 @@ export const k3sEncryptionKeysStep = nodeStep<ObservedEncryption>({
   name: 'k3s_encryption_keys',
   summary:
     'All Secrets are encrypted with a new key. Afterwards the servers must be restarted, this one first. No new rotation begins until that has been done.',
+  does: hostless('encrypt all Secrets with a new key'),
   look: encryptionQueries,
   plan(observed, node) {
     const obstacle = keyRotationRefusal(observed, node);
@@ -40,7 +42,10 @@ export const k3sEncryptionKeysStep = nodeStep<ObservedEncryption>({
       evidence: lastLogLines('server'),
     });
     if (stage === 'reencrypt_request' || stage === 'reencrypt_active')
-      return change(`the stage of an earlier rotation is ${stage}`, [wait], { imperative: true });
+      return change(`the stage of an earlier rotation is ${stage}`, [wait], {
+        does: ['wait for all Secrets to be encrypted with the new key'],
+        imperative: true,
+      });
     if (stage === 'reencrypt_finished' && !('unavailable' in observed.status) && !observed.status.hashesMatch)
       return unchanged('the keys were rotated, and the servers need a restart');
     return change(
@@ -82,6 +87,7 @@ export const k3sEncryptionBegunStep = nodeStep<ObservedEncryption>({
   name: 'k3s_encryption_begun',
   summary:
     'The datastore has a configuration for encrypting Secrets, at first without a key. The servers use it after a restart with `secrets-encryption`.',
+  does: hostless('enable the encryption of Secrets'),
   look: encryptionQueries,
   plan(observed, node) {
     const { status } = observed;
@@ -109,6 +115,7 @@ export const k3sEncryptionBegunStep = nodeStep<ObservedEncryption>({
 export const k3sEncryptionAgreedStep = nodeStep({
   name: 'k3s_encryption_agreed',
   summary: 'Waits until all servers have the same keys for encrypting Secrets.',
+  does: hostless('wait for all servers to have the same encryption keys'),
   look: (node) => ({ status: ask(encryptionStatus(ownServerOf(node))) }),
   plan(observed, node) {
     if (agreement(observed.status) === true) return unchanged('all servers have the same keys');

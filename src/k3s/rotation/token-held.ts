@@ -43,6 +43,7 @@ export const k3sTokenHeldStep = defineStep<typeof args, Observed>({
   name: 'k3s_token_held',
   summary:
     'The node will start with the current token of the cluster, from its environment file or from the file in `token-file`. An agent may have the cluster’s agent-token instead.',
+  does: 'update the token',
   args,
   examples: ['- k3s_token_held: {from: server-1}\n'],
   look(args, host) {

@@ -3,6 +3,7 @@ import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { ask, askControl } from '../../engine/fact.ts';
+import { hostless } from '../../engine/phrase.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { sameContentFunction } from '../facts/same-content.ts';
@@ -32,6 +33,7 @@ export const k3sTokenRotationStep = nodeStep<Observed>({
   name: 'k3s_token_rotation',
   summary:
     'The cluster has a new token from k3s. This server has it, and keeps the old one for older snapshots. Until `k3s_token_rotation_end` the step creates no other token.',
+  does: hostless('create a new cluster token'),
   look: (node) => ({
     data: askServerData(node),
     service: askService(node),
@@ -85,6 +87,7 @@ interface ObservedRotation {
 export const k3sTokenRotationEndStep = nodeStep<ObservedRotation>({
   name: 'k3s_token_rotation_end',
   summary: 'All nodes have the new token. The next `k3s_token_rotation` creates another one.',
+  does: hostless('finish the token rotation'),
   look: (node) => ({ rotation: ask(tokenRotation(node.settings.k3sServerLocation)) }),
   plan(observed, node): Plan<ObservedRotation> {
     if (observed.rotation === 'none') return unchanged('there is no rotation to finish');
@@ -104,6 +107,7 @@ export const k3sTokenNotedStep = defineStep({
   name: 'k3s_token_noted',
   writesLocally: true,
   summary: 'A file on the control node contains the token of the cluster, in the short form for inventories.',
+  does: ({ path }) => hostless(path ? `save the token to ${path}` : 'save the token'),
   args: notedArgs,
   examples: ['- k3s_token_noted: {path: .fleet/lab.token}\n'],
   look: (args, host) => ({

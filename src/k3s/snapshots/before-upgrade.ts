@@ -36,6 +36,7 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
   name: 'k3s_saved_before',
   summary:
     'Before k3s is upgraded, and before SQLite is converted to etcd, the database is saved, as one snapshot for each rollout. The host fails if the snapshot does.',
+  does: 'save a snapshot of the datastore',
   alters: ['snapshots'],
   look(node, host) {
     const { servers, settings, role } = node;

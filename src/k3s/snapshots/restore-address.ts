@@ -19,6 +19,7 @@ interface Observed {
 export const k3sRestoreAddressStep = defineStep<typeof args, Observed>({
   name: 'k3s_restore_address',
   summary: 'The agent will start with an address at which the restored cluster answers.',
+  does: 'update the server address',
   args,
   examples: ['- k3s_restore_address: {target: server-1}\n'],
   look(_args, host) {

@@ -36,6 +36,7 @@ export const k3sRestoreAsideStep = defineStep<typeof args, Observed>({
   name: 'k3s_restore_aside',
   summary:
     'The old database of a server that will join the restored one is moved to server/db-before-restore-STAMP, with its CAs, credentials and tokens. Its snapshots stay.',
+  does: 'move the old database aside',
   args,
   examples: ['- k3s_restore_aside: {stamp: 20261121-003000}\n'],
   look(_args, host) {

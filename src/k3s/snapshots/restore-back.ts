@@ -21,6 +21,7 @@ const args = argumentsOf(['stamp'], { stamp: text('The restore to undo, `2026112
 export const k3sRestoreBackStep = defineStep({
   name: 'k3s_restore_back',
   summary: 'The server has its old database again after a restore was abandoned.',
+  does: 'put the old database back',
   args,
   examples: ['- k3s_restore_back: {stamp: 20261121-003000}\n'],
   look(_args, host) {
@@ -41,6 +42,8 @@ export const k3sRestoreBackStep = defineStep({
     }
     const aside = asideFolder(folder, args.stamp);
     const next = nextDatabase(folder);
+    const isOnEmpty = observed.state.pending?.isOnEmpty === true;
+    const movesBack = isMoved || observed.state.isHalfMoved === true;
     // A failed reset may have written the snapshot token's password to this file. k3s recreates it from the database if it is missing.
     const written = isTarget ? [`${folder}/server/cred/passwd`] : [];
     return change(
@@ -48,10 +51,7 @@ export const k3sRestoreBackStep = defineStep({
       [
         {
           kind: 'run',
-          what:
-            observed.state.pending?.isOnEmpty === true
-              ? 'delete what the restore has written'
-              : 'move the old database back',
+          what: isOnEmpty ? 'delete what the restore has written' : 'move the old database back',
           danger: 'removes',
           survives: true,
           deadlineMs: 900_000,
@@ -70,7 +70,7 @@ if [ -d "$aside" ]; then
   sync; mv "$aside" ${next}
 fi
 ${endMove(folder)}
-${observed.state.pending?.isOnEmpty === true ? deleteRestoredData(folder) : []}
+${isOnEmpty ? deleteRestoredData(folder) : []}
 for name in ${[...rotationFiles]}; do
   from=${folder}/server/$name-before-restore-${args.stamp}
   if [ -e "$from" ]; then mv "$from" ${folder}/server/"$name"; fi
@@ -79,6 +79,7 @@ rm -f ${restoreMarker(folder)}; sync`,
         },
       ],
       {
+        does: isOnEmpty ? ['delete the restored data'] : movesBack ? undefined : ['cancel the restore'],
         touches: ['k3s:server-data:*', 'k3s:snapshots:*', 'k3s:ca-rotation:*', 'k3s:token-rotation:*'],
         after: {
           state: {

@@ -59,6 +59,7 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Observed>({
   name: 'k3s_restore_begin',
   summary:
     'The server has the snapshot, and a marker shows that its restore has begun, until `k3s_restore_end`.',
+  does: ({ snapshot }) => (snapshot ? `begin the restore of ${snapshot}` : 'begin the restore'),
   args,
   examples: ['- k3s_restore_begin: {snapshot: nightly-server-1-1763682000, stamp: 20261121-003000}\n'],
   look(args, host) {

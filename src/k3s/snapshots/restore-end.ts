@@ -2,6 +2,7 @@ import { argumentsOf, list } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
 import type { Danger } from '../../engine/approval/danger.ts';
 import { ask, askEach } from '../../engine/fact.ts';
+import { hostless } from '../../engine/phrase.ts';
 import { change, defineStep, refuse, unchanged, viewOf } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { restoreMarker, restoreState } from '../facts/restore-state.ts';
@@ -22,6 +23,7 @@ export const k3sRestoreEndStep = defineStep({
   name: 'k3s_restore_end',
   summary:
     'The restore is finished: Nodes of machines that no longer exist are deleted, and the marker of the restore is removed.',
+  does: hostless('finish the restore'),
   args,
   examples: ['- k3s_restore_end:\n', '- k3s_restore_end: {gone: [server-3]}\n'],
   look: (_args, host) => ({

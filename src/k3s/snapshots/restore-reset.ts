@@ -69,6 +69,7 @@ export const k3sRestoreResetStep = defineStep<typeof args, Observed>({
   name: 'k3s_restore_reset',
   summary:
     'The etcd of this server contains the data of the snapshot, with this server as its only member. k3s keeps the old database as server/db/etcd-old-TIME.',
+  does: ({ snapshot }) => (snapshot ? `restore etcd from ${snapshot}` : 'restore etcd'),
   args,
   examples: ['- k3s_restore_reset: {snapshot: nightly-server-1-1763682000, stamp: 20261121-003000}\n'],
   look(_args, host) {

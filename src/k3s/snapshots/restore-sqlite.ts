@@ -52,6 +52,7 @@ export const k3sRestoreUnpackedStep = defineStep<
 >({
   name: 'k3s_restore_unpacked',
   summary: 'A SQLite snapshot is unpacked next to the database. Its checksums and its token are verified.',
+  does: { does: ['unpack the snapshot', 'verify it'] },
   args: unpackArgs,
   examples: ['- k3s_restore_unpacked: {snapshot: nightly-server-1-1763682000.sqlite.tar}\n'],
   look(_args, host) {
@@ -121,6 +122,7 @@ export const k3sRestoreSqliteStep = defineStep<typeof restoreArgs, Observed>({
   name: 'k3s_restore_sqlite',
   summary:
     'The server has the SQLite database of the snapshot that k3s_restore_unpacked unpacked. The old one is kept as server/db-before-restore-STAMP, with its CAs, credentials and token.',
+  does: ({ snapshot }) => (snapshot ? `restore SQLite from ${snapshot}` : 'restore SQLite'),
   args: restoreArgs,
   examples: [
     '- k3s_restore_sqlite: {snapshot: nightly-server-1-1763682000.sqlite.tar, stamp: 20261121-003000}\n',

@@ -27,6 +27,7 @@ export const k3sRestoreStartedStep = nodeStep<Observed>({
   name: 'k3s_restore_started',
   summary:
     'k3s starts with the restored database. The restored node passwords are deleted, because machines that were replaced since the snapshot have new passwords.',
+  does: 'start k3s with the restored data',
   look: (node) => ({ hostName: askIdentity(node), service: askService(node) }),
   plan(observed, node): Plan<Observed> {
     const { role, settings } = node;
@@ -72,6 +73,7 @@ printf '%s\n' "$names" | grep '\\.node-password\\.k3s$' | xargs -r -n 100 env ${
     const start = state === 'activating' ? [] : [startAction(node, false)];
     const [first = wait, ...rest] = [...start, wait, forget, forgetOthers];
     return change(`${unit} is ${state}`, [first, ...rest], {
+      does: start.length === 0 ? ['wait for k3s to start', 'delete the restored node passwords'] : undefined,
       imperative: true,
       touches: ['k3s:server-data:*', 'k3s:kubeconfig', 'file:*', 'content:*'],
       after: { service: { ...observed.service, state: 'activating' } },

@@ -23,6 +23,7 @@ export const k3sRestoreStoppedStep = defineStep<typeof args, Observed>({
   name: 'k3s_restore_stopped',
   summary:
     'The server is stopped for a restore. A server that has already been restored or has joined the restored one continues to run.',
+  does: 'stop k3s',
   args,
   examples: ['- k3s_restore_stopped: {target: server-1}\n'],
   look(args, host) {
@@ -44,6 +45,7 @@ export const k3sRestoreStoppedStep = defineStep<typeof args, Observed>({
         'after a reboot k3s would create a new cluster',
         isStopped(observed.service) ? [disable] : [disable, stopAction(unit)],
         {
+          does: isStopped(observed.service) ? ['disable k3s at boot'] : undefined,
           touches: ['k3s:server-data:*'],
           after: { service: { ...observed.service, state: 'inactive', enabled: false } },
         },

@@ -14,6 +14,7 @@ const args = argumentsOf(['name'], { name: text('The full name of the snapshot.'
 export const k3sSnapshotAbsentStep = defineStep({
   name: 'k3s_snapshot_absent',
   summary: 'The server has no snapshot of this name, and neither has its object store.',
+  does: ({ name }) => (name ? `delete the snapshot ${name}` : 'delete the snapshot'),
   args,
   examples: ['- k3s_snapshot_absent: {name: on-demand-server-1-1763682000}\n'],
   look: (_args, host) => ({

@@ -59,11 +59,14 @@ export function sqliteNotStored(node: K3sNodeView, host: string): Notice | undef
   return usesObjectStore(node) ? sqliteNotUploaded({ host }) : undefined;
 }
 
+const removeSchedule = 'remove the snapshot schedule';
+
 /** `etcd-snapshot-schedule-cron` has no effect on SQLite. */
 export const k3sSnapshotScheduleStep = defineStep<typeof args, Observed>({
   name: 'k3s_snapshot_schedule',
   summary:
     'A server on SQLite saves scheduled snapshots with a systemd timer or cron, using the etcd-snapshot settings. On etcd, k3s schedules them.',
+  does: ({ state }) => (state === 'absent' ? removeSchedule : 'schedule snapshots'),
   args,
   examples: ['- k3s_snapshot_schedule:\n', '- k3s_snapshot_schedule: {state: absent}\n'],
   alters: ['schedule'],
@@ -220,6 +223,6 @@ rm -f ${unit}.timer ${unit}.service /var/lib/systemd/timers/stamp-${scheduledUni
       { kind: 'remove', path: scheduledScript, danger: 'none' },
       ...(crontab === undefined ? [] : [{ kind: 'remove', path: cronErrorFile, danger: 'none' } as const]),
     ],
-    { after: { schedule: desired } },
+    { does: [removeSchedule], after: { schedule: desired } },
   );
 }

@@ -39,6 +39,7 @@ export const k3sSnapshotStep = defineStep({
   name: 'k3s_snapshot',
   summary:
     'There is a new snapshot of the cluster’s database in the snapshot directory of the server. An etcd snapshot is also uploaded to the object store, if one is configured.',
+  does: ({ name }) => (name ? `save a snapshot named ${name}` : 'save a snapshot'),
   args,
   examples: ['- k3s_snapshot: {name: before-migration}\n'],
   look: (_args, host) => ({

@@ -34,7 +34,11 @@ describe("k3s' own add-ons", () => {
 
   it('that run are looked at no more', async () => {
     const running = await plan(seen([pod('coredns-1')], 1));
-    expect(running).toMatchObject({ changesNothing: true, after: { addons: { kind: 'ran' } } });
+    expect(running).toMatchObject({
+      does: ['record that the add-ons run'],
+      changesNothing: true,
+      after: { addons: { kind: 'ran' } },
+    });
     expect((await plan({ kind: 'ran' })).verdict).toBe('unchanged');
   });
 

@@ -181,6 +181,7 @@ describe('a chart that failed', () => {
     const plan = planOf(host, there);
     expect(plan.because).toBe('web: failed: Upgrade "web" failed: no');
     expect(actionsIn(plan)[0]).toBe('try the chart web again');
+    expect(plan).toMatchObject({ does: ['retry the chart web'] });
     expect(scriptsIn(plan)).toContain('delete secrets -n shop -l owner=helm,name=web,status=failed');
     expect(scriptsIn(plan)).not.toMatch(/delete helmchart/);
   });

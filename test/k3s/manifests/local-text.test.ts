@@ -47,6 +47,19 @@ test('a run refuses a broken manifest before any change, unless the server has i
   expect(plan(new Map([['app.yaml', local[0]?.sha256]]))).toMatchObject({ verdict: 'unchanged' });
 });
 
+test('while the API is down, a run only waits for the manifests', async () => {
+  const path = saved('apiVersion: v1\nkind: Namespace\nmetadata: {name: a}\n');
+  const host = (await nodesOf({ vars: { extra_manifests: [path] } }))('s1');
+  const observed = {
+    local: await localManifests([path], host).read(),
+    airgap: [],
+    states: { unavailable: 'refused' },
+  };
+  expect(decided(k3sAppliedManifestsStep, observed, host)).toMatchObject({
+    does: ['wait for k3s to apply the manifests'],
+  });
+});
+
 test('a no-break space in a manifest is named as the cause', async () => {
   const path = saved('apiVersion: v1\nkind:\u00a0ConfigMap\nmetadata: {name: a}\n');
   const local = await localManifests([path], (await nodesOf())('s1')).read();

@@ -74,7 +74,10 @@ describe('manifests on a server', () => {
   });
 
   it('of an earlier release are only recorded', async () => {
-    expect(await planned({ local: both, there: both })).toMatchObject({ changesNothing: true });
+    expect(await planned({ local: both, there: both })).toMatchObject({
+      changesNothing: true,
+      does: ['update the record of the manifests'],
+    });
   });
 
   it('are removed when they leave the inventory, but not what others put there or have changed', async () => {

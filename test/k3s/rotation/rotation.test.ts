@@ -261,7 +261,9 @@ describe('a new encryption key', () => {
   });
 
   it('in progress is waited for, without creating another one', async () => {
-    expect(actionsIn(await keys({ ...ready, stage: 'reencrypt_active' }))).toEqual([
+    const plan = await keys({ ...ready, stage: 'reencrypt_active' });
+    expect(plan).toMatchObject({ does: ['wait for all Secrets to be encrypted with the new key'] });
+    expect(actionsIn(plan)).toEqual([
       expect.stringMatching(/^wait .* all Secrets to be encrypted with the new key$/),
     ]);
   });

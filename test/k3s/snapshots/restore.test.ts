@@ -79,6 +79,17 @@ describe('stopping servers for a restore', () => {
   ])('%s', async (_what, service, own, target, on, verdict) => {
     expect((await stop(service, own, target, on)).verdict).toBe(verdict);
   });
+
+  it('a stopped server without a database is only disabled, and its plan says so', async () => {
+    const onEmpty: RestoreState = {
+      ...nothing,
+      pending: { stamp, snapshot, phase: 'begun', isOnEmpty: true },
+    };
+    expect(await stop({ ...stopped, enabled: true }, onEmpty, onEmpty, 's1')).toMatchObject({
+      does: ['disable k3s at boot'],
+    });
+    expect(await stop(active, onEmpty, onEmpty, 's1')).toMatchObject({ verdict: 'change', does: undefined });
+  });
 });
 
 describe('the database of another server', () => {
@@ -379,6 +390,9 @@ describe('a machine that replaces an older one of the same name', () => {
   it('is not started twice', async () => {
     expect(scriptsIn(await started({ ...stopped, state: 'activating' }))).not.toContain('start --no-block');
     expect((await started(active)).verdict).toBe('unchanged');
+    expect(await started({ ...stopped, state: 'activating' })).toMatchObject({
+      does: ['wait for k3s to start', 'delete the restored node passwords'],
+    });
   });
 });
 
@@ -419,5 +433,17 @@ describe('going back', () => {
       (await back(nothing)).verdict,
       (await back(moved, active)).verdict,
     ]).toEqual(['change', 'change', 'change', 'unchanged', 'refuse']);
+  });
+
+  it.each<[string, RestoreState, string[] | undefined]>([
+    ['a database that was moved aside', moved, undefined],
+    ['a database that is still in place', at('begun'), ['cancel the restore']],
+    [
+      'no database',
+      { ...nothing, pending: { stamp, snapshot, phase: 'begun', isOnEmpty: true } },
+      ['delete the restored data'],
+    ],
+  ])('the plan says what happens to a server with %s', async (_case, state, does) => {
+    expect(await back(state)).toMatchObject({ verdict: 'change', does });
   });
 });

@@ -57,6 +57,7 @@ describe('the schedule for snapshots of SQLite', () => {
   it('goes with SQLite, with k3s, or if snapshots are switched off', async () => {
     const desired = (await planned(empty)).after?.schedule ?? empty;
     expect((await planned(desired, '', 'etcd')).after?.schedule).toEqual(empty);
+    expect(await planned(desired, '', 'etcd')).toMatchObject({ does: ['remove the snapshot schedule'] });
     expect((await planned(desired, '', 'sqlite', 'absent')).after?.schedule).toEqual(empty);
     expect((await planned(desired, 'etcd-disable-snapshots: true')).after?.schedule).toEqual(empty);
     expect((await planned(empty, '', 'etcd')).verdict).toBe('unchanged');
