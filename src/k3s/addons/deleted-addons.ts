@@ -1,5 +1,5 @@
 import { basename } from 'node:path/posix';
-import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import { addonOf, disablesFile, isManifest, isSkipped } from '../rules/addons.ts';
 import type { ServerAddons } from './facts/server-addons.ts';
 
@@ -9,7 +9,6 @@ export interface RunningAddons {
   readonly isServiceLbUsed: boolean | undefined;
 }
 
-/** Part of the dangers' texts: rewording one makes saved plans stale. */
 const consequences: ReadonlyMap<string, string> = new Map([
   ['coredns', 'pods lose its DNS service'],
   ['local-storage', 'the StorageClass local-path provisions no more volumes'],
@@ -46,9 +45,10 @@ export function deletedAddons(
     .sort();
 }
 
-export function addonDeletion(name: string): Danger {
+export function addonDeletion(name: string): KnownDanger {
   return {
     kind: 'removes',
+    subject: dangerSubject('disabled-addon', name),
     what: `delete the disabled add-on ${name}: ${consequences.get(name) ?? 'k3s deletes all its objects'}`,
     cluster: true,
   };

@@ -1,10 +1,11 @@
 import { sh } from '../../core/shell.ts';
 import { type Action, type Wait, waitUntil } from '../../engine/action.ts';
-import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import { kubectl } from '../rules/paths.ts';
 import { chartUninstallFailed } from './error-codes.ts';
 import { chartAnnotation, type HelmChart, jobLabel } from './facts/helm-charts.ts';
 import { helmRun } from './facts/helm-run.ts';
+import { type Holding, holdingsText } from './holding.ts';
 
 /** Charts that fleet installed and that have left the inventory. */
 export interface ChartRemovals {
@@ -21,7 +22,7 @@ export interface ChartRemovals {
 export function planRemovals(
   left: readonly HelmChart[],
   absent: ReadonlySet<string>,
-  holdings: ReadonlyMap<string, readonly string[]>,
+  holdings: ReadonlyMap<string, readonly Holding[]>,
 ): ChartRemovals {
   const holds = (chart: HelmChart): boolean => !absent.has(chart.name) && holdings.has(chart.name);
   const withData = left.filter(holds);
@@ -73,7 +74,13 @@ export function goneWait({ name, targetNamespace }: HelmChart): Wait {
   });
 }
 
-export function removalDanger({ name }: HelmChart, holdings: readonly string[]): Danger {
-  const data = holdings.length === 0 ? '' : `, also ${holdings.join(', ')}`;
-  return { kind: 'removes', what: `uninstall the chart ${name} with all its objects${data}`, cluster: true };
+export function removalDanger({ name }: HelmChart, holdings: readonly Holding[]): KnownDanger {
+  const data = holdings.length === 0 ? '' : `, also ${holdingsText(holdings)}`;
+  const held = holdings.flatMap((one) => (one.kind === 'claim' ? [one.kind, one.name] : [one.kind]));
+  return {
+    kind: 'removes',
+    subject: dangerSubject('chart', name, ...held),
+    what: `uninstall the chart ${name} with all its objects${data}`,
+    cluster: true,
+  };
 }

@@ -1,5 +1,5 @@
 import type { Action } from '../../engine/action.ts';
-import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import type { Diff, Refuse } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { chosenVersion } from '../rules/chart-version.ts';
@@ -9,6 +9,7 @@ import { goneWait, removalActions, removalDanger } from './chart-removal.ts';
 import { isSameSpec, type NextSpec, nextSpec, specDiff, withDigest } from './chart-spec.ts';
 import { accessSecretName, type DesiredChart, secretDigest } from './desired-chart.ts';
 import type { HelmChart, HelmCharts } from './facts/helm-charts.ts';
+import type { Holding } from './holding.ts';
 import { allowPrivilegedPods, needsPrivilegedNamespace } from './pod-security.ts';
 
 export type KnownCharts = Exclude<HelmCharts, { unavailable: string }>;
@@ -22,7 +23,7 @@ export class ChartWork {
   /** In the imperative, for plans and logs. */
   readonly phrases: string[] = [];
   readonly diffs: Diff[] = [];
-  readonly dangers: Danger[] = [];
+  readonly dangers: KnownDanger[] = [];
   /** The charts of the cluster after the actions. */
   after: readonly HelmChart[];
   readonly secrets: Map<string, string>;
@@ -38,7 +39,7 @@ export class ChartWork {
     this.secrets = new Map(there.secrets);
   }
 
-  remove(chart: HelmChart, holdings: readonly string[]): void {
+  remove(chart: HelmChart, holdings: readonly Holding[]): void {
     this.actions.push(...removalActions(chart));
     this.reasons.push(`${chart.name} is no longer in the inventory or is marked absent`);
     this.phrases.push(`uninstall the chart ${chart.name}`);
@@ -140,10 +141,16 @@ export class ChartWork {
     const before = there?.version;
     const after = String(spec.version ?? '');
     if (before !== undefined && isDowngrade(before, after))
-      this.dangers.push({ kind: 'downgrades', what: `${name} from ${before} to ${after}`, cluster: true });
+      this.dangers.push({
+        kind: 'downgrades',
+        subject: dangerSubject('chart-downgrade', name, before, after),
+        what: `downgrade ${name} from ${before} to ${after}`,
+        cluster: true,
+      });
     if (there === undefined && this.there.releases.get(`${namespace} ${name}`)?.hasSucceeded === true)
       this.dangers.push({
         kind: 'interrupts',
+        subject: dangerSubject('helm-release-takeover', name, namespace),
         what: `upgrade the release ${name} in ${namespace}, which somebody has installed with Helm, to the settings of the inventory`,
         cluster: true,
       });

@@ -1,6 +1,7 @@
 import { declareError } from '../../core/declare-error.ts';
 import { fileUnreadable } from '../../core/error-codes.ts';
 import { scaled } from '../../core/timeout-factor.ts';
+import { type Holding, holdingsText } from './holding.ts';
 
 export const chartInstallFailed = declareError('CHART_FAILED', {
   explanation: 'The Helm job of k3s could not install, upgrade or uninstall a chart.',
@@ -194,20 +195,21 @@ export const chartSecretsExposed = declareError('CHART_SECRETS', {
 interface KeptChart {
   readonly name: string;
   /** Its volumes and CRDs; `undefined` for a chart that stays because it configures another one. */
-  readonly holdings: readonly string[] | undefined;
+  readonly holdings: readonly Holding[] | undefined;
 }
 
 export const chartsKept = declareError('CHART_KEPT', {
   explanation: 'A chart was removed from the inventory, but stays installed because it has volumes or CRDs.',
   message: ({ charts }: { charts: readonly KeptChart[] }) => {
     const descriptions = charts.map(
-      ({ name, holdings = ['belongs to it'] }) => `${name} (${holdings.join(', ')})`,
+      ({ name, holdings }) =>
+        `${name} (${holdings === undefined ? 'belongs to it' : holdingsText(holdings)})`,
     );
     return `${descriptions.join(', ')} left the inventory, but stays, because its data would be deleted with it`;
   },
   fix: ({ charts }) =>
     `To uninstall it with its data, write it as absent: ${charts.map(({ name }) => `- {name: ${name}, state: absent}`).join(' ')}`,
-  example: { charts: [{ name: 'db', holdings: ['PersistentVolumeClaim data-db-0'] }] },
+  example: { charts: [{ name: 'db', holdings: [{ kind: 'claim', name: 'data-db-0' }] }] },
 });
 
 export const helmControllerDisabled = declareError('CHARTS_OFF', {

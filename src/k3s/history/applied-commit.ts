@@ -1,5 +1,5 @@
 import { oneLine } from '../../core/wording.ts';
-import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import type { Checkout, Order, Revision } from '../checkout/checkout.ts';
 import { commitText, timeText } from './history.ts';
 import type { StoredEntry } from './history-file.ts';
@@ -46,10 +46,18 @@ export interface ComparedCommits {
   readonly applied: Pick<StoredEntry, 'user' | 'startedAt' | 'outcome'> & { readonly git: DatedCommit };
 }
 
-/** Saved plans are compared by this text. */
-export function goingBack({ applied }: Divergence): Danger {
+export function goingBack({ applied }: Divergence): KnownDanger {
+  const { git, user, startedAt, outcome } = applied;
   return {
     kind: 'downgrades',
+    subject: dangerSubject(
+      'applied-commit',
+      git.commit,
+      git.modified ? 'modified' : 'clean',
+      user,
+      startedAt,
+      outcome === 'succeeded' ? 'succeeded' : 'begun',
+    ),
     what: `go back to an inventory older than ${appliedText(applied)}`,
     cluster: true,
   };

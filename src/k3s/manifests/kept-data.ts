@@ -1,3 +1,4 @@
+import { type DangerSubject, dangerSubject } from '../../engine/approval/danger.ts';
 import type { OwnedObject, RemovedAddons } from './facts/removed-addons.ts';
 
 /** An object that is not deleted, because a user's data would go with it. */
@@ -71,4 +72,12 @@ export function objectNames(objects: readonly NamedObject[]): string {
     ({ kind, namespace, name }) => `${kind} ${namespace === '' ? '' : `${namespace}/`}${name}`,
   );
   return `${names.slice(0, 3).join(', ')}${names.length > 3 ? ` and ${names.length - 3} more` : ''}`;
+}
+
+/** Unlike `objectNames`, it has all objects, and does not depend on their order. */
+export function objectsSubject(type: string, objects: readonly NamedObject[]): DangerSubject {
+  return dangerSubject(
+    type,
+    ...objects.map(({ kind, namespace, name }) => `${kind}/${namespace}/${name}`).sort(),
+  );
 }

@@ -4,6 +4,7 @@ import { maskSecretArguments, withSecretArgumentsMasked } from '../../core/given
 import { jsonOf, reveal, Secret, secretsIn } from '../../core/secret.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { asData } from '../../engine/as-data.ts';
 import { askOn } from '../../engine/fact.ts';
 import {
@@ -25,6 +26,7 @@ import {
   objectsFound,
   objectsNow,
 } from './facts/kubernetes.ts';
+import { objectsSubject } from './kept-data.ts';
 import { compareLocally, diffOf } from './objects-diff.ts';
 import { defaultWaitSeconds, type KnownObjects, notReadyYet, objectsWait, waiting } from './objects-wait.ts';
 
@@ -122,12 +124,18 @@ function planAbsent(
 ): Plan<Observed> {
   if (now.objects.length === 0) return unchanged('none of the objects exists', { result: {} });
   const seconds = args.wait_timeout ?? defaultWaitSeconds;
+  const objects = now.objects.map(({ kind = '', metadata: { namespace = '', name = '' } = {} }) => ({
+    kind,
+    namespace,
+    name,
+  }));
   return change(
     `${namesOf(now)} present`,
     [
       {
         kind: 'run',
         what: `delete ${namesOf(now, false)}`,
+        subject: objectsSubject('kubectl-delete', objects),
         script: kubectlOnObjects(
           ['delete', '--ignore-not-found', `--timeout=${scaled(seconds)}s`, `--wait=${args.wait !== false}`],
           query,
@@ -165,6 +173,7 @@ function planPresent(
     actions.push({
       kind: 'run',
       what: 'kubectl apply',
+      subject: dangerSubject('kubectl-apply'),
       script: kubectlOnObjects(['apply', ...(args.force === true ? ['--force'] : [])], query),
       host: server,
     });

@@ -5,6 +5,7 @@ import { type FileDigests, fileDigests } from '../../ansible/facts/file-digests.
 import { sh } from '../../core/shell.ts';
 import { nameList } from '../../core/wording.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import { ask, askControl, type Fact } from '../../engine/fact.ts';
 import { change, type HostView, type Notice, type Refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { identity, ObjectTable } from '../facts/kubectl-get.ts';
@@ -125,17 +126,22 @@ export const k3sManifestsStep = nodeStep<Observed>({
           ...manifestsPhrase('remove', old.removed),
           ...manifestsPhrase('disable', old.setAside),
         ],
-        dangers: edited.map((name) => ({
-          kind: 'removes',
-          what: `delete the objects that ${name} no longer contains, except those with data`,
-          cluster: true,
-        })),
+        dangers: edited.map(objectsPruned),
         replaces: edited.map((name) => observed.there.get(name)).join(' '),
         after: { there, written },
       },
     );
   },
 });
+
+function objectsPruned(manifest: string): KnownDanger {
+  return {
+    kind: 'removes',
+    subject: dangerSubject('manifest-pruning', manifest),
+    what: `delete the objects that ${manifest} no longer contains, except those with data`,
+    cluster: true,
+  };
+}
 
 function manifestsPhrase(verb: string, names: readonly string[]): readonly string[] {
   return names.length === 0
@@ -225,7 +231,12 @@ function ownerHash(addon: string): string {
 /** k3s ignores FILE if FILE.skip exists. Renaming keeps the content for the user. */
 function skipFile(folder: string, name: string): Action {
   const path = `${folder}/${name}`;
-  return { kind: 'run', what: `rename ${path} to ${name}.skip`, script: sh`mv -f ${path} ${`${path}.skip`}` };
+  return {
+    kind: 'run',
+    what: `rename ${path} to ${name}.skip`,
+    subject: dangerSubject('skipped-manifest', path),
+    script: sh`mv -f ${path} ${`${path}.skip`}`,
+  };
 }
 
 /** k3s reapplies a file if its mtime has changed and another file has since been applied under the same add-on name. */
@@ -235,6 +246,7 @@ function reapplyAddons(folder: string, addons: readonly string[]): readonly Acti
     {
       kind: 'run',
       what: `have k3s apply the remaining file of ${addons.join(', ')} again`,
+      subject: dangerSubject('reapplied-addons', ...addons),
       script: sh`for addon in ${addons}; do
   for file in ${folder}/"$addon".* ${folder}/*/"$addon".*; do [ ! -f "$file" ] || touch "$file"; done
 done`,

@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile } from '../../engine/action.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, unchanged, unchangedBut } from '../../engine/step.ts';
@@ -19,7 +20,7 @@ import {
   type RemovedAddons,
   removedAddons,
 } from './facts/removed-addons.ts';
-import { dataKinds, objectNames, objectsWithData } from './kept-data.ts';
+import { dataKinds, objectNames, objectsSubject, objectsWithData } from './kept-data.ts';
 import { parseManifest } from './rules/manifest-objects.ts';
 
 interface Observed {
@@ -122,10 +123,7 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
         // k3s needs a few seconds to restore its packaged objects.
         ...(returned.length > 0 ? { imperative: true as const } : {}),
         ...(warning === undefined ? {} : { warning }),
-        dangers:
-          deleted.length === 0
-            ? []
-            : [{ kind: 'removes', what: `delete ${objectNames(deleted)}`, cluster: true }],
+        dangers: deleted.length === 0 ? [] : [objectsDeleted(deleted)],
         diff: deleted.length === 0 ? [] : [{ subject: 'objects', before: listed(deleted), after: undefined }],
         touches: ['kubernetes:*'],
         after: { removed: after },
@@ -133,6 +131,15 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
     );
   },
 });
+
+function objectsDeleted(objects: readonly OwnedObject[]): KnownDanger {
+  return {
+    kind: 'removes',
+    subject: objectsSubject('manifest-objects', objects),
+    what: `delete ${objectNames(objects)}`,
+    cluster: true,
+  };
+}
 
 /** Whether an object matches a packaged one. Packaged objects are all in kube-system or cluster-scoped. */
 function isPackagedAs(own: PackagedObject, { kind, namespace, name }: OwnedObject): boolean {
@@ -146,6 +153,7 @@ function restorePackaged(objects: readonly PackagedObject[], host: HostView): re
     return {
       kind: 'run',
       what: `have k3s restore its own ${addon}`,
+      subject: dangerSubject('packaged-addon', addon),
       script: sh`${withoutChecksum(addon)} && touch ${`${manifestsFolder(host)}/${file}`}`,
     };
   });
@@ -230,6 +238,10 @@ function deletion(objects: readonly OwnedObject[], addons: readonly string[]): r
   const listOf = (all: readonly object[]) => ({
     objects: { text: JSON.stringify({ apiVersion: 'v1', kind: 'List', items: all }) },
   });
+  const { what, subject } =
+    objects.length === 0
+      ? { what: `delete the add-on ${addons.join(', ')}`, subject: undefined }
+      : objectsDeleted(objects);
   const uids = objects.map(({ uid }) => uid);
   const present = kubectlOnObjects(
     ['get', '--ignore-not-found', '--no-headers', '-o', 'custom-columns=uid:.metadata.uid'],
@@ -238,8 +250,8 @@ function deletion(objects: readonly OwnedObject[], addons: readonly string[]): r
   return [
     {
       kind: 'run',
-      what:
-        objects.length === 0 ? `delete the add-on ${addons.join(', ')}` : `delete ${objectNames(objects)}`,
+      what,
+      subject,
       danger: 'none',
       checksFirst: true,
       // Compare uids: an object that was recreated under the same name does not belong to the manifest.
@@ -255,6 +267,7 @@ function markChanged(addons: readonly string[]): readonly Action[] {
   return addons.map((addon) => ({
     kind: 'run',
     what: `mark the add-on ${addon} as changed`,
+    subject: dangerSubject('addon-checksum', addon),
     script: withoutChecksum(addon),
   }));
 }
@@ -274,6 +287,7 @@ function forgetFiles({ removed }: Observed, names: readonly string[], host: Host
       {
         kind: 'run' as const,
         what: `forget ${known.join(', ')}`,
+        subject: dangerSubject('manifest-records', ...known),
         host: server === host.name ? undefined : server,
         script: forgetWritten(known.map((name) => `${manifestsFolder(host)}/${name}`)),
       },

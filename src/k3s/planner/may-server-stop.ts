@@ -1,5 +1,5 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
-import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import { type QuorumRisk, quorumAtRisk } from './error-codes.ts';
@@ -92,7 +92,11 @@ export function restartInterruptsApi(otherApiServers: number, etcdMembers: numbe
   return otherApiServers === 0 || etcdMembers === 2;
 }
 
-/** Saved plans have this text, and approvals compare it. */
-export function apiInterrupted(server: string): Danger {
-  return { kind: 'interrupts', what: `restart ${server}: the API is away for some seconds`, cluster: true };
+export function apiInterrupted(server: string): KnownDanger {
+  return {
+    kind: 'interrupts',
+    subject: dangerSubject('api-outage', server),
+    what: `restart ${server}: the API is away for some seconds`,
+    cluster: true,
+  };
 }

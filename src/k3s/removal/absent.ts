@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { listed } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
-import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { type K3sPlaces, type K3sTraces, type KeptPath, k3sTraces, noTraces } from '../facts/traces.ts';
@@ -36,13 +36,13 @@ export const k3sAbsentStep = nodeStep({
 });
 
 /** The danger of removing k3s: lists the deleted and the kept data. */
-export function uninstallDanger(traces: K3sTraces, dataFolder: string): Danger {
+export function uninstallDanger(traces: K3sTraces, dataFolder: string): KnownDanger {
   const { paths, linked, volumes, kept } = traces;
   const top = dataFolder === defaultDataFolder ? posix.dirname(dataFolder) : dataFolder;
-  const removal =
-    uninstallers(traces).length > 0 || paths.includes(top)
-      ? `remove k3s and its data in ${listed([dataFolder, ...linked])}, with any database, keys and snapshots there`
-      : `remove what is left of k3s${linked.length === 0 ? '' : `, also in ${listed(linked)}`}`;
+  const hasData = uninstallers(traces).length > 0 || paths.includes(top);
+  const removal = hasData
+    ? `remove k3s and its data in ${listed([dataFolder, ...linked])}, with any database, keys and snapshots there`
+    : `remove what is left of k3s${linked.length === 0 ? '' : `, also in ${listed(linked)}`}`;
   const parts = [
     removal,
     ...(volumes.length === 0
@@ -50,7 +50,15 @@ export function uninstallDanger(traces: K3sTraces, dataFolder: string): Danger {
       : [`delete the local volume${volumes.length === 1 ? '' : 's'} ${listed(volumes)}`]),
     ...(kept.length === 0 ? [] : [`keep ${keptPhrases(kept).join('; ')}`]),
   ];
-  return { kind: 'removes', what: parts.join('; ') };
+  // Paths are absolute, so the words between the lists are unambiguous.
+  const subject = dangerSubject(
+    'k3s-installation',
+    ...(hasData ? ['data', dataFolder] : []),
+    ...['linked', ...linked],
+    ...['volumes', ...volumes],
+    ...keptByKind(kept).flatMap(([kind, paths]) => [kind, ...paths]),
+  );
+  return { kind: 'removes', subject, what: parts.join('; ') };
 }
 
 const keptWords: Readonly<Record<KeptPath['kind'], (paths: string) => string>> = {
@@ -65,9 +73,13 @@ const keptWords: Readonly<Record<KeptPath['kind'], (paths: string) => string>> =
 
 /** One phrase for each kind of path that stays. */
 export function keptPhrases(kept: readonly KeptPath[]): readonly string[] {
-  return Object.entries(keptWords).flatMap(([kind, words]) => {
+  return keptByKind(kept).map(([kind, paths]) => keptWords[kind](listed(paths)));
+}
+
+function keptByKind(kept: readonly KeptPath[]): readonly (readonly [KeptPath['kind'], readonly string[]])[] {
+  return (Object.keys(keptWords) as KeptPath['kind'][]).flatMap((kind) => {
     const paths = kept.filter((one) => one.kind === kind).map(({ path }) => path);
-    return paths.length === 0 ? [] : [words(listed(paths))];
+    return paths.length === 0 ? [] : [[kind, paths] as const];
   });
 }
 

@@ -1,4 +1,4 @@
-import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import type { RolloutWave, WaveSummary } from '../../engine/rolling/waves.ts';
 import type { ClusterWave, DesiredCluster, ObservedHost } from '../planner/cluster-plan.ts';
 import { apiInterrupted } from '../planner/may-server-stop.ts';
@@ -51,20 +51,26 @@ function isDowngrade(wave: ClusterWave): boolean {
 function dangersOf(
   { kind, hosts, disruption }: ClusterWave,
   { desired, laterVersions = [] }: Known,
-): readonly Danger[] {
+): readonly KnownDanger[] {
   const [host = ''] = hosts;
-  const dangers: Danger[] = [];
+  const dangers: KnownDanger[] = [];
   if (kind === 'bootstrap') {
-    const what =
-      desired.datastore === 'external'
-        ? `begin a new cluster on ${host}, unless the external database has one`
-        : `begin a new cluster on ${host}`;
-    dangers.push({ kind: 'creates', what, cluster: true });
+    const isExternal = desired.datastore === 'external';
+    const subject = dangerSubject('new-cluster', host, isExternal ? 'external' : 'embedded');
+    const what = isExternal
+      ? `begin a new cluster on ${host}, unless the external database has one`
+      : `begin a new cluster on ${host}`;
+    dangers.push({ kind: 'creates', subject, what, cluster: true });
   }
   if (disruption.startsWith(apiDownPrefix)) dangers.push(apiInterrupted(host));
   if (kind === 'upgrade' && laterVersions.length > 0) {
     const what = `drain and restart the nodes again for each later upgrade: ${laterVersions.join(', ')}`;
-    dangers.push({ kind: 'interrupts', what, cluster: true });
+    dangers.push({
+      kind: 'interrupts',
+      subject: dangerSubject('later-upgrades', ...laterVersions),
+      what,
+      cluster: true,
+    });
   }
   return dangers;
 }

@@ -1,6 +1,7 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, defineStep, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
@@ -71,6 +72,7 @@ export const k3sCaRotationStep = defineStep<typeof args, Observed>({
     const load = {
       kind: 'run',
       what: 'let k3s check them and write them to the datastore',
+      subject: dangerSubject('ca-rotation'),
       survives: true,
       deadlineMs: 120_000,
       script: loadCasScript(node),
@@ -104,6 +106,7 @@ function stageCustomCas(own: CustomCas, folder: string): readonly [Action, ...Ac
     {
       kind: 'run',
       what: 'keep the key of service accounts',
+      subject: dangerSubject('service-account-key-copy'),
       script: sh`umask 077; if [ -r ${service} ]; then cp ${service} ${`${staged}/tls/service.key`}; fi`,
     },
     rootFile(`${staged}/root.sha256`, `${root === undefined ? '' : tokenHashOf(root)}\n`),

@@ -1,4 +1,5 @@
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { change, refuse } from '../../engine/step.ts';
 import { dataFolderOption, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -38,6 +39,7 @@ export const k3sCertificatesStep = nodeStep({
         {
           kind: 'run',
           what: `stop ${unit}, move its certificates aside, start ${unit}`,
+          subject: dangerSubject('certificate-rotation', unit),
           survives: true,
           deadlineMs: 300_000,
           script: sh`${there.found}

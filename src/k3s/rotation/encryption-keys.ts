@@ -1,5 +1,6 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { waitUntil } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, unchanged } from '../../engine/step.ts';
@@ -54,6 +55,7 @@ export const k3sEncryptionKeysStep = nodeStep<ObservedEncryption>({
         {
           kind: 'run',
           what: 'create a new key and encrypt all Secrets with it',
+          subject: dangerSubject('encryption-key-rotation'),
           survives: true,
           deadlineMs: 180_000,
           script: rotationScript(server),
@@ -101,6 +103,7 @@ export const k3sEncryptionBegunStep = nodeStep<ObservedEncryption>({
           {
             kind: 'run',
             what: 'create a configuration for encrypting Secrets',
+            subject: dangerSubject('encryption-config'),
             survives: true,
             deadlineMs: 60_000,
             script: ownServerCommand(ownServerOf(node), 'secrets-encrypt', 'enable'),

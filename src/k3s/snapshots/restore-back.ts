@@ -1,5 +1,6 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { isStopped } from '../facts/in-use.ts';
@@ -53,6 +54,7 @@ export const k3sRestoreBackStep = defineStep({
           kind: 'run',
           what: isOnEmpty ? 'delete what the restore has written' : 'move the old database back',
           danger: 'removes',
+          subject: dangerSubject(isOnEmpty ? 'restored-data' : 'restore-rollback'),
           survives: true,
           deadlineMs: 900_000,
           script: sh`${serverDataFunctions}

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { argumentsOf, flag, list, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import { ask, askControl, type ControlFact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { localFile } from '../../engine/transfer/local-file.ts';
@@ -126,9 +126,10 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Observed>({
 });
 
 /** The steps that replace the database declare this danger too, because a restore can be resumed. */
-export function laterChangesLost(snapshot: string): Danger {
+export function laterChangesLost(snapshot: string): KnownDanger {
   return {
     kind: 'removes',
+    subject: dangerSubject('snapshot-restore', snapshot),
     what: `reset the cluster to ${snapshot}: all later changes are lost`,
     cluster: true,
   };
@@ -140,6 +141,7 @@ function upload(file: string, folder: string, name: string): readonly Action[] {
   const record: Action = {
     kind: 'run',
     what: `record ${name} as a file of fleet`,
+    subject: dangerSubject('snapshot-record', name),
     script: sh`mkdir -p ${fleetFolder} && umask 077 && sha256sum ${path} >> ${writtenRecord}`,
   };
   return [

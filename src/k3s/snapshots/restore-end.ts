@@ -1,6 +1,6 @@
 import { argumentsOf, list } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
-import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import { ask, askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, defineStep, refuse, unchanged, viewOf } from '../../engine/step.ts';
@@ -71,8 +71,14 @@ export const k3sRestoreEndStep = defineStep({
 });
 
 /** Uses host names, because the plan is shown before any API can list the Nodes. */
-export function goneNodesDeleted(gone: readonly string[] = []): readonly Danger[] {
-  return gone.map((host) => ({ kind: 'removes', what: `delete the Node of ${host}`, cluster: true }));
+export function goneNodesDeleted(gone: readonly string[] = []): readonly KnownDanger[] {
+  return gone.map((host) => ({
+    kind: 'removes',
+    subject: dangerSubject('gone-node', host),
+    what: `delete the Node of ${host}`,
+    plural: `delete the Nodes of ${host}`,
+    cluster: true,
+  }));
 }
 
 /** Guards `up`: servers whose databases were moved aside would wait for each other forever. */

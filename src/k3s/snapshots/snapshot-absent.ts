@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, unchanged } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
@@ -40,6 +41,7 @@ export const k3sSnapshotAbsentStep = defineStep({
           : {
               kind: 'run',
               what: `delete the snapshot ${args.name}`,
+              subject: dangerSubject('snapshot', args.name),
               script: ownServerCommand(ownServerOf(node), 'etcd-snapshot', 'delete', args.name),
             },
       ],

@@ -9,7 +9,9 @@ import { chartFiles } from '../../../src/k3s/charts/chart-files.ts';
 import { desiredChart, durationOf } from '../../../src/k3s/charts/desired-chart.ts';
 import type { HelmChart } from '../../../src/k3s/charts/facts/helm-charts.ts';
 import type { InstalledCharts } from '../../../src/k3s/charts/facts/installed-charts.ts';
+import { installedCharts } from '../../../src/k3s/charts/facts/installed-charts.ts';
 import { k3sHelmChartsStep } from '../../../src/k3s/charts/helm-charts.ts';
+import { holdingsText } from '../../../src/k3s/charts/holding.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
 import {
   type AnyPlan,
@@ -120,7 +122,13 @@ describe('charts of the inventory', () => {
           ),
         },
       ],
-      dangers: [{ kind: 'downgrades', what: 'web from 1.2.0 to 1.1.0' }],
+      dangers: [
+        {
+          kind: 'downgrades',
+          subject: { type: 'chart-downgrade', values: ['web', '1.2.0', '1.1.0'] },
+          what: 'downgrade web from 1.2.0 to 1.1.0',
+        },
+      ],
       does: ['downgrade the chart web from 1.2.0 to 1.1.0'],
     });
     expect(shownOf(plan)).not.toContain(password);
@@ -214,10 +222,25 @@ describe('charts that left the inventory', () => {
     expect(planOf(await hostWith([]), outcome(plan)).verdict).toBe('unchanged');
   });
 
+  it('have their claims, other volumes and CRDs listed once', () => {
+    const stdout = [
+      'in db volumeClaimTemplates',
+      'in db kind: CustomResourceDefinition',
+      'in db "name":"crds/a.yaml"',
+      'holds db PersistentVolumeClaim data-db-0',
+      'in web kind: PersistentVolume',
+    ].join('\n');
+    const { holdings } = installedCharts('/server', [], false).parse({ stdout, stderr: '', code: 0 });
+    expect([...holdings].map(([chart, held]) => [chart, holdingsText(held)])).toEqual([
+      ['db', 'PersistentVolumeClaim data-db-0, definitions of custom resources'],
+      ['web', 'volumes'],
+    ]);
+  });
+
   it('stay if they have data, with what belongs to them, until they are written as absent', async () => {
-    const there = {
+    const there: InstalledCharts = {
       ...(await installedWith({ ...web, name: 'db' }, { ...web, name: 'db-users' })),
-      holdings: new Map([['db', ['PersistentVolumeClaim data-db-0']]]),
+      holdings: new Map([['db', [{ kind: 'claim', name: 'data-db-0' }]]]),
     };
     expect(planOf(await hostWith([]), there)).toMatchObject({
       verdict: 'unchanged',
@@ -231,7 +254,10 @@ describe('charts that left the inventory', () => {
     expect(gone).toMatchObject({
       dangers: [
         { what: 'uninstall the chart db-users with all its objects' },
-        { what: 'uninstall the chart db with all its objects, also PersistentVolumeClaim data-db-0' },
+        {
+          subject: { type: 'chart', values: ['db', 'claim', 'data-db-0'] },
+          what: 'uninstall the chart db with all its objects, also PersistentVolumeClaim data-db-0',
+        },
       ],
     });
   });

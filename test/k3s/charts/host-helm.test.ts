@@ -66,7 +66,11 @@ describe('helm', () => {
   test('uninstalling is a danger, and updating the repositories no change', () => {
     const plan = planFor('helm', { ...task, state: 'absent' }, installed());
     expect(plan.verdict === 'change' && dangersOf(plan)).toEqual([
-      { kind: 'removes', what: 'uninstall the release web' },
+      {
+        kind: 'removes',
+        subject: { type: 'helm-release', values: ['web', task.namespace] },
+        what: 'uninstall the release web',
+      },
     ]);
     expect(planFor('helm', { ...task, update_repo_cache: true }, installed())).toMatchObject({
       changesNothing: true,

@@ -69,7 +69,10 @@ describe('kubectl', () => {
         diff: same,
         now: { objects: [{ kind: 'Namespace', metadata: { name: 'web' } }] },
       }),
-    ).toMatchObject({ because: 'Namespace web is present', actions: [{ kind: 'run' }] });
+    ).toMatchObject({
+      because: 'Namespace web is present',
+      actions: [{ kind: 'run', subject: { type: 'kubectl-delete', values: ['Namespace//web'] } }],
+    });
   });
 
   test('refuses objects that the server rejects, and contradictory arguments', () => {

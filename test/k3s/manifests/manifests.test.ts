@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
+import { dangersOf, isAllDanger } from '../../../src/engine/approval/detect-dangers.ts';
 import type {
   OwnedObject,
   RemovedAddons,
@@ -186,6 +187,19 @@ describe('objects of manifests that have left the inventory', () => {
     ]);
     expect(scriptsIn(plan)).toMatch(/"settings".*"Namespace".*"Addon"/);
     expect(scriptsIn(plan)).not.toContain('"y"');
+  });
+
+  it('are one danger, whose subject also has the objects that its text only counts', async () => {
+    const deletionOf = async (...names: readonly string[]) => {
+      const plan = await planOf([state2({ objects: names.map((name) => object('Secret', `shop/${name}`)) })]);
+      if (plan.verdict !== 'change') throw new Error(plan.because);
+      expect(isAllDanger({ ...plan, actions: [plan.actions[0]] })).toBe(true);
+      return dangersOf(plan)[0];
+    };
+    const [one, other] = [await deletionOf('a', 'b', 'c', 'd'), await deletionOf('a', 'b', 'c', 'e')];
+    expect(other?.what).toBe(one?.what);
+    expect(other?.subject).not.toEqual(one?.subject);
+    expect((await deletionOf('d', 'c', 'b', 'a'))?.subject).toEqual(one?.subject);
   });
 
   const claim = object('PersistentVolumeClaim', 'shop/data');

@@ -30,6 +30,25 @@ test.each<[string, Partial<K3sTraces>, RegExp]>([
   expect(uninstallDanger({ ...noTraces, ...traces }, data).what).toMatch(said);
 });
 
+test('the subject of a removal tells deleted paths from kept ones, in whatever order the kinds were found', () => {
+  const subjectOf = (traces: Partial<K3sTraces>): string =>
+    JSON.stringify(uninstallDanger({ ...noTraces, ...traces }, data).subject);
+  const [file, mount] = [
+    { kind: 'file', path: '/a' },
+    { kind: 'mount', path: '/a' },
+  ] as const;
+  const subjects = [
+    {},
+    { serverUninstaller: true },
+    { linked: ['/a'] },
+    { volumes: ['/a'] },
+    { kept: [file] },
+    { kept: [mount] },
+  ].map(subjectOf);
+  expect(new Set(subjects).size).toBe(subjects.length);
+  expect(subjectOf({ kept: [file, mount] })).toBe(subjectOf({ kept: [mount, file] }));
+});
+
 test('an agent has its volumes where the servers say, and its kubelet where it says itself', async () => {
   const vars = {
     server_config_yaml: 'default-local-storage-path: /mnt/volumes',

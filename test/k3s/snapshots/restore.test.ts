@@ -342,7 +342,9 @@ describe('the beginning', () => {
       ),
     ];
     const [first, last] = plans.map((plan) => (plan.verdict === 'change' ? dangersOf(plan) : []));
-    expect(last).toHaveLength(1);
+    expect(last).toMatchObject([
+      { subject: { type: 'gone-node', values: ['s3'] }, plural: 'delete the Nodes of s3' },
+    ]);
     expect(first).toEqual(expect.arrayContaining([...(last ?? [])]));
   });
 

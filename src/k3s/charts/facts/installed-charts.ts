@@ -12,6 +12,7 @@ import {
   stringAt,
 } from '../../facts/kubectl-get.ts';
 import { isNewCluster } from '../../facts/new-cluster.ts';
+import type { Holding } from '../holding.ts';
 import {
   chartAnnotation,
   chartTable,
@@ -32,8 +33,8 @@ const enforcing = new ObjectTable({ name: identity.name }, 'enforces');
 /** The charts of a cluster, and the data that uninstalling fleet's removed charts would delete. */
 export interface InstalledCharts {
   readonly found: HelmCharts;
-  /** Volumes and CRDs by chart: `PersistentVolumeClaim data-web-0`. */
-  readonly holdings: ReadonlyMap<string, readonly string[]>;
+  /** Volumes and CRDs by chart. */
+  readonly holdings: ReadonlyMap<string, readonly Holding[]>;
   /** Whether a HelmChart can read values from a Secret. k3s versions before April 2025 cannot. */
   readonly takesSecrets: boolean;
   /** The namespaces that enforce any Pod Security level; empty unless queried. */
@@ -105,22 +106,24 @@ const schema = sh`case $found in *valuesSecrets*) ;; *)
   esac ;;
 esac`;
 
-function holdingsIn(stdout: string): ReadonlyMap<string, readonly string[]> {
-  const all = new Map<string, Set<string>>();
-  const add = (name: string, what: string): void => {
-    all.set(name, (all.get(name) ?? new Set()).add(what));
+function holdingsIn(stdout: string): ReadonlyMap<string, readonly Holding[]> {
+  const all = new Map<string, readonly Holding[]>();
+  const add = (chart: string, holding: Holding): void => {
+    const known = all.get(chart) ?? [];
+    if (!known.some(({ kind, name }) => kind === holding.kind && name === holding.name))
+      all.set(chart, [...known, holding]);
   };
   for (const line of linesOf(stdout, 'holds')) {
-    const [name = '', ...what] = line.split(' ');
-    add(name, what.join(' '));
+    const [chart = '', , name = ''] = line.split(' ');
+    add(chart, { kind: 'claim', name });
   }
   const withClaims = new Set(all.keys());
   for (const line of linesOf(stdout, 'in')) {
     const [name = '', ...text] = line.split(' ');
     const matched = text.join(' ');
-    if (/Definition|crds\//.test(matched)) add(name, 'definitions of custom resources');
+    if (/Definition|crds\//.test(matched)) add(name, { kind: 'crds' });
     // Claims that exist are named above.
-    else if (!withClaims.has(name)) add(name, 'volumes');
+    else if (!withClaims.has(name)) add(name, { kind: 'volumes' });
   }
-  return new Map([...all].map(([name, what]) => [name, [...what]]));
+  return all;
 }

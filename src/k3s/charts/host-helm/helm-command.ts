@@ -14,6 +14,7 @@ import { jsonOf, reveal, Secret } from '../../../core/secret.ts';
 import { lines, type ShellScript, sh } from '../../../core/shell.ts';
 import type { Run } from '../../../engine/action.ts';
 import { exportsOf } from '../../../engine/actions/action-script.ts';
+import type { DangerSubject } from '../../../engine/approval/danger.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { type HostView, type Refuse, refuse } from '../../../engine/step.ts';
 import type { Answer } from '../../../ssh/connection.ts';
@@ -66,8 +67,12 @@ export class HelmCommand {
     return { key: `${family} ${sha256Of(script.text)}`, sh: script, parse };
   }
 
-  action(what: string, script: ShellScript, danger: Run['danger'] = 'none'): Run {
-    return { ...run(what, lines(this.#setup, script)), danger };
+  /** @param removes the release, repository or plugin that the script removes */
+  action(what: string, script: ShellScript, removes?: DangerSubject): Run {
+    const action = run(what, lines(this.#setup, script));
+    return removes === undefined
+      ? { ...action, danger: 'none' }
+      : { ...action, danger: 'removes', subject: removes };
   }
 
   /** The keys `command`, `stdout` and `stderr` of a result. */

@@ -2,6 +2,7 @@ import { argumentsOf, choice, linkTarget, text } from '../../../ansible/steps/ar
 import { option } from '../../../ansible/steps/run-action.ts';
 import { sh } from '../../../core/shell.ts';
 import type { Run } from '../../../engine/action.ts';
+import { dangerSubject } from '../../../engine/approval/danger.ts';
 import { ask } from '../../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../../engine/step.ts';
 import type { Answer } from '../../../ssh/connection.ts';
@@ -65,7 +66,7 @@ case $output in *${EXISTS}*) ;; *) exit "$code" ;; esac`;
     const action = helm.action(
       `${verb} the Helm plugin ${name}`,
       sh`"$helm" ${words}`,
-      state === 'absent' ? 'removes' : 'none',
+      state === 'absent' ? dangerSubject('helm-plugin', name) : undefined,
     );
     return planCommand(`the plugin ${name} is installed`, action, words, helm);
   },

@@ -1,6 +1,7 @@
 import { argumentsOf, choice, flag, secretText, text } from '../../../ansible/steps/arguments.ts';
 import { reveal } from '../../../core/secret.ts';
 import { sh } from '../../../core/shell.ts';
+import { dangerSubject } from '../../../engine/approval/danger.ts';
 import { ask } from '../../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../../engine/step.ts';
 import type { Answer } from '../../../ssh/connection.ts';
@@ -51,7 +52,13 @@ export const helmRepositoryStep = defineStep<typeof args, Observed>({
       const words = ['repo', 'remove', '--', name];
       return change(
         because,
-        [helm.action(`remove the Helm repository ${name}`, sh`"$helm" ${words}`, 'removes')],
+        [
+          helm.action(
+            `remove the Helm repository ${name}`,
+            sh`"$helm" ${words}`,
+            dangerSubject('helm-repository', name),
+          ),
+        ],
         {
           after: { repositories: others },
           result: ([answer]) => helm.result(words, answer),

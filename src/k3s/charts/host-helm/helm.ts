@@ -8,6 +8,7 @@ import { lines, type ShellScript, sh } from '../../../core/shell.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import { listed } from '../../../core/words.ts';
 import type { Run } from '../../../engine/action.ts';
+import { dangerSubject } from '../../../engine/approval/danger.ts';
 import { ask, type Queries } from '../../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../../engine/step.ts';
 import { flagIf, HelmCommand, helmArguments, helmFailure } from './helm-command.ts';
@@ -125,7 +126,11 @@ function planAbsent(release: Release | undefined, helm: HelmCommand, args: Args)
     '--',
     name,
   ];
-  const action = helm.action(`uninstall the release ${name}`, sh`"$helm" ${words}`, 'removes');
+  const action = helm.action(
+    `uninstall the release ${name}`,
+    sh`"$helm" ${words}`,
+    dangerSubject('helm-release', name, args.release_namespace),
+  );
   return planChange(`the release ${name} is ${release.status}`, action, words, helm, args);
 }
 

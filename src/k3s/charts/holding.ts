@@ -1,0 +1,13 @@
+/** Data that is deleted with a chart. `volumes`: its release declares some, but has no claim in the cluster. */
+export type Holding =
+  | { readonly kind: 'claim'; readonly name: string }
+  | { readonly kind: 'volumes' | 'crds'; readonly name?: undefined };
+
+export function holdingsText(holdings: readonly Holding[]): string {
+  return holdings.map(holdingText).join(', ');
+}
+
+function holdingText({ kind, name }: Holding): string {
+  if (kind === 'claim') return `PersistentVolumeClaim ${name}`;
+  return kind === 'crds' ? 'definitions of custom resources' : 'volumes';
+}
