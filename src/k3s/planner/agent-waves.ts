@@ -1,6 +1,6 @@
 import { listed } from '../../core/words.ts';
 import { batchSize } from '../../engine/tasks/batches.ts';
-import type { ClusterWave, RefusedCluster, WaveKind } from './cluster-plan.ts';
+import type { ClusterWave, RefusedCluster, VersionChange, WaveImpact, WaveKind } from './cluster-plan.ts';
 import {
   type ClusterView,
   hostsOf,
@@ -13,6 +13,7 @@ import { tooManyUnavailable } from './error-codes.ts';
 import { mayPass, refused } from './refusal.ts';
 import { reasonOf } from './server-waves.ts';
 import { splitBatch } from './split-batch.ts';
+import { noDisruption } from './wave-builder.ts';
 
 /**
  * New agents join together, then agents that are already down follow, because neither reduces capacity. The rest follow in
@@ -42,14 +43,14 @@ export function agentWaves(
   if (typeof size !== 'number') return size;
   return [
     ...canariesFirst(view, fresh, fresh.length).map((batch) =>
-      waveOf('join', batch, 'new or reinstalled', 'none'),
+      waveOf('join', batch, 'new or reinstalled', noDisruption()),
     ),
     ...canariesFirst(view, stopped, stopped.length).map((batch) =>
       waveOf(
         'start',
         batch,
         `k3s is stopped on ${listed(hostsOf(batch))}`,
-        'none: the agents are already down',
+        noDisruption('the agents are already down'),
       ),
     ),
     ...canariesFirst(view, down, down.length).map((batch) =>
@@ -57,18 +58,15 @@ export function agentWaves(
         kindOf(batch),
         batch,
         `${batch.every((one) => isNodeDeleted(view, one)) ? 'its Node is gone from the cluster' : 'not Ready'}; ${whyOf(batch)}`,
-        'none: the agents are already down',
+        noDisruption('the agents are already down'),
       ),
     ),
     ...canariesFirst(view, ready, size)
       .flatMap((batch) => keepingReplicas(view, batch))
       .map((batch) =>
-        waveOf(
-          kindOf(batch),
-          batch,
-          whyOf(batch),
-          `pods of ${listed(hostsOf(batch))} may move; ${batch.length} of ${view.agents.length} agents at a time`,
-        ),
+        waveOf(kindOf(batch), batch, whyOf(batch), {
+          disruption: `pods of ${listed(hostsOf(batch))} may move; ${batch.length} of ${view.agents.length} agents at a time`,
+        }),
       ),
   ];
 }
@@ -146,17 +144,23 @@ function whyOf(batch: readonly NodeView[]): string {
   return [...new Set(batch.map((one) => reasonOf(one).because))].join('; ');
 }
 
+function versionChangesOf(batch: readonly NodeView[]): readonly VersionChange[] {
+  const changes = batch.flatMap((one) => reasonOf(one).versionChange ?? []);
+  return [...new Map(changes.map((change) => [`${change.from} ${change.to}`, change])).values()];
+}
+
 function waveOf(
   kind: WaveKind,
   batch: readonly NodeView[],
   because: string,
-  disruption: string,
+  impact: WaveImpact,
 ): ClusterWave {
   return {
     kind,
     hosts: hostsOf(batch),
     because,
     gates: [{ kind: 'ready', hosts: hostsOf(batch) }],
-    disruption,
+    ...impact,
+    versionChanges: kind === 'upgrade' ? versionChangesOf(batch) : undefined,
   };
 }

@@ -1,5 +1,5 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
-import type { Rollout, Wave } from '../../engine/rolling/waves.ts';
+import type { Rollout, Wave, WaveSummary } from '../../engine/rolling/waves.ts';
 import type { MaintenanceWindow } from '../inventory/maintenance-window.ts';
 import type { PausePoint } from '../inventory/rollout-pauses.ts';
 import type { Role } from '../rules/paths.ts';
@@ -138,8 +138,21 @@ export type Gate =
   | { readonly kind: 'voter'; readonly hosts: readonly string[] }
   | { readonly kind: 'api'; readonly servers: readonly string[] };
 
+export interface VersionChange {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** What a wave means for the users of the cluster. */
+export interface WaveImpact extends Pick<Wave, 'disruption'>, Pick<WaveSummary, 'harmless'> {
+  /** No API server is available for a while. */
+  readonly isApiDown?: true;
+  /** Each pair of versions once. */
+  readonly versionChanges?: readonly VersionChange[];
+}
+
 /** A wave of the engine, in the planner's own terms. */
-export interface ClusterWave extends Wave {
+export interface ClusterWave extends Wave, WaveImpact {
   readonly kind: WaveKind;
   readonly gates: readonly Gate[];
   /** The rollout pauses after it, as the policy says. */

@@ -10,8 +10,8 @@ import {
 } from './cluster-view.ts';
 import { restartProblem } from './may-server-stop.ts';
 import { isRefused, mayPass, refused } from './refusal.ts';
-import { disruptionOf, reasonOf } from './server-waves.ts';
-import { WaveBuilder } from './wave-builder.ts';
+import { reasonOf, restartImpact } from './server-waves.ts';
+import { noDisruption, WaveBuilder } from './wave-builder.ts';
 
 /**
  * The waves of a restart, rotation, restore or system upgrade. No node joins or changes its role or version. They must also run
@@ -48,7 +48,7 @@ function restartServers(view: ClusterView, builder: WaveBuilder): RefusedCluster
       'start',
       together,
       'an etcd member is not ready without a quorum',
-      'none: the API is already down',
+      noDisruption('the API is already down'),
     );
   const rank = (one: NodeView): number =>
     one.observed?.installedRole === undefined ? 2 : Number(isHealthy(view, one));
@@ -58,7 +58,7 @@ function restartServers(view: ClusterView, builder: WaveBuilder): RefusedCluster
     const stops = view.nodes !== undefined && one.observed?.pending === 'restart' && !isStopped(one);
     const reason = stops ? restartProblem(builder.members, one.desired.nodeName) : undefined;
     if (reason !== undefined) return mayPass(refused(reason, one.host));
-    builder.up('restart', [one], reasonOf(one).because, disruptionOf(builder, one));
+    builder.up('restart', [one], reasonOf(one).because, restartImpact(builder, one));
   }
   return undefined;
 }

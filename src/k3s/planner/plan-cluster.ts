@@ -23,6 +23,7 @@ import { withMaintenanceHold, withPauses } from './rollout-time.ts';
 import { noApi } from './server-refusals.ts';
 import { type ServerWaves, serverWaves } from './server-waves.ts';
 import { whyNotVersions } from './skew.ts';
+import { noDisruption } from './wave-builder.ts';
 
 /**
  * Plans the waves in which the nodes of a cluster change: no quorum is lost, no second cluster is created, and no agent is newer
@@ -156,7 +157,7 @@ function uncordonWave(view: ClusterView, busy: ReadonlySet<string>): readonly Cl
       hosts: hostsOf(cordoned),
       because: 'an earlier run cordoned them and was interrupted',
       gates: [{ kind: 'api', servers: hostsOf(view.servers).filter((host) => view.readyApis.has(host)) }],
-      disruption: 'none: they accept new pods again',
+      ...noDisruption('they accept new pods again'),
     },
   ];
 }
@@ -174,7 +175,7 @@ function liveWave(view: ClusterView, busy: ReadonlySet<string>): readonly Cluste
       hosts: hostsOf(live),
       because: 'the changes need no restart',
       gates: ready.length === 0 ? [] : [{ kind: 'ready', hosts: hostsOf(ready) }],
-      disruption: 'none',
+      ...noDisruption(),
     },
   ];
 }

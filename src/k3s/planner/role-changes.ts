@@ -15,12 +15,9 @@ export function promote(view: ClusterView, builder: WaveBuilder): RefusedCluster
   for (const one of inRolloutOrder(view, agents, () => 0)) {
     const refusal = whyNotJoin(view, builder, one);
     if (refusal !== undefined) return refusal;
-    builder.up(
-      'convert',
-      [one],
-      `${one.host} is an agent and becomes a server`,
-      `the pods on ${one.host} are evicted`,
-    );
+    builder.up('convert', [one], `${one.host} is an agent and becomes a server`, {
+      disruption: `the pods on ${one.host} are evicted`,
+    });
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 import { listed } from '../../core/words.ts';
 import { compareVersions } from '../rules/version.ts';
-import type { ClusterWave, RefusedCluster } from './cluster-plan.ts';
+import type { ClusterWave, RefusedCluster, VersionChange, WaveImpact } from './cluster-plan.ts';
 import {
   type ClusterView,
   hasJoined,
@@ -22,7 +22,7 @@ import { restartInterruptsApi, restartProblem } from './may-server-stop.ts';
 import { isRefused, refused } from './refusal.ts';
 import { demote, promote } from './role-changes.ts';
 import { whyNotJoin } from './server-refusals.ts';
-import { WaveBuilder } from './wave-builder.ts';
+import { noDisruption, WaveBuilder } from './wave-builder.ts';
 
 /** The waves of the servers, and the predicted cluster state after them. */
 export interface ServerWaves {
@@ -69,7 +69,7 @@ function begin(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefi
       'start',
       starters,
       `no API answers: ${starters.length === 1 ? `${starters[0]?.host} is` : `${listed(hostsOf(starters))} are`} started${starters.length === 1 ? '' : ' together'} and awaited`,
-      'none: the API is already down',
+      noDisruption('the API is already down'),
       view.servers.filter((one) => starters.includes(one) || (hasJoined(view, one) && !isStopped(one))),
     );
     for (const one of view.agents) {
@@ -87,7 +87,7 @@ function begin(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefi
     stopped.length === 0
       ? `${listed(hostsOf(starters))} ${starters.length === 1 ? 'is' : 'are'} not healthy yet: fleet waits before it changes another server`
       : `k3s is stopped on ${listed(hostsOf(stopped))}`,
-    'none: the other servers serve meanwhile',
+    noDisruption('the other servers serve meanwhile'),
   );
   return undefined;
 }
@@ -113,7 +113,7 @@ function bootstrap(view: ClusterView, builder: WaveBuilder): RefusedCluster | un
     isShared
       ? `no server has started yet; ${first.host} sets the database up alone`
       : 'no server has a cluster yet',
-    'none: nothing runs yet',
+    noDisruption('nothing runs yet'),
   );
   return undefined;
 }
@@ -123,12 +123,10 @@ function migrate(view: ClusterView, builder: WaveBuilder, server: NodeView): Ref
     const grows = view.servers.some((one) => one.workable && one !== server);
     return grows ? refused(sqliteServerOutsideLimit({ host: server.host }), server.host) : undefined;
   }
-  builder.up(
-    'migrate',
-    [server],
-    `its SQLite data becomes etcd's first member`,
-    `${apiDownPrefix} while ${server.host} restarts`,
-  );
+  builder.up('migrate', [server], `its SQLite data becomes etcd's first member`, {
+    disruption: `the API is away while ${server.host} restarts`,
+    isApiDown: true,
+  });
   return undefined;
 }
 
@@ -157,7 +155,7 @@ function join(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefin
         : isReplaced(one)
           ? `${one.host} was reinstalled: it joins again, and its old member is removed`
           : `${one.host} is new`,
-      'none',
+      noDisruption(),
     );
   }
   return undefined;
@@ -173,7 +171,8 @@ function joinTogether(
   servers: readonly NodeView[],
 ): RefusedCluster | undefined {
   const refusal = servers.map((one) => whyNotJoin(view, builder, one)).find((one) => one !== undefined);
-  if (refusal === undefined) builder.up('join', servers, `${listed(hostsOf(servers))} are new`, 'none');
+  if (refusal === undefined)
+    builder.up('join', servers, `${listed(hostsOf(servers))} are new`, noDisruption());
   return refusal;
 }
 
@@ -198,13 +197,13 @@ function restartPending(
   for (const one of ordered) {
     const refusal = restartProblem(builder.members, one.desired.nodeName);
     if (refusal !== undefined) return refused(refusal, one.host);
-    const { kind, because } = reasonOf(one);
+    const { kind, because, versionChange } = reasonOf(one);
     const isNodeDeleted = view.nodes !== undefined && one.node === undefined && kind === 'restart';
     builder.up(
       kind,
       [one],
       isNodeDeleted ? 'its Node is gone from the cluster, and k3s registers only when it starts' : because,
-      disruptionOf(builder, one),
+      { ...restartImpact(builder, one), versionChanges: versionChange && [versionChange] },
     );
   }
   return undefined;
@@ -220,10 +219,15 @@ function isInterrupted({ node, observed, target }: NodeView): boolean {
 }
 
 /** Why a node is restarted. */
-export function reasonOf(one: NodeView): { kind: 'upgrade' | 'restart'; because: string } {
+export function reasonOf(one: NodeView): {
+  kind: 'upgrade' | 'restart';
+  because: string;
+  versionChange?: VersionChange;
+} {
   const { version, target } = one;
   if (version !== undefined && target !== undefined && compareVersions(version, target) !== 0) {
-    return { kind: 'upgrade', because: `${version.text} → ${target.text}` };
+    const [from, to] = [version.text, target.text];
+    return { kind: 'upgrade', because: `${from} → ${to}`, versionChange: { from, to } };
   }
   return {
     kind: 'restart',
@@ -231,13 +235,15 @@ export function reasonOf(one: NodeView): { kind: 'upgrade' | 'restart'; because:
   };
 }
 
-/** Prefix of the `disruption` of a wave during which no API server is available. */
-export const apiDownPrefix = 'the API is away';
-
-export function disruptionOf(builder: WaveBuilder, one: NodeView): string {
+export function restartImpact(builder: WaveBuilder, one: NodeView): WaveImpact {
   const others = [...builder.apis].filter((host) => host !== one.host);
   const members = builder.members.has(one.desired.nodeName) ? builder.members.size : 0;
   if (restartInterruptsApi(others.length, members))
-    return `${apiDownPrefix} for some seconds${members === 2 ? ': a two-member etcd cluster needs both for its quorum' : ''}`;
-  return `the API of ${one.host} is away for some seconds; ${listed(others)} ${others.length === 1 ? 'serves' : 'serve'}`;
+    return {
+      disruption: `the API is away for some seconds${members === 2 ? ': a two-member etcd cluster needs both for its quorum' : ''}`,
+      isApiDown: true,
+    };
+  return {
+    disruption: `the API of ${one.host} is away for some seconds; ${listed(others)} ${others.length === 1 ? 'serves' : 'serve'}`,
+  };
 }

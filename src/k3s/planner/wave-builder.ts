@@ -1,6 +1,10 @@
-import type { ClusterWave, Gate, WaveKind } from './cluster-plan.ts';
+import type { ClusterWave, Gate, WaveImpact, WaveKind } from './cluster-plan.ts';
 import { type ClusterView, hostsOf, isHealthy, type NodeView } from './cluster-view.ts';
 import type { Members } from './may-server-stop.ts';
+
+export function noDisruption(reason?: string): WaveImpact {
+  return { disruption: reason === undefined ? 'none' : `none: ${reason}`, harmless: true };
+}
 
 /** The waves planned so far, and the predicted state of the servers after them. Each wave's gates verify the prediction. */
 export class WaveBuilder {
@@ -24,7 +28,7 @@ export class WaveBuilder {
     kind: WaveKind,
     servers: readonly NodeView[],
     because: string,
-    disruption: string,
+    impact: WaveImpact,
     awaited: readonly NodeView[] = servers,
   ): void {
     const votes =
@@ -34,7 +38,7 @@ export class WaveBuilder {
     const gates: Gate[] = [{ kind: 'ready', hosts: hostsOf(awaited) }];
     if (votes.length > 0) gates.push({ kind: 'voter', hosts: hostsOf(votes) });
     gates.push({ kind: 'api', servers: this.#inOrder() });
-    this.waves.push({ kind, hosts: hostsOf(servers), because, gates, disruption });
+    this.waves.push({ kind, hosts: hostsOf(servers), because, gates, ...impact });
   }
 
   /** A running member votes again once its quorum is back. */

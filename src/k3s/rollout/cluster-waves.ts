@@ -284,13 +284,18 @@ class ClusterWaveSource implements WaveSource {
   }
 
   /** @param reported servers whose etcd members must be reported after it */
-  #wave({ gates, pause, held, ...wave }: ClusterWave, reported: readonly string[]): RolloutWave {
+  #wave(wave: ClusterWave, reported: readonly string[]): RolloutWave {
+    const { kind, hosts, because, disruption, harmless, gates, pause, held } = wave;
     const length = pause && this.#settings.pauseAfter[pause];
-    const after = pause === 'servers' ? 'the servers' : `the canary ${listed(wave.hosts)}`;
+    const after = pause === 'servers' ? 'the servers' : `the canary ${listed(hosts)}`;
     // k3s starts its kubelet when /readyz is ok (`Kubelet` in pkg/executor/embed), and a new cluster has no other server to ask.
-    const asked = wave.kind === 'bootstrap' ? gates.filter(({ kind }) => kind !== 'api') : gates;
+    const asked = kind === 'bootstrap' ? gates.filter((gate) => gate.kind !== 'api') : gates;
     return {
-      ...wave,
+      kind,
+      hosts,
+      because,
+      disruption,
+      harmless,
       awaits: [...gates.map(awaited), ...(length === undefined ? [] : [pauseText(length)])],
       gates: () => this.#gates(asked, reported),
       pause: length && { after, ...length },

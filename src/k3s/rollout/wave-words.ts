@@ -2,8 +2,7 @@ import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts
 import type { RolloutWave, WaveSummary } from '../../engine/rolling/waves.ts';
 import type { ClusterWave, DesiredCluster, ObservedHost } from '../planner/cluster-plan.ts';
 import { apiInterrupted } from '../planner/may-server-stop.ts';
-import { apiDownPrefix } from '../planner/server-waves.ts';
-import { compareVersions, parseVersion } from '../rules/version.ts';
+import { compareVersions, mustParseVersion } from '../rules/version.ts';
 
 interface Known {
   readonly desired: DesiredCluster;
@@ -24,7 +23,7 @@ export function wordsOf(wave: ClusterWave, known: Known): WaveSummary & Partial<
   const interrupts = interruptionOf(wave, role);
   const dangers = known.work === undefined ? dangersOf(wave, known) : [];
   return {
-    what: (wave.kind === 'live' ? undefined : known.work) ?? workOf(wave, role, known),
+    ...(known.work === undefined || wave.kind === 'live' ? workOf(wave, role, known) : { what: known.work }),
     role,
     ...(isDowngrade(wave) ? { kind: 'downgrade' } : {}),
     ...(interrupts === undefined ? {} : { interrupts }),
@@ -32,24 +31,15 @@ export function wordsOf(wave: ClusterWave, known: Known): WaveSummary & Partial<
   };
 }
 
-/** `v1.33.9+k3s1 → v1.33.10+k3s1`, for each pair of versions in a wave. */
-function versionChanges({ because }: ClusterWave): readonly string[] {
-  return because.match(/v\S+ → v[^\s;,]+/g) ?? [];
-}
-
-function isDowngrade(wave: ClusterWave): boolean {
-  const changes = wave.kind === 'upgrade' ? versionChanges(wave) : [];
+function isDowngrade({ versionChanges = [] }: ClusterWave): boolean {
   return (
-    changes.length > 0 &&
-    changes.every((text) => {
-      const [from, to] = text.split(' → ').map((version) => parseVersion(version));
-      return from !== undefined && to !== undefined && compareVersions(from, to) > 0;
-    })
+    versionChanges.length > 0 &&
+    versionChanges.every(({ from, to }) => compareVersions(mustParseVersion(from), mustParseVersion(to)) > 0)
   );
 }
 
 function dangersOf(
-  { kind, hosts, disruption }: ClusterWave,
+  { kind, hosts, isApiDown }: ClusterWave,
   { desired, laterVersions = [] }: Known,
 ): readonly KnownDanger[] {
   const [host = ''] = hosts;
@@ -62,7 +52,7 @@ function dangersOf(
       : `begin a new cluster on ${host}`;
     dangers.push({ kind: 'creates', subject, what, cluster: true });
   }
-  if (disruption.startsWith(apiDownPrefix)) dangers.push(apiInterrupted(host));
+  if (isApiDown === true) dangers.push(apiInterrupted(host));
   if (kind === 'upgrade' && laterVersions.length > 0) {
     const what = `drain and restart the nodes again for each later upgrade: ${laterVersions.join(', ')}`;
     dangers.push({
@@ -79,41 +69,42 @@ function workOf(
   wave: ClusterWave,
   role: 'server' | 'agent',
   { desired, hosts: observed, reboots }: Known,
-): string {
-  const { kind, hosts } = wave;
+): Pick<WaveSummary, 'what' | 'installs' | 'versions'> {
+  const { kind, hosts, versionChanges: versions = [] } = wave;
   const [version] = [...desired.servers, ...desired.agents]
     .filter(({ host }) => hosts.includes(host))
     .flatMap(({ version = [] }) => version);
   const release = version === undefined ? 'k3s' : `k3s ${version}`;
+  const installation = { what: `install ${release}`, installs: true } as const;
   switch (kind) {
     case 'bootstrap':
-      return `install ${release}`;
+      return installation;
     case 'join':
       return hosts.some((host) => observed.get(host)?.installedRole === undefined)
-        ? `install ${release}`
-        : 'join the cluster again';
+        ? installation
+        : { what: 'join the cluster again' };
     case 'migrate':
-      return 'move the database of the cluster from SQLite to etcd';
+      return { what: 'move the database of the cluster from SQLite to etcd' };
     case 'start':
-      return 'start k3s';
+      return { what: 'start k3s' };
     case 'restart':
-      return reboots ? 'reboot' : 'restart k3s';
+      return { what: reboots ? 'reboot' : 'restart k3s' };
     case 'upgrade': {
-      const steps = versionChanges(wave);
-      if (steps.length === 0) return `upgrade to ${release}`;
-      return `${isDowngrade(wave) ? 'downgrade' : 'upgrade'} k3s ${steps.join(', ')}`;
+      if (versions.length === 0) return { what: `upgrade to ${release}` };
+      const steps = versions.map(({ from, to }) => `${from} → ${to}`);
+      return { what: `${isDowngrade(wave) ? 'downgrade' : 'upgrade'} k3s ${steps.join(', ')}`, versions };
     }
     case 'convert':
-      return `change the role to ${role}`;
+      return { what: `change the role to ${role}` };
     case 'live':
-      return 'change settings without a restart';
+      return { what: 'change settings without a restart' };
     case 'uncordon':
-      return 'let new pods run again';
+      return { what: 'let new pods run again' };
   }
 }
 
-function interruptionOf({ kind, disruption }: ClusterWave, role: 'server' | 'agent'): string | undefined {
-  if (disruption.startsWith(apiDownPrefix)) return `${apiDownPrefix} for some seconds`;
+function interruptionOf({ kind, isApiDown }: ClusterWave, role: 'server' | 'agent'): string | undefined {
+  if (isApiDown === true) return 'the API is away for some seconds';
   return role === 'server' && (kind === 'restart' || kind === 'upgrade')
     ? 'the API of each is away for some seconds, while the others serve'
     : undefined;

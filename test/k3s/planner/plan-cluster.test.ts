@@ -865,6 +865,7 @@ describe('a plan', () => {
       hosts: ['s1'],
       because: `${v32} → ${v33}`,
       disruption: 'the API of s1 is away for some seconds; s2 and s3 serve',
+      versionChanges: [{ from: v32, to: v33 }],
       gates: [
         { kind: 'ready', hosts: ['s1'] },
         { kind: 'voter', hosts: ['s1'] },

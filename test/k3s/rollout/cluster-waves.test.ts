@@ -255,6 +255,12 @@ describe('what is to be done', () => {
     ]);
   });
 
+  it('only a wave without a restart is harmless', async () => {
+    expect(await decided({ ...whole, previews: { s2: restarts, a1: restarts, a3: live } })).toMatchObject({
+      waves: [{ harmless: undefined }, { harmless: undefined }, { kind: 'live', harmless: true }],
+    });
+  });
+
   it('a server whose Node was deleted joins again, and is not called new', async () => {
     const hosts = { ...running, s2: { data: 'none', left: true } as const };
     const known = nodes.filter(({ name }) => name !== 's2');

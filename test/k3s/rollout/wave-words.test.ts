@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ClusterWave, DesiredCluster } from '../../../src/k3s/planner/cluster-plan.ts';
+import type { ClusterWave, DesiredCluster, ObservedHost } from '../../../src/k3s/planner/cluster-plan.ts';
 import { wordsOf } from '../../../src/k3s/rollout/wave-words.ts';
 
 const desired = {
@@ -19,8 +19,8 @@ test.each<[string, Partial<ClusterWave>, string, string | undefined, string[]]>(
     'an upgrade',
     {
       kind: 'upgrade',
-      because: 'not Ready; v1.35.6+k3s1 → v1.36.3+k3s1',
-      disruption: 'the API is away for some seconds',
+      versionChanges: [{ from: 'v1.35.6+k3s1', to: 'v1.36.3+k3s1' }],
+      isApiDown: true,
     },
     'upgrade k3s v1.35.6+k3s1 → v1.36.3+k3s1',
     'the API is away for some seconds',
@@ -28,7 +28,7 @@ test.each<[string, Partial<ClusterWave>, string, string | undefined, string[]]>(
   ],
   [
     'a downgrade',
-    { kind: 'upgrade', because: 'v1.36.10+k3s1 → v1.36.3+k3s1' },
+    { kind: 'upgrade', versionChanges: [{ from: 'v1.36.10+k3s1', to: 'v1.36.3+k3s1' }] },
     'downgrade k3s v1.36.10+k3s1 → v1.36.3+k3s1',
     'the API of each is away for some seconds, while the others serve',
     [],
@@ -49,4 +49,19 @@ test('the first of several upgrades names the later ones', () => {
     laterVersions: ['v1.37.2+k3s1'],
   });
   expect(dangers).toMatchObject([{ kind: 'interrupts', what: expect.stringContaining('v1.37.2+k3s1') }]);
+});
+
+const versions = [{ from: 'v1.35.6+k3s1', to: 'v1.36.3+k3s1' }];
+
+test.each<[string, Partial<ClusterWave>, string | undefined, object]>([
+  ['a first server', { kind: 'bootstrap', hosts: ['s1'] }, undefined, { installs: true }],
+  ['a new agent', { kind: 'join', hosts: ['a1'] }, undefined, { installs: true }],
+  ['a server that joins again', { kind: 'join', hosts: ['s1'] }, undefined, {}],
+  ['an upgrade', { kind: 'upgrade', versionChanges: versions }, undefined, { versions }],
+  ['an in-place rollout', { kind: 'upgrade', versionChanges: versions }, 'restart k3s', {}],
+])('installations and versions are set only if the description names them: %s', (_, wave, work, fields) => {
+  const whole = { hosts: ['a1'], because: '', disruption: '', gates: [], ...wave } as ClusterWave;
+  const hosts = new Map([['s1', { installedRole: 'server' } as ObservedHost]]);
+  const words = wordsOf(whole, { desired, hosts, reboots: false, work });
+  expect({ installs: words.installs, versions: words.versions }).toEqual(fields);
 });
