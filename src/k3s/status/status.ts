@@ -126,7 +126,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
     ),
     strangers: observed.unmanagedNodes,
     warnings: [
-      ...(several === undefined ? [] : [problemOf({ ...several, verdict: 'refuse', code: 'TWO_CLUSTERS' })]),
+      ...(several === undefined ? [] : [problemOf(several)]),
       ...(quorum === undefined ? [] : [quorum]),
       ...selinuxWarnings,
       ...drift.warnings,
