@@ -66,23 +66,26 @@ export const notInWorkingTree = declareError('GIT_NO_REPOSITORY', {
   example: { folder: '/home/ops/infra' },
 });
 
+interface GitFailure {
+  readonly folder: string;
+  readonly args: readonly string[];
+  /** Without the credentials in URLs. */
+  readonly stderr: string;
+  /** How the process ended. */
+  readonly reason: string;
+  readonly hasTimedOut: boolean;
+}
+
 export const gitFailed = declareError('GIT_FAILED', {
   explanation: 'A git command on the control node exited with an error or timed out.',
-  message: ({
-    args,
-    reason,
-    hasTimedOut,
-  }: {
-    folder: string;
-    args: readonly string[];
-    reason: string;
-    hasTimedOut: boolean;
-  }) => `git ${args[0]} failed: ${hasTimedOut ? `it ${reason}. ${slowHostAdvice}` : reason}`,
+  message: ({ args, stderr, reason, hasTimedOut }: GitFailure) =>
+    `git ${args[0]} failed: ${hasTimedOut ? `it ${reason}. ${slowHostAdvice}` : stderr || reason}`,
   fix: ({ folder, args }) => `Run it by hand: git -C ${quote(folder)} ${args.map(quote).join(' ')}`,
   example: {
     folder: '/home/ops/infra',
     args: ['status'],
-    reason: 'fatal: bad object HEAD',
+    stderr: 'fatal: bad object HEAD',
+    reason: 'exit code 128',
     hasTimedOut: false,
   },
 });

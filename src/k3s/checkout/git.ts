@@ -54,8 +54,5 @@ function gitError(
     return usageError(notInWorkingTree({ folder }));
   // git prints the user of a URL, which may be a token.
   const output = stderr.replace(/:\/\/[^\s/]*@/g, '://').trim();
-  const hasTimedOut = kind === 'timeout';
-  return usageError(
-    gitFailed({ folder, args, hasTimedOut, reason: hasTimedOut ? reason : output || reason }),
-  );
+  return usageError(gitFailed({ folder, args, stderr: output, reason, hasTimedOut: kind === 'timeout' }));
 }
