@@ -1,11 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { FleetError } from '../../../src/core/errors.ts';
+import { wordedForLibrary } from '../../../src/core/declare-error.ts';
+import { asFleetErrors, FleetError } from '../../../src/core/errors.ts';
+import { slowHostAdvice } from '../../../src/core/timeout-factor.ts';
+import { waitUntilHolds } from '../../../src/engine/actions/wait.ts';
 import type { RolloutRun } from '../../../src/engine/rolling/waves.ts';
 import type { Disruption } from '../../../src/k3s/workloads/disruption.ts';
 import { workloadsUnchecked } from '../../../src/k3s/workloads/error-codes.ts';
 import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.ts';
 import { type GateOptions, WorkloadGate } from '../../../src/k3s/workloads/workload-gate.ts';
+import { answering } from '../../engine/answering-host.ts';
 import { answerOf, app, type Cells, crashing, node, unschedulable } from './objects.ts';
 
 const [healthy, harmed] = [app(['a', 'b']), app([crashing('a'), 'b'])];
@@ -67,9 +71,8 @@ class Cluster {
         return undefined;
       },
       wait: async ({ wait, askedOn }) => {
-        const message = wait.holds(await ask(askedOn, wait.fact));
-        if (message !== true && !wait.isOptional && wait.fault)
-          throw new FleetError(wait.fault(message, { code: '', message }));
+        const { session } = answering({ [wait.fact.key]: [await ask(askedOn, wait.fact)] });
+        await waitUntilHolds({ ...wait, deadlineMs: 0 }, session, new AbortController().signal, () => {});
       },
     };
     const settings = { workloadExempt: [], workloadTimeoutS: 600 };
@@ -119,6 +122,16 @@ describe('within a run', () => {
       message: expect.stringMatching(/shop\/web has 1 of 2 .*exits with code 3\)\nnodes changed so far: a$/),
       fix: expect.stringMatching(/--accept-unavailable.*set k3s_version: v1\.33\.9\+k3s1 and run fleet up/),
     });
+  });
+
+  it('for the library, the error names the option, and still has the advice for slow hosts', async () => {
+    const cluster = new Cluster();
+    const wave = cluster.wave(await cluster.gate(), [upgrade('a')], harmed);
+    const [error] = asFleetErrors(await wave.catch((thrown: unknown) => thrown));
+    const { fix } = wordedForLibrary(error.toFault());
+    expect(fix).toContain('set the option acceptUnavailable');
+    expect(fix).toContain(slowHostAdvice);
+    expect(fix).not.toContain('--accept-unavailable');
   });
 
   it('a failed request passes, with a warning, only before there is a baseline', async () => {
@@ -243,7 +256,7 @@ describe('after a run that has left a workload unavailable', () => {
     const gate = await cluster.gate({ acceptsLosses: true });
     await cluster.wave(gate, [upgrade('b')], [...gone, ...db('c')]);
     await expect(cluster.wave(gate, [upgrade('c')], [...gone, ...db(crashing('c'))])).rejects.toThrow(
-      /stops: Deployment shop\/db[^;]*$/,
+      /workloads: Deployment shop\/db[^;]*$/,
     );
   });
 
