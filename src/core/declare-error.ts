@@ -202,6 +202,11 @@ export function amended(
   return { code, ...amend({ message, fix }, {}), [declared]: occurrence.amended(amend) };
 }
 
+/** The problem with one more line in its fix. */
+export function withFixLine(problem: DeclaredProblem, line: string): DeclaredProblem {
+  return amended(problem, ({ message, fix = '' }) => ({ message, fix: `${fix}\n${line}`.trim() }));
+}
+
 export function subjectOf(problem: { readonly [declared]?: Occurrence }): Subject | undefined {
   return problem[declared]?.subject();
 }

@@ -1,11 +1,12 @@
-import { declareError } from './declare-error.ts';
+import { declareError, runAgain } from './declare-error.ts';
 import type { NotText } from './user-text.ts';
 
 export const fileRefused = declareError('FILE_REFUSED', {
   explanation: 'A file system of the control node is full, read-only, or denies access.',
   message: ({ path = 'a file', reason }: { path?: string; reason: string }) =>
     `cannot access ${path} on the control node: ${reason}`,
-  fix: 'Free up disk space, correct the permissions or choose another path, then run the same command again.',
+  fix: (_details, context) =>
+    `Free up disk space, correct the permissions or choose another path, then ${runAgain(context)}.`,
   example: { path: '/home/ops/.kube/config', reason: 'permission denied' },
 });
 
@@ -54,11 +55,4 @@ export const invalidTimeoutFactor = declareError('TIMEOUT_FACTOR_INVALID', {
     `FLEET_TIMEOUT_FACTOR must be a whole number from 1 to ${largest}, not ${JSON.stringify(value)}`,
   fix: 'Set for example FLEET_TIMEOUT_FACTOR=5, or unset it.',
   example: { value: '1.5', largest: 100 },
-});
-
-export const yamlSyntax = declareError('YAML_SYNTAX', {
-  explanation: 'An inventory or a file of variables is not valid YAML.',
-  message: ({ reason }: { reason: string }) => `not YAML: ${reason}`,
-  fix: 'Check the indentation and the quotes of the line that the error names.',
-  example: { reason: 'All mapping items must start at the same column' },
 });

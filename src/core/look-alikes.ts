@@ -1,4 +1,4 @@
-import { yamlSyntax } from './error-codes.ts';
+import { amended } from './declare-error.ts';
 import { FleetError } from './errors.ts';
 import type { SourceText } from './source-text.ts';
 
@@ -90,15 +90,16 @@ export function explainedError(error: FleetError, source: SourceText): FleetErro
   // `key:` followed by a non-ASCII space is a scalar for YAML, which then does not expect the next key.
   const before = all.slice(0, row - 1).findLastIndex((text) => !isBlankOrComment(text));
   const text = syntaxOf(all[before] ?? '');
-  const above = error.code === yamlSyntax.code && !/:(?:[ \t]|$)/.test(text) ? lookAlikeIn(text) : undefined;
+  const above = error.code === 'YAML_SYNTAX' && !/:(?:[ \t]|$)/.test(text) ? lookAlikeIn(text) : undefined;
   const lookAlike = lookAlikeIn(syntaxOf(line)) ?? below ?? above;
-  // An error about the character itself already gives its fix.
-  if (lookAlike === undefined || error.fix === lookAlike.fix) return error;
+  if (lookAlike === undefined) return error;
   const rows = lookAlike === below ? lines + 1 : lookAlike === above ? before + 1 - row : 0;
   return new FleetError({
     ...error.toFault(),
-    message: `there is ${lookAlike.what} in this line, so ${error.message}`,
-    fix: lookAlike.fix,
+    ...amended(error, ({ message }) => ({
+      message: `there is ${lookAlike.what} in this line, so ${message}`,
+      fix: lookAlike.fix,
+    })),
     where: { ...where, line: where.line + rows, column: lookAlike.at + 1 },
     cause: error.cause,
   });

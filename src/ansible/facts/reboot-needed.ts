@@ -6,10 +6,14 @@ import { inEnglish } from './english.ts';
 /** Marker file, created before fleet upgrades packages. A reboot empties /run. */
 export const packagesUpgradedMarker = '/run/fleet/packages-upgraded';
 
-export const packagesUpgraded = 'fleet has upgraded packages since the last boot';
+export const rebootReasonTexts = {
+  upgraded: 'fleet has upgraded packages since the last boot',
+  kernel: 'a kernel was installed since the last boot',
+  asked: 'its package manager asks for it',
+} as const;
 
 /** Why a host needs a reboot; empty if it needs none. */
-export type RebootReasons = readonly string[];
+export type RebootReasons = readonly (keyof typeof rebootReasonTexts)[];
 
 /**
  * Prints `asked` if the package manager requests a reboot, and `kernel` if a new kernel was installed since the last boot:
@@ -41,10 +45,6 @@ elif command -v zypper > /dev/null 2>&1; then zypper --non-interactive -q needs-
 true`,
   parse: ({ stdout }) => {
     const signs = new Set(stdout.split('\n'));
-    return [
-      ...(signs.has('upgraded') ? [packagesUpgraded] : []),
-      ...(signs.has('kernel') ? ['a kernel was installed since the last boot'] : []),
-      ...(signs.has('asked') ? ['its package manager asks for it'] : []),
-    ];
+    return (['upgraded', 'kernel', 'asked'] as const).filter((reason) => signs.has(reason));
   },
 };

@@ -5,7 +5,7 @@ import { decodeText, NotText, tidyText } from '../../core/user-text.ts';
 import { UnsafeText, type WrittenValue } from '../../engine/written-value.ts';
 import { readYamlDocument } from '../jinja/yaml-document.ts';
 import type { YamlEntry, YamlNode } from '../jinja/yaml-node.ts';
-import { inventoryNotText, sopsFailed } from './error-codes.ts';
+import { inventoryNotText, nameWithLookAlike, sopsFailed } from './error-codes.ts';
 import type { Findings } from './findings.ts';
 import type { InventoryFiles } from './inventory-files.ts';
 import { isVaultText, type Vault } from './vault.ts';
@@ -61,7 +61,8 @@ export class InventoryReader {
     const result = read();
     const lines = new Set<number>();
     for (const error of this.findings.errors.splice(before)) {
-      const explained = explainedError(error, source);
+      const namesCharacter = nameWithLookAlike.detailsOf(error) !== undefined;
+      const explained = namesCharacter ? error : explainedError(error, source);
       const line = explained.where?.line ?? 0;
       if (explained !== error && lines.has(line)) continue;
       if (explained !== error) lines.add(line);

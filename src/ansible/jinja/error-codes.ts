@@ -1,5 +1,4 @@
 import { declareError } from '../../core/declare-error.ts';
-import { yamlSyntax } from '../../core/error-codes.ts';
 import type { LookAlike } from '../../core/look-alikes.ts';
 
 const syntaxFixes = {
@@ -23,7 +22,8 @@ export interface Diagnosis {
   readonly fix?: string;
 }
 
-export const yamlMalformed = yamlSyntax.variant({
+export const yamlMalformed = declareError('YAML_SYNTAX', {
+  explanation: 'An inventory or a file of variables is not valid YAML.',
   message: ({ reason }: { reason: string; mistake: YamlMistake }) => `not YAML: ${reason}`,
   fix: ({ mistake }) => syntaxFixes[mistake],
   example: { reason: 'All mapping items must start at the same column', mistake: 'indentation' },

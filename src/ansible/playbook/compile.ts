@@ -1,4 +1,5 @@
 import { dirname, resolve } from 'node:path';
+import { withFixLine } from '../../core/declare-error.ts';
 import type { Dict } from '../../core/dict.ts';
 import { type FleetError, FleetErrors, type Place, type Problem } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
@@ -104,7 +105,7 @@ export async function compilePlaybook(path: string, given: CompileOptions): Prom
 }
 
 function asPossibleError(error: FleetError): Problem {
-  return { ...error.toFault(), fix: `${error.fix ?? ''}\nA host fails if it selects this file.`.trim() };
+  return { ...error.toFault(), ...withFixLine(error, 'A host fails if it selects this file.') };
 }
 
 class Compiler {

@@ -1,5 +1,5 @@
 import { basename, dirname } from 'node:path';
-import type { ErrorCode } from '../../core/declare-error.ts';
+import { type ErrorCode, withFixLine } from '../../core/declare-error.ts';
 import type { FleetError, Place } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { oncePer } from '../../core/once-per.ts';
@@ -153,7 +153,10 @@ export function checkUnselected(
     else
       compilation.warn({
         ...error.toFault(),
-        fix: `${error.fix ?? ''}\nThis matters only if other variables or tags make the task at ${task} read this file.`.trim(),
+        ...withFixLine(
+          error,
+          `This matters only if other variables or tags make the task at ${task} read this file.`,
+        ),
       });
   }
 }

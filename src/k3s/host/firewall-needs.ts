@@ -10,7 +10,13 @@ import { clusterCharts } from '../node/cluster-charts.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { normalAddresses } from '../rules/cidr.ts';
-import { defaultNetworks, normalNetwork, openingsOf, portText } from '../rules/network-needs.ts';
+import {
+  defaultNetworks,
+  normalNetwork,
+  type Opening,
+  openingsOf,
+  portText,
+} from '../rules/network-needs.ts';
 
 /** What the firewall of one node must allow, with addresses instead of names. */
 export interface FirewallNeeds {
@@ -26,7 +32,7 @@ export interface FirewallNeeds {
 
 /** Ports and the addresses that may reach them; `any` for all. */
 export interface ResolvedOpening {
-  readonly what: string;
+  readonly what: Opening['what'];
   readonly group: 'clients' | 'nodes' | 'servers';
   readonly sources: readonly string[];
   readonly protocol: 'tcp' | 'udp';

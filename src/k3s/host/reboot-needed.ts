@@ -1,4 +1,4 @@
-import { type RebootReasons, rebootReasons } from '../../ansible/facts/reboot-needed.ts';
+import { type RebootReasons, rebootReasons, rebootReasonTexts } from '../../ansible/facts/reboot-needed.ts';
 import { argumentsOf } from '../../ansible/steps/arguments.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, unchanged } from '../../engine/step.ts';
@@ -20,8 +20,8 @@ export const rebootNeededStep = defineStep<typeof args, Observed>({
   readsOnly: true,
   look: () => ({ reasons: ask(rebootReasons) }),
   plan({ reasons }) {
-    const because = reasons.join('; ');
-    return unchanged(because === '' ? 'no reboot is pending' : because, {
+    const because = reasons.map((reason) => rebootReasonTexts[reason]).join('; ');
+    return unchanged(reasons.length === 0 ? 'no reboot is pending' : because, {
       needed: reasons.length > 0,
       because,
     });

@@ -1,9 +1,9 @@
 import { dirname } from 'node:path';
 import {
-  packagesUpgraded,
   packagesUpgradedMarker,
   type RebootReasons,
   rebootReasons,
+  rebootReasonTexts,
 } from '../../ansible/facts/reboot-needed.ts';
 import { type SystemUpgrades, systemUpgrades } from '../../ansible/facts/system-upgrades.ts';
 import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
@@ -61,7 +61,7 @@ export const systemUpgradeStep = defineStep<typeof args, Observed>({
     const isHeldBack = args.nodes !== true && runsK3s;
     const reboots = args.reboot !== false;
     // An earlier run ended between the upgrade and the reboot.
-    const isUnfinished = reboots && !isHeldBack && reasons.includes(packagesUpgraded);
+    const isUnfinished = reboots && !isHeldBack && reasons.includes('upgraded');
     if (packages.length === 0 && !isUnfinished)
       return skipped === undefined
         ? allUpToDate
@@ -86,7 +86,7 @@ ${upgradeAllScripts[manager]}`,
       because: 'its packages were upgraded',
       deadlineMs: (args.reboot_timeout ?? 600) * 1000,
     };
-    const because = packages.length === 0 ? packagesUpgraded : `${many} can be upgraded`;
+    const because = packages.length === 0 ? rebootReasonTexts.upgraded : `${many} can be upgraded`;
     const [first = reboot, ...rest]: readonly Action[] = [
       ...(packages.length === 0 ? [] : [...waitForPackages(upgrades.lock), upgrade]),
       ...(reboots ? [reboot] : []),
@@ -96,7 +96,7 @@ ${upgradeAllScripts[manager]}`,
         { subject: 'packages to upgrade', before: packages.map((name) => `${name}\n`).join(''), after: '' },
       ],
       touches: 'everything',
-      after: { upgrades: { manager, packages: [] }, reboot: reboots ? [] : [packagesUpgraded] },
+      after: { upgrades: { manager, packages: [] }, reboot: reboots ? [] : ['upgraded'] },
     });
   },
 });

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { release, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { packagesUpgraded, rebootReasons } from '../../../src/ansible/facts/reboot-needed.ts';
+import { rebootReasons } from '../../../src/ansible/facts/reboot-needed.ts';
 
 /** Asks the fact on a machine that has only these files, all of them made just now and so after the last boot. */
 function reasonsWith(files: readonly string[], links: readonly string[] = []): readonly string[] {
@@ -27,21 +27,19 @@ function reasonsWith(files: readonly string[], links: readonly string[] = []): r
 }
 
 const running = `lib/modules/${release()}/kernel/x.ko`;
-const kernel = 'a kernel was installed since the last boot';
-const asked = 'its package manager asks for it';
 
 test.each<[string, readonly string[], readonly string[]]>([
   ['nothing to wait for', [running], []],
-  ['Debian with update-notifier', [running, 'run/reboot-required'], [asked]],
-  ['a new kernel beside the running one', [running, 'boot/vmlinuz-6.1.0-99-amd64'], [kernel]],
-  ['a new kernel on a Raspberry Pi', [running, 'boot/firmware/kernel8.img'], [kernel]],
+  ['Debian with update-notifier', [running, 'run/reboot-required'], ['asked']],
+  ['a new kernel beside the running one', [running, 'boot/vmlinuz-6.1.0-99-amd64'], ['kernel']],
+  ['a new kernel on a Raspberry Pi', [running, 'boot/firmware/kernel8.img'], ['kernel']],
   [
     'Arch, where the modules of the running kernel are gone',
     ['lib/modules/9.9.9-arch1/kernel/x.ko'],
-    [kernel],
+    ['kernel'],
   ],
   ['a container', ['run/systemd/container', 'boot/vmlinuz-9'], []],
-  ['an upgrade by fleet', ['run/fleet/packages-upgraded'], [packagesUpgraded]],
+  ['an upgrade by fleet', ['run/fleet/packages-upgraded'], ['upgraded']],
 ])('%s', (_name, files, reasons) => {
   expect(reasonsWith(files)).toEqual(reasons);
 });

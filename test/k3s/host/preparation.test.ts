@@ -2,7 +2,6 @@ import { describe, expect, test } from 'vitest';
 import { type HostFacts, parseHostFacts } from '../../../src/ansible/facts/host.ts';
 import type { KernelModuleState } from '../../../src/ansible/facts/kernel-module.ts';
 import type { PackageState } from '../../../src/ansible/facts/package.ts';
-import { packagesUpgraded } from '../../../src/ansible/facts/reboot-needed.ts';
 import { systemUpgrades } from '../../../src/ansible/facts/system-upgrades.ts';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import type { Plan } from '../../../src/engine/step.ts';
@@ -322,20 +321,20 @@ describe('newest packages', () => {
     const observed = {
       upgrades: systemUpgrades.parse(said('dnf\n')),
       runsK3s: false,
-      reboot: [packagesUpgraded],
+      reboot: ['upgraded'],
     };
     expect(actionsIn(await decide('system_upgrade', observed))).toEqual(['reboot']);
     expect((await decide('system_upgrade', observed, { reboot: false })).verdict).toBe('unchanged');
     const node = { ...observed, runsK3s: true };
     expect((await decide('system_upgrade', node)).verdict).toBe('unchanged');
-    expect(await decide('reboot_needed', { reasons: [packagesUpgraded] })).toMatchObject({
-      result: { needed: true, because: packagesUpgraded },
+    expect(await decide('reboot_needed', { reasons: ['upgraded'] })).toMatchObject({
+      result: { needed: true, because: 'fleet has upgraded packages since the last boot' },
     });
   });
   test('without a reboot, the plan foresees that one is needed', async () => {
     const plan = await decide('system_upgrade', { upgrades, runsK3s: false }, { reboot: false });
     expect(actionsIn(plan)).toEqual(['upgrade 2 packages']);
-    expect(plan).toMatchObject({ after: { reboot: [packagesUpgraded] } });
+    expect(plan).toMatchObject({ after: { reboot: ['upgraded'] } });
   });
   test('nodes are upgraded one after the other', async () => {
     const observed = { upgrades, runsK3s: true };
