@@ -1,5 +1,6 @@
 import { type Static, Type } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type Alternative, type Follower, type LinkGroup, linkGroup } from '../facts/alternatives.ts';
@@ -58,7 +59,10 @@ export const alternativesStep = defineStep<typeof args, Observed>({
     const messages: string[] = [];
     const add = (because: string, message: string, words: readonly string[]): void => {
       const what = `update-alternatives ${words.join(' ')}`;
-      parts.add(because, run(what, sh`update-alternatives ${words}`));
+      parts.add(
+        because,
+        run(what, sh`update-alternatives ${words}`, dangerSubject('alternatives-command', ...words)),
+      );
       messages.push(message);
     };
     const known = group.alternatives.find((one) => one.path === path);

@@ -1,4 +1,5 @@
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, type Fact, type HostQuery } from '../../engine/fact.ts';
 import { change, type Plan } from '../../engine/step.ts';
 import { packageName } from './package-change.ts';
@@ -34,7 +35,11 @@ export function withManualMarks<Observed>(
   { automatic = [] }: ObservedMarks,
 ): Plan<Observed> {
   if (plan.verdict === 'refuse' || automatic.length === 0) return plan;
-  const mark = run(`mark ${automatic.join(' ')} as installed manually`, sh`apt-mark manual ${automatic}`);
+  const mark = run(
+    `mark ${automatic.join(' ')} as installed manually`,
+    sh`apt-mark manual ${automatic}`,
+    dangerSubject('manual-packages', ...automatic),
+  );
   if (plan.verdict === 'unchanged')
     return change(plan.because, [mark], {
       changesNothing: true,

@@ -4,6 +4,7 @@ import { sh } from '../../core/shell.ts';
 import { count } from '../../core/wording.ts';
 import { commaParts } from '../../core/words.ts';
 import type { Run } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { inEnglish } from '../facts/english.ts';
@@ -182,7 +183,7 @@ function planMaintenance(observed: Observed, args: AptArgs): Plan<Observed> {
   if (args.autoclean === true) {
     return change(
       'apt decides which package files are obsolete',
-      [run('delete obsolete package files', aptGet(options, 'autoclean'))],
+      [run('delete obsolete package files', aptGet(options, 'autoclean'), dangerSubject('apt-autoclean'))],
       {
         imperative: true,
         result: (answers) => ({
@@ -195,7 +196,12 @@ function planMaintenance(observed: Observed, args: AptArgs): Plan<Observed> {
   const { unneeded = [] } = observed;
   if (unneeded.length === 0) return unchanged('no unused packages to remove', noTransaction);
   const script = aptGet(options, ...(args.purge === true ? ['--purge'] : []), 'autoremove');
-  const removal = runToEnd(`remove ${unneeded.join(' ')}`, script, transactionMinutes(options));
+  const removal = runToEnd(
+    `remove ${unneeded.join(' ')}`,
+    script,
+    dangerSubject('package-removal', ...unneeded),
+    transactionMinutes(options),
+  );
   return planUnpredictable(
     observed.packages,
     options,
@@ -297,7 +303,13 @@ function planDeb({ deb, packages }: Observed, file: string, options: PackageOpti
       transactionResult([{ code: 0, stdout: '', stderr: '' }]),
     );
   const script = aptGet(options, 'install', file);
-  const install = runToEnd(`install ${posix.basename(file)}`, script, transactionMinutes(options));
+  const fileName = posix.basename(file);
+  const install = runToEnd(
+    `install ${fileName}`,
+    script,
+    dangerSubject('package-install', fileName),
+    transactionMinutes(options),
+  );
   return change(
     installedVersion === undefined ? `${name} is not installed` : `${name} is ${installedVersion}`,
     [...waitForPackages(packages.lock, options), install],
@@ -318,5 +330,11 @@ ${downloadScript({ url, target, insecure: false, mode: '0644', owner: 'root', gr
 [ -f "$file" ] && name=$(dpkg-deb -f "$file" Package) || exit
 [ "$(dpkg-query -W -f '\${db:Status-Status} \${Version}' "$name" 2>/dev/null)" != "installed $(dpkg-deb -f "$file" Version)" ] || exit 0
 ${aptGet(options, 'install', target)}`;
-  return runToEnd(`install ${fileNameInUrl(url)}`, script, transactionMinutes(options));
+  const fileName = fileNameInUrl(url);
+  return runToEnd(
+    `install ${fileName}`,
+    script,
+    dangerSubject('package-install', fileName),
+    transactionMinutes(options),
+  );
 }

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { authorizedKeys } from '../facts/account.ts';
@@ -82,7 +83,9 @@ export const authorizedKeyStep = defineStep({
           ? sh`mkdir -p -- ${directory}`
           : sh`{ [ -d ${directory} ] || mkdir -- ${directory}; } && chown ${owner} ${directory} && chmod 0700 ${directory}`;
       if (args.manage_dir !== false || !keys.exists)
-        parts.actions.push(run(`prepare the directory ${directory}`, make));
+        parts.actions.push(
+          run(`prepare the directory ${directory}`, make, dangerSubject('ssh-directory', directory)),
+        );
       const content = next.map((line) => `${line}\n`).join('');
       const attributes = { mode: '0600', owner: user };
       parts.add(

@@ -1,5 +1,6 @@
 import { hasExpansions } from '../../core/path-parts.ts';
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
+import { type DangerSubject, dangerSubject } from '../../engine/approval/danger.ts';
 import { type Change, change, type Refuse, refuse, type Unchanged, unchanged } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { expansionScript } from '../facts/expanded-path.ts';
@@ -53,7 +54,7 @@ export function runAlways<Observed>(
   command: Command,
   args: GuardArgs & { readonly strip_empty_ends?: boolean } = {},
 ): Change<Observed> {
-  return change('commands run every time', [run(`run ${what}`, script)], {
+  return change('commands run every time', [run(`run ${what}`, script, commandSubject(what))], {
     imperative: true,
     // With a guard it is known that the command would run, so `check_mode: true` does not skip it.
     ...(args.creates || args.removes ? { after: {} } : {}),
@@ -63,6 +64,11 @@ export function runAlways<Observed>(
       ...commandResult(answer, args.strip_empty_ends !== false, times),
     }),
   });
+}
+
+/** @param shown the command with its secrets masked */
+export function commandSubject(shown: string): DangerSubject {
+  return dangerSubject('command', shown);
 }
 
 interface Times {

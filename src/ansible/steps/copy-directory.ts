@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { lines, sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { ControlEntry, ControlFile } from '../facts/control-file.ts';
 import { ancestorsOf, type FileStat, type FileState, touchesOfPath } from '../facts/file.ts';
@@ -27,7 +28,10 @@ export function planDirectoryCopy(
   const attributes = { owner: args.owner, group: args.group, mode: args.directory_mode };
   const parts = new ChangeParts<ObservedCopy>();
   const makeDirectory = (path: string): void =>
-    parts.add(`the directory ${path} is missing`, run(`make ${path}`, directoryScript(path, attributes, me)));
+    parts.add(
+      `the directory ${path} is missing`,
+      run(`make ${path}`, directoryScript(path, attributes, me), dangerSubject('directory', path)),
+    );
   if (tree === undefined && entries.length > 0) makeDirectory(root);
   for (const entry of entries) {
     const path = pathIn(root, entry.name);
@@ -127,5 +131,7 @@ function planLink(
     sh`ln -sfn -- ${linkTarget} ${path}`,
     ...chown(args, path, ['-h']),
   );
-  return change(`${path} is not a link to ${linkTarget}`, [run(`link ${path} to ${linkTarget}`, script)]);
+  return change(`${path} is not a link to ${linkTarget}`, [
+    run(`link ${path} to ${linkTarget}`, script, dangerSubject('symlink', path, linkTarget)),
+  ]);
 }

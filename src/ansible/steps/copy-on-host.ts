@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { checksumOf } from '../facts/checksum.ts';
@@ -113,7 +114,7 @@ function planDirectory(
   const plan: Plan<ObservedCopy> =
     because === undefined
       ? unchanged(`${root} has all files of ${src}`)
-      : change(because, [run(`copy ${src} to ${root}`, script)], {
+      : change(because, [run(`copy ${src} to ${root}`, script, dangerSubject('file-copy', src, root))], {
           touches: touchesOfPath(root, 'below'),
           // The first run sets the mode of dest; only the second sets the mode of the copy inside. Copying into src changes src.
           imperative: (makesDest && !isContent) || root.startsWith(pathIn(src, '')) ? true : undefined,

@@ -1,5 +1,6 @@
 import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { crontab } from '../facts/account.ts';
@@ -91,7 +92,13 @@ export const cronStep = defineStep<typeof args, Observed>({
     const script = sh`printf %s ${next} | crontab ${user === undefined ? [] : ['-u', user]} -`;
     return change(
       isPresent ? `job ${name} is missing or differs` : `job ${name} exists`,
-      [run(`write the crontab${user === undefined ? '' : ` of ${user}`}`, script)],
+      [
+        run(
+          `write the crontab${user === undefined ? '' : ` of ${user}`}`,
+          script,
+          dangerSubject('crontab', ...(user === undefined ? [] : [user])),
+        ),
+      ],
       {
         diff: [{ subject: `crontab ${user ?? ''}`.trim(), before, after: next }],
         after: { crontab: next },

@@ -3,6 +3,7 @@ import { Secret } from '../../core/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Run } from '../../engine/action.ts';
+import type { DangerSubject } from '../../engine/approval/danger.ts';
 import { ask, type Fact, type HostQuery, ofMany } from '../../engine/fact.ts';
 import { type Notice, type Refuse, refuse } from '../../engine/step.ts';
 import type { ChecksumAlgorithm } from '../facts/checksum.ts';
@@ -100,8 +101,8 @@ ${curlScript(request)} -s -H ${modifiedSince(sh`"$p"`)} --max-time ${scaled(20)}
 }
 
 /** A long-running action such as a download. Only root can start jobs that survive a lost connection. */
-export function longRun(me: Identity, what: string, script: ShellScript): Run {
-  return { ...runToEnd(what, script), survives: me.uid === 0 ? true : undefined };
+export function longRun(me: Identity, what: string, script: ShellScript, subject?: DangerSubject): Run {
+  return { ...runToEnd(what, script, subject), survives: me.uid === 0 ? true : undefined };
 }
 
 /** Quotes a value for a curl config file. */

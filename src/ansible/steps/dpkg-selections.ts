@@ -1,4 +1,5 @@
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { argumentsOf, choice, text } from './arguments.ts';
@@ -32,7 +33,7 @@ export const dpkgSelectionsStep = defineStep({
     const script = sh`${waitForPackageLockScript}\nprintf '%s %s\\n' ${name} ${selection} | dpkg --set-selections`;
     return change(
       `the selection of ${name} is ${before}`,
-      [runToEnd(`select ${selection} for ${name}`, script)],
+      [runToEnd(`select ${selection} for ${name}`, script, dangerSubject('dpkg-selection', name, selection))],
       {
         after: { before: selection },
         touches: ['package:pending*', 'package:system-upgrades'],

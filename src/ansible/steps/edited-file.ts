@@ -4,7 +4,7 @@ import { touchesOfPath } from '../facts/file.ts';
 import { TemplateError } from '../jinja/error.ts';
 import { type Given, path } from './arguments.ts';
 import { linkModeIgnored } from './error-codes.ts';
-import { attributeArguments, attributeChange, defaultMode } from './file-attributes.ts';
+import { attributeArguments, attributeChange, defaultMode, setAttributes } from './file-attributes.ts';
 import { attributePairs, type Result, resultDiff, withResult } from './file-result.ts';
 import {
   type FileTarget,
@@ -14,7 +14,6 @@ import {
   writeArguments,
   writeOptionsOf,
 } from './file-write.ts';
-import { run } from './run-action.ts';
 
 export const editedPath = path('The file.', { aliases: ['dest', 'destfile', 'name'] });
 
@@ -139,9 +138,10 @@ function withLinkAttributes(plan: Plan<FileTarget>, observed: FileTarget, args: 
   const { self } = observed.file;
   if (plan.verdict === 'refuse' || self === undefined) return plan;
   const warning = args.mode === undefined ? undefined : linkModeIgnored({ path });
-  const { because, scripts, after } = attributeChange(path, self, args);
+  const correction = attributeChange(path, self, args);
+  const { because, scripts, after } = correction;
   if (scripts.length === 0) return { ...plan, warning };
-  const action = run(`set ${because.join(', ')} of ${path}`, lines(sh`set -e`, ...scripts));
+  const action = setAttributes(path, correction, lines(sh`set -e`, ...scripts));
   if (plan.verdict === 'unchanged') {
     return change(`${path}: ${because.join(', ')}`, [action], {
       after: { file: { ...observed.file, self: after } },

@@ -1,5 +1,6 @@
 import { type Static, type TSchema, Type } from '@sinclair/typebox';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, type Plan, refuse, type Step } from '../../engine/step.ts';
 import {
@@ -98,19 +99,29 @@ function planExtended<Observed>(
     options.length > 0 &&
     contexts !== undefined &&
     (isNew || !contexts.every((one) => hasContext(one, args)));
-  const parts: readonly (readonly [what: string, script: ShellScript])[] = [
+  const parts: readonly (readonly [what: string, script: ShellScript, value: string])[] = [
     // An immutable file takes no new context.
     ...(setsContext
-      ? [['the SELinux context', sh`chcon -h ${recurse ? ['-R'] : []} ${options} -- "$p"`] as const]
+      ? [
+          [
+            'the SELinux context',
+            sh`chcon -h ${recurse ? ['-R'] : []} ${options} -- "$p"`,
+            'context',
+          ] as const,
+        ]
       : []),
     ...(attributes && (isNew || !hasFlags(flags, attributes))
-      ? [[`the attributes ${attributes}`, sh`chattr ${attributes} "$p"`] as const]
+      ? [[`the attributes ${attributes}`, sh`chattr ${attributes} "$p"`, attributes] as const]
       : []),
   ];
   if (parts.length === 0) return plan;
   const what = parts.map(([one]) => one).join(' and ');
   const script = lines(sh`set -e`, targetScript(target), ...parts.map(([, one]) => one));
-  const action = run(`set ${what} of ${path}`, script);
+  const action = run(
+    `set ${what} of ${path}`,
+    script,
+    dangerSubject('extended-attributes', path, ...parts.map(([, , value]) => value)),
+  );
   if (plan.verdict === 'unchanged')
     return change(`${path} lacks ${what}`, [action], {
       after: {},

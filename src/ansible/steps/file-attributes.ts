@@ -1,4 +1,6 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import type { Run } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { type Change, change, type Unchanged, unchanged } from '../../engine/step.ts';
 import { type FileStat, octal } from '../facts/file.ts';
 import type { Identity } from '../facts/identity.ts';
@@ -32,6 +34,8 @@ export interface DesiredAttributes {
 /** The attributes that differ, as text (`mode 0600 → 0644`), and the scripts that correct them. */
 export interface AttributeChange {
   readonly because: readonly string[];
+  /** For each difference: the name of the attribute, its old value and its new value. */
+  readonly values: readonly string[];
   readonly scripts: readonly ShellScript[];
   readonly after: FileStat;
   /** True for a symbolic mode that is not idempotent (`u=g,g=o`). */
@@ -45,13 +49,13 @@ export function attributeChange(
   desired: DesiredAttributes,
   umask?: number,
 ): AttributeChange {
-  const because: string[] = [];
+  const differences: (readonly [name: string, before: string, after: string])[] = [];
   const isLink = now.type === 'link';
   const isDirectory = now.type === 'directory';
   const owner = sameOwner(desired.owner, now.owner, now.uid) ? undefined : desired.owner;
   const group = sameOwner(desired.group, now.group, now.gid) ? undefined : desired.group;
-  if (owner !== undefined) because.push(`owner ${now.owner} → ${owner}`);
-  if (group !== undefined) because.push(`group ${now.group} → ${group}`);
+  if (owner !== undefined) differences.push(['owner', now.owner, owner]);
+  if (group !== undefined) differences.push(['group', now.group, group]);
   const scripts = [...chown({ owner, group }, path, isLink ? ['-h'] : [])];
   // As in Ansible, a mode that FAT cannot store is no difference.
   const resolved = (from: string): string =>
@@ -61,7 +65,7 @@ export function attributeChange(
   const baseMode = scripts.length === 0 || isDirectory ? now.mode : modeAfterChown(now.mode);
   const mode = resolved(baseMode);
   if (mode !== baseMode) scripts.push(sh`chmod ${exactMode(mode, baseMode, isDirectory)} ${path}`);
-  if (mode !== now.mode) because.push(`mode ${now.mode} → ${mode}`);
+  if (mode !== now.mode) differences.push(['mode', now.mode, mode]);
   const after = {
     ...now,
     mode,
@@ -71,7 +75,17 @@ export function attributeChange(
     uid: owner === undefined ? now.uid : undefined,
     gid: group === undefined ? now.gid : undefined,
   };
-  return { because, scripts, after, repeats: resolved(mode) !== mode };
+  const because = differences.map(([name, from, to]) => `${name} ${from} → ${to}`);
+  return { because, values: differences.flat(), scripts, after, repeats: resolved(mode) !== mode };
+}
+
+/** The action for a script that corrects these attributes. */
+export function setAttributes(path: string, { because, values }: AttributeChange, script: ShellScript): Run {
+  return run(
+    `set ${because.join(', ')} of ${path}`,
+    script,
+    dangerSubject('file-attributes', path, ...values),
+  );
 }
 
 /** chown(2) clears the setuid bit of a file, and its setgid bit if the group may execute it. */
@@ -88,15 +102,15 @@ export function defaultMode({ umask = DEFAULT_UMASK }: Identity, isDirectory = f
 /** A plan that changes only attributes. `idle` is the reason reported if none differ. */
 export function planAttributeChange<Observed>(
   path: string,
-  { because, scripts, repeats }: AttributeChange,
+  correction: AttributeChange,
   idle: string,
   result: Readonly<Record<string, unknown>>,
   more: Pick<Change<Observed>, 'after' | 'touches'>,
 ): Unchanged | Change<Observed> {
+  const { because, scripts, repeats } = correction;
   if (scripts.length === 0) return unchanged(idle, result);
-  const differences = because.join(', ');
   const script = scripts.length === 1 ? lines(...scripts) : lines(sh`set -e`, ...scripts);
-  return change(`${path}: ${differences}`, [run(`set ${differences} of ${path}`, script)], {
+  return change(`${path}: ${because.join(', ')}`, [setAttributes(path, correction, script)], {
     ...more,
     imperative: repeats ? true : undefined,
     result: () => result,

@@ -1,9 +1,10 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
+import { type DangerSubject, dangerSubject } from '../../engine/approval/danger.ts';
 import { type Change, change, type Plan, unchanged } from '../../engine/step.ts';
 import { type FileStat, type FileState, touchesOfPath } from '../facts/file.ts';
 import type { FileArgs, ObservedFile } from './file-arguments.ts';
-import { attributeChange } from './file-attributes.ts';
+import { attributeChange, setAttributes } from './file-attributes.ts';
 import { attributePairs, pathInfo, type Result, resultDiff, withResult } from './file-result.ts';
 import { followedPath, withStat } from './file-state.ts';
 import { run } from './run-action.ts';
@@ -20,6 +21,7 @@ export interface FileChange {
   readonly work?: {
     readonly because: string;
     readonly what: string;
+    readonly subject?: DangerSubject;
     readonly script: ShellScript;
     readonly danger?: Run['danger'];
     /** The state of the path after the script. Default: unchanged. */
@@ -51,9 +53,14 @@ export function planFileChange(
   ];
   const differences = pending?.because.join(', ') ?? '';
   const because = work?.because ?? (differences && `${path}: ${differences}`);
-  const what = work?.what ?? (differences === '' ? `touch ${path}` : `set ${differences} of ${path}`);
   const after = correction === undefined ? file : withStat(file, correction.after, follow);
-  const action = { ...run(what, lines(sh`set -e`, ...scripts)), danger: work?.danger };
+  const script = lines(sh`set -e`, ...scripts);
+  const action =
+    work !== undefined
+      ? { ...run(work.what, script, work.subject), danger: work.danger }
+      : pending !== undefined && pending.because.length > 0
+        ? setAttributes(path, pending, script)
+        : run(`touch ${path}`, script, dangerSubject('file-times', path));
   const plan: Plan<ObservedFile> =
     scripts.length === 0
       ? { ...unchanged(desired.idle ?? `${path} is up to date`), warning: more?.warning }

@@ -1,4 +1,5 @@
 import { lines } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { type Plan, refuse } from '../../engine/step.ts';
 import { touchesOfPath } from '../facts/file.ts';
 import { directoryScript, touchesOfParents } from './directory-script.ts';
@@ -21,6 +22,7 @@ export function planDirectory(observed: ObservedFile, args: FileArgs): Plan<Obse
       work: {
         because: `${path} does not exist`,
         what: `make directory ${path}`,
+        subject: dangerSubject('directory', path),
         script: directoryScript(path, args, me),
         leaves: withStat(file, created('directory', defaultMode(me, true), observed), true),
         setsAttributes: true,
@@ -43,6 +45,7 @@ export function planDirectory(observed: ObservedFile, args: FileArgs): Plan<Obse
     work: {
       because: `${path}: attributes of ${names.length === 1 ? `${names[0]} differ` : `${names.length} entries differ, starting with ${names[0]}`}`,
       what: `set attributes of everything in ${path}`,
+      subject: dangerSubject('tree-attributes', path),
       script: lines(...below.slice(0, hasLinks ? 2 : 1).flatMap(({ scripts }) => scripts)),
     },
     more: {

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { type Plan, refuse } from '../../engine/step.ts';
 import { type FileStat, type FileState, noFile, touchesOfPath } from '../facts/file.ts';
 import { danglingLinkAttributesIgnored } from './error-codes.ts';
@@ -54,6 +55,7 @@ export function planLink(observed: ObservedFile, args: FileArgs): Plan<ObservedF
             ? `${path} points to ${linkTarget}`
             : `${path} is a ${self.type}`,
       what: `link ${path} to ${src}`,
+      subject: dangerSubject('symlink', path, src),
       script,
       danger: replaced(self),
       leaves: {
@@ -104,6 +106,7 @@ export function planHardLink(observed: ObservedFile, args: FileArgs): Plan<Obser
     work: {
       because: self === undefined ? `${path} does not exist` : other,
       what: `hard link ${path} to ${src}`,
+      subject: dangerSubject('hard-link', path, src),
       script: linkScript(sh`ln -- ${from}`, path, observed.file),
       danger: replaced(self),
       leaves: follows ? { self: source.followed, followed: source.followed } : source,

@@ -1,5 +1,6 @@
 import { lines, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import type { Plan } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { linesOf } from '../facts/answer-lines.ts';
@@ -67,7 +68,8 @@ function withStatAtEnd(
   const stat = sh`if [ -L ${path} ]; then stat -c ${format} -- ${path}; fi
 if [ -e ${path} ]; then stat -L -c ${format} -- ${path}; fi`;
   const last = actions.at(-1);
-  if (last?.kind !== 'run') return [...actions, run(`read the attributes of ${path}`, stat)];
+  if (last?.kind !== 'run')
+    return [...actions, run(`read the attributes of ${path}`, stat, dangerSubject('file-stat', path))];
   const joined = { ...last, script: lines(sh`set -e`, last.script, stat) };
   const [first = joined, ...others] = actions.with(-1, joined);
   return [first, ...others];

@@ -3,6 +3,7 @@ import { Secret } from '../../core/secret.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action, UploadSource } from '../../engine/action.ts';
 import { backupScript } from '../../engine/actions/action-script.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import {
   type Change,
@@ -156,9 +157,13 @@ export function planFileWrite(site: FileTarget, desired: DesiredFile): FileWrite
       ? directoryScript(directory, makeParents, site.me)
       : sh`mkdir -p -- ${directory}`;
   const first = createsParent
-    ? run(`make ${directory}`, parents)
+    ? run(`make ${directory}`, parents, dangerSubject('directory', directory))
     : desired.backup === true && file.followed !== undefined
-      ? run(`back up ${desired.path}`, backupScript(desired.backupOf ?? desired.path))
+      ? run(
+          `back up ${desired.path}`,
+          backupScript(desired.backupOf ?? desired.path),
+          dangerSubject('file-backup', desired.path),
+        )
       : undefined;
   const isUnreadable = site.me.uid !== 0 && (Number.parseInt(attributes.mode, 8) & 0o400) === 0;
   const newStat = { type: 'file', ...attributes } as const;
@@ -240,7 +245,7 @@ function writeAction(
     sh`cat ${source.path} >"$t"`,
     sh`touch -r ${source.path} "$t"`,
   );
-  return run(`copy ${source.path} to ${path}`, script);
+  return run(`copy ${source.path} to ${path}`, script, dangerSubject('file-copy', source.path, path));
 }
 
 /** Substitutes the temporary file for `%s`, as in `visudo -cf %s`. The command comes from the playbook and is not quoted. */

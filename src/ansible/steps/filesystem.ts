@@ -1,5 +1,6 @@
-import { type ShellScript, sh } from '../../core/shell.ts';
+import { sh } from '../../core/shell.ts';
 import { changedMeanwhile, type Run } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type DeviceContent, deviceContent } from '../facts/block-device.ts';
@@ -57,7 +58,15 @@ export const filesystemStep = defineStep<typeof args, Observed>({
     const because = `${dev} ${'type' in content ? `has a ${content.kind} of type ${content.type}` : `is ${content.kind}`}`;
     if (state === 'absent') {
       if (content.kind !== 'filesystem') return unchanged(because);
-      const wipe = destructive(`wipe the filesystem of ${dev}`, dev, content, sh`wipefs --all -- ${dev}`);
+      const wipe = destructive(
+        run(
+          `wipe the filesystem of ${dev}`,
+          sh`wipefs --all -- ${dev}`,
+          dangerSubject('filesystem-wipe', dev),
+        ),
+        dev,
+        content,
+      );
       return change(because, [wipe], { after: { content: { kind: 'empty' } } });
     }
     if (fstype === undefined) return refuse('fstype is missing', 'Add the type, such as fstype: ext4.');
@@ -69,23 +78,24 @@ export const filesystemStep = defineStep<typeof args, Observed>({
         : refuse(because, 'Check the device. To destroy its data, add force: true for one run.');
     }
     const words = [...COMMANDS[fstype], ...opts.split(/\s+/).filter((word) => word !== ''), dev];
-    return change(
-      because,
-      [destructive(`make a filesystem of type ${fstype} on ${dev}`, dev, content, sh`${words}`)],
-      {
-        imperative: force || undefined,
-        after: { content: { kind: 'filesystem', type } },
-        result: ([answer]) => ({ changed: answer?.code === 0 }),
-      },
+    const make = run(
+      `make a filesystem of type ${fstype} on ${dev}`,
+      sh`${words}`,
+      dangerSubject('new-filesystem', dev, fstype),
     );
+    return change(because, [destructive(make, dev, content)], {
+      imperative: force || undefined,
+      after: { content: { kind: 'filesystem', type } },
+      result: ([answer]) => ({ changed: answer?.code === 0 }),
+    });
   },
 });
 
 /** Runs a command only if the device still holds what the step has seen. */
-function destructive(what: string, device: string, content: DeviceContent, command: ShellScript): Run {
+function destructive(command: Run, device: string, content: DeviceContent): Run {
   const tag = content.kind === 'partition table' ? ['-s', 'PTTYPE'] : ['-s', 'TYPE'];
   const script = sh`${withSbin}
 [ "$(blkid -p -o value ${tag} -- ${device})" = ${'type' in content ? content.type : ''} ] || exit ${changedMeanwhile}
-${command}`;
-  return { ...run(what, script), checksFirst: true, danger: 'removes' };
+${command.script}`;
+  return { ...command, script, checksFirst: true, danger: 'removes' };
 }

@@ -1,5 +1,6 @@
 import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
+import { type DangerSubject, dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { firewalldEntry } from '../facts/firewall.ts';
@@ -61,6 +62,8 @@ export const firewalldStep = defineStep({
     const inZone = args.zone === undefined ? [] : [`--zone=${args.zone}`];
     const words = [...inZone, `--${shouldExist ? 'add' : 'remove'}-${option}`];
     const what = `${shouldExist ? 'add' : 'remove'} ${name}`;
+    const subject = (scope: 'permanent' | 'runtime'): DangerSubject =>
+      dangerSubject(shouldExist ? 'firewalld-entry' : 'firewalld-entry-removal', scope, option);
     const state = shouldExist ? 'missing' : 'present';
     const parts = new ChangeParts<typeof observed>();
     let after = entry;
@@ -68,11 +71,14 @@ export const firewalldStep = defineStep({
       const script = entry.running
         ? sh`firewall-cmd -q --permanent ${words}`
         : sh`firewall-offline-cmd ${words}`;
-      parts.add(`${name} is ${state} in the permanent configuration`, run(`${what} permanently`, script));
+      parts.add(
+        `${name} is ${state} in the permanent configuration`,
+        run(`${what} permanently`, script, subject('permanent')),
+      );
       after = { ...after, permanent: shouldExist };
     }
     if (isImmediate && entry.inUse !== shouldExist) {
-      parts.add(`${name} is ${state}`, run(what, sh`firewall-cmd -q ${words}`));
+      parts.add(`${name} is ${state}`, run(what, sh`firewall-cmd -q ${words}`, subject('runtime')));
       after = { ...after, inUse: shouldExist };
     }
     return parts.plan(unchanged(`${name} is ${shouldExist ? 'present' : 'missing'}`), {

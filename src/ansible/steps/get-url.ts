@@ -1,6 +1,7 @@
 import type { Static } from '@sinclair/typebox';
 import { reveal } from '../../core/secret.ts';
 import { lines, sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Notice, type Plan } from '../../engine/step.ts';
 import { linesOf } from '../facts/answer-lines.ts';
@@ -159,11 +160,15 @@ function planDownload(observed: Observed, args: UrlArgs): Plan<Observed> {
         : args.force === true
           ? 'force is set'
           : `the server may have a newer file than ${dest}`;
-  const plan = change<Observed>(because, [longRun(me, `download ${url} to ${dest}`, lines(script, sums))], {
-    // Without a checksum, only the download shows whether the file changes.
-    imperative: sum === undefined ? true : undefined,
-    touches: touchesOfPath(dest),
-  });
+  const plan = change<Observed>(
+    because,
+    [longRun(me, `download ${url} to ${dest}`, lines(script, sums), dangerSubject('download', url, dest))],
+    {
+      // Without a checksum, only the download shows whether the file changes.
+      imperative: sum === undefined ? true : undefined,
+      touches: touchesOfPath(dest),
+    },
+  );
   return withResult(plan, subject, ({ file, stdout, backupFile }): Result => {
     const [downloaded, old, md5] = ['new', 'old', 'md5'].map(
       (word) => linesOf(stdout, word)[0]?.split(' ')[0] || null,

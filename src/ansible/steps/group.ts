@@ -1,4 +1,5 @@
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, unchanged } from '../../engine/step.ts';
 import { accountTouches, group } from '../facts/account.ts';
@@ -29,18 +30,22 @@ export const groupStep = defineStep({
     if (state === 'absent') {
       if (now === undefined) return unchanged(`group ${name} does not exist`, absent);
       const remove = sh`if command -v groupdel >/dev/null 2>&1; then groupdel ${force === true ? ['-f'] : []} ${name}; else delgroup ${name}; fi`;
-      return change(`group ${name} exists`, [run(`remove group ${name}`, remove)], {
-        after: { group: undefined },
-        touches: accountTouches,
-        result: () => absent,
-      });
+      return change(
+        `group ${name} exists`,
+        [run(`remove group ${name}`, remove, dangerSubject('group-removal', name))],
+        {
+          after: { group: undefined },
+          touches: accountTouches,
+          result: () => absent,
+        },
+      );
     }
     if (now === undefined) {
       const number = gid === undefined ? [] : ['-g', String(gid)];
       const add = sh`if command -v groupadd >/dev/null 2>&1; then groupadd ${[...(system ? ['-r'] : []), ...number, ...shared]} ${name}; else addgroup ${[...(system ? ['-S'] : []), ...number]} ${name}; fi`;
       return change(
         `group ${name} does not exist`,
-        [run(`add group ${name}`, sh`${add} || exit\n${group(name).sh}`)],
+        [run(`add group ${name}`, sh`${add} || exit\n${group(name).sh}`, dangerSubject('new-group', name))],
         {
           touches: accountTouches,
           result: ([answer]) => ({
@@ -53,7 +58,13 @@ export const groupStep = defineStep({
     if (gid !== undefined && gid !== now.gid) {
       return change(
         `group ${name} has GID ${now.gid}, not ${gid}`,
-        [run(`change the number of group ${name} to ${gid}`, sh`groupmod -g ${gid} ${shared} ${name}`)],
+        [
+          run(
+            `change the number of group ${name} to ${gid}`,
+            sh`groupmod -g ${gid} ${shared} ${name}`,
+            dangerSubject('group-id', name, String(gid)),
+          ),
+        ],
         {
           after: { group: { name, gid } },
           touches: accountTouches,

@@ -1,6 +1,7 @@
 import type { Static } from '@sinclair/typebox';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import {
@@ -154,8 +155,9 @@ function iptablesAction(
   script: ShellScript = sh`table ${words}`,
 ): Run {
   const table = tableOf(args);
-  const shown = sh`${table.program} ${[...option('-t', args.table), ...words]}`;
-  return { ...run(shown.text, lines(tableFunction(table), script)), danger };
+  const command = [table.program, ...option('-t', args.table), ...words];
+  const subject = dangerSubject('iptables-command', ...command);
+  return { ...run(sh`${command}`.text, lines(tableFunction(table), script), subject), danger };
 }
 
 function tableOf({ ip_version, table = 'filter', wait }: Args): IptablesTable {

@@ -1,4 +1,5 @@
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, askStable, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type Content, type FileState, noContent, noFile } from '../facts/file.ts';
@@ -69,12 +70,26 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
       }
       if (state === 'present' && observed.module === 'available') {
         const parameters = (args.params ?? '').split(/\s+/).filter((word) => word !== '');
-        parts.add('not loaded', run(`load ${module}`, sh`${withSbin}; modprobe -- ${module} ${parameters}`));
+        parts.add(
+          'not loaded',
+          run(
+            `load ${module}`,
+            sh`${withSbin}; modprobe -- ${module} ${parameters}`,
+            dangerSubject('module-load', module),
+          ),
+        );
         // The default of the parameter. Source: Documentation/networking/ip-sysctl.rst of Linux.
         parts.after = { module: 'loaded', ...(module === 'br_netfilter' ? { bridgeFilter: '1' } : {}) };
       }
       if (state === 'absent' && observed.module === 'loaded') {
-        parts.add('currently loaded', run(`unload ${module}`, sh`${withSbin}; modprobe -r -- ${module}`));
+        parts.add(
+          'currently loaded',
+          run(
+            `unload ${module}`,
+            sh`${withSbin}; modprobe -r -- ${module}`,
+            dangerSubject('module-unload', module),
+          ),
+        );
         parts.after = { module: 'available' };
       }
       if (persistent === 'present' && observed.module !== 'built-in') {

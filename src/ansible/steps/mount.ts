@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { lines, sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { fileAt } from '../facts/file.ts';
@@ -61,7 +62,7 @@ export const mountStep = defineStep({
       const options = `remount${opts === undefined ? '' : `,${opts}`}`;
       return change(
         'a remount is requested',
-        [run(`remount ${target}`, sh`mount -o ${options} -- ${target}`)],
+        [run(`remount ${target}`, sh`mount -o ${options} -- ${target}`, dangerSubject('remount', target))],
         { imperative: true, touches: ['mount:*', `file:${target}*`] },
       );
     }
@@ -93,19 +94,23 @@ export const mountStep = defineStep({
           ? sh`mount -- ${target}`
           : sh`mount -t ${fstype ?? 'auto'} -o ${options} -- ${src ?? ''} ${target}`;
       const script = lines(sh`set -e`, sh`mkdir -p -- ${target}`, mount);
-      parts.add(`${target} is not mounted`, run(`mount ${target}`, script));
+      parts.add(`${target} is not mounted`, run(`mount ${target}`, script, dangerSubject('mount', target)));
     } else if (state === 'mounted' && next !== before) {
       const script = sh`mount -o remount -- ${target} 2>/dev/null || { umount -- ${target} && mount -- ${target}; }`;
       parts.add('the mount options differ', { ...run(`remount ${target}`, script), danger: 'none' });
     } else if ((state === 'unmounted' || state === 'absent') && isMounted) {
       parts.add(`${target} is mounted`, {
-        ...run(`unmount ${target}`, sh`umount -- ${target}`),
+        ...run(`unmount ${target}`, sh`umount -- ${target}`, dangerSubject('unmount', target)),
         danger: 'interrupts',
       });
     }
     if (state === 'absent' && !isSwap && observed.point.self?.type === 'directory') {
       // Not with `rm -r`: files under a mount point do not belong to the filesystem that was mounted there.
-      const remove = run(`remove the empty folder ${target}`, sh`rmdir -- ${target}`);
+      const remove = run(
+        `remove the empty folder ${target}`,
+        sh`rmdir -- ${target}`,
+        dangerSubject('mount-point-removal', target),
+      );
       parts.add(`the directory ${target} exists`, remove);
     }
     const plan = parts.plan(unchanged(`${target} is ${state}`), {

@@ -1,4 +1,5 @@
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { nftRules } from '../facts/firewall.ts';
@@ -39,7 +40,8 @@ export const nftablesStep = defineStep({
     );
     if (table !== undefined && !observed.rules.split('\n').includes(`table ${listedTable(table)} {`))
       parts.because.push(`table ${table} is not loaded`);
-    if (parts.because.length > 0) parts.actions.push(run(`load ${file}`, sh`nft -f ${file}`));
+    if (parts.because.length > 0)
+      parts.actions.push(run(`load ${file}`, sh`nft -f ${file}`, dangerSubject('nftables-file', file)));
     return parts.plan(unchanged(`${file} is up to date${table === undefined ? '' : ' and loaded'}`), {
       after: parts.after,
       touches: ['firewall:*'],

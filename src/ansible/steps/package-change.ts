@@ -1,5 +1,6 @@
 import { globMatcher, wildcardRegExp } from '../../core/glob.ts';
 import type { Run } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { type Change, change, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { type PackageManager, type PackageState, packageEffects } from '../facts/package.ts';
@@ -119,7 +120,12 @@ export function installAction(
 ): Run {
   const specs = packages.map((one) => specOf(one, manager));
   const script = installScript(manager, specs, desired.state === 'latest', desired);
-  return runToEnd(`install ${specs.join(' ')}`, script, transactionMinutes(desired));
+  return runToEnd(
+    `install ${specs.join(' ')}`,
+    script,
+    dangerSubject('package-install', ...specs),
+    transactionMinutes(desired),
+  );
 }
 
 /** The registered result of the last action, which runs the package manager. */
@@ -161,7 +167,14 @@ function planAbsent(
     observed,
     desired,
     `${namesWithVerb(names.map((name) => ({ name })))} installed`,
-    [runToEnd(`remove ${names.join(' ')}`, script, transactionMinutes(desired))],
+    [
+      runToEnd(
+        `remove ${names.join(' ')}`,
+        script,
+        dangerSubject('package-removal', ...names),
+        transactionMinutes(desired),
+      ),
+    ],
     {
       diff: names.map((name) => ({
         subject: `package ${name}`,

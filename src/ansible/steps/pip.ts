@@ -4,6 +4,7 @@ import { withHiddenParts } from '../../core/secret.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { splitWords } from '../../core/words.ts';
 import type { Run } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
 import {
   change,
@@ -99,8 +100,11 @@ export const pipStep = defineStep<typeof args, Observed>({
     const targets = requirements === undefined ? packages : ['-r', requirements];
     const editable = args.editable === true && !extraArgs.includes('-e') ? ['-e'] : [];
     const words = [...subcommands[state], ...extraArgs, ...editable, ...targets];
-    const what = `pip ${withHiddenParts([subcommands[state][0], ...targets].join(' '))}`;
-    const pip = targets.length === 0 ? [] : [longRun(me, what, pipScript(args, host, words))];
+    const shown = String(withHiddenParts([subcommands[state][0], ...targets].join(' ')));
+    const pip =
+      targets.length === 0
+        ? []
+        : [longRun(me, `pip ${shown}`, pipScript(args, host, words), dangerSubject('pip-command', shown))];
     const [first, ...rest] = [...creation, ...pip];
     if (first === undefined) return unchanged('no package is specified');
     const reason = createsVirtualenv
@@ -219,7 +223,12 @@ function creationAction(virtualenv: string, args: Args, host: HostView, me: Iden
     pythonScript(host),
     sh`${command} ${options} ${usesVenvModule(args) ? [] : python} ${virtualenv}`,
   );
-  return longRun(me, `create the virtual environment ${virtualenv}`, script);
+  return longRun(
+    me,
+    `create the virtual environment ${virtualenv}`,
+    script,
+    dangerSubject('virtualenv', virtualenv),
+  );
 }
 
 const SAME_PACKAGES = 'The installed packages are the same.\n';

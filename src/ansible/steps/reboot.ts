@@ -1,5 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { change, defineStep } from '../../engine/step.ts';
 import { anything, argumentsOf, ignored, text, whole } from './arguments.ts';
 import { run } from './run-action.ts';
@@ -67,5 +68,8 @@ while :; do
   sleep 1
 done
 [ "$status" = 0 ] || { printf '%s\\n' "$output" >&2; exit "$status"; }`;
-  return { ...run(`test with ${command}`, script), deadlineMs: (timeoutS + lastAttemptS) * 1000 };
+  return {
+    ...run(`test with ${command}`, script, dangerSubject('reboot-test', command)),
+    deadlineMs: (timeoutS + lastAttemptS) * 1000,
+  };
 }

@@ -1,4 +1,5 @@
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { withSbin } from '../facts/sbin.ts';
@@ -55,7 +56,11 @@ export const seportStep = defineStep({
       const words = ['port', ...verb, '-p', protocol, ...(args.reload === false ? ['-N'] : []), ports];
       const what = `${isLabelled ? 'remove' : 'set'} the type ${type} of the port ${ports}/${protocol}`;
       parts.add(`${ports}/${protocol} ${isLabelled ? 'has' : 'lacks'} the type ${type}`, {
-        ...run(what, sh`${withSbin}; semanage ${words}`),
+        ...run(
+          what,
+          sh`${withSbin}; semanage ${words}`,
+          dangerSubject(isLabelled ? 'port-label-removal' : 'port-label', type, ports, protocol),
+        ),
         danger: isLabelled ? 'removes' : 'none',
       });
       const added = isLabelled ? [] : [{ type, protocol, ports }];

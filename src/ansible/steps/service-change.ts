@@ -1,5 +1,6 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import {
   parseService,
@@ -46,7 +47,8 @@ export function planService({ service }: Readonly<Observed>, desired: DesiredSer
   const parts = new ChangeParts<Observed>();
   for (const verb of reloads) parts.add(`${verb} is requested`, reloadAction(verb, scope));
   // A reload can add and remove units.
-  if (reloads.length > 0) parts.actions.push(run(`look up ${name}`, lookUpScript(desired)));
+  if (reloads.length > 0)
+    parts.actions.push(run(`look up ${name}`, lookUpScript(desired), dangerSubject('service-lookup', name)));
   const preparations = parts.actions.length;
 
   let after = service;
@@ -57,7 +59,10 @@ export function planService({ service }: Readonly<Observed>, desired: DesiredSer
     next: Partial<ServiceState> = {},
   ): void => {
     const danger = next.active === 'inactive' ? 'interrupts' : undefined;
-    parts.add(because, { ...run(`${verb} ${name}`, script), danger });
+    parts.add(because, {
+      ...run(`${verb} ${name}`, script, dangerSubject('service-command', verb, name)),
+      danger,
+    });
     after = { ...after, ...next };
   };
   const systemctl = (verb: string): ShellScript => sh`${systemctlIn(scope)} ${[...flags, verb]} -- ${name}`;

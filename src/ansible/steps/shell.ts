@@ -1,11 +1,12 @@
 import { reveal } from '../../core/secret.ts';
-import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import { dangerOfScript } from '../../engine/approval/detect-dangers.ts';
 import { type Change, defineStep } from '../../engine/step.ts';
 import { argumentsOf, secretText, text } from './arguments.ts';
 import { guardQueries } from './command-guards.ts';
 import {
   commandArguments,
+  commandSubject,
   planSkippedCommand,
   runAlways,
   shellScript,
@@ -43,18 +44,21 @@ export const shellStep = defineStep({
 
 /** A plan shows only the first line of a script, so destructive or disruptive later lines are reported separately. */
 function withDangers<Observed>(change: Change<Observed>, shown: string): Change<Observed> {
-  const dangers = shown
-    .trim()
-    .split('\n')
-    .slice(1)
-    .flatMap((line): Danger[] => {
-      const kind = dangerOfScript(line);
-      return kind === 'none' ? [] : [{ kind, what: `run ${line.trim()}` }];
-    });
+  const [first = '', ...rest] = shown.trim().split('\n');
   const [script] = change.actions;
-  if (dangers.length === 0 || script.kind !== 'run' || dangerOfScript(firstLine(shown)) !== 'none')
-    return { ...change, dangers };
-  return { ...change, dangers, actions: [{ ...script, danger: 'none' }] };
+  if (rest.length === 0 || script.kind !== 'run') return change;
+  const dangers = rest.flatMap((line): KnownDanger[] => {
+    const kind = dangerOfScript(line);
+    return kind === 'none'
+      ? []
+      : [{ kind, subject: commandSubject(line.trim()), what: `run ${line.trim()}` }];
+  });
+  const danger = dangers.length > 0 && dangerOfScript(first) === 'none' ? 'none' : undefined;
+  return {
+    ...change,
+    dangers,
+    actions: [{ ...script, subject: dangerSubject('shell-script', first), danger }],
+  };
 }
 
 function firstLine(text: string): string {

@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { lines, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type FileState, fileAt } from '../facts/file.ts';
@@ -80,7 +81,7 @@ function planOff(observed: Observed, isPersistent: boolean): Plan<Observed> {
     );
     parts.add(
       `${inUse.map((one) => one.path).join(', ')} ${inUse.length === 1 ? 'is' : 'are'} in use`,
-      runToEnd('swapoff -a', script),
+      runToEnd('swapoff -a', script, dangerSubject('swapoff')),
     );
   }
   if (isPersistent && swap.inFstab.length > 0) {
@@ -100,7 +101,10 @@ function planOff(observed: Observed, isPersistent: boolean): Plan<Observed> {
   else systemctl mask -q -- "$unit"; fi
 done`,
     );
-    parts.add(`systemd starts ${units.join(', ')}`, run(`mask ${units.join(' ')}`, script));
+    parts.add(
+      `systemd starts ${units.join(', ')}`,
+      run(`mask ${units.join(' ')}`, script, dangerSubject('swap-mask', ...units)),
+    );
   }
   const stopped = [...swap.stopped, ...inUse];
   const after = { ...swap, inUse: [], stopped, ...(isPersistent ? { inFstab: [], units: [], masked } : {}) };
@@ -165,7 +169,7 @@ for unit in ${units}; do
 done
 systemctl unmask -q -- ${units}
 systemctl daemon-reload`;
-  return run(`unmask ${units.join(' ')}`, script);
+  return run(`unmask ${units.join(' ')}`, script, dangerSubject('swap-unmask', ...units));
 }
 
 /** Failures are ignored: a swap file may have been deleted, or a swap area may already be in use. */
@@ -183,7 +187,7 @@ function enableSwap({ masked, stopped }: SwapState): Action {
     ),
     sh`true`,
   );
-  return run('swapon -a', script);
+  return run('swapon -a', script, dangerSubject('swapon'));
 }
 
 const MARKER = '# swap is off (fleet): ';
@@ -221,7 +225,11 @@ function planOn(observed: Observed, args: SwapArgs): Plan<Observed> {
     );
     parts.add(
       `${target} is not in use`,
-      runToEnd(`${isNew ? 'create' : 'enable'} the swap file ${target}`, script),
+      runToEnd(
+        `${isNew ? 'create' : 'enable'} the swap file ${target}`,
+        script,
+        dangerSubject(isNew ? 'new-swap-file' : 'swap-file', target),
+      ),
     );
   }
   if (args.persistent !== false && !swap.inFstab.some((one) => one.trim().split(/\s+/)[0] === target)) {

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { defineStep, type Notice, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { normalSysctlValue, sysctlInUse, sysctlPath } from '../facts/sysctl.ts';
@@ -88,7 +89,10 @@ export const sysctlStep = defineStep({
     }
     if (setsRunning && inUse !== undefined && inUse !== value) {
       const script = sh`printf '%s\\n' ${value} >${sysctlPath(name)}`;
-      parts.add(`currently ${inUse}, not ${value}`, run(`set ${name} to ${value}`, script));
+      parts.add(
+        `currently ${inUse}, not ${value}`,
+        run(`set ${name} to ${value}`, script, dangerSubject('sysctl', name, value)),
+      );
       parts.diff.push({ subject: `sysctl ${name}`, before: inUse, after: value });
       parts.after = { ...parts.after, inUse: value };
     }

@@ -1,4 +1,5 @@
 import { lines, sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { timezone } from '../facts/clock.ts';
@@ -41,6 +42,7 @@ export const timezoneStep = defineStep({
             sh`mv -f /etc/localtime.fleet~ /etc/localtime`,
             sh`if [ -f /etc/timezone ]; then printf '%s\\n' ${desired} >/etc/timezone; fi`,
           ),
+          dangerSubject('time-zone', desired),
         ),
       ],
       {

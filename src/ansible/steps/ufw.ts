@@ -1,6 +1,7 @@
 import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { inEnglish } from '../facts/english.ts';
@@ -77,7 +78,10 @@ export const ufwStep = defineStep<typeof args, Observed>({
       return refuse(`ufw does not accept the rule: ${observed.rule.error}`, 'Correct its arguments.');
     const parts = new ChangeParts<Observed>();
     const act = (because: string, ...words: readonly string[]) =>
-      parts.add(because, run(`ufw ${words.join(' ')}`, sh`ufw ${words}`));
+      parts.add(
+        because,
+        run(`ufw ${words.join(' ')}`, sh`ufw ${words}`, dangerSubject('ufw-command', ...words)),
+      );
     const isLogging = logging === 'on' ? ufw.logging !== 'off' : logging === ufw.logging;
     if (logging !== undefined && !isLogging)
       act(`logging is ${ufw.logging || 'unknown'}`, 'logging', logging);
@@ -113,7 +117,7 @@ function addition(route: readonly string[], words: readonly string[], args: Rule
   const { insert, insert_relative_to: base = 'zero' } = args;
   if (insert === undefined || base === 'zero') {
     const all = [...route, ...option('insert', insert), ...words];
-    return run(`ufw ${all.join(' ')}`, sh`ufw ${all}`);
+    return run(`ufw ${all.join(' ')}`, sh`ufw ${all}`, dangerSubject('ufw-command', ...all));
   }
   // ufw numbers the rules for IPv4 first, and refuses a position after the last rule.
   const script = sh`${inEnglish}
@@ -125,7 +129,11 @@ position=$(ufw status numbered | awk -v base=${base} -v offset=${insert} '
     if (at[base] + offset <= last) print at[base] + offset
   }')
 ufw ${route} \${position:+insert "$position"} ${words}`;
-  return run(`ufw ${[...route, ...words].join(' ')}, at ${insert} from ${base}`, script);
+  return run(
+    `ufw ${[...route, ...words].join(' ')}, at ${insert} from ${base}`,
+    script,
+    dangerSubject('ufw-insertion', String(insert), base, ...route, ...words),
+  );
 }
 
 /** The ufw arguments that add the rule; `undefined` if the task has no rule. */

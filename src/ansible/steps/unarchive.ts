@@ -2,6 +2,7 @@ import { basename, posix } from 'node:path';
 import { expandPath } from '../../core/local-system.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { linesOf } from '../facts/answer-lines.ts';
@@ -134,17 +135,23 @@ function unpackActions(
   const what = `unpack ${basename(src)} into ${dest}`;
   const unpack = (archive: string): ShellScript =>
     unpackScript(args, archive, me.uid === 0 ? { record, ...recorded } : undefined);
-  if (source?.kind !== 'file' && !isUrl(src)) return [longRun(me, what, unpack(src))];
+  if (source?.kind !== 'file' && !isUrl(src))
+    return [longRun(me, what, unpack(src), dangerSubject('archive', basename(src), dest))];
   // dest is the only directory that a non-root user is sure to have write access to.
   const path = me.uid === 0 ? `${record}.archive` : pathIn(dest, `.fleet-${posix.basename(record)}.archive`);
   const staged = { path, mode: '0600', owner: me.user, group: me.group };
   const insecure = args.validate_certs === false;
   const directory = posix.dirname(path);
   return [
-    run(`make ${directory}`, sh`mkdir -p -m 0755 ${directory}`),
+    run(`make ${directory}`, sh`mkdir -p -m 0755 ${directory}`, dangerSubject('directory', directory)),
     source?.kind === 'file'
       ? { kind: 'upload', source: { from: 'file', path: source.path, sha256: source.sha256 }, ...staged }
-      : longRun(me, `download ${src}`, downloadScript({ ...staged, url: src, target: path, sum, insecure })),
+      : longRun(
+          me,
+          `download ${src}`,
+          downloadScript({ ...staged, url: src, target: path, sum, insecure }),
+          dangerSubject('download', src),
+        ),
     {
       ...longRun(me, what, lines(sh`staged=${path}; trap 'rm -f -- "$staged"' EXIT`, unpack(path))),
       danger: 'none',

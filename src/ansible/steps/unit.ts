@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { serviceInDetail } from '../facts/service.ts';
@@ -55,7 +56,10 @@ export const unitStep = defineStep({
       if (observed.file.self === undefined) return unchanged(`${file} does not exist`);
       const stop = sh`systemctl disable --now -- ${unit} 2>/dev/null || systemctl stop -- ${unit}`;
       if (unit === args.name && observed.service.exists)
-        parts.actions.push({ ...run(`stop and disable ${unit}`, stop), danger: 'interrupts' });
+        parts.actions.push({
+          ...run(`stop and disable ${unit}`, stop, dangerSubject('unit-removal', unit)),
+          danger: 'interrupts',
+        });
       parts.add(`${file} exists`, { kind: 'remove', path: file }, reload);
       return parts.plan(unchanged(''), { touches });
     }

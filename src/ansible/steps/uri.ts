@@ -5,6 +5,7 @@ import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { readJson } from '../../core/whole-number.ts';
 import type { Run } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { type Change, change, defineStep, type Plan, refuse } from '../../engine/step.ts';
 import { modifiedSince } from '../facts/download.ts';
 import { fileAt, touchesOfPath } from '../facts/file.ts';
@@ -98,7 +99,10 @@ export const uriStep = defineStep<typeof args, Observed>({
       return refuse(`${method} is not an HTTP method`, 'Write GET, POST, PUT, PATCH, DELETE or HEAD.');
     if (args.dest !== undefined) return planSaved(observed as ObservedDest, args, args.dest);
     const script = lines(sh`set -- -i`, requestScript(args), sh`printf '%s' "$o"`, statusCheck(args));
-    return planRequest(args, run(`${method} ${args.url}`, script));
+    return planRequest(
+      args,
+      run(`${method} ${args.url}`, script, dangerSubject('http-request', method, args.url)),
+    );
   },
 });
 
@@ -185,11 +189,21 @@ function planSaved(observed: ObservedDest, args: UriArgs, dest: string): Plan<Ob
     sh`printf %s "\${o#"$head"}"`,
     statusCheck(args),
   );
-  const request = planRequest(args, run(`${methodOf(args)} ${args.url} to ${path}`, save));
+  const request = planRequest(
+    args,
+    run(
+      `${methodOf(args)} ${args.url} to ${path}`,
+      save,
+      dangerSubject('http-request', methodOf(args), args.url, path),
+    ),
+  );
   const stat = fileAt(path);
   return {
     ...request,
-    actions: [...request.actions, run(`read the attributes of ${path}`, stat.sh)],
+    actions: [
+      ...request.actions,
+      run(`read the attributes of ${path}`, stat.sh, dangerSubject('file-stat', path)),
+    ],
     changesNothing: undefined,
     touches: touchesOfPath(path),
     result(answers) {

@@ -1,6 +1,7 @@
 import type { Static } from '@sinclair/typebox';
 import { reveal } from '../../core/secret.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Notice, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
@@ -115,31 +116,39 @@ function planUser(observed: Observed, args: UserArgs): Plan<Observed> {
     if (now === undefined) return unchanged(`user ${name} does not exist`, { name, state: 'absent' });
     const options = [...(args.remove === true ? ['-r'] : []), ...(args.force === true ? ['-f'] : [])];
     const remove = sh`if command -v userdel >/dev/null 2>&1; then userdel ${options} ${name}; else deluser ${args.remove === true ? ['--remove-home'] : []} ${name}; fi`;
-    return change(`user ${name} exists`, [run(`remove user ${name}`, remove)], {
-      after: { user: undefined },
-      touches: touchesOf(now.home),
-      result: ([answer]) => ({
-        name,
-        state: 'absent',
-        force: args.force === true,
-        remove: args.remove === true,
-        ...warningsOf(answer),
-      }),
-    });
+    return change(
+      `user ${name} exists`,
+      [run(`remove user ${name}`, remove, dangerSubject('user-removal', name))],
+      {
+        after: { user: undefined },
+        touches: touchesOf(now.home),
+        result: ([answer]) => ({
+          name,
+          state: 'absent',
+          force: args.force === true,
+          remove: args.remove === true,
+          ...warningsOf(answer),
+        }),
+      },
+    );
   }
   if (now === undefined) {
-    return change(`user ${name} does not exist`, [run(`add user ${name}`, addScript(args, password))], {
-      touches: touchesOf(args.home ?? `/home/${name}`),
-      warning: ignoresExpiry(args) ? expiresIgnored() : undefined,
-      // An account without a password stays locked.
-      imperative: args.password_lock === false || ignoresExpiry(args) || replacesKeys(args) || undefined,
-      result: ([answer]) => ({
-        ...argumentsResult(args),
-        system: args.system === true,
-        create_home: args.create_home !== false,
-        ...scriptResult(answer),
-      }),
-    });
+    return change(
+      `user ${name} does not exist`,
+      [run(`add user ${name}`, addScript(args, password), dangerSubject('new-user', name))],
+      {
+        touches: touchesOf(args.home ?? `/home/${name}`),
+        warning: ignoresExpiry(args) ? expiresIgnored() : undefined,
+        // An account without a password stays locked.
+        imperative: args.password_lock === false || ignoresExpiry(args) || replacesKeys(args) || undefined,
+        result: ([answer]) => ({
+          ...argumentsResult(args),
+          system: args.system === true,
+          create_home: args.create_home !== false,
+          ...scriptResult(answer),
+        }),
+      },
+    );
   }
   return planExisting(now, observed.key, args, password);
 }
@@ -211,7 +220,13 @@ function planExisting(
   if (scripts.length === 0) return unchanged(`user ${name} is up to date`, result);
   return change(
     `${name}: ${because.join(', ')}`,
-    [run(`change user ${name}`, lines(sh`set -e`, ...scripts, printEntry(name)))],
+    [
+      run(
+        `change user ${name}`,
+        lines(sh`set -e`, ...scripts, printEntry(name)),
+        dangerSubject('user-change', name),
+      ),
+    ],
     {
       touches: touchesOf(now.home, home),
       // An account without a password stays locked, and usermod still succeeds.

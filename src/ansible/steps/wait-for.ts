@@ -1,6 +1,7 @@
 import type { Static } from '@sinclair/typebox';
 import { count } from '../../core/wording.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { endOf, type FileEnd, type FileState, fileAt } from '../facts/file.ts';
@@ -111,7 +112,7 @@ export const waitForStep = defineStep<typeof args, Observed>({
     const content = endOf(path);
     return {
       ...plan,
-      actions: [...plan.actions, run(`read ${path}`, content.sh)],
+      actions: [...plan.actions, run(`read ${path}`, content.sh, dangerSubject('file-read', path))],
       result: (answers, period) => {
         const read = answers.at(-1);
         return { ...plan.result?.(answers, period), ...matchResult(args, read && content.parse(read).text) };

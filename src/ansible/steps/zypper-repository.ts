@@ -6,6 +6,7 @@ import { truthOf } from '../../core/truth.ts';
 import { decodeText } from '../../core/user-text.ts';
 import { listed } from '../../core/words.ts';
 import type { Run } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
@@ -106,6 +107,7 @@ export const zypperRepositoryStep = defineStep<typeof args, Observed>({
       const removal = runToEnd(
         `remove the repository ${listed(aliases)}`,
         zypper(['removerepo', ...aliases]),
+        dangerSubject('repository-removal', ...aliases),
       );
       return change('the repository is present', [removal], more(others));
     }
@@ -200,12 +202,17 @@ function addAction(repo: string, desired: Desired, replaced: readonly string[]):
     desired.autorefresh === '1' ? '--refresh' : '--no-refresh',
   ];
   const add = zypper(['addrepo', '--check', ...settings, repo, ...(repo.endsWith('.repo') ? [] : [alias])]);
-  if (replaced.length === 0) return runToEnd(`add the repository ${alias}`, add);
+  if (replaced.length === 0)
+    return runToEnd(`add the repository ${alias}`, add, dangerSubject('new-repository', alias));
   const script = lines(
     sh`saved=$(mktemp -d) && trap 'rm -rf "$saved"' EXIT && cp -p ${directory}/* "$saved" || exit`,
     sh`(\n${zypper(['removerepo', ...replaced])}\n${add}\n) || { cp -p "$saved"/* ${directory}; exit 1; }`,
   );
-  return runToEnd(`replace the repository ${listed(replaced)} with ${alias}`, script);
+  return runToEnd(
+    `replace the repository ${listed(replaced)} with ${alias}`,
+    script,
+    dangerSubject('repository-replacement', alias, ...replaced),
+  );
 }
 
 function refreshAction(alias: string | undefined, importsKeys: boolean): Run {
@@ -215,7 +222,7 @@ function refreshAction(alias: string | undefined, importsKeys: boolean): Run {
     '--force',
     ...option('-r', alias),
   ];
-  return runToEnd('download the package lists', zypper(words));
+  return runToEnd('download the package lists', zypper(words), dangerSubject('package-lists'));
 }
 
 /** As in Ansible, new package lists are not a change. */

@@ -4,6 +4,7 @@ import { touchesOfUnit } from '../../ansible/facts/service.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import { type CgroupBoot, cgroupBoot } from './facts/cgroup-boot.ts';
@@ -36,9 +37,13 @@ export const k3sCgroupMountsStep = defineStep<typeof args, Observed>({
       if (observed.marker?.self === undefined) return unchanged('fleet has not enabled the service cgroups');
       const script = sh`[ ! -L /etc/runlevels/boot/cgroups ] || rc-update del cgroups boot || exit 1
 rm -f ${marker}; rmdir ${posix.dirname(marker)} 2> /dev/null; true`;
-      return change('fleet has enabled the service cgroups', [run('disable the service cgroups', script)], {
-        touches: touchesOfUnit('cgroups'),
-      });
+      return change(
+        'fleet has enabled the service cgroups',
+        [run('disable the service cgroups', script, dangerSubject('cgroups-service'))],
+        {
+          touches: touchesOfUnit('cgroups'),
+        },
+      );
     }
     const unmounted = observed.boot?.unmounted;
     if (unmounted === undefined) return unchanged('cgroups are mounted');

@@ -5,6 +5,7 @@ import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { orElse } from '../../core/or-else.ts';
 import { lines, sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, askControl, askStable, type ControlFact, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import { airgapFolder, installScriptIn } from '../facts/airgap-folder.ts';
@@ -123,6 +124,7 @@ export const k3sCloudNetworkStep = defineStep<typeof args, Observed>({
               sh`systemctl enable -q --now -- ${disabled}`,
               sh`rm -f ${recordPath}; rmdir ${posix.dirname(recordPath)} 2>/dev/null; true`,
             ),
+            dangerSubject('cloud-network-units', ...disabled),
           ),
         ],
         { touches: disabled.flatMap((unit) => touchesOfUnit(unit)) },

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { change, type Diff, refuse, unchanged } from '../../engine/step.ts';
 import { type FirewalldPart, type K3sFirewalld, managedPrefix } from '../facts/firewall.ts';
 import { rootFile } from '../node/root-files.ts';
@@ -103,6 +104,7 @@ function reload(firewalld: K3sFirewalld): Action {
       restored.length === 0
         ? 'reload firewalld'
         : `reload firewalld and restore ${restored.length} entries that are not permanent`,
+    subject: dangerSubject('firewalld-reload', String(restored.length)),
     script: lines(sh`set -e`, sh`firewall-cmd -q --check-config`, sh`firewall-cmd -q --reload`, ...restored),
     survives: true,
   };

@@ -5,6 +5,7 @@ import { ChangeParts } from '../../ansible/steps/change-parts.ts';
 import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import { needsIpv6 } from '../node/cluster-networks.ts';
@@ -67,7 +68,7 @@ export const k3sIpv6ForwardingStep = defineStep<typeof args, Observed>({
       const script = sh`for name in ${affected}; do echo 2 > "/proc/sys/net/ipv6/conf/$name/accept_ra" || exit 1; done`;
       parts.add(
         `${affected.join(', ')} would ignore router advertisements while the host forwards IPv6`,
-        run(`set accept_ra to 2 for ${affected.join(', ')}`, script),
+        run(`set accept_ra to 2 for ${affected.join(', ')}`, script, dangerSubject('accept-ra', ...affected)),
       );
     }
     if (isNeeded && kernel.isOn === false) {

@@ -10,6 +10,7 @@ import { ChangeParts } from '../../ansible/steps/change-parts.ts';
 import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { type Notice, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { needsIpv6 } from '../node/cluster-networks.ts';
@@ -69,7 +70,10 @@ export const k3sIpv6Step = nodeStep<Observed>({
     parts.join(planFileWrite(observed, { path: ipv6SysctlFile, content, owner: 'root', group: 'root' }));
     if (off.length > 0) {
       const script = sh`for name in ${off}; do echo 0 > "/proc/sys/net/ipv6/conf/$name/disable_ipv6" || exit 1; done`;
-      parts.add(`IPv6 is off for ${off.join(', ')}`, run(`switch on IPv6 for ${off.join(', ')}`, script));
+      parts.add(
+        `IPv6 is off for ${off.join(', ')}`,
+        run(`switch on IPv6 for ${off.join(', ')}`, script, dangerSubject('ipv6-interfaces', ...off)),
+      );
       const left = switches.off.filter((name) => !off.includes(name));
       parts.after = { ...parts.after, switches: { ...switches, off: left } };
     }

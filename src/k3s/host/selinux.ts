@@ -4,6 +4,7 @@ import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { dnf, zypper } from '../../ansible/steps/package-scripts.ts';
 import { lines, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
@@ -91,6 +92,7 @@ function installScript(observed: Observed, url: string, key: string): Action | u
   const run = {
     kind: 'run',
     what: `install k3s-selinux from ${url}`,
+    subject: dangerSubject('selinux-policy-repository', url),
     survives: true,
     deadlineMs: 30 * 60_000,
   } as const;

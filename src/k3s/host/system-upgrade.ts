@@ -12,6 +12,7 @@ import { waitForPackages } from '../../ansible/steps/package-wait.ts';
 import { allUpToDate, upgradeAllScripts } from '../../ansible/steps/upgrade-all.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { hasBinary } from '../facts/traces.ts';
@@ -76,6 +77,7 @@ export const systemUpgradeStep = defineStep<typeof args, Observed>({
     const upgrade: Action = {
       kind: 'run',
       what: `upgrade ${many}`,
+      subject: dangerSubject('system-upgrade', String(packages.length)),
       script: sh`mkdir -p ${dirname(packagesUpgradedMarker)} && : > ${packagesUpgradedMarker} || exit 1
 ${upgradeAllScripts[manager]}`,
       survives: true,
