@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { wordedFor } from '../../src/core/declare-error.ts';
 import { asFleetErrors, FleetError, FleetErrors, formatPlace } from '../../src/core/errors.ts';
 
 const place = { file: 'inventory.yml', line: 3, column: 7 };
@@ -15,17 +16,17 @@ describe('a place', () => {
 });
 
 describe('an error', () => {
-  const bare = new FleetError({ code: 'X', message: 'wrong' });
+  const bare = new FleetError({ code: 'REFUSED', message: 'wrong' });
 
   it('is an error of the run by default', () => {
     expect(bare.blame).toBe('run');
-    expect(new FleetError({ code: 'X', message: 'm', blame: 'usage' }).blame).toBe('usage');
+    expect(new FleetError({ code: 'REFUSED', message: 'm', blame: 'usage' }).blame).toBe('usage');
   });
 
   it('as plain data has only the properties that are set', () => {
-    expect(bare.toFault()).toEqual({ code: 'X', message: 'wrong', blame: 'run' });
+    expect(bare.toFault()).toEqual({ code: 'REFUSED', message: 'wrong', blame: 'run' });
     const full = {
-      code: 'X',
+      code: 'REFUSED',
       message: 'm',
       fix: 'f',
       host: 'h',
@@ -38,7 +39,7 @@ describe('an error', () => {
 
   it('takes host, step and place from its surroundings if it has none', () => {
     const cause = new Error('why');
-    const own = new FleetError({ code: 'X', message: 'wrong', host: 'mine' }, { cause });
+    const own = new FleetError({ code: 'REFUSED', message: 'wrong', host: 'mine' }, { cause });
     const within = own.within({ host: 'other', step: 'copy', where: place });
     expect(within.toFault()).toMatchObject({ host: 'mine', step: 'copy', where: place });
     expect(within.cause).toBe(cause);
@@ -56,11 +57,17 @@ it('a full local disk is not reported as a bug of fleet', () => {
   expect(asFleetErrors(thrown)).toMatchObject([
     { code: 'FILE_REFUSED', blame: 'run', message: expect.stringMatching(/no space is left on the disk/) },
   ]);
+  expect(wordedFor(asFleetErrors(thrown)[0], { command: 'fleet up' }).fix).toMatch(
+    /then run fleet up again\.$/,
+  );
   expect(asFleetErrors(new Error('x'))[0]).toMatchObject({ code: 'INTERNAL', blame: 'fleet' });
 });
 
 describe('several errors', () => {
-  const [a, b] = [new FleetError({ code: 'A', message: 'a' }), new FleetError({ code: 'B', message: 'b' })];
+  const [a, b] = [
+    new FleetError({ code: 'REFUSED', message: 'a' }),
+    new FleetError({ code: 'USAGE', message: 'b' }),
+  ];
 
   it('are thrown together; a single one is thrown as it is, and an empty list throws nothing', () => {
     expect(() => FleetErrors.throwIfAny([])).not.toThrow();

@@ -38,6 +38,8 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
   return defineStep<typeof args, Observed>({
     name,
     summary,
+    // Without the name, so that the items of a loop share a line.
+    does: ({ state }) => (state === 'absent' ? 'unload kernel modules' : 'load kernel modules'),
     args,
     freeForm: 'name',
     examples: [`- ${name}: name=br_netfilter persistent=present`],
@@ -92,6 +94,7 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
         );
         parts.after = { module: 'available' };
       }
+      let bootPhrase = `${persistent === 'absent' ? 'disable' : 'enable'} kernel modules at boot`;
       if (persistent === 'present' && observed.module !== 'built-in') {
         const writePlan = planFileWrite(observed, { path: file, content: `${module}\n`, makeParents: true });
         parts.join(writePlan, 'not loaded at boot');
@@ -101,6 +104,7 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
           const content = `options ${module} ${args.params?.trim()}\n`;
           const written = planFileWrite(place, { path: optionsFile(args), content, makeParents: true });
           const { after } = parts;
+          if (writePlan.verdict === 'unchanged') bootPhrase = 'set the parameters of kernel modules';
           parts.join(written, 'parameters are not set at boot');
           if (written.verdict === 'change')
             parts.after = { ...after, options: written.after?.file, optionsText: written.after?.content };
@@ -111,6 +115,7 @@ function moduleStep(name: string, isPersistent: boolean, summary: string) {
       }
       return parts.plan(unchanged(`${module} is ${observed.module}`, { name: module }), {
         subject: module,
+        does: parts.after.module === undefined ? [bootPhrase] : undefined,
         after: parts.after,
         touches: parts.after.module === undefined ? [] : effectsOf(module),
         result: () => ({ name: module, state }),

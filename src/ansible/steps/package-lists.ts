@@ -16,6 +16,7 @@ interface Observed {
 export const packageListsStep = defineStep<typeof args, Observed>({
   name: 'package_lists',
   summary: 'Refreshes outdated package lists, if the package manager stores any.',
+  does: 'update the package lists',
   args,
   examples: ['- package_lists:\n', '- package_lists: older_than=3600\n'],
   look: (args): Queries<Observed> =>

@@ -32,6 +32,7 @@ const args = argumentsOf([], {
 export const rebootStep = defineStep({
   name: 'reboot',
   summary: 'Reboots the host and waits until it is reachable again.',
+  does: 'reboot',
   args,
   examples: [`- reboot: reboot_timeout=300\n  when: cmdline.changed`],
   look: () => ({}),

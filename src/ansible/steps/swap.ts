@@ -44,6 +44,8 @@ const FSTAB = '/etc/fstab';
 export const swapStep = defineStep<typeof args, Observed>({
   name: 'swap',
   summary: 'Disables swap persistently, or enables a swap file.',
+  does: ({ state }) =>
+    state === 'restored' ? 'restore swap' : state === 'on' ? 'enable swap' : 'disable swap',
   args,
   freeForm: 'state',
   examples: [`- swap: state=off`, `- swap:\n    state: 'on'\n    path: /swapfile\n    size_mb: 2048`],
@@ -109,6 +111,7 @@ done`,
   const stopped = [...swap.stopped, ...inUse];
   const after = { ...swap, inUse: [], stopped, ...(isPersistent ? { inFstab: [], units: [], masked } : {}) };
   return parts.plan(unchanged('no swap is in use and none is configured'), {
+    does: inUse.length === 0 ? ['disable swap at boot'] : undefined,
     after: { swap: after },
     touches: [
       ...['file:/etc/fstab', 'content:/etc/fstab', 'mount:*'],
@@ -207,7 +210,8 @@ function planOn(observed: Observed, args: SwapArgs): Plan<Observed> {
   if (type !== 'file' && type !== 'block')
     return refuse(`${target} is a ${type}`, 'Set path to a file or a block device.');
   const parts = new ChangeParts<Observed>();
-  if (!swap.inUse.some((one) => one.path === target)) {
+  const isInUse = swap.inUse.some((one) => one.path === target);
+  if (!isInUse) {
     const isNew = swapFile.self === undefined;
     const script = lines(
       sh`set -e`,
@@ -238,6 +242,7 @@ function planOn(observed: Observed, args: SwapArgs): Plan<Observed> {
     writeFstab(observed, parts, next, `has no entry for ${target}`);
   }
   return parts.plan(unchanged(`${target} is in use`), {
+    does: isInUse ? ['enable swap at boot'] : undefined,
     touches: ['file:/etc/fstab', 'content:/etc/fstab', 'mount:*'],
   });
 }

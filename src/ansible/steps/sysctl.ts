@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
@@ -39,6 +40,7 @@ const args = argumentsOf(['name'], {
 export const sysctlStep = defineStep({
   name: 'sysctl',
   summary: 'Sets a kernel parameter, persistently.',
+  does: phraseOf,
   args,
   examples: [
     `- sysctl:
@@ -87,7 +89,8 @@ export const sysctlStep = defineStep({
         'Load its kernel module first (kernel_module: br_netfilter), correct the name, or set ignoreerrors: true.',
       );
     }
-    if (setsRunning && inUse !== undefined && inUse !== value) {
+    const changesRunning = setsRunning && inUse !== undefined && inUse !== value;
+    if (changesRunning) {
       const script = sh`printf '%s\\n' ${value} >${sysctlPath(name)}`;
       parts.add(
         `currently ${inUse}, not ${value}`,
@@ -99,11 +102,24 @@ export const sysctlStep = defineStep({
     const because = isPresent ? `${name} is ${value}` : `${file} does not set ${name}`;
     return parts.plan(warning === undefined ? unchanged(because) : unchangedBut(because, warning), {
       subject: name,
+      does: isPresent && !changesRunning ? [`${phraseOf(args)} at boot`] : undefined,
       after: parts.after,
       warning,
     });
   },
 });
+
+/** The effect of well-known settings. */
+const knownSettings: ReadonlyMap<string, string> = new Map([
+  ['net.ipv4.ip_forward=1', 'enable IP forwarding'],
+  ['net.ipv4.ip_forward=0', 'disable IP forwarding'],
+]);
+
+function phraseOf({ name, value, state, sysctl_file = sysctlConf }: Partial<Static<typeof args>>): string {
+  if (name !== undefined && state === 'absent') return `remove ${name} from ${sysctl_file}`;
+  if (name === undefined || value === undefined) return 'set a kernel parameter';
+  return knownSettings.get(`${name}=${value}`) ?? `set ${name} to ${value}`;
+}
 
 /** Warns if the value will not survive a reboot. */
 function warningOf(

@@ -27,6 +27,7 @@ interface Observed {
 export const k3sAppArmorStep = defineStep<ReturnType<typeof Type.Object>, Observed>({
   name: 'k3s_apparmor',
   summary: 'If AppArmor is enabled in the kernel, the parser that containers need is installed.',
+  does: 'install the AppArmor parser',
   args: Type.Object({}, { additionalProperties: false }),
   examples: ['- k3s_apparmor:\n'],
   look: () => ({

@@ -29,6 +29,7 @@ export const k3sCgroupMountsStep = defineStep<typeof args, Observed>({
   name: 'k3s_cgroup_mounts',
   summary:
     "If no cgroups are mounted, as on a new Alpine, OpenRC's service `cgroups` is started and enabled.",
+  does: ({ state }) => (state === 'restored' ? 'disable the cgroups service' : 'mount cgroups'),
   args,
   examples: ['- k3s_cgroup_mounts:\n', '- k3s_cgroup_mounts: state=restored\n'],
   look: ({ state }) => (state === 'restored' ? { marker: ask(fileAt(marker)) } : { boot: ask(cgroupBoot) }),

@@ -29,6 +29,7 @@ export const k3sCgroupsStep = defineStep({
   name: 'k3s_cgroups',
   summary:
     'The kernel has the cgroup controllers that kubelets need: memory and pids, and with cgroup v2 also cpu and cpuset. On a Raspberry Pi they can be enabled, if reboots are allowed.',
+  does: 'enable memory cgroups',
   args,
   examples: ['- k3s_cgroups:\n', '- k3s_cgroups: allow_reboot=true\n'],
   look: () => ({ boot: ask(cgroupBoot) }),
@@ -64,8 +65,11 @@ export const k3sCgroupsStep = defineStep({
       reboot,
     ];
     const because = `${missing}${isEdited ? ` (${file} enables it already)` : ''}`;
-    if (edits.length === 0) return change(because, [reboot], { touches: 'everything' });
+    const enable = `enable ${boot.memory ? listed(lacking) : 'memory'} cgroups`;
+    if (edits.length === 0)
+      return change(because, [reboot], { does: [`reboot to ${enable}`], touches: 'everything' });
     return change(because, [first, ...rest], {
+      does: [enable, 'reboot'],
       diff: edits,
       after: { boot: { ...boot, memory: true, otherMissing: [], line } },
       touches: 'everything',

@@ -102,6 +102,7 @@ export const k3sCloudNetworkStep = defineStep<typeof args, Observed>({
   name: 'k3s_cloud_network',
   summary:
     'nm-cloud-setup is stopped and disabled where it harms k3s: on RHEL before 8.6, and with an install script or unit of k3s that checks for it.',
+  does: ({ state }) => (state === 'restored' ? 'enable nm-cloud-setup' : 'disable nm-cloud-setup'),
   args,
   examples: ['- k3s_cloud_network:\n', '- k3s_cloud_network: state=restored\n'],
   alters: ['network'],

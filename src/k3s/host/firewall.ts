@@ -44,6 +44,7 @@ export const k3sFirewallStep = defineStep<typeof args, Observed>({
   name: 'k3s_firewall',
   summary:
     'With `manage_firewall: true`, an active ufw, firewalld or nftables allows exactly what k3s needs on this node. With `check`, the plan reports what would be blocked.',
+  does: ({ state }) => `${state === 'absent' ? 'remove' : 'update'} the firewall rules for k3s`,
   args,
   examples: ['- k3s_firewall:\n', "- k3s_firewall:\n    api_clients: [10.0.0.0/8, 'fd00::/8']\n"],
   look(args, host): Queries<Observed> {

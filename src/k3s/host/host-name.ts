@@ -27,6 +27,7 @@ export const k3sHostNameStep = defineStep<typeof args, Observed>({
   name: 'k3s_host_name',
   summary:
     'The host has this name, and k3s starts under the name of its Node, also if the host was renamed by hand. Refused if the name or a node-name setting would register a second Node.',
+  does: 'set the hostname',
   args,
   freeForm: 'name',
   examples: ['- k3s_host_name: name="{{ inventory_hostname }}"\n', '- k3s_host_name: {before: reboot}\n'],

@@ -20,6 +20,7 @@ const args = argumentsOf([], {
 export const leftoversStep = defineStep({
   name: 'leftovers',
   summary: 'Removes the locks, finished jobs and temporary files of interrupted runs.',
+  does: 'clean up after an interrupted run',
   args,
   examples: ['- leftovers:\n', '- leftovers: {parts: true}\n'],
   look(_args, host) {

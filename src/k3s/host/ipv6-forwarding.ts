@@ -30,6 +30,9 @@ export const forwardingFile = '/etc/sysctl.d/zz-fleet-k3s-ipv6-forwarding.conf';
 /** Older fleet versions switched forwarding on here, for every cluster. */
 const formerFile = '/etc/sysctl.d/90-fleet-k3s.conf';
 
+const enableForwarding = 'enable IPv6 forwarding';
+const removeSettings = 'remove the IPv6 forwarding settings';
+
 /**
  * A host that forwards IPv6 drops the default route that it has from router advertisements and ignores further ones, except on interfaces
  * with `accept_ra=2`. k3s switches forwarding on by itself if the cluster has IPv6 networks.
@@ -39,6 +42,7 @@ export const k3sIpv6ForwardingStep = defineStep<typeof args, Observed>({
   name: 'k3s_ipv6_forwarding',
   summary:
     'The host forwards IPv6 if the cluster has IPv6 networks, now and after a reboot. Interfaces that accepted router advertisements still do.',
+  does: ({ state }) => (state === 'absent' ? removeSettings : enableForwarding),
   args,
   examples: ['- k3s_ipv6_forwarding:\n'],
   look: () => ({
@@ -58,11 +62,19 @@ export const k3sIpv6ForwardingStep = defineStep<typeof args, Observed>({
       .filter(({ name, forwards }) => (forwards ? isByFleet || listed.includes(name) : isNeeded))
       .map(({ name }) => name);
     const parts = new ChangeParts<Observed>();
+    const does: string[] = [];
     if (isNeeded) {
       const ignoring = kernel.interfaces.filter(({ acceptRa }) => acceptRa === 0).map(({ name }) => name);
       const accepting = [...new Set([...listed, ...affected])].filter((name) => !ignoring.includes(name));
       const content = contentFor(accepting.sort());
-      parts.join(planFileWrite(observed, { path: forwardingFile, content, owner: 'root', group: 'root' }));
+      const write = planFileWrite(observed, { path: forwardingFile, content, owner: 'root', group: 'root' });
+      parts.join(write);
+      if (write.verdict === 'change')
+        does.push(
+          observed.file.self === undefined
+            ? `${enableForwarding} at boot`
+            : 'update the IPv6 forwarding settings',
+        );
     }
     if (affected.length > 0) {
       const script = sh`for name in ${affected}; do echo 2 > "/proc/sys/net/ipv6/conf/$name/accept_ra" || exit 1; done`;
@@ -70,19 +82,23 @@ export const k3sIpv6ForwardingStep = defineStep<typeof args, Observed>({
         `${affected.join(', ')} would ignore router advertisements while the host forwards IPv6`,
         run(`set accept_ra to 2 for ${affected.join(', ')}`, script, dangerSubject('accept-ra', ...affected)),
       );
+      does.push('allow IPv6 router advertisements');
     }
-    if (isNeeded && kernel.isOn === false) {
+    const switchesOn = isNeeded && kernel.isOn === false;
+    if (switchesOn) {
       const script = sh`echo 1 > /proc/sys/net/ipv6/conf/all/forwarding`;
       parts.add('IPv6 is not forwarded', run('set net.ipv6.conf.all.forwarding to 1', script));
     }
     if (!isNeeded && observed.file.self !== undefined) {
       parts.add('IPv6 need not be forwarded', { kind: 'remove', path: forwardingFile, danger: 'none' });
       parts.after = { file: noFile, content: noContent };
+      does.push(removeSettings);
     }
     const interfaces = kernel.interfaces.map((one) =>
       affected.includes(one.name) ? { ...one, acceptRa: 2 } : one,
     );
     return parts.plan(unchanged(isNeeded ? 'IPv6 is forwarded' : 'IPv6 need not be forwarded'), {
+      does: switchesOn ? undefined : does,
       after: { ...parts.after, kernel: { ...kernel, isOn: isNeeded || kernel.isOn, interfaces } },
       touches: touchesOfPath(forwardingFile),
     });

@@ -49,6 +49,7 @@ export const k3sIpv6Step = nodeStep<Observed>({
   name: 'k3s_ipv6',
   summary:
     'If the cluster has IPv6 networks, the interfaces that k3s adds can have IPv6 addresses, now and after a reboot.',
+  does: 'enable IPv6',
   look: (_node, host) => ({
     switches: ask<Ipv6Switches | undefined>(needsIpv6(host) ? ipv6Switches : ipv6Unneeded),
     files: ask(sysctlFiles),
@@ -79,6 +80,7 @@ export const k3sIpv6Step = nodeStep<Observed>({
     }
     const warning = replacedAtBoot(observed);
     return parts.plan(warning === undefined ? unchanged('IPv6 is on') : unchangedBut('IPv6 is on', warning), {
+      does: off.length === 0 ? ['update the IPv6 settings'] : undefined,
       warning,
       after: parts.after,
       touches: ['sysctl:net.ipv6.*', ...touchesOfPath(ipv6SysctlFile)],

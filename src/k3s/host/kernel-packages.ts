@@ -19,6 +19,8 @@ const args = argumentsOf([], {
   reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
 });
 
+const installPackages = 'install the kernel module packages';
+
 interface Observed {
   readonly facts: HostFacts;
   readonly bridge: KernelModuleState;
@@ -37,6 +39,7 @@ export const k3sKernelPackagesStep = defineStep<typeof args, Observed>({
   name: 'k3s_kernel_packages',
   summary:
     'If the system has the kernel modules for k3s in a separate package, that package is installed, also for the kernel of the next boot. If a reboot is pending, or the package of the running kernel is gone, the host can be rebooted into a newer kernel.',
+  does: installPackages,
   args,
   examples: ['- k3s_kernel_packages:\n', '- k3s_kernel_packages: allow_reboot=true\n'],
   alters: ['bridge', 'vxlan', 'kernels'],
@@ -62,10 +65,12 @@ export const k3sKernelPackagesStep = defineStep<typeof args, Observed>({
       because: 'the kernel that runs is no longer the installed one',
       deadlineMs: (args.reboot_timeout ?? 600) * 1000,
     };
-    if (remedy.install.length === 0) return change(because, [reboot], { touches: 'everything' });
+    if (remedy.install.length === 0)
+      return change(because, [reboot], { does: ['reboot into the new kernel'], touches: 'everything' });
     const plan = planRequiredPackages(observed.packages, remedy.install);
     if (plan.verdict !== 'change') return plan;
     return change(`${because}: ${plan.because}`, remedy.reboots ? [...plan.actions, reboot] : plan.actions, {
+      does: remedy.reboots ? [installPackages, 'reboot'] : undefined,
       touches: remedy.reboots ? 'everything' : ['kernel-module:*'],
     });
   },

@@ -38,11 +38,14 @@ export const kubeletSysctlFile = '/etc/sysctl.d/zz-fleet-k3s-kubelet.conf';
 const content = `# Written by fleet: with protect-kernel-defaults the kubelet starts only with these values.
 ${kubeletKernelParameters.map(({ name, value }) => `${name}=${value}\n`).join('')}`;
 
+const setParameters = 'set the kernel parameters for protect-kernel-defaults';
+
 /** @see https://docs.k3s.io/security/hardening-guide#set-kernel-parameters */
 export const k3sKubeletKernelStep = nodeStep<Observed>({
   name: 'k3s_kubelet_kernel',
   summary:
     'With `protect-kernel-defaults`, the kernel parameters have the values that the kubelet needs, now and after a reboot. A container keeps those of its host.',
+  does: setParameters,
   look: () => ({
     ...askConfigFiles(),
     ...fileTargetQueries(kubeletSysctlFile),
@@ -82,6 +85,7 @@ export const k3sKubeletKernelStep = nodeStep<Observed>({
     const warning = replacedAtBoot(observed);
     const because = "the kernel parameters have the kubelet's values";
     return parts.plan(warning === undefined ? unchanged(because) : unchangedBut(because, warning), {
+      does: differing.length === 0 ? [`${setParameters} at boot`] : undefined,
       warning,
       after: { ...parts.after, differing: [] },
       touches: touchesOfPath(kubeletSysctlFile),
@@ -96,6 +100,7 @@ function withoutFile({ file, content: current }: Observed): Plan<Observed> {
     'protect-kernel-defaults is no longer set',
     [{ kind: 'remove', path: kubeletSysctlFile, danger: 'none' }],
     {
+      does: ['remove the kernel parameters for protect-kernel-defaults'],
       diff: [{ subject: kubeletSysctlFile, before: current.text, after: undefined }],
       touches: touchesOfPath(kubeletSysctlFile),
     },

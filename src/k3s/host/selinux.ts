@@ -32,6 +32,7 @@ interface Observed {
 export const k3sSelinuxStep = defineStep<typeof args, Observed>({
   name: 'k3s_selinux',
   summary: "If SELinux is on, k3s' policy and its dependencies are installed and loaded.",
+  does: 'install the SELinux policy of k3s',
   args,
   examples: [
     '- k3s_selinux:\n',
@@ -55,7 +56,8 @@ export const k3sSelinuxStep = defineStep<typeof args, Observed>({
       // k3s' install script labels files with restorecon, if the host has it.
       if (state.manager === 'apt' && !isOffline) {
         const plan = planRequiredPackages(state, ['policycoreutils']);
-        if (plan.verdict !== 'unchanged') return plan;
+        if (plan.verdict === 'change') return { ...plan, does: ['install policycoreutils'] };
+        if (plan.verdict === 'refuse') return plan;
       }
       return unchangedBut('k3s has no SELinux policy for this system', noPolicyNotice(policy, facts));
     }

@@ -57,6 +57,8 @@ export function lacksRoute(coverage: Coverage | undefined): boolean {
   );
 }
 
+const removeRoute = 'remove the route to the service network';
+
 /**
  * The kernel looks for a route before kube-proxy's rules rewrite the address of a Service. A route stays when a default route appears,
  * because that may be there only for a maintenance.
@@ -66,6 +68,7 @@ export const k3sServiceRouteStep = defineStep<typeof args, Observed>({
   name: 'k3s_service_route',
   summary:
     'The host has a route to the service networks, now and after a reboot. Only a host without a default route needs one.',
+  does: ({ state }) => (state === 'absent' ? removeRoute : 'add a route to the service network'),
   args,
   examples: ['- k3s_service_route:\n', '- k3s_service_route: {state: absent}\n'],
   alters: ['routes'],
@@ -103,6 +106,7 @@ systemctl restart ${routeService} || { journalctl --no-pager -o cat -n 8 -u ${ro
       run(`route ${networks.join(' and ')} to the device ${routeDevice}`, sh`set -e; ${start}`),
     ],
     {
+      does: missing.length === 0 ? ['update the route to the service network'] : undefined,
       diff:
         service === routes.service
           ? []
@@ -128,7 +132,7 @@ ${removeFiles}; systemctl daemon-reload`
   return change(
     "the host no longer needs fleet's route to the service network",
     [{ ...run(`remove ${routeService} and the device ${routeDevice}`, script), danger: 'none' }],
-    { after: { routes: withService(routes, '') }, touches: touchesOf(routes) },
+    { does: [removeRoute], after: { routes: withService(routes, '') }, touches: touchesOf(routes) },
   );
 }
 

@@ -13,12 +13,14 @@ const args = argumentsOf([], {
 });
 
 const folder = '/usr/local/bin';
+const restorePath = "restore sudo's path";
 
 /** In the RHEL family sudo's path lacks /usr/local/bin, which contains k3s and kubectl. */
 export const k3sSudoPathStep = defineStep({
   name: 'k3s_sudo_path',
   summary:
     'sudo finds commands in /usr/local/bin. fleet writes this to a separate sudoers file, checked by visudo.',
+  does: ({ state }) => (state === 'absent' ? restorePath : `add ${folder} to sudo's path`),
   args,
   examples: ['- k3s_sudo_path:\n'],
   look: () => ({ path: ask(sudoPath), ...fileTargetQueries(sudoPathFile) }),
@@ -39,6 +41,7 @@ export const k3sSudoPathStep = defineStep({
         'the path that fleet wrote for sudo is no longer needed',
         [{ kind: 'remove', path: sudoPathFile, danger: 'none' }],
         {
+          does: [restorePath],
           diff: [{ subject: sudoPathFile, before: observed.content.text, after: undefined }],
           touches: touchesOfPath(sudoPathFile),
         },
@@ -55,7 +58,7 @@ export const k3sSudoPathStep = defineStep({
       `Defaults secure_path = ${/^[\w/:.-]+$/.test(path) ? path : `"${path}"`}`,
       ...exceptions,
     ];
-    return planFileWrite(observed, {
+    const plan = planFileWrite(observed, {
       path: sudoPathFile,
       content: `# Written by fleet: k3s and kubectl are in ${folder}.\n${settings.join('\n')}\n`,
       mode: '0440',
@@ -63,5 +66,8 @@ export const k3sSudoPathStep = defineStep({
       group: 'root',
       validate: 'visudo -cf %s',
     });
+    return plan.verdict === 'change' && observed.file.self !== undefined
+      ? { ...plan, does: [`update ${sudoPathFile}`] }
+      : plan;
   },
 });

@@ -29,6 +29,8 @@ const args = argumentsOf([], {
   reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
 });
 
+const upgradeAll = 'upgrade all packages';
+
 interface Observed {
   readonly upgrades?: SystemUpgrades;
   readonly runsK3s?: boolean;
@@ -39,6 +41,7 @@ export const systemUpgradeStep = defineStep<typeof args, Observed>({
   name: 'system_upgrade',
   summary:
     'All packages have the newest version in the package lists of the host, and the host has been rebooted since, because running programs use the old ones until then.',
+  does: upgradeAll,
   args,
   examples: ['- system_upgrade:\n', '- system_upgrade:\n    nodes: true\n'],
   alters: ['upgrades', 'reboot'],
@@ -94,6 +97,7 @@ ${upgradeAllScripts[manager]}`,
       ...(reboots ? [reboot] : []),
     ];
     return change(because, [first, ...rest], {
+      does: [...(packages.length === 0 ? [] : [upgradeAll]), ...(reboots ? ['reboot'] : [])],
       diff: [
         { subject: 'packages to upgrade', before: packages.map((name) => `${name}\n`).join(''), after: '' },
       ],

@@ -41,6 +41,7 @@ export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
   name: 'k3s_time_sync',
   summary:
     'A time service runs, and the clock agrees with those of the other nodes. If there is no service, the distribution default is installed and started. If the clock is wrong, the service is restarted, which lets it set the clock at once.',
+  does: 'synchronize the clock',
   args,
   examples: ['- k3s_time_sync:\n'],
   look(args, host): Queries<Observed> {

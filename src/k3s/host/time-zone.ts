@@ -16,6 +16,7 @@ interface Observed {
 export const k3sTimeZoneStep = defineStep<typeof args, Observed>({
   name: 'k3s_time_zone',
   summary: 'The host has this time zone.',
+  does: ({ name }) => (name ? `set the time zone to ${name}` : 'set the time zone'),
   args,
   freeForm: 'name',
   examples: ['- k3s_time_zone: name="{{ timezone | default(\'\') }}"\n'],

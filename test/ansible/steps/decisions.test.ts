@@ -2,13 +2,16 @@ import { describe, expect, test } from 'vitest';
 import type { PackageState } from '../../../src/ansible/facts/package.ts';
 import type { ServiceState } from '../../../src/ansible/facts/service.ts';
 import { curlQuote } from '../../../src/ansible/steps/download.ts';
+import { kernelModuleStep } from '../../../src/ansible/steps/kernel-module.ts';
 import { matchesVersion } from '../../../src/ansible/steps/package-change.ts';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
+import { sysctlStep } from '../../../src/ansible/steps/sysctl.ts';
 import { responseOf } from '../../../src/ansible/steps/uri.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Plan } from '../../../src/engine/step.ts';
 import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { hostView } from './here.ts';
+import { clausesOf } from './planned.ts';
 
 function decide(
   name: string,
@@ -318,10 +321,43 @@ describe('kernel modules', () => {
     },
   );
 
+  test.each([
+    ['load kernel modules', observed('available'), {}],
+    ['enable kernel modules at boot', observed('loaded'), {}],
+    ['unload kernel modules', observed('loaded', 'x'), { state: 'absent' }],
+    ['disable kernel modules at boot', observed('available', 'x'), { state: 'absent' }],
+  ])('the plan says: %s', (clause, state, more) => {
+    const args = { name: 'overlay', ...more };
+    expect(clausesOf(kernelModuleStep, args, decide('kernel_module', state, args))).toEqual([clause]);
+  });
+
   test('check mode knows the default of the bridge filter that br_netfilter adds', () => {
     expect(decide('kernel_module', observed('available'), { name: 'br_netfilter' })).toMatchObject({
       after: { bridgeFilter: '1' },
     });
+  });
+});
+
+describe('sysctl', () => {
+  const stat = { type: 'file', mode: '0644', owner: 'root', group: 'root' };
+  const forwarding = { name: 'net.ipv4.ip_forward', value: '1' };
+  test.each([
+    ['enable IP forwarding', forwarding, '0'],
+    ['enable IP forwarding at boot', forwarding, '1'],
+    ['disable IP forwarding', { ...forwarding, value: '0' }, '1'],
+    ['set vm.swappiness to 1', { name: 'vm.swappiness', value: '1' }, '60'],
+    ['remove vm.swappiness from /etc/sysctl.conf', { name: 'vm.swappiness', state: 'absent' }, '60'],
+  ])('the plan says: %s', (clause, args, inUse) => {
+    const observed = {
+      inUse,
+      files: [],
+      settings: [],
+      file: { self: stat, followed: stat },
+      content: { sha256: 'x', text: 'vm.swappiness=60\n' },
+      me: { user: 'root', group: 'root', uid: 0, home: '/root' },
+      parent: {},
+    };
+    expect(clausesOf(sysctlStep, args, decide('sysctl', observed, args))).toEqual([clause]);
   });
 });
 

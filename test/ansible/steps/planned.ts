@@ -1,4 +1,4 @@
-import type { Plan } from '../../../src/engine/step.ts';
+import type { AnyStep, Plan } from '../../../src/engine/step.ts';
 
 /** The scripts of a plan's `run` actions, joined. */
 export function scriptsOf(plan: Plan<Record<string, unknown>>): string {
@@ -26,4 +26,15 @@ export function writtenBy(plan: Plan<Record<string, unknown>>): Readonly<Record<
     ];
   });
   return Object.fromEntries(entries);
+}
+
+/** The clauses with which a short plan describes a change, or without a plan a task that is not decided yet. */
+export function clausesOf(
+  step: AnyStep,
+  args: object,
+  plan?: Plan<Record<string, unknown>>,
+): readonly string[] {
+  if (plan !== undefined && plan.verdict !== 'change') return [];
+  const usual = typeof step.does === 'function' ? step.does(args) : step.does;
+  return plan?.does ?? [typeof usual === 'object' ? usual.does : (usual ?? [])].flat();
 }

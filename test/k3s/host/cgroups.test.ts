@@ -116,6 +116,14 @@ describe('the command line of a Raspberry Pi', () => {
     expect(actionsIn(plan)).toEqual([...paths.map((path) => `write ${path} (0755 root:root)`), 'reboot']);
     for (const path of paths) expect(writtenBy(plan, path).text).toBe(edited);
   });
+
+  test.each<[readonly string[], Files, string]>([
+    [['enable memory cgroups', 'reboot'], pi, 'rootwait\n'],
+    [['enable cpuset cgroups', 'reboot'], v2('cpu memory pids'), 'rootwait\n'],
+    [['reboot to enable memory cgroups'], pi, edited],
+  ])('the plan says %j', async (does, controllers, line) => {
+    expect(await planned({ ...controllers, ...inFirmware({ 'cmdline.txt': line }) })).toMatchObject({ does });
+  });
 });
 
 describe('a host without mounted cgroups', () => {

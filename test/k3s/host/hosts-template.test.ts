@@ -84,3 +84,13 @@ test('WSL, which also writes the file at each start, gets a warning', async () =
   });
   expect(decided(k3sHostsStep, observed, await view(false))).not.toHaveProperty('warning');
 });
+
+const withEntry = (text: string): string => withBlock(text, ['10.0.0.1 s1\n']);
+
+test.each<[string, boolean, Files]>([
+  ['write the cluster nodes to /etc/hosts', true, { [system]: on }],
+  ['remove the cluster nodes from /etc/hosts', false, { '/etc/hosts': withEntry('') }],
+  [`remove the cluster nodes from ${debian}`, false, { [system]: on, [debian]: withEntry(template) }],
+])('the plan says: %s', async (clause, hasEntries, files) => {
+  expect(decided(k3sHostsStep, observedOn(files), await view(hasEntries))).toMatchObject({ does: [clause] });
+});

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { noContent, noFile, sha256Of } from '../../../src/ansible/facts/file.ts';
 import { ipv6Forwarding } from '../../../src/k3s/host/facts/ipv6-forwarding.ts';
 import { forwardingFile, k3sIpv6ForwardingStep } from '../../../src/k3s/host/ipv6-forwarding.ts';
+import { clausesOf } from '../../ansible/steps/planned.ts';
 import { actionsIn, decided, nodesOf, settled, writtenBy } from '../rules/inventory-of.ts';
 
 const dual = { cluster_cidr: '10.42.0.0/16,fd42::/48', service_cidr: '10.43.0.0/16,fd43::/112' };
@@ -56,4 +57,15 @@ test('an interface that is unplugged stays in the file, and one that ignores adv
     (await nodesOf({ vars: dual }))('s1'),
   );
   expect(writtenBy(plan, forwardingFile).text.match(/\w+(?=\/accept_ra)/g)).toEqual(['eth0', 'usb0']);
+});
+
+test.each<[string[], object, ReturnType<typeof seenOf>]>([
+  [['enable IPv6 forwarding'], dual, seenOf(undefined)],
+  [['allow IPv6 router advertisements'], {}, seenOf([former])],
+  [['enable IPv6 forwarding at boot', 'allow IPv6 router advertisements'], dual, seenOf([former])],
+  [['update the IPv6 forwarding settings'], dual, seenOf([], '', '# fleet\n')],
+  [['remove the IPv6 forwarding settings'], {}, seenOf(undefined, '', '# fleet\n')],
+])('the plan says %j', async (clauses, vars, observed) => {
+  const plan = decided(k3sIpv6ForwardingStep, observed, (await nodesOf({ vars: { ...vars } }))('s1'));
+  expect(clausesOf(k3sIpv6ForwardingStep, {}, plan)).toEqual(clauses);
 });

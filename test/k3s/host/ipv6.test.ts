@@ -6,6 +6,7 @@ import { ipv6Switches } from '../../../src/k3s/host/facts/ipv6-switches.ts';
 import { k3sIpv6Step } from '../../../src/k3s/host/ipv6.ts';
 import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
 import { ipv6Findings } from '../../../src/k3s/preflight/ipv6-findings.ts';
+import { clausesOf } from '../../ansible/steps/planned.ts';
 import { type AnyPlan, actionsIn, decided, nodesOf } from '../rules/inventory-of.ts';
 
 /** Clusters with IPv6 networks on hosts where IPv6 is off. */
@@ -60,6 +61,12 @@ describe('the step', () => {
     expect(await plan({ switches: allOff, files, forAll })).toMatchObject({
       warning: { code: 'SYSCTL_REPLACED_AT_BOOT' },
     });
+  });
+
+  test('says whether it enables IPv6 or only repairs its file', async () => {
+    expect(clausesOf(k3sIpv6Step, {}, await plan({ switches: allOff }))).toEqual(['enable IPv6']);
+    const edited = { switches: on, file: { self: isFile, followed: isFile }, content: { sha256: 'x' } };
+    expect(await plan(edited)).toMatchObject({ does: ['update the IPv6 settings'] });
   });
 
   test('keeps its file', async () => {

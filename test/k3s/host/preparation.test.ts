@@ -109,6 +109,7 @@ describe('packages with kernel modules', () => {
     const allowed = { allow_reboot: true };
     expect(await decide('k3s_kernel_packages', observed('absent'), allowed)).toMatchObject({
       verdict: 'change',
+      does: ['reboot into the new kernel'],
       actions: [{ kind: 'reboot' }],
     });
     expect((await decide('k3s_kernel_packages', observed('absent'))).verdict).toBe('refuse');
@@ -199,6 +200,9 @@ describe("SELinux' policy", () => {
   });
 
   test('Debian has no policy for k3s', async () => {
+    expect(await decide('k3s_selinux', observed('enforcing', ubuntu, has('apt')))).toMatchObject({
+      does: ['install policycoreutils'],
+    });
     expect(actionsIn(await decide('k3s_selinux', observed('enforcing', ubuntu, has('apt'))))).toEqual([
       'install policycoreutils',
     ]);
@@ -330,6 +334,13 @@ describe('newest packages', () => {
     expect(await decide('reboot_needed', { reasons: ['upgraded'] })).toMatchObject({
       result: { needed: true, because: 'fleet has upgraded packages since the last boot' },
     });
+  });
+  test.each<[string[], object, object]>([
+    [['upgrade all packages', 'reboot'], { upgrades }, {}],
+    [['upgrade all packages'], { upgrades }, { reboot: false }],
+    [['reboot'], { upgrades: { ...upgrades, packages: [] }, reboot: ['upgraded'] }, {}],
+  ])('the plan says %j', async (does, observed, args) => {
+    expect(await decide('system_upgrade', { runsK3s: false, ...observed }, args)).toMatchObject({ does });
   });
   test('without a reboot, the plan foresees that one is needed', async () => {
     const plan = await decide('system_upgrade', { upgrades, runsK3s: false }, { reboot: false });

@@ -156,6 +156,11 @@ describe("sudo's path", () => {
     ],
   ])('%s', (_name, stdout, desired) => expect(what(plan(stdout))).toEqual(desired));
 
+  test('the plan says what happens to an existing file', () => {
+    expect(plan(rocky, file)).toMatchObject({ does: ['update /etc/sudoers.d/zz-fleet-k3s'] });
+    expect(plan('@includedir /etc/sudoers.d\n', file)).toMatchObject({ does: ["restore sudo's path"] });
+  });
+
   test('is written, checked by visudo, and removed again', () => {
     const change = plan(rocky);
     const [action] = change.verdict === 'change' ? change.actions : [];
@@ -193,6 +198,11 @@ describe('swap', () => {
     inFstab: ['/swapfile none swap sw 0 0'],
     units: ['dev-zram0.swap', 'zramswap.service'],
   };
+
+  test('that is not in use is only disabled at boot', () => {
+    expect(plan({ inFstab: busy.inFstab }, fstab, 'off')).toMatchObject({ does: ['disable swap at boot'] });
+    expect(plan(busy, fstab, 'off')).toMatchObject({ verdict: 'change', does: undefined });
+  });
 
   test.each([
     ['nothing there', {}, '', 'off', ['unchanged: no swap is in use and none is configured']],

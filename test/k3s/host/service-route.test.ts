@@ -5,6 +5,7 @@ import { k3sServiceRouteStep } from '../../../src/k3s/host/service-route.ts';
 import { routeServiceText } from '../../../src/k3s/host/service-route-files.ts';
 import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
 import { serviceRouteFindings } from '../../../src/k3s/preflight/service-route-findings.ts';
+import { clausesOf } from '../../ansible/steps/planned.ts';
 import { actionsIn, decided, nodesOf, settled } from '../rules/inventory-of.ts';
 
 const facts: HostFacts = parseHostFacts({
@@ -102,4 +103,13 @@ test.each<[string, string | undefined, readonly string[], RegExp]>([
   } as unknown as PreflightHost;
   const found = serviceRouteFindings([host]).map(({ evidence, fix }) => `${evidence} ${fix}`);
   expect(found.join('\n')).toMatch(expected);
+});
+
+test.each<[string, ServiceRoutes]>([
+  ['add a route to the service network', routesOf({ [usual]: [] })],
+  ['update the route to the service network', { ...routesOf({ [usual]: [own] }, [usual]), enabled: false }],
+  ['remove the route to the service network', routesOf({ [usual]: [gateway] }, ['10.96.0.0/12'])],
+])('the plan says: %s', async (clause, routes) => {
+  const plan = decided(k3sServiceRouteStep, { facts, routes }, (await nodesOf({}))('s1'));
+  expect(clausesOf(k3sServiceRouteStep, {}, plan)).toEqual([clause]);
 });
