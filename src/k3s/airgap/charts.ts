@@ -18,6 +18,7 @@ export const k3sChartsStep = nodeStep({
   name: 'k3s_charts',
   summary:
     'The Helm charts of airgap_dir are in server/static/charts. A HelmChart refers to them as `chart: https://%{KUBERNETES_API}%/static/charts/NAME.tgz`.',
+  does: 'upload the Helm charts from airgap_dir',
   look(node, host) {
     const { airgapDir } = node.settings;
     return {

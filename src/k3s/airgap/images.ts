@@ -15,6 +15,7 @@ export const k3sImagesStep = nodeStep<ObservedAirgap>({
   name: 'k3s_images',
   summary:
     'The image archives of airgap_dir for the version and architecture of the host are in the directory from which k3s imports them. Archives that fleet copied earlier and that are no longer in airgap_dir are removed, except the only one with the images of k3s; unmanaged archives stay. fleet backs up the archives of the running version until the new version is healthy.',
+  does: 'update the container images',
   look: (node) => airgapQueries(node),
   plan(observed, node, host): Plan<ObservedAirgap> {
     if (node.settings.airgapDir === undefined) return unchanged('airgap_dir is not set');
@@ -81,7 +82,10 @@ export const k3sImagesStep = nodeStep<ObservedAirgap>({
               : sh`${recordImages(target, ours)} && rm -rf ${keptImages(target, runs)}`,
         },
       ],
-      { after: { archives: after } },
+      {
+        does: [missing.length > 0 ? 'upload the container images' : 'remove obsolete image archives'],
+        after: { archives: after },
+      },
     );
   },
 });

@@ -2,7 +2,7 @@ import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { selinuxPolicy, withLoaded } from '../host/facts/selinux-policy.ts';
-import { policyReboot, transactionalProblem } from './selinux.ts';
+import { policyReboot, rebootForPolicy, transactionalProblem } from './selinux.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag('Whether the host may be rebooted. Default false.'),
@@ -13,6 +13,7 @@ const args = argumentsOf([], {
 export const k3sPolicyBootStep = defineStep({
   name: 'k3s_policy_boot',
   summary: "If k3s_airgap_selinux has installed k3s' SELinux policy for the next boot, the host is rebooted.",
+  does: rebootForPolicy,
   args,
   examples: ['- k3s_policy_boot: allow_reboot=true\n'],
   look: () => ({ policy: ask(selinuxPolicy) }),

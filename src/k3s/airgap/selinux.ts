@@ -43,6 +43,9 @@ export const transactionalProblem =
 const transactionalFix =
   'Set allow_reboot: true. Or run transactional-update pkg install on the host with the packages of airgap_dir, and reboot.';
 
+const installPolicy = 'install the SELinux policy of k3s';
+export const rebootForPolicy = 'reboot to activate the SELinux policy of k3s';
+
 /** On a tmpfs, only for the transaction. */
 const packagesFolder = '/run/fleet/airgap-rpms';
 /**
@@ -56,6 +59,7 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
   name: 'k3s_airgap_selinux',
   summary:
     "If SELinux is on, k3s' policy and its dependencies are installed from the RPM packages in airgap_dir, in one transaction that is tested first, and loaded. Installed packages with a newer version stay. If the root file system is read-only, the packages are installed for the next boot: a host without k3s is rebooted at once, one with k3s by k3s_policy_boot when it is its turn.",
+  does: installPolicy,
   args,
   examples: ['- k3s_airgap_selinux:\n', '- k3s_airgap_selinux: allow_reboot=true\n'],
   look(_args, host) {
@@ -125,6 +129,7 @@ export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
         : `SELinux is ${policy.mode}, k3s-selinux is not installed, and the root file system is read-only`,
       [first, ...rest],
       {
+        does: runsK3s ? undefined : install.length === 0 ? [rebootForPolicy] : [installPolicy, 'reboot'],
         diff: [
           {
             subject: 'package k3s-selinux',

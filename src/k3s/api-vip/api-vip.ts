@@ -51,6 +51,8 @@ const args = argumentsOf([], {
   ),
 });
 
+const removeVip = 'remove the virtual IP';
+
 interface Observed {
   readonly own: VipService;
   /** By server, for all servers that share the virtual IPs. */
@@ -65,6 +67,7 @@ export const k3sApiVipStep = defineStep<typeof args, Observed>({
   name: 'k3s_api_vip',
   summary:
     'The servers share the virtual IPs in api_vip: keepalived assigns them to a server with a working API. Other hosts are skipped.',
+  does: ({ state }) => (state === 'absent' ? removeVip : 'set up the virtual IP'),
   args,
   examples: ['- k3s_api_vip:\n', '- k3s_api_vip: {state: absent}\n'],
   look(args, host) {
@@ -188,6 +191,7 @@ function planPresent(
       keepsAddress ? reload : start,
     ],
     {
+      does: isSame ? [repairPhrase(own)] : undefined,
       diff: files.map(
         ({ path, before, after }): Diff => ({ subject: path, before: before || undefined, after }),
       ),
@@ -205,6 +209,12 @@ function planPresent(
       touches: ['address:*', 'service:*'],
     },
   );
+}
+
+/** For a keepalived whose files are up to date. */
+function repairPhrase({ running, isStale }: VipService): string {
+  if (!running) return 'start keepalived';
+  return isStale ? 'restart keepalived' : 'enable keepalived at boot';
 }
 
 function writeNotifyScript({ settings }: K3sNodeView): readonly Action[] {
@@ -271,6 +281,7 @@ systemctl reset-failed ${servingUnit} ${spareUnit} 2> /dev/null; true`,
       },
     ],
     {
+      does: [removeVip],
       diff: files.map(({ path, before }): Diff => ({ subject: path, before, after: undefined })),
       after: {
         own: {

@@ -17,6 +17,7 @@ export const k3sApiVipDeprecatedStep = nodeStep<Observed>({
   name: 'k3s_api_vip_deprecated',
   summary:
     'An IPv4 address of api_vip that this server holds is marked as deprecated, so that flannel does not use it for its tunnel. If keepalived has not set the mark, fleet sets it and warns.',
+  does: 'mark the virtual IP as deprecated',
   look({ role, settings }): Queries<Observed> {
     const addresses = role === 'server' ? settings.apiVip.filter((address) => isIPv4(address)) : [];
     return addresses.length === 0 ? {} : { preferred: ask(preferredVips(addresses)) };

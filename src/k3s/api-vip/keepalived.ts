@@ -21,6 +21,7 @@ const lacksKeepalived = sh`! ${withSbin} command -v keepalived > /dev/null`;
 export const k3sKeepalivedStep = nodeStep<Observed>({
   name: 'k3s_keepalived',
   summary: 'keepalived is installed on servers that share a virtual IP (api_vip).',
+  does: 'install keepalived',
   alters: ['own'],
   look(node): Queries<Observed> {
     if (node.role !== 'server' || node.settings.apiVip.length === 0) return {};

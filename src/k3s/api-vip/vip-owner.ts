@@ -1,5 +1,6 @@
 import { waitUntil } from '../../engine/action.ts';
 import { askEach } from '../../engine/fact.ts';
+import { hostless } from '../../engine/phrase.ts';
 import { change, type Plan, refuseWith, unchanged } from '../../engine/step.ts';
 import { virtualAddresses } from '../node/api-address.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -17,6 +18,7 @@ const electedWithinMs = 20_000;
 export const k3sApiVipHeldStep = nodeStep<Observed>({
   name: 'k3s_api_vip_held',
   summary: 'Checks that exactly one server holds each virtual IP of the API. Changes nothing.',
+  does: hostless('wait for the virtual IP'),
   readsOnly: true,
   examples: ['- k3s_api_vip_held:\n  run_once: true\n'],
   look(node) {

@@ -4,6 +4,7 @@ import { Secret } from '../../core/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { Save } from '../../engine/action.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
+import { hostless } from '../../engine/phrase.ts';
 import {
   change,
   defineStep,
@@ -71,6 +72,14 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
   writesLocally: true,
   summary:
     'The kubeconfig on the control node contains the cluster under its name (see cluster_context), with the address api_vip or api_endpoint. The rest of the file stays as it is.',
+  does: ({ state }) =>
+    hostless(
+      state === 'absent'
+        ? 'remove the context from the kubeconfig'
+        : state === 'free'
+          ? 'check the context name in the kubeconfig'
+          : 'write the context to the kubeconfig',
+    ),
   args,
   examples: ['- k3s_kubeconfig:\n  run_once: true\n'],
   look(_args, host) {
@@ -150,6 +159,7 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
         changeReason(first.file, first.name, authoritiesIn([remote])),
         [save(first.file), ...otherFiles.map(save)],
         {
+          does: [`write the context ${first.name} to ${first.file.path}`],
           diff: outdated.map((one) => ({
             subject: one.file.path,
             before: undefined,
@@ -224,6 +234,7 @@ function withoutContext(observed: Observed, host: HostView, knownAuthority: stri
     backup: true,
   });
   return change(`${own.path} has the context ${own.name}`, [removal(own), ...more.map(removal)], {
+    does: [`remove the context ${own.name} from ${own.path}`],
     diff: [own, ...more].map(({ name, path }) => ({
       subject: path,
       before: `context ${name}\n`,

@@ -35,6 +35,8 @@ export const k3sUserKubectlStep = defineStep<typeof args, Observed>({
   name: 'k3s_user_kubectl',
   summary:
     'The login user of a server can use kubectl there, with a copy of the kubeconfig in ~/.kube/config.',
+  does: ({ state }) =>
+    state === 'absent' ? "remove the login user's kubeconfig" : 'set up kubectl for the login user',
   args,
   examples: ['- k3s_user_kubectl:\n', '- k3s_user_kubectl: {state: absent}\n'],
   alters: ['user'],

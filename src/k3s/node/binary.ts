@@ -45,6 +45,7 @@ export const k3sBinaryStep = nodeStep({
   onlyFiles: true,
   summary:
     '/usr/local/bin/k3s is the version in k3s_version for the architecture of the host. It is verified with the published sha256, or comes from airgap_dir.',
+  does: 'install k3s',
   look: (node, _host) => ({ ...binaryQueries(node), inUse: askService(node) }),
   plan(observed, node, host) {
     const { installed, wanted } = observed;
@@ -54,6 +55,7 @@ export const k3sBinaryStep = nodeStep({
     const stagedFile = stagedPath(fetch, observed);
     const action = isStaged(stagedFile, observed) ? swap(stagedFile, node) : fetch;
     return change(becauseOf(installed, wanted), [action], {
+      does: [installationPhrase(installed.version, wanted)],
       diff: [{ subject: binaryPath, before: installed.version?.text, after: wanted.text }],
       ...(installed.version !== undefined && compareVersions(installed.version, wanted) > 0
         ? {
@@ -156,6 +158,12 @@ export function binaryAction(host: HostView, observed: ObservedBinary, path: str
   return typeof action === 'string'
     ? refuse(action, 'Add the file to airgap_dir, or remove airgap_dir to download it.')
     : action;
+}
+
+function installationPhrase(installed: K3sVersion | undefined, desired: K3sVersion): string {
+  if (installed === undefined) return `install k3s ${desired.text}`;
+  const verb = compareVersions(installed, desired) > 0 ? 'downgrade' : 'upgrade';
+  return `${verb} k3s from ${installed.text} to ${desired.text}`;
 }
 
 function becauseOf(installed: InstalledBinary, desired: K3sVersion): string {

@@ -1,13 +1,20 @@
+import { relative } from 'node:path/posix';
 import { type DesiredFile, type FileTarget, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { reveal } from '../../core/secret.ts';
 import type { Diff, Plan } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { withNewer } from '../facts/in-use.ts';
 import { withoutSecrets } from '../rules/config-text.ts';
+import { configFolder } from '../rules/paths.ts';
 
 /** A config file, and the service that reads it when it starts. */
 export interface ConfigFileObserved extends FileTarget {
   readonly inUse: InUse;
+}
+
+/** The path below /etc/rancher/k3s, which plans use as the file's name. */
+export function configName(path: string): string {
+  return relative(configFolder, path);
 }
 
 /**
@@ -39,7 +46,7 @@ export function landConfigFile<Observed extends ConfigFileObserved>(
   };
   // Only its mode or owner changes, which k3s does not read. A symlink is replaced by a file, which is then newer than the start.
   if (observed.file.self?.type === 'file' && after !== undefined && observed.content.text === after)
-    return landed as Plan<Observed>;
+    return { ...landed, does: [`set the owner and mode of ${configName(desired.path)}`] } as Plan<Observed>;
   return {
     ...landed,
     diff: diff.before === diff.after ? (landed.diff ?? []) : [diff],

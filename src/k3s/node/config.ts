@@ -13,6 +13,7 @@ export const k3sConfigStep = nodeStep({
   onlyFiles: true,
   summary:
     '/etc/rancher/k3s/config.yaml contains server_config_yaml or agent_config_yaml. If neither is set, a file that fleet wrote earlier is removed, and any other one stays.',
+  does: 'write config.yaml',
   look: (node) => ({
     ...ownedFileQueries(configPath, node),
     wanted: askRelease(node),

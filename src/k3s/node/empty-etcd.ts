@@ -27,6 +27,7 @@ export const k3sEmptyEtcdStep = nodeStep<Observed>({
   name: 'k3s_empty_etcd',
   summary:
     'If a failed first start left an etcd database without bootstrap data, moves it to server/db/etcd-old-TIME so that k3s can bootstrap again.',
+  does: 'clean up after a failed first start',
   look: (node) => ({
     use: ask(etcdUse(node.settings.k3sServerLocation)),
     service: askService(node),

@@ -45,6 +45,7 @@ export const k3sInstallStep = nodeStep<Observed>({
   onlyFiles: true,
   summary:
     'The official install script has created the unit (or init script), its environment file, the symlinks and the uninstall script of k3s, with the arguments and variables of the inventory.',
+  does: 'update the k3s service',
   alters: ['there', 'inUse'],
   look: (node) => ({
     there: askInstallation(node),
@@ -164,12 +165,11 @@ function planInstallation(
       ? [`its environment file has mode ${there.envMode}`]
       : []),
   ];
-  const because = [...reasons, ...envReasons].join('; ');
-  if (because === '')
+  if (reasons.length + envReasons.length === 0)
     return unchanged(`${unitName(node.role)} is installed with these arguments and variables`);
   const writeEnv = rootFile(there.envPath, new Secret(renderEnvFile(complete)));
   return change(
-    because,
+    [...reasons, ...envReasons].join('; '),
     reasons.length > 0
       ? [
           ...installActions(node, there, env, args, script),
@@ -178,6 +178,12 @@ function planInstallation(
         ]
       : [writeEnv],
     {
+      does:
+        there.args === undefined
+          ? ['install the k3s service']
+          : reasons.length + wrongEnv.length === 0
+            ? ['set the mode of the k3s environment file']
+            : undefined,
       diff: [
         ...(!isSame
           ? [

@@ -69,6 +69,7 @@ export const k3sKubeletSwapStep = defineStep<typeof args, Partial<Observed>>({
   name: 'k3s_kubelet_swap',
   summary:
     "With `swap: limited` there is a kubelet configuration that lets burstable pods swap. Otherwise there is none, also no copy of k3s, as soon as k3s' configuration does not refer to it: until then `register` gets `removed_later`.",
+  does: 'allow pods to use swap',
   args,
   examples: ['- k3s_kubelet_swap:\n'],
   look(args, host): Queries<Partial<Observed>> {
@@ -99,7 +100,7 @@ export const k3sKubeletSwapStep = defineStep<typeof args, Partial<Observed>>({
         'Add memorySwap: {swapBehavior: LimitedSwap} to your kubelet configuration, and set swap: keep.',
       );
     }
-    return planFileWrite(observed, {
+    const plan = planFileWrite(observed, {
       path: desired.path,
       content,
       mode: '0644',
@@ -107,6 +108,10 @@ export const k3sKubeletSwapStep = defineStep<typeof args, Partial<Observed>>({
       group: 'root',
       makeParents: true,
     });
+    const hasContent = observed.file.self?.type === 'file' && observed.content.text === content;
+    return plan.verdict === 'change' && hasContent
+      ? { ...plan, does: ['set the owner and mode of the swap settings of the kubelet'] }
+      : plan;
   },
 });
 
@@ -121,6 +126,7 @@ function planWithout({ file, content: found, config, copies = [] }: Observed, pa
       { removed_later: isUsed },
     );
   return change('swap is no longer limited', [first, ...rest], {
+    does: ['remove the swap settings of the kubelet'],
     diff: unused.map((subject) => ({
       subject,
       before: subject === path ? found.text : content,

@@ -39,6 +39,7 @@ export const k3sMembershipStep = nodeStep<Observed>({
   onlyFiles: true,
   summary:
     'config.yaml.d/90-fleet.yaml sets how the node joins or bootstraps its cluster, its data directory and its TLS SANs, and disables ServiceLB if the cluster has MetalLB.',
+  does: 'write config.yaml.d/90-fleet.yaml',
   alters: ['file', 'content', 'parent', 'inUse'],
   // A service that is not installed does not need a restart.
   outcome: ({ inUse: service }) => (service?.state === 'absent' ? { inUse: service } : {}),

@@ -19,6 +19,7 @@ export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
   name: 'k3s_node_labels',
   summary:
     'The node has the labels and taints of node_labels and node_taints. Those that fleet set earlier and that are no longer in the inventory are removed.',
+  does: 'update labels and taints',
   alters: ['nodes'],
   look: (node) => askNodes(node),
   plan(observed, node, host): Plan<ObservedNodes> {
@@ -40,6 +41,7 @@ export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
         },
       ],
       {
+        does: isOnlyRecord(work) ? ['record the labels and taints as managed'] : undefined,
         diff: diffOf(name, own.marks ?? none, work),
         after: { nodes: withNode(observed.nodes, marked(own, work)) },
       },
@@ -49,8 +51,7 @@ export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
 
 /** A kubelet may change neither the taints of its Node nor most labels. */
 function withoutServer(name: string, work: Work): Unchanged {
-  if (Object.keys(work.labels).length + work.taints.length === 0)
-    return unchanged(`${name} has the desired labels and taints`);
+  if (isOnlyRecord(work)) return unchanged(`${name} has the desired labels and taints`);
   return unchangedBut(
     'only a server can set labels and taints',
     labelsNeedServer({ node: name, changes: shown(work) }),
@@ -100,9 +101,13 @@ function workFor(found: LabelsAndTaints, desired: NodeMarks): Work | undefined {
   };
 }
 
-function becauseOf({ labels, taints }: Work): string {
-  const change = Object.keys(labels).length + taints.length;
-  return change === 0
+/** Only the annotation changes. */
+function isOnlyRecord({ labels, taints }: Work): boolean {
+  return Object.keys(labels).length + taints.length === 0;
+}
+
+function becauseOf(work: Work): string {
+  return isOnlyRecord(work)
     ? 'already has the labels and taints; fleet records them as managed'
     : 'has labels or taints that differ from the inventory';
 }

@@ -7,7 +7,7 @@ import { withNewer } from '../facts/in-use.ts';
 import { configPartsFolder } from '../facts/kept.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
 import { meansTheSame, withoutSecrets } from '../rules/config-text.ts';
-import { type ConfigFileObserved, landConfigFile } from './config-file.ts';
+import { type ConfigFileObserved, configName, landConfigFile } from './config-file.ts';
 import type { K3sNodeView } from './node.ts';
 import { askService } from './queries.ts';
 import { recordWritten } from './written-record.ts';
@@ -51,6 +51,7 @@ export function planManagedFile<Observed extends OwnedFileObserved>(
   const written = withWritten(observed.written, [{ path, sha256 }]);
   if (landed.verdict === 'unchanged') {
     return change(`${landed.because}; fleet records the file as managed`, recordWritten(written), {
+      does: [`record ${configName(path)} as managed`],
       changesNothing: true,
       after: { written } as Partial<Observed>,
     });
@@ -111,6 +112,7 @@ function withoutText<Observed extends OwnedFileObserved>(
       },
     ],
     {
+      does: [`remove ${configName(path)}`],
       diff: [
         {
           subject: path,

@@ -14,6 +14,7 @@ export const k3sReadyStep = nodeStep<Observed>({
   name: 'k3s_ready',
   summary:
     'Waits until k3s runs, the node has been Ready since k3s started and, on a server with etcd, it is a voting member.',
+  does: 'wait for the node to be Ready',
   readsOnly: true,
   alters: ['nodes'],
   outcome: ({ nodes, hostName }, _args, host) => {

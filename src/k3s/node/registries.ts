@@ -9,6 +9,7 @@ export const k3sRegistriesStep = nodeStep<OwnedFileObserved>({
   onlyFiles: true,
   summary:
     '/etc/rancher/k3s/registries.yaml contains registries_config_yaml and, with embedded_registry, a mirror entry for all registries if there is none. Only root can read it. If neither is set, a file that fleet wrote earlier is removed, and any other one stays.',
+  does: 'write registries.yaml',
   look: (node) => ownedFileQueries(registriesPath, node),
   plan(observed, node) {
     const { registriesConfigYaml, embeddedRegistry } = node.settings;

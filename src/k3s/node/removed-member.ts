@@ -27,6 +27,7 @@ export const k3sRemovedMemberStep = nodeStep<Observed>({
   name: 'k3s_removed_member',
   summary:
     'If the Node of a server was deleted while k3s was stopped or partitioned, detects whether its etcd member was removed too. If so, the next steps rejoin the server.',
+  does: 'check the etcd membership',
   look: (node) => ({ service: askService(node), data: askServerData(node), ...askNodes(node) }),
   plan(observed, node, host): Plan<Observed> {
     const { service, data } = observed;

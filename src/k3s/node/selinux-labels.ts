@@ -12,6 +12,7 @@ export const k3sSelinuxLabelsStep = nodeStep({
   onlyFiles: true,
   summary:
     "If k3s' SELinux policy is installed, the files that fleet writes and the programs and directories of k3s have its labels. k3s_service restarts a k3s that had started in another domain.",
+  does: 'restore the SELinux labels',
   look: ({ role, settings }) => ({ labels: ask(wrongLabels(settings)), domain: ask(wrongDomain(role)) }),
   plan({ labels, domain }, { settings }) {
     const because = describeLabels(labels);

@@ -53,6 +53,7 @@ export const k3sServiceStep = nodeStep<Observed>({
   name: 'k3s_service',
   summary:
     'k3s is enabled and runs with the binary, config, arguments and variables on disk, and in its SELinux domain. After a start the step waits until the node is Ready and, on a server with etcd, until it is a voting member.',
+  does: 'start or restart k3s',
   alters: ['service', 'data', 'nodes'],
   outcome: ({ nodes, hostName: called }, _args, host) => {
     if (nodes === undefined || called === undefined) return {};
@@ -101,17 +102,24 @@ export const k3sServiceStep = nodeStep<Observed>({
       if (refused !== undefined) return refused;
     }
     const needsRestart = isOutdated || observed.data.left === true;
+    const restarts = runs || (isActivating(service) && needsRestart);
+    const continues = isActivating(service) && !needsRestart;
     if (starts)
       actions.push(
         ...(observed.data.left === true ? [writeTombstone(node)] : []),
-        startAction(node, runs || (isActivating(service) && needsRestart)),
-        startWait(node, service, isActivating(service) && !needsRestart),
+        startAction(node, restarts),
+        startWait(node, service, continues),
         nodeWait(node, name),
       );
     const [first, ...rest] = actions;
     if (first === undefined) return unchanged(`${unit} runs`);
     const because = becauseOf({ ...service, newerThanStart: stale }, unit, nodeDeleted, domain);
+    const start = continues ? 'wait for k3s to start' : `${restarts ? 'restart' : 'start'} k3s`;
     return change(because, [first, ...rest], {
+      does: [
+        ...(!starts || (continues && !service.enabled) ? ['enable k3s at boot'] : []),
+        ...(starts ? [start] : []),
+      ],
       ...(node.role === 'server' ? { touches: alteredByServer(node, observed.data) } : {}),
       after: {
         service: {

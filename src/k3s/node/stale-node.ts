@@ -18,6 +18,7 @@ export const k3sStaleNodeStep = nodeStep({
   name: 'k3s_stale_node',
   summary:
     'Before a wiped or replaced host joins, its old Node, node password and etcd member are removed from the cluster.',
+  does: 'delete the old Node object',
   alters: ['nodes'],
   look: (node) => ({
     ...askNodes(node),

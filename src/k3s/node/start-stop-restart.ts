@@ -58,6 +58,7 @@ const stopDeadlineMs = 180_000;
 export const k3sRunningStep = defineStep<typeof args, Observed>({
   name: 'k3s_running',
   summary: 'Starts, stops or restarts k3s. Refused if etcd would lose its quorum unintentionally.',
+  does: ({ state }) => `${state === 'stopped' ? 'stop' : state === 'started' ? 'start' : 'restart'} k3s`,
   args,
   examples: ['- k3s_running: {state: stopped}\n', '- k3s_running: {state: restarted}\n'],
   look(_args, host) {
@@ -165,6 +166,7 @@ function restarted(observed: Observed, host: HostView, unit: string): Plan<Obser
     runs ? 'a restart was requested' : `${unit} is ${service.state}`,
     [startAction(node, runs), startWait(node, service), nodeWait(node, name)],
     {
+      does: runs ? undefined : ['start k3s'],
       imperative: true,
       dangers: runs && isOnlyApi(node) ? [apiInterrupted(host.name)] : [],
       // A server writes its kubeconfig when it starts, with the current certificates.

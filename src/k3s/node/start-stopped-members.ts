@@ -16,6 +16,7 @@ export const k3sQuorumStep = nodeStep({
   name: 'k3s_quorum',
   summary:
     'If too few servers run for an etcd quorum, this stopped member is started without waiting for it.',
+  does: 'start k3s',
   look: (node) => ({
     service: askService(node),
     servers: askServersData(node),

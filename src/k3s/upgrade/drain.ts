@@ -1,6 +1,7 @@
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import type { Danger } from '../../engine/approval/danger.ts';
 import { askEach } from '../../engine/fact.ts';
+import { toTheNode } from '../../engine/phrase.ts';
 import { change, defineStep, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import type { InUse } from '../facts/in-use.ts';
@@ -45,6 +46,7 @@ export const k3sDrainStep = defineStep<typeof args, Observed>({
   name: 'k3s_drain',
   summary:
     'Before an upgrade or a reboot the node is cordoned and its pods are evicted, according to their PodDisruptionBudgets and the variable drain. Replicas of one workload leave one at a time.',
+  does: toTheNode('drain'),
   args,
   examples: ['- k3s_drain:\n', '- k3s_drain:\n    reboot: true\n'],
   alters: ['nodes'],
@@ -152,6 +154,7 @@ export const k3sUncordonStep = nodeStep<ObservedNodes>({
   name: 'k3s_uncordon',
   summary:
     'If fleet cordoned the node, in this run or in an interrupted one, the node accepts pods again. A node that somebody else cordoned stays cordoned.',
+  does: toTheNode('uncordon'),
   alters: ['nodes'],
   look: (node) => askNodes(node),
   plan(observed, node, host): Plan<ObservedNodes> {

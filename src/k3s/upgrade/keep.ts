@@ -15,6 +15,7 @@ export const k3sKeepStep = nodeStep({
   onlyFiles: true,
   summary:
     'The binary, configuration, unit and environment of a healthy k3s are saved on the node, where only root can read them. k3s_rollback can restore them.',
+  does: { does: 'save the k3s files for a rollback', minor: true },
   alters: ['kept'],
   look: (node) => ({
     service: askService(node),

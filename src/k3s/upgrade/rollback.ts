@@ -39,6 +39,7 @@ export const k3sRollbackStep = defineStep<typeof args, Observed>({
   name: 'k3s_rollback',
   summary:
     'If the node is unhealthy with the files on disk, the files that k3s_keep saved are restored, and the step waits until the node is Ready (and its etcd member votes). Nothing changes if the node is healthy or nothing is saved.',
+  does: 'roll back k3s',
   args,
   examples: ['- k3s_rollback:\n', '- k3s_rollback:\n    failure: "{{ ansible_failed_result.msg }}"\n'],
   look(_args, host) {
@@ -82,6 +83,11 @@ ${restoreLabels(node.settings)} || :`,
           ]
         : [putBack],
       {
+        does: [
+          differs.includes(binaryPath)
+            ? `roll back k3s${version === '' ? '' : ` to ${version}`}`
+            : 'roll back the k3s configuration',
+        ],
         touches: ['file:*', 'content:*', 'digest:*', 'k3s:binary', 'k3s:installation:*', 'k3s:images:*'],
         after: {
           service: { ...service, state: 'active', newerThanStart: [] },

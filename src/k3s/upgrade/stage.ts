@@ -23,6 +23,7 @@ export const k3sStageStep = nodeStep<ObservedBinary>({
   onlyFiles: true,
   summary:
     'The binary of the version in k3s_version is on the host and verified: installed, or next to the installed one, so that k3s_binary only has to rename it.',
+  does: 'download k3s',
   look: (node) => binaryQueries(node),
   plan(observed, node, host): Plan<ObservedBinary> {
     const { installed, wanted } = observed;
@@ -47,7 +48,14 @@ export const k3sStageStep = nodeStep<ObservedBinary>({
         stage,
         ...(isFirst ? [beginToUnpack(path, node.settings.k3sServerLocation)] : []),
       ],
-      { after: { staged: new Map([[posix.basename(path), wanted]]) } },
+      {
+        does: [
+          node.settings.airgapDir === undefined
+            ? `download k3s ${wanted.text}`
+            : `upload k3s ${wanted.text} from airgap_dir`,
+        ],
+        after: { staged: new Map([[posix.basename(path), wanted]]) },
+      },
     );
   },
 });
@@ -57,6 +65,6 @@ function removeStaged(desired: K3sVersion): Plan<ObservedBinary> {
   return change(
     `${desired.text} is installed, and another version is still staged`,
     [{ kind: 'run', what: `remove ${stagedFolder}`, danger: 'none', script: sh`rm -rf ${stagedFolder}` }],
-    { after: { staged: new Map() } },
+    { does: ['remove an unused k3s download'], after: { staged: new Map() } },
   );
 }
