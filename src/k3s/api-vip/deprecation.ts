@@ -1,6 +1,7 @@
 import { isIPv4 } from 'node:net';
 import { withSbin } from '../../ansible/facts/sbin.ts';
 import { lines, quote, raw } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -24,21 +25,22 @@ export const k3sApiVipDeprecatedStep = nodeStep<Observed>({
   },
   plan({ preferred = [] }): Plan<Observed> {
     if (preferred.length === 0) return unchanged('the host has no virtual IP without the mark');
-    const addresses = preferred.map(({ address }) => address).join(' and ');
-    const because = `keepalived has not marked ${addresses} as deprecated`;
+    const addresses = preferred.map(({ address }) => address);
+    const because = `keepalived has not marked ${addresses.join(' and ')} as deprecated`;
     const commands = preferred.map(({ address, device }) => raw(deprecation(address, quote(device))));
     return change(
       because,
       [
         {
           kind: 'run',
-          what: `mark ${addresses} as deprecated`,
+          what: `mark ${addresses.join(' and ')} as deprecated`,
+          subject: dangerSubject('vip-deprecation', ...addresses),
           script: lines(withSbin, ...commands),
         },
       ],
       {
         after: { preferred: [] },
-        warning: vipNotDeprecated({ addresses: preferred.map(({ address }) => address) }),
+        warning: vipNotDeprecated({ addresses }),
       },
     );
   },

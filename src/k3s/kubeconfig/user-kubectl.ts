@@ -4,6 +4,7 @@ import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import type { Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { changedMeanwhile } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
@@ -73,6 +74,7 @@ export const k3sUserKubectlStep = defineStep<typeof args, Observed>({
         {
           kind: 'run',
           what: `make ${posix.dirname(config)}`,
+          subject: dangerSubject('new-directory', posix.dirname(config)),
           script: sh`[ -d ${posix.dirname(config)} ] || install -d -m 0700 -o ${name} -g ${user.group} ${posix.dirname(config)}`,
         },
         ...(rightConfig
@@ -125,6 +127,7 @@ rm -f ${config}`,
       {
         kind: 'run',
         what: `remove ${posix.dirname(config)} if it is empty`,
+        subject: dangerSubject('empty-directory', posix.dirname(config)),
         script: sh`rmdir ${posix.dirname(config)} 2> /dev/null; true`,
       },
       ...(kept === user.profile

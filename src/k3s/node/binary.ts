@@ -2,6 +2,7 @@ import { sha256Of } from '../../ansible/facts/file.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, type HostView, type Refuse, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type AirgapFile, binaryIn } from '../facts/airgap-folder.ts';
@@ -58,14 +59,7 @@ export const k3sBinaryStep = nodeStep({
       does: [installationPhrase(installed.version, wanted)],
       diff: [{ subject: binaryPath, before: installed.version?.text, after: wanted.text }],
       ...(installed.version !== undefined && compareVersions(installed.version, wanted) > 0
-        ? {
-            dangers: [
-              {
-                kind: 'downgrades',
-                what: `replace k3s ${installed.version.text} with the older ${wanted.text}`,
-              },
-            ],
-          }
+        ? { dangers: [downgrade(installed.version, wanted)] }
         : {}),
       after: {
         installed: { machine: installed.machine, version: wanted },
@@ -158,6 +152,14 @@ export function binaryAction(host: HostView, observed: ObservedBinary, path: str
   return typeof action === 'string'
     ? refuse(action, 'Add the file to airgap_dir, or remove airgap_dir to download it.')
     : action;
+}
+
+function downgrade(installed: K3sVersion, desired: K3sVersion): KnownDanger {
+  return {
+    kind: 'downgrades',
+    subject: dangerSubject('k3s-downgrade', installed.text, desired.text),
+    what: `replace k3s ${installed.text} with the older ${desired.text}`,
+  };
 }
 
 function installationPhrase(installed: K3sVersion | undefined, desired: K3sVersion): string {

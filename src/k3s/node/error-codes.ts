@@ -14,6 +14,7 @@ import { exampleVersion } from '../rules/example-version.ts';
 import { configPath } from '../rules/paths.ts';
 import { renameAdvice } from './rename-advice.ts';
 import { failureText, type StartFailure } from './start-failure.ts';
+import { type StrandedVolume, volumeText } from './volume-text.ts';
 
 /** The part of the k3s log that an error quotes. */
 export interface LogExcerpt {
@@ -166,9 +167,9 @@ export const restartPending = declareError('RESTART_PENDING', {
 
 export const volumeWithoutNode = declareError('VOLUME_WITHOUT_NODE', {
   explanation: 'The node affinity of a PersistentVolume matches only Nodes that are deleted.',
-  message: ({ volume }: { volume: string }) => `no remaining node can mount ${volume}`,
+  message: (volume: StrandedVolume) => `no remaining node can mount ${volumeText(volume)}`,
   fix: 'Its pods stay Pending until a node with that name joins, or you recreate the claim. Restore its data from a backup.',
-  example: { volume: 'the PersistentVolume pvc-7d1c (claim shop/db), which is tied to node1' },
+  example: { name: 'pvc-7d1c', claim: 'shop/db', nodes: ['node1'] },
 });
 
 export const volumesUnknown = declareError('VOLUMES_UNKNOWN', {

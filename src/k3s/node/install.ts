@@ -4,6 +4,7 @@ import { touchesOfUnit } from '../../ansible/facts/service.ts';
 import { Secret } from '../../core/secret.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { askStable } from '../../engine/fact.ts';
 import { type Change, change, type Plan, refuse, type Unchanged, unchanged } from '../../engine/step.ts';
 import { type AirgapFile, installScriptIn } from '../facts/airgap-folder.ts';
@@ -231,6 +232,7 @@ function planInstallation(
 const removeFormerUnit: Action = {
   kind: 'run',
   what: `stop k3s, and remove ${formerAgentUnit}`,
+  subject: dangerSubject('former-agent-unit', formerAgentUnit),
   survives: true,
   deadlineMs: 180_000,
   script: sh`unit=${formerAgentUnit}; usual=${`${dirname(formerAgentUnit)}/${unitName('agent')}.service`}

@@ -1,4 +1,5 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { change, type Diff, type Plan, type Unchanged, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type K3sNode, type LabelsAndTaints, marksAnnotation } from '../facts/nodes.ts';
 import { type NodeMarks, taintIdentity, taintText } from '../rules/node-marks.ts';
@@ -35,6 +36,14 @@ export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
         {
           kind: 'run',
           what: `mark ${name}: ${shown(work)}`,
+          subject: dangerSubject(
+            'labels-and-taints',
+            name,
+            'labels',
+            ...labelArguments(work),
+            'taints',
+            ...work.taints,
+          ),
           host: server === host.name ? undefined : server,
           deadlineMs: 60_000,
           script: scriptFor(name, work),
@@ -112,11 +121,13 @@ function becauseOf(work: Work): string {
     : 'has labels or taints that differ from the inventory';
 }
 
-function shown({ labels, taints }: Work): string {
-  const words = Object.entries(labels).map(([key, value]) =>
-    value === null ? `${key}-` : `${key}=${value}`,
-  );
-  return [...words, ...taints].join(', ') || 'record what is there';
+/** In the syntax of `kubectl label`. */
+function labelArguments({ labels }: Work): readonly string[] {
+  return Object.entries(labels).map(([key, value]) => (value === null ? `${key}-` : `${key}=${value}`));
+}
+
+function shown(work: Work): string {
+  return [...labelArguments(work), ...work.taints].join(', ') || 'record what is there';
 }
 
 /**

@@ -1,5 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile, type Run, waitUntil } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { type K3sNodes, k3sNodes, type ObservedObject } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
@@ -41,6 +42,8 @@ export function deleteNode(
     {
       kind: 'run',
       what: `delete the node ${name} and its node password`,
+      plural: `delete the nodes ${name} and their node passwords`,
+      subject: dangerSubject('node-and-password', name),
       host: server,
       deadlineMs: removalDeadlineMs,
       checksFirst: true,

@@ -1,6 +1,7 @@
 import { noContent, noFile, sha256Of, touchesOfPath } from '../../ansible/facts/file.ts';
 import { fileTargetQueries } from '../../ansible/steps/file-write.ts';
 import { sh } from '../../core/shell.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { type Change, change, type Plan, type Unchanged, unchanged } from '../../engine/step.ts';
 import { withNewer } from '../facts/in-use.ts';
@@ -106,6 +107,7 @@ function withoutText<Observed extends OwnedFileObserved>(
       {
         kind: 'run',
         what: `remove ${path}`,
+        subject: dangerSubject('path', path),
         // Restarts are triggered by files newer than the service start. A removed file has no mtime, so the drop-in
         // directory is touched first.
         script: sh`mkdir -p ${configPartsFolder} && touch ${configPartsFolder} && rm -f ${path}`,

@@ -1,5 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import type { Run, Write } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 
 /**
  * Writes a file that belongs to root.
@@ -14,6 +15,7 @@ export function makeFolder(path: string, isPrivate = false): Run {
   return {
     kind: 'run',
     what: `make ${path}`,
+    subject: dangerSubject('new-directory', path),
     script: isPrivate ? sh`umask 077; mkdir -p ${path}` : sh`mkdir -p ${path}`,
   };
 }

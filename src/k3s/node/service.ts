@@ -2,6 +2,7 @@ import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import {
   change,
@@ -141,6 +142,7 @@ function writeTombstone({ settings: { k3sServerLocation: folder } }: K3sNodeView
   return {
     kind: 'run',
     what: 'mark the data of the removed etcd member',
+    subject: dangerSubject('etcd-tombstone'),
     script: sh`umask 077; : >> ${`${folder}/server/db/etcd/tombstone`}`,
   };
 }

@@ -1,3 +1,4 @@
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
 import { etcdUse } from '../facts/etcd-history.ts';
@@ -49,6 +50,7 @@ export const k3sStaleNodeStep = nodeStep({
         {
           kind: 'run',
           what: `check that ${name} has not joined meanwhile`,
+          subject: dangerSubject('join-check', name),
           checksFirst: true,
           script: notJoinedYet(observed.hasPassword ? node.settings.k3sServerLocation : undefined),
         },

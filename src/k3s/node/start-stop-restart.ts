@@ -3,6 +3,7 @@ import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { argumentsOf, choice, flag } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 import {
   change,
   defineStep,
@@ -125,6 +126,7 @@ function stopped(
             {
               kind: 'run' as const,
               what: `run ${killallPath}`,
+              subject: dangerSubject('k3s-killall', killallPath),
               danger: 'interrupts' as const,
               survives: true as const,
               deadlineMs: stopDeadlineMs,
@@ -192,6 +194,7 @@ export function stopAction(unit: string, ...flags: readonly '--no-block'[]): Act
   return {
     kind: 'run',
     what: `stop ${unit}`,
+    subject: dangerSubject('k3s-stop', unit),
     danger: 'interrupts',
     deadlineMs: stopDeadlineMs,
     script: sh`${found}

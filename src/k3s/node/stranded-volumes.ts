@@ -1,4 +1,4 @@
-import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import { askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { K3sNode } from '../facts/nodes.ts';
@@ -6,6 +6,7 @@ import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import { selectsNode } from '../rules/selectors.ts';
 import type { ServerAnswer } from './cluster-nodes.ts';
 import { volumesUnknown, volumeWithoutNode } from './error-codes.ts';
+import { type StrandedVolume, volumeText } from './volume-text.ts';
 
 /**
  * Names the PersistentVolumes that no node can mount once these Nodes are deleted. Each has its own danger, so that an approved run
@@ -20,18 +21,18 @@ export function strandedVolumes(
   return impactCheck({ volumes: askEach([server], pinnedVolumes) }, (observed) => {
     const volumes = observed.volumes.get(server);
     if (volumes === undefined) return { warnings: [volumesUnknown({ nodes: leaving })] };
-    const stranded = volumes.flatMap((volume) => described(volume, leaving, nodes) ?? []);
+    const stranded = volumes.flatMap((volume) => ifStranded(volume, leaving, nodes) ?? []);
     return as === 'dangers'
       ? { dangers: stranded.map(danger) }
-      : { warnings: stranded.map((volume) => volumeWithoutNode({ volume })) };
+      : { warnings: stranded.map((volume) => volumeWithoutNode(volume)) };
   });
 }
 
-function described(
+function ifStranded(
   { name, claim, terms }: PinnedVolume,
   leaving: readonly string[],
   nodes: readonly K3sNode[],
-): string | undefined {
+): StrandedVolume | undefined {
   // A Node that only the plan predicts has no labels yet.
   const usable = nodes.flatMap((node) =>
     node.marks !== undefined && selectsNode(terms, { name: node.name, labels: node.marks.labels })
@@ -39,9 +40,14 @@ function described(
       : [],
   );
   if (usable.length === 0 || usable.some((node) => !leaving.includes(node))) return undefined;
-  return `the PersistentVolume ${name}${claim === '' ? '' : ` (claim ${claim})`}, which is tied to ${usable.sort().join(', ')}`;
+  return { name, claim, nodes: usable.sort() };
 }
 
-function danger(volume: string): Danger {
-  return { kind: 'removes', what: `lose access to ${volume}`, cluster: true };
+function danger(volume: StrandedVolume): KnownDanger {
+  return {
+    kind: 'removes',
+    subject: dangerSubject('stranded-volume', volume.name, volume.claim, ...volume.nodes),
+    what: `lose access to ${volumeText(volume)}`,
+    cluster: true,
+  };
 }

@@ -1,5 +1,5 @@
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
-import type { Danger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import { askEach } from '../../engine/fact.ts';
 import { toTheNode } from '../../engine/phrase.ts';
 import { change, defineStep, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
@@ -104,10 +104,12 @@ export const k3sDrainStep = defineStep<typeof args, Observed>({
 });
 
 /** No controller creates these pods again. */
-export function podsLost(node: string, pods: readonly BarePod[]): Danger {
+export function podsLost(node: string, pods: readonly BarePod[]): KnownDanger {
+  const names = pods.map(({ name }) => name);
   return {
     kind: 'removes',
-    what: `delete ${pods.map(({ name }) => name).join(', ')} of ${node} for good`,
+    subject: dangerSubject('bare-pods', node, ...names),
+    what: `delete ${names.join(', ')} of ${node} for good`,
     cluster: true,
   };
 }
@@ -169,6 +171,7 @@ export const k3sUncordonStep = nodeStep<ObservedNodes>({
         {
           kind: 'run',
           what: own.cordonedByFleet ? `uncordon ${name}` : `remove the drain mark from ${name}`,
+          subject: dangerSubject(own.cordonedByFleet ? 'node-uncordon' : 'drain-annotation', name),
           host: server === host.name ? undefined : server,
           deadlineMs: 60_000,
           script: uncordonScript(name, own.cordonedByFleet),

@@ -1,5 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/approval/danger.ts';
 
 /**
  * Makes k3s extract its binaries in the background, which otherwise adds several seconds to its first start. Any command that needs
@@ -15,6 +16,7 @@ export function beginToUnpack(binary: string, dataFolder: string): Run {
   return {
     kind: 'run',
     what: 'begin to unpack it',
+    subject: dangerSubject('k3s-unpack'),
     script: sh`[ -e /sys/fs/selinux/enforce ] || [ -L ${`${dataFolder}/data/current`} ] || setsid sh -c ${command.text} > /dev/null 2>&1 < /dev/null &`,
   };
 }
