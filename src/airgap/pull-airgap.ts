@@ -1,12 +1,11 @@
 import { stat } from 'node:fs/promises';
-import { type FleetError, type Problem, usageError } from '../core/errors.ts';
+import { type Problem, usageError } from '../core/errors.ts';
 import { fleetFileName, localFleetPlatform } from '../core/fleet-file.ts';
 import { hostsInWords } from '../core/host-names.ts';
 import { readNamedFile } from '../core/readable.ts';
 import { listed } from '../core/words.ts';
 import type { WebOptions } from '../engine/http/web-retry.ts';
 import type { ClusterNeeds } from '../k3s/airgap/desired-images.ts';
-import { helmMissing } from '../k3s/airgap/desired-images.ts';
 import type { AirgapBundle } from '../k3s/facts/airgap-bundle.ts';
 import { bundleOf } from '../k3s/facts/airgap-inspection.ts';
 import { variableInfo } from '../k3s/inventory/variables.ts';
@@ -184,8 +183,8 @@ function noteAssumptions(
 
 function missingImages({ unknown, online }: Pick<ClusterNeeds, 'unknown' | 'online'>): readonly Problem[] {
   return [
-    ...unknown.map(({ by, because }) =>
-      chartImagesUnknown({ by, because, isHelmMissing: because === helmMissing }),
+    ...unknown.map(({ by, because, isHelmMissing = false }) =>
+      chartImagesUnknown({ by, because, isHelmMissing }),
     ),
     ...online.map(({ by, chart }) => chartNeedsInternet({ by, chart })),
   ];
@@ -267,12 +266,4 @@ function architecturesOf(
     architectures: [...new Set([...architectures, ...(earlier ?? defaultArchitectures)])],
     areArchitecturesAssumed: true,
   };
-}
-
-export function misuse(message: string, example: string): FleetError {
-  return usageError({
-    code: 'FLAG_VALUE',
-    message,
-    fix: `Write for example ${example}.`,
-  });
 }

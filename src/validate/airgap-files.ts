@@ -1,5 +1,5 @@
 import { type FleetError, usageError } from '../core/errors.ts';
-import { replaceArchive } from '../k3s/airgap/archive-checks.ts';
+import { replaceArchive } from '../k3s/airgap/archive-defect.ts';
 import { archiveContent, archiveHeadProblem } from '../k3s/airgap/facts/archived-images.ts';
 import {
   archiveProblemIn,

@@ -25,8 +25,6 @@ import { type ChecksummedFile, desiredImages, imagesFolderOf, type ObservedAirga
 import { hasK3sRegistry } from './registries.ts';
 import { hasPauseImage, isBuiltFor, platformsText, runsOn } from './rules/image-platforms.ts';
 
-export { replaceArchive } from './archive-defect.ts';
-
 /** Why nodes of one architecture cannot use an archive. */
 export interface ArchiveProblem {
   readonly defect: ArchiveDefect;

@@ -161,9 +161,6 @@ async function needsOfHelmChart(
   return rendered({ path, name, namespace, values, release: source.release }, by, 'manifest', source);
 }
 
-/** Why the images of a chart are unknown, if Helm is not there to render it. */
-export const helmMissing = 'there is no Helm on this machine';
-
 async function rendered(
   rendering: Rendering,
   by: string,
@@ -172,7 +169,10 @@ async function rendered(
 ): Promise<ClusterNeeds> {
   const program = await helm();
   if (program === undefined)
-    return { ...nothing, unknown: [{ by, because: helmMissing, isHelmMissing: true }] };
+    return {
+      ...nothing,
+      unknown: [{ by, because: 'there is no Helm on this machine', isHelmMissing: true }],
+    };
   try {
     return withImages(imagesOf(objectsIn(await renderedChart(program, rendering))), by, from);
   } catch (error) {

@@ -7,10 +7,10 @@ import type { Host } from '../../engine/fleet.ts';
 import { loginAndAddress } from '../../engine/hosts/connection-settings.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
+import { clusterWithoutServer } from '../planner/error-codes.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import { configOf } from '../rules/config-text.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
-import { noServerToJoin } from './error-codes.ts';
 import type { K3sNodeView } from './node-view.ts';
 import { k3sSetting } from './written-settings.ts';
 
@@ -124,7 +124,7 @@ export function serverAddresses(node: K3sNodeView): readonly string[] {
 function firstServer(node: K3sNodeView): Host {
   const [first] = node.cluster.servers;
   if (first !== undefined) return first;
-  throw new FleetError({ ...noServerToJoin(), blame: 'usage' });
+  throw new FleetError({ ...clusterWithoutServer(), blame: 'usage' });
 }
 
 /**

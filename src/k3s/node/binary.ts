@@ -21,7 +21,7 @@ import {
   compareVersions,
   type K3sArch,
   type K3sVersion,
-  whyNotUpgrade,
+  upgradeProblem,
 } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
 import { versionRefused } from './error-codes.ts';
@@ -51,10 +51,10 @@ export const k3sBinaryStep = nodeStep({
   plan(observed, node, host) {
     const { installed, wanted } = observed;
     if (isRelease(installed, wanted)) return unchanged(`${wanted.text} is installed`);
-    const fetch = binaryAction(host, observed, binaryPath);
-    if ('verdict' in fetch) return fetch;
-    const stagedFile = stagedPath(fetch, observed);
-    const action = isStaged(stagedFile, observed) ? swap(stagedFile, node) : fetch;
+    const transfer = binaryTransfer(host, observed);
+    if ('verdict' in transfer) return transfer;
+    const { stagedFile } = transfer;
+    const action = isStaged(stagedFile, observed) ? swap(stagedFile, node) : transfer.to(binaryPath);
     return change(becauseOf(installed, wanted), [action], {
       does: [installationPhrase(installed.version, wanted)],
       diff: [{ subject: binaryPath, before: installed.version?.text, after: wanted.text }],
@@ -84,26 +84,16 @@ ${restoreLabels(node.settings)}`,
   };
 }
 
-/** The path of a staged binary depends on its source, because files with the same version may differ. */
-export function stagedPath(fetch: Action, observed: ObservedBinary): string {
-  return stagedFrom(sourceOf(fetch, observed));
-}
-
-/** @param source a URL, or the result of `fileSource` */
+/**
+ * The path of a staged binary depends on its source, because files with the same version may differ.
+ * @param source a URL, or the result of `fileSource`
+ */
 export function stagedFrom(source: string): string {
   return `${stagedFolder}/${sha256Of(source).slice(0, 16)}`;
 }
 
 export function fileSource({ path, sizeBytes }: Pick<AirgapFile, 'path' | 'sizeBytes'>): string {
   return `${path} ${sizeBytes}`;
-}
-
-function sourceOf(fetch: Action, { airgap }: ObservedBinary): string {
-  if (fetch.kind === 'run') return fetch.what;
-  if (fetch.kind !== 'upload') return '';
-  const { source } = fetch;
-  if (source.from === 'release') return source.url;
-  return fileSource(airgap.find(({ path }) => path === source.path) ?? { path: source.path, sizeBytes: 0 });
 }
 
 export function isStaged(stagedFile: string, { staged, wanted }: ObservedBinary): boolean {
@@ -131,13 +121,18 @@ export function whyNotRelease(
   { installed, wanted, data }: ObservedBinary,
 ): Refuse | undefined {
   const isMember = k3sNode(host).role === 'server' && data.datastore !== 'none';
-  const refusal =
-    isMember && installed.version !== undefined ? whyNotUpgrade(installed.version, wanted) : undefined;
-  return refusal && refuseWith(versionRefused({ ...refusal, version: wanted.text }));
+  const problem =
+    isMember && installed.version !== undefined ? upgradeProblem(installed.version, wanted) : undefined;
+  return problem && refuseWith(versionRefused({ problem, version: wanted.text }));
 }
 
-/** The action that copies the desired binary to a path on the host, or a refusal. */
-export function binaryAction(host: HostView, observed: ObservedBinary, path: string): Action | Refuse {
+/** How the desired binary gets to the host. */
+interface BinaryTransfer {
+  readonly stagedFile: string;
+  to(path: string): Action;
+}
+
+export function binaryTransfer(host: HostView, observed: ObservedBinary): BinaryTransfer | Refuse {
   const { installed } = observed;
   const arch = archOf(installed.machine);
   if (arch === undefined) {
@@ -146,12 +141,7 @@ export function binaryAction(host: HostView, observed: ObservedBinary, path: str
       'Use an x86_64, aarch64 or armv7 host.',
     );
   }
-  const refusal = whyNotRelease(host, observed);
-  if (refusal !== undefined) return refusal;
-  const action = fetchAction(host, observed, arch, path);
-  return typeof action === 'string'
-    ? refuse(action, 'Add the file to airgap_dir, or remove airgap_dir to download it.')
-    : action;
+  return whyNotRelease(host, observed) ?? transferFor(host, observed, arch);
 }
 
 function downgrade(installed: K3sVersion, desired: K3sVersion): KnownDanger {
@@ -176,27 +166,45 @@ function becauseOf(installed: InstalledBinary, desired: K3sVersion): string {
     : `the installed k3s does not run (${installed.broken})`;
 }
 
-/** The action, or which file is missing. */
-function fetchAction(host: HostView, observed: ObservedBinary, arch: K3sArch, path: string): Action | string {
+function transferFor(host: HostView, observed: ObservedBinary, arch: K3sArch): BinaryTransfer | Refuse {
   const node = k3sNode(host);
   const { settings } = node;
-  const placed = { path, mode: '0755', owner: 'root', group: 'root' } as const;
+  const attributes = { mode: '0755', owner: 'root', group: 'root' } as const;
   if (settings.airgapDir !== undefined) {
     const file = binaryIn(observed.airgap, arch, observed.wanted.text);
-    if (file === undefined) return `airgap_dir ${settings.airgapDir} contains no k3s binary for ${arch}`;
+    if (file === undefined)
+      return refuse(
+        `airgap_dir ${settings.airgapDir} contains no k3s binary for ${arch}`,
+        'Add the file to airgap_dir, or remove airgap_dir to download it.',
+      );
     return {
-      kind: 'upload',
-      source: { from: 'file', path: file.path },
-      ...placed,
-      ...transferOptions(node, host),
-      validate: (staged) => isReleaseScript(staged, observed.wanted),
+      stagedFile: stagedFrom(fileSource(file)),
+      to: (path) => ({
+        kind: 'upload',
+        source: { from: 'file', path: file.path },
+        path,
+        ...attributes,
+        ...transferOptions(node, host),
+        validate: (staged) => isReleaseScript(staged, observed.wanted),
+      }),
     };
   }
   const base = `${settings.artifactUrl.replace(/\/+$/, '')}/${encodeURIComponent(observed.wanted.text)}`;
   const url = `${base}/${binaryName(arch)}`;
   const sums = { url: `${base}/sha256sum-${arch}.txt`, name: binaryName(arch) };
-  if (settings.binarySource === 'node') return downloadOnNode(url, sums, path, settings.downloadTimeoutS);
-  return { kind: 'upload', source: { from: 'release', url, sums }, ...placed, pace: uploadLimits(settings) };
+  return {
+    stagedFile: stagedFrom(url),
+    to: (path) =>
+      settings.binarySource === 'node'
+        ? downloadOnNode(url, sums, path, settings.downloadTimeoutS)
+        : {
+            kind: 'upload',
+            source: { from: 'release', url, sums },
+            path,
+            ...attributes,
+            pace: uploadLimits(settings),
+          },
+  };
 }
 
 /** The file name in `airgap_dir` may not match the content, so the binary's `--version` is checked. */

@@ -1,7 +1,8 @@
 import { refuseWith } from '../../engine/step.ts';
+import { settingInvalid } from '../inventory/error-codes.ts';
 import { settingProblems } from '../rules/check-settings.ts';
 import { configPath } from '../rules/paths.ts';
-import { settingRejected } from './error-codes.ts';
+import { settingDetails } from '../rules/setting-problem.ts';
 import { nodeStep } from './node-step.ts';
 import { ownedFileQueries, planManagedFile } from './owned-file.ts';
 import { askRelease } from './queries.ts';
@@ -21,7 +22,7 @@ export const k3sConfigStep = nodeStep({
   plan(observed, node) {
     const { role, configText } = node;
     const problem = settingProblems(writtenForK3s(node), observed.wanted).find(({ isFatal }) => isFatal);
-    if (problem !== undefined) return refuseWith(settingRejected(problem));
+    if (problem !== undefined) return refuseWith(settingInvalid(settingDetails(problem)));
     return planManagedFile(observed, { path: configPath, text: configText, variable: `${role}_config_yaml` });
   },
 });

@@ -9,7 +9,8 @@ import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
 import { waitHopeless, waitTimedOut } from '../../engine/actions/error-codes.ts';
 import { refused } from '../../engine/error-codes.ts';
-import { argsQuoteUnclosed, serverNeeded, settingInVariableInvalid } from '../inventory/error-codes.ts';
+import { argsQuoteUnclosed } from '../inventory/error-codes.ts';
+import { minorSkipped, twoClusters } from '../rules/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 import { configPath } from '../rules/paths.ts';
 import { renameAdvice } from './rename-advice.ts';
@@ -180,38 +181,25 @@ export const volumesUnknown = declareError('VOLUMES_UNKNOWN', {
   example: { nodes: ['node1'] },
 });
 
-export const settingRejected = settingInVariableInvalid.variant({
-  message: ({ setting, because }: { setting: string; because: string; fix: string }) =>
-    `${setting} ${because}`,
-  fix: ({ fix }) => fix,
-  about: ({ setting }) => ({ settings: [setting] }),
-  example: {
-    setting: 'no-flannel',
-    because: 'was removed in v1.26',
-    fix: 'Write `flannel-backend: none` instead.',
-  },
-});
-
 export const extraArgsUnclosedQuote = argsQuoteUnclosed.variant({
   message: 'the extra flags of k3s contain a quote that is not closed',
   fix: 'Close the quote in extra_server_args or extra_agent_args.',
 });
 
-export const noServerToJoin = serverNeeded.variant({
-  message: 'the cluster has no server',
-  fix: 'Put at least one host into the server group.',
-});
-
 export const versionRefused = refused.variant({
-  /** @param because with `fix`, from `whyNotUpgrade` */
-  message: ({ because }: { version: string; because: string; fix: string }) => because,
-  fix: ({ fix }) => fix,
+  message: ({ problem }: { version: string; problem: ProblemTexts }) => problem.message,
+  fix: ({ problem }) => problem.fix,
   about: ({ version }) => ({ version }),
   example: {
     version: 'v1.36.4+k3s1',
-    because: 'v1.34.1+k3s1 runs, and v1.36.4+k3s1 would skip a minor version of the control plane',
-    fix: 'Set k3s_version to a v1.35 release first and run fleet up, then continue with the next minor version.',
+    problem: minorSkipped({ running: 'v1.34.1+k3s1', version: 'v1.36.4+k3s1', nextMinor: 'v1.35' }),
   },
+});
+
+export const membershipRefused = refused.variant({
+  message: ({ problem }: { problem: ProblemTexts }, context) => wordedFor(problem, context).message,
+  fix: ({ problem }, context) => wordedFor(problem, context).fix,
+  example: { problem: twoClusters.example() },
 });
 
 export const noTokenYet = refused.variant({

@@ -5,7 +5,7 @@ import { duplicatesRules, type Iptables, iptables } from '../../ansible/facts/ip
 import { type SelinuxState, selinuxState } from '../../ansible/facts/selinux.ts';
 import { fileTargetQueries } from '../../ansible/steps/file-write.ts';
 import { ask, askEach, askStable } from '../../engine/fact.ts';
-import { type HostView, refuse, unchanged } from '../../engine/step.ts';
+import { type HostView, problemOf, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { configOf } from '../rules/config-text.ts';
@@ -15,6 +15,7 @@ import { askKeptPorts, keptPort } from './api-address.ts';
 import { certificateNames } from './certificate-names.ts';
 import { needsIpv6 } from './cluster-networks.ts';
 import { type ConfigFileObserved, landConfigFile } from './config-file.ts';
+import { membershipRefused } from './error-codes.ts';
 import { nodeRoutes } from './facts/node-routes.ts';
 import { serverJoinUrl } from './join-url.ts';
 import { kubeletSwapConfig } from './kubelet-swap.ts';
@@ -63,7 +64,8 @@ export const k3sMembershipStep = nodeStep<Observed>({
             node.externalDatastore,
             node.settings.forceBootstrap,
           );
-    if (membership.kind === 'refused') return refuse(membership.because, membership.fix);
+    if (membership.kind === 'refused')
+      return refuseWith(membershipRefused({ problem: problemOf(membership) }));
     const onDisk = configOf(observed.content.text);
     const address = addressing(node, observed, onDisk, needsIpv6(host));
     if ('unclear' in address) return refuse(address.unclear, address.fix);

@@ -4,7 +4,7 @@ import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { type FirewallNeeds, firewallNeeds, type ResolvedOpening } from '../host/firewall-needs.ts';
 import type { Cluster } from '../inventory/cluster.ts';
-import { balancedEndpoint, mayHaveKeptPort } from '../node/api-address.ts';
+import { balancedEndpoint, listenPortOf, mayHaveKeptPort } from '../node/api-address.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import type { ReachTargets } from './facts/reach.ts';
 import { hostAndPort } from './facts/sources.ts';
@@ -82,7 +82,10 @@ export function serverTargetsOf(node: K3sNodeView, fleet: Fleet): readonly Targe
   const [first] = servers;
   if (first === undefined) return [];
   const isPortKnown = node.settings.apiPort === 6443 || !mayHaveKeptPort(node);
-  const openings = needsOf(first, fleet).openings.filter(({ what }) => isPortKnown || what !== 'API');
+  const apiPort = listenPortOf(k3sNode(viewOf(first, fleet)));
+  const openings = needsOf(first, fleet).openings.filter(
+    (opening) => isPortKnown || opening.protocol !== 'tcp' || opening.first !== apiPort,
+  );
   return [
     ...servers.flatMap((each) => openings.flatMap((opening) => portsOf(opening, each))),
     ...downloadTargets(node),

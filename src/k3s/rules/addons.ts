@@ -38,9 +38,6 @@ export const componentNames: readonly string[] = [
   ]),
 ];
 
-/** A problem that k3s would have with the name of a manifest. */
-export type ManifestProblem = DeclaredProblem & { readonly fix: string };
-
 /** Whether k3s applies a file with this name; it ignores others. */
 export function isManifest(fileName: string): boolean {
   return /^[^.].*\.(?:ya?ml|json)$/i.test(fileName);
@@ -110,14 +107,14 @@ export function isChangedAddon(name: string): boolean {
 export function manifestProblem(
   fileNames: readonly string[],
   disabled: ReadonlySet<string>,
-): ManifestProblem | undefined {
+): DeclaredProblem | undefined {
   const byAddon = new Map<string, string>();
   for (const name of fileNames) {
     const addon = isManifest(name) ? addonOf(name) : name;
     const other = byAddon.get(addon);
     const problem =
       (isManifest(name) ? nameProblem(name, disabled) : undefined) ?? collisionProblem(name, other);
-    if (problem !== undefined) return { ...problem, fix: problem.fix ?? '' };
+    if (problem !== undefined) return problem;
     byAddon.set(addon, name);
   }
   return undefined;

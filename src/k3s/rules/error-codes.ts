@@ -204,14 +204,3 @@ export const localFileNotUtf8 = fileUnreadable.variant({
     correction: 'Save the file as UTF-8, for example: iconv -f WINDOWS-1252 -t UTF-8 OLD > NEW',
   },
 });
-
-export const localFileNotText = fileUnreadable.variant({
-  message: ({ path, format }: { path: string; format: string; correction: string }) =>
-    `cannot read ${path}: it is ${format}`,
-  fix: ({ correction }) => correction,
-  example: {
-    path: 'manifests/shop.yaml',
-    format: 'compressed by gzip',
-    correction: 'Unpack it with gunzip.',
-  },
-});

@@ -1,8 +1,9 @@
+import { fileNotText } from '../../core/error-codes.ts';
 import { FleetError } from '../../core/errors.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { decodeText, firstNonUtf8Byte, NotText } from '../../core/user-text.ts';
 import { readGoYaml } from './config-yaml.ts';
-import { localFileNotText, localFileNotUtf8 } from './error-codes.ts';
+import { localFileNotUtf8 } from './error-codes.ts';
 
 /**
  * The text of a local YAML file for the cluster, read as inventories are. Only comments may be in another encoding than UTF-8.
@@ -40,7 +41,7 @@ function textOf(bytes: Uint8Array, path: string): string {
   } catch (error) {
     if (!(error instanceof NotText)) throw error;
     throw new FleetError({
-      ...localFileNotText({ path, format: error.message, correction: error.fix }),
+      ...fileNotText({ path, cause: error }),
       where: { file: path },
       blame: 'usage',
     });

@@ -80,21 +80,6 @@ export function upgradeProblem(from: K3sVersion, to: K3sVersion): DeclaredProble
   return minorSkipped({ ...versions, nextMinor: `v${from.major}.${from.minor + 1}` });
 }
 
-/** The texts of `upgradeProblem`, for errors with another code. */
-export function whyNotUpgrade(
-  from: K3sVersion,
-  to: K3sVersion,
-): { because: string; fix: string; isBackwards: boolean } | undefined {
-  const problem = upgradeProblem(from, to);
-  return (
-    problem && {
-      because: problem.message,
-      fix: problem.fix ?? '',
-      isBackwards: problem.code === 'MINOR_DOWNGRADE',
-    }
-  );
-}
-
 /** The architecture names in `sha256sum-amd64.txt` and `k3s-airgap-images-amd64.tar`. */
 export const k3sArchitectures = ['amd64', 'arm64', 'arm'] as const;
 export type K3sArch = (typeof k3sArchitectures)[number];

@@ -1,6 +1,7 @@
-import { declareError } from '../../core/declare-error.ts';
+import { declareError, type ProblemTexts } from '../../core/declare-error.ts';
 import { labelsNeedServer } from '../node/error-codes.ts';
 import { nodesUnhealthy } from '../preflight/error-codes.ts';
+import { minorDowngrade } from '../rules/error-codes.ts';
 import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
 
 interface NeededPath {
@@ -50,13 +51,9 @@ export const intermediateVersionsNeeded = declareError('UPGRADE_PATH', {
 });
 
 export const downgradeRefused = intermediateVersionsNeeded.variant({
-  /** @param because with `fix`, from `whyNotUpgrade` */
-  message: ({ because }: { because: string; fix: string }) => because,
-  fix: ({ fix }) => fix,
-  example: {
-    because: 'v1.36.4+k3s1 runs, and a control plane cannot go back to v1.35.6+k3s1',
-    fix: 'Set k3s_version to the minor version that runs, or restore a snapshot that was taken with the older version.',
-  },
+  message: ({ problem }: { problem: ProblemTexts }) => problem.message,
+  fix: ({ problem }) => problem.fix,
+  example: { problem: minorDowngrade({ running: 'v1.36.4+k3s1', version: 'v1.35.6+k3s1' }) },
 });
 
 export const unsuitableIntermediateVersion = intermediateVersionsNeeded.variant({

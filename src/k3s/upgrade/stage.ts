@@ -1,16 +1,9 @@
 import { posix } from 'node:path';
 import { sh } from '../../core/shell.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
-import {
-  binaryAction,
-  binaryQueries,
-  isRelease,
-  isStaged,
-  type ObservedBinary,
-  stagedPath,
-} from '../node/binary.ts';
+import { binaryQueries, binaryTransfer, isRelease, isStaged, type ObservedBinary } from '../node/binary.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { binaryPath, stagedFolder } from '../rules/paths.ts';
+import { stagedFolder } from '../rules/paths.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { beginToUnpack } from './unpack.ts';
 
@@ -30,12 +23,10 @@ export const k3sStageStep = nodeStep<ObservedBinary>({
     const isFirst = installed.version === undefined && installed.broken === undefined;
     if (isRelease(installed, wanted))
       return observed.staged.size === 0 ? unchanged(`${wanted.text} is installed`) : removeStaged(wanted);
-    const fetch = binaryAction(host, observed, binaryPath);
-    if ('verdict' in fetch) return fetch;
-    const path = stagedPath(fetch, observed);
+    const transfer = binaryTransfer(host, observed);
+    if ('verdict' in transfer) return transfer;
+    const path = transfer.stagedFile;
     if (isStaged(path, observed)) return unchanged(`${wanted.text} is staged`);
-    const stage = binaryAction(host, observed, path);
-    if ('verdict' in stage) return stage;
     return change(
       `${wanted.text} is not on the host yet`,
       [
@@ -45,7 +36,7 @@ export const k3sStageStep = nodeStep<ObservedBinary>({
           danger: 'none',
           script: sh`mkdir -p -m 0755 ${stagedFolder} && find ${stagedFolder} -type f ! -name ${`.fleet-${posix.basename(path)}-*`} -exec rm -f {} +`,
         },
-        stage,
+        transfer.to(path),
         ...(isFirst ? [beginToUnpack(path, node.settings.k3sServerLocation)] : []),
       ],
       {

@@ -13,7 +13,7 @@ import {
   type K3sVersion,
   mustParseVersion,
   parseVersion,
-  whyNotUpgrade,
+  upgradeProblem,
 } from '../../k3s/rules/version.ts';
 import { type StagedBinaries, stagedBinaries } from '../facts/binary.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
@@ -124,8 +124,10 @@ async function versionsToInstall(
   const { k3sVersion, channelsUrl, airgapDir } = settingsOf(firstNodeOf(loaded.cluster()));
   // The run resolves the channel again for each node, and never downgrades.
   if (isChannel(k3sVersion) && running.some((from) => compareVersions(from, to) >= 0)) return [k3sVersion];
-  const backwards = running.map((from) => whyNotUpgrade(from, to)).find((why) => why?.isBackwards);
-  if (backwards !== undefined) throw new FleetError(downgradeRefused(backwards));
+  const backwards = running
+    .map((from) => upgradeProblem(from, to))
+    .find((problem) => problem?.code === 'MINOR_DOWNGRADE');
+  if (backwards !== undefined) throw new FleetError(downgradeRefused({ problem: backwards }));
   const requestedPath = options.upgradePath;
   // Only with a path or a channel can the same command have been installing another version than `to`.
   const first =
