@@ -5,7 +5,7 @@ import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { quote } from '../../core/shell.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
-import { defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { defineStep, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { baseName, ignoredImagesIn, manifestsIn } from '../facts/airgap-folder.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { archivesSinceBackup } from '../facts/images.ts';
@@ -17,15 +17,25 @@ import { whyNotManifests } from '../manifests/manifests.ts';
 import { laterReleases } from '../node/coming-releases.ts';
 import { k3sNode } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
-import { archOf, type K3sVersion, parseVersion } from '../rules/version.ts';
+import { archOf, parseVersion } from '../rules/version.ts';
 import { archiveWarnings, nodeArchives, whyNotArchives } from './archive-checks.ts';
 import { chartsFolderOf } from './charts.ts';
 import { airgapGaps, needsOfCluster, withoutServed } from './cluster-needs.ts';
-import { imagesAlwaysPulled, imagesPossiblyMissing } from './error-codes.ts';
+import {
+  airgapDirInsufficient,
+  airgapDirLacksLaterVersion,
+  imagesAlwaysPulled,
+  imagesPossiblyMissing,
+} from './error-codes.ts';
 import { archiveContents } from './facts/archived-images.ts';
 import { importedFormats } from './folder-problems.ts';
-import { type AirgapSituation, airgapProblems, airgapQueries, imagesFolderOf } from './needs.ts';
-import { pullCommand } from './pull-command.ts';
+import {
+  type AirgapSituation,
+  airgapProblems,
+  airgapQueries,
+  hasOtherVersion,
+  imagesFolderOf,
+} from './needs.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag('Whether a node may be rebooted if it needs that. Default false.'),
@@ -133,24 +143,23 @@ export const k3sAirgapStep = defineStep({
       },
     );
     const inventories = host.fleet.sources;
-    const pull = pullCommand(inventories, airgapDir);
-    const create = ({ text }: K3sVersion): string =>
-      `Create the directory on a machine with internet access: fleet airgap pull --version ${text} --arch ${arch} --out ${airgapDir}`;
+    const unserved = { airgapDir, host: host.name, arch };
     if (problems.length + lacks.length > 0) {
-      return refuse(
-        `airgap_dir ${airgapDir} cannot serve ${host.name}: ${[...problems, ...lacks].join('; ')}`,
-        lacks.length > 0
-          ? `Fetch what the inventory needs, on a machine with internet access: ${pull}. If nodes get images from a registry, name its mirror or login in registries_config_yaml.`
-          : create(observed.wanted),
+      return refuseWith(
+        airgapDirInsufficient({
+          ...unserved,
+          version: observed.wanted.text,
+          reasons: [...problems, ...lacks],
+          hasOtherVersion: hasOtherVersion(situation),
+          lacksContent: lacks.length > 0,
+          inventories,
+        }),
       );
     }
     for (const release of later) {
-      const wrong = airgapProblems({ ...situation, release, installed: observed.wanted });
-      if (wrong.length > 0)
-        return refuse(
-          `airgap_dir ${airgapDir} cannot serve ${host.name} with ${release.text}, which this upgrade installs later: ${wrong.join('; ')}`,
-          create(release),
-        );
+      const reasons = airgapProblems({ ...situation, release, installed: observed.wanted });
+      if (reasons.length > 0)
+        return refuseWith(airgapDirLacksLaterVersion({ ...unserved, version: release.text, reasons }));
       const unusableLater = whyNotArchives({ ...archives, wanted: release });
       if (unusableLater !== undefined) return unusableLater;
     }

@@ -1,5 +1,6 @@
 import { declareError } from '../../core/declare-error.ts';
 import { listed } from '../../core/words.ts';
+import { refused } from '../../engine/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 import type { K3sArch } from '../rules/version.ts';
 import { type ArchiveDefect, describeDefect } from './archive-defect.ts';
@@ -42,6 +43,55 @@ export const archivesRefused = archiveDefective.variant({
       { file: 'shop.tar', defect: { kind: 'other-architecture', platforms: 'arm64', arch: 'amd64' } },
     ],
   },
+});
+
+/** What airgap_dir lacks for the k3s version of a node. */
+interface UnservedHost {
+  readonly airgapDir: string;
+  readonly host: string;
+  readonly arch: K3sArch;
+  readonly version: string;
+  readonly reasons: readonly string[];
+}
+
+const exampleHost: UnservedHost = {
+  airgapDir: '/srv/airgap',
+  host: 'node1',
+  arch: 'amd64',
+  version: exampleVersion,
+  reasons: ['k3s, the binary for amd64, is missing'],
+};
+
+function createAirgapDir({ version, arch, airgapDir }: UnservedHost): string {
+  return `Create the directory on a machine with internet access: fleet airgap pull --version ${version} --arch ${arch} --out ${airgapDir}`;
+}
+
+export const airgapDirInsufficient = refused.variant({
+  message: ({
+    airgapDir,
+    host,
+    reasons,
+  }: UnservedHost & {
+    /** The bundle or its binary is for another version. */
+    hasOtherVersion: boolean;
+    /** Charts or images that the inventory needs are missing. */
+    lacksContent: boolean;
+    inventories: readonly string[];
+  }) => `airgap_dir ${airgapDir} cannot serve ${host}: ${reasons.join('; ')}`,
+  fix: (unserved) =>
+    unserved.lacksContent
+      ? `Fetch what the inventory needs, on a machine with internet access: ${pullCommand(unserved.inventories, unserved.airgapDir)}. If nodes get images from a registry, name its mirror or login in registries_config_yaml.`
+      : createAirgapDir(unserved),
+  about: ({ version, hasOtherVersion }) => (hasOtherVersion ? { version } : undefined),
+  example: { ...exampleHost, hasOtherVersion: false, lacksContent: false, inventories: ['inventory.yml'] },
+});
+
+export const airgapDirLacksLaterVersion = refused.variant({
+  message: ({ airgapDir, host, version, reasons }: UnservedHost) =>
+    `airgap_dir ${airgapDir} cannot serve ${host} with ${version}, which this upgrade installs later: ${reasons.join('; ')}`,
+  fix: createAirgapDir,
+  about: ({ version }) => ({ version }),
+  example: exampleHost,
 });
 
 /** The images of k3s that a node needs. */

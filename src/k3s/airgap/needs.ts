@@ -169,6 +169,14 @@ export function airgapProblems(situation: AirgapSituation): readonly string[] {
   ];
 }
 
+/** Whether the bundle, or the binary that the node needs, is for another version than the desired one. */
+export function hasOtherVersion({ folder, inspection, release, arch, installed }: AirgapSituation): boolean {
+  if (inspection.bundle?.versions.includes(release.text) === false) return true;
+  const binary = installed?.text === release.text ? undefined : binaryIn(folder, arch, release.text);
+  const versions = (binary && inspection.files.get(binary.name)?.releases) ?? [];
+  return versions.length > 0 && !versions.includes(release.text);
+}
+
 /** @param release `undefined` for any version */
 export function binaryProblems(
   file: AirgapFile,

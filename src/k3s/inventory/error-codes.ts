@@ -284,6 +284,7 @@ export const settingInVariableInvalid = declareError('K3S_SETTING', {
 export const settingInvalid = settingInVariableInvalid.variant({
   message: ({ written, reason }: SettingDetails) => `${written} ${reason}`,
   fix: ({ correction }) => correction,
+  about: ({ setting, written, argument = '' }) => ({ settings: [setting, written, argument] }),
   example: exampleSetting,
 });
 

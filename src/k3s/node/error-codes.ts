@@ -7,14 +7,21 @@ import {
 } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
-import { waitHopeless, waitTimedOut } from '../../engine/actions/error-codes.ts';
+import { type FailedWait, waitHopeless, waitTimedOut } from '../../engine/actions/error-codes.ts';
 import { refused } from '../../engine/error-codes.ts';
 import { argsQuoteUnclosed } from '../inventory/error-codes.ts';
 import { minorSkipped, twoClusters } from '../rules/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
+import { causeText } from '../rules/log-causes.ts';
 import { configPath } from '../rules/paths.ts';
 import { renameAdvice } from './rename-advice.ts';
-import { failureText, type StartFailure } from './start-failure.ts';
+import {
+  failureHeading,
+  failureReason,
+  failureText,
+  type StartFailure,
+  type StartStage,
+} from './start-failure.ts';
 import { type StrandedVolume, volumeText } from './volume-text.ts';
 
 /** The part of the k3s log that an error quotes. */
@@ -35,16 +42,16 @@ function startAdvice({ log: { command } }: { log: LogExcerpt }, context: TextCon
   return `Correct ${context.variable ?? 'the cause'}, then ${runAgain(context)}.${forLog}`;
 }
 
-/** What a wait for k3s waits for: its service, or its Node. */
-export type StartStage = 'started' | 'ready';
-
 export const startFailed = waitHopeless.variant({
-  message: ({ stage, failure, log }: { stage: StartStage; failure: StartFailure; log: LogExcerpt }) =>
+  message: (
+    { stage, failure, log }: { stage: StartStage; failure: StartFailure; log: LogExcerpt },
+    context,
+  ) =>
     withLog(
       [
-        stage === 'started' ? 'k3s failed to start' : 'k3s failed before the node was Ready',
+        failureHeading(stage),
         failureText(failure),
-        ...(failure.cause === undefined ? [] : [`likely: ${failure.cause.cause}`]),
+        ...(failure.cause === undefined ? [] : [`likely: ${causeText(failure.cause, context)}`]),
       ],
       log,
     ),
@@ -74,6 +81,16 @@ export const startTimedOut = waitTimedOut.variant({
     what: 'k3s to start',
     reason: 'it is activating',
     log: { command: 'journalctl -u k3s', messages: ['Waiting for containerd startup'] },
+  },
+});
+
+export const membershipCheckFailed = waitHopeless.variant({
+  message: ({ wait, failure }: { wait: FailedWait; failure: StartFailure }, context) =>
+    waitHopeless({ ...wait, reason: failureReason(failure, context) }).message,
+  fix: ({ wait }, context) => wordedFor(waitHopeless(wait), context).fix,
+  example: {
+    wait: { what: 'k3s to start, or to hear that its etcd member was removed', reason: '', evidence: '' },
+    failure: { hasExited: true, logged: 'no space left on device' },
   },
 });
 

@@ -1,5 +1,6 @@
+import type { TextContext } from '../../core/declare-error.ts';
 import { isSame, type StartState } from '../facts/start.ts';
-import { causeOf, type LogCause } from '../rules/log-causes.ts';
+import { causeOf, causeText, type LogCause } from '../rules/log-causes.ts';
 
 /** What a start waits for, as one short sentence. */
 export function startProgress({ state, ending, complaint }: StartState): string {
@@ -13,9 +14,8 @@ export function startProgress({ state, ending, complaint }: StartState): string 
   return `it is ${state}${isLasting ? likely(complaint.text) : words}`;
 }
 
-/** The cause without its advice, which follows a colon or semicolon. */
 function likely(message: string): string | undefined {
-  const cause = causeOf(message)?.cause.split(/[:;]/)[0];
+  const cause = causeOf(message)?.cause;
   return cause && ` (likely: ${cause})`;
 }
 
@@ -73,12 +73,19 @@ function failureOf(logged: string, hasExited: boolean): StartFailure {
   return { hasExited, logged, cause: causeOf(logged) };
 }
 
+/** What a wait for k3s waits for: its service, or its Node. */
+export type StartStage = 'started' | 'ready';
+
+export function failureHeading(stage: StartStage): string {
+  return stage === 'started' ? 'k3s failed to start' : 'k3s failed before the node was Ready';
+}
+
 export function failureText({ hasExited, logged }: StartFailure): string {
   return `k3s ${hasExited ? 'exited' : 'keeps logging'}: ${logged}`;
 }
 
 /** A failure with its likely cause, in one line. */
-export function failureReason(failure: StartFailure | undefined): string | undefined {
-  const cause = failure?.cause === undefined ? '' : ` (likely: ${failure.cause.cause})`;
-  return failure && `${failureText(failure)}${cause}`;
+export function failureReason(failure: StartFailure, context?: TextContext): string {
+  const cause = failure.cause === undefined ? '' : ` (likely: ${causeText(failure.cause, context)})`;
+  return `${failureText(failure)}${cause}`;
 }

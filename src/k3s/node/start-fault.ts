@@ -4,8 +4,8 @@ import type { Fact } from '../../engine/fact.ts';
 import { messageOf } from '../facts/log-endings.ts';
 import { isSame, lastLogLines } from '../facts/start.ts';
 import type { Role } from '../rules/paths.ts';
-import { type LogExcerpt, type StartStage, startFailed, startTimedOut } from './error-codes.ts';
-import { failureReason, type StartFailure } from './start-failure.ts';
+import { type LogExcerpt, startFailed, startTimedOut } from './error-codes.ts';
+import { failureReason, type StartFailure, type StartStage } from './start-failure.ts';
 
 /**
  * The parts of a wait for k3s that end it and make its error: what failed, k3s' reason once, and its likely cause. The log is quoted only
@@ -23,7 +23,7 @@ export function failsWithK3s<Value>(
   return {
     hopeless: (now, first) => {
       failure = failureIn(now, first);
-      return failureReason(failure);
+      return failure && failureReason(failure);
     },
     evidence: logOutput(role),
     fault: (_reason, standard) => {

@@ -8,7 +8,6 @@ import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/setting-values.ts';
 import { positionInValue } from '../inventory/position-in-value.ts';
 import { rolledBack, startFailed } from '../node/error-codes.ts';
-import { causeOf, type LogCause } from '../rules/log-causes.ts';
 import { binaryPath, configPath, type Role, registriesPath } from '../rules/paths.ts';
 
 /** A variable that caused an error, and the position in its value if the error names a setting. */
@@ -38,21 +37,6 @@ const variableByCode: Readonly<Partial<Record<ErrorCode, string>>> = {
   CONTEXT_TAKEN: 'cluster_context',
   CHANNEL_OFFLINE: 'k3s_version',
 };
-
-/** The setting that a likely cause blames. Each cause is identified by a line that k3s logs for it. */
-const settingByCause: ReadonlyMap<LogCause | undefined, string> = new Map(
-  Object.entries({
-    'unable to find interface': 'flannel-iface',
-    'default runtime crun was not found': 'default-runtime',
-    'invalid kernel flag': 'protect-kernel-defaults',
-    'password authentication failed': 'datastore-endpoint',
-    'failed to ping database connection': 'datastore-endpoint',
-    'creating storage endpoint': 'datastore-endpoint',
-    'snapshotter cannot be enabled': 'fuse-overlayfs',
-    'bootstrap data already found and encrypted with different token': 'token',
-    'not authorized': 'token',
-  }).map(([line, setting]) => [causeOf(line), setting]),
-);
 
 /** The words of a setting: keys, flags without their dashes, and values. */
 const settingWord = /[\w/][\w./@-]*/g;
@@ -97,7 +81,7 @@ function causeOfStart(error: FleetError, host: Host, role: Role): Cause | undefi
   const reason = (start ?? startFailed.detailsOf((error.cause ?? {}) as Problem)?.failure)?.logged ?? '';
   const logged = longestWord(suspects, host, (word) => isNamedIn(reason, word));
   if (logged !== undefined) return logged;
-  const blamed = start?.cause && settingByCause.get(start.cause);
+  const blamed = start?.cause?.setting;
   // The user's own settings override the variable.
   if (blamed === 'token') return placeOfSettings(['K3S_TOKEN', 'token'], all, host) ?? { variable: 'token' };
   const likely = blamed && placeOfSettings([blamed], suspects, host);

@@ -1,4 +1,4 @@
-import { declareError, type ProblemTexts } from '../../core/declare-error.ts';
+import { declareError, type ProblemTexts, type Subject } from '../../core/declare-error.ts';
 import { nameList } from '../../core/wording.ts';
 import { refused } from '../../engine/error-codes.ts';
 import { settingInvalid } from '../inventory/error-codes.ts';
@@ -53,6 +53,7 @@ export const networkSettingChanged = declareError('SETTING_FIXED', {
   message: ({ setting, current, desired }: SettingChange<FixedNetworkSetting>) =>
     `${setting} would be ${desired}, but the cluster was created with ${current}: ${whyFixed[setting]}`,
   fix: ({ setting, current }) => `Change it back to ${current}. Another ${setting} needs a new cluster.`,
+  about: ({ setting, desired }) => ({ settings: [setting, desired] }),
   example: { setting: 'cluster-domain', current: 'cluster.local', desired: 'k3s.example.com' },
 });
 
@@ -61,6 +62,7 @@ export const dataDirChanged = networkSettingChanged.variant({
     `k3s keeps its data in ${current}. With ${desired} it would start an empty cluster`,
   fix: ({ current }) =>
     `Change it back to ${current} (k3s_server_location). To use another disk, stop k3s, copy the data there, and mount that disk at ${current}.`,
+  about: ({ desired }) => ({ settings: [desired] }),
   example: { setting: 'data-dir', current: '/var/lib/rancher/k3s', desired: '/srv/k3s' },
 });
 
@@ -71,6 +73,7 @@ interface EncryptionChange {
 export const encryptionEnabled = networkSettingChanged.variant<EncryptionChange>({
   message: 'the servers would encrypt Secrets, which this cluster has not done so far',
   fix: 'Enable encryption with this inventory: fleet rotate encryption-keys.',
+  about: ({ setting }) => ({ settings: [setting] }),
   example: { setting: 'secrets-encryption' },
 });
 
@@ -78,6 +81,7 @@ export const encryptionNeedsUpgrade = networkSettingChanged.variant({
   message: ({ installed }: EncryptionChange & { installed: string }) =>
     `the servers would encrypt Secrets, which this cluster has not done so far, and ${installed} cannot enable it on an existing cluster`,
   fix: `Remove secrets-encryption from the inventory. ${upgradeForEncryption}`,
+  about: ({ setting }) => ({ settings: [setting] }),
   example: { setting: 'secrets-encryption', installed: 'v1.33.4+k3s1' },
 });
 
@@ -85,6 +89,7 @@ export const encryptionDisabled = networkSettingChanged.variant<EncryptionChange
   message:
     'the servers would start without secrets-encryption, and could not read the Secrets that they have encrypted',
   fix: 'Write `secrets-encryption: true` into server_config_yaml again.',
+  about: ({ setting }) => ({ settings: [setting] }),
   example: { setting: 'secrets-encryption' },
 });
 
@@ -93,12 +98,17 @@ interface Datastore {
   readonly setting: 'datastore-endpoint';
 }
 
+function aboutDatastore({ setting }: Datastore): Subject {
+  return { settings: [setting, 'K3S_DATASTORE_ENDPOINT'] };
+}
+
 const exampleDatabase = 'postgres://db.example.com:5432/k3s';
 
 export const databaseReplaced = datastoreAdded.variant({
   message: ({ current, desired }: SettingChange<Datastore['setting']>) =>
     `the database of the cluster is ${current}, but the inventory names ${desired}: the servers would write to two databases`,
   fix: "Stop the cluster first (fleet stop), copy its data to the new database with that database's tools, then run fleet up.",
+  about: aboutDatastore,
   example: {
     setting: 'datastore-endpoint',
     current: exampleDatabase,
@@ -110,6 +120,7 @@ export const databaseOmitted = datastoreAdded.variant({
   message: ({ current = 'an external database' }: Datastore & { current?: string }) =>
     `the cluster keeps its data in ${current}, and the inventory no longer names it: k3s would start an empty cluster`,
   fix: 'Write its datastore-endpoint into the inventory again. Another kind of datastore needs a new cluster.',
+  about: aboutDatastore,
   example: { setting: 'datastore-endpoint', current: exampleDatabase },
 });
 
@@ -117,6 +128,7 @@ export const datastoreEndpointMalformed = declareError('DATASTORE_ENDPOINT', {
   explanation: 'The address of the external datastore is not a URL of a kind of database that k3s can use.',
   message: ({ setting }: Datastore) => `${setting} has a format that k3s does not support`,
   fix: 'Write it as postgres://USER:PASSWORD@HOST:5432/DATABASE, mysql://USER:PASSWORD@tcp(HOST:3306)/DATABASE, or https://HOST:2379,https://HOST:2379 for etcd.',
+  about: aboutDatastore,
   example: { setting: 'datastore-endpoint' },
 });
 
@@ -126,6 +138,7 @@ export const datastoreUnreachable = declareError('DATASTORE_UNREACHABLE', {
   message: ({ database, host }: Datastore & { database: string; host: string }) =>
     `the database ${database} cannot be reached from ${host}`,
   fix: 'Start the database, or check its address, the name resolution of the host, and the firewalls in between.',
+  about: aboutDatastore,
   example: { setting: 'datastore-endpoint', database: exampleDatabase, host: 'server1' },
 });
 
@@ -162,6 +175,7 @@ export const serverNotUpgradable = nodesUnhealthy.variant({
   library: {
     fix: ({ problem }) => `${problem.fix} Or let fleet do this: set the option upgradePath to 'auto'.`,
   },
+  about: ({ version }) => ({ version }),
   example: { node: 'server1', version: 'v1.35.1+k3s1', problem: minorSkipped.example() },
 });
 
@@ -188,6 +202,7 @@ export const agentNewerThanOutsideServer = agentNewer.variant({
   message: ({ version, running }: { version: string; running: string }) =>
     `the agent would run ${version} while its server runs ${running}: an agent is never newer than a server`,
   fix: ({ running }) => `Have the servers upgraded first, or set k3s_version: ${running}.`,
+  about: ({ version }) => ({ version }),
   example: { version: 'v1.34.1+k3s1', running: 'v1.33.4+k3s1' },
 });
 
@@ -195,6 +210,7 @@ export const releaseLacksEmbeddedRegistry = refused.variant({
   message: ({ reason }: { version: string; reason: string; correction: string }) =>
     `embedded_registry ${reason}`,
   fix: ({ correction }) => correction,
+  about: ({ version }) => ({ version }),
   example: {
     version: 'v1.29.2+k3s1',
     reason: 'needs a list of registries, because v1.29.2+k3s1 does not support the wildcard "*"',
@@ -271,6 +287,7 @@ export const etcdNeedsIntermediateVersion = declareError('ETCD_PATH', {
     fix: ({ version, etcd }) =>
       `Upgrade to a version with etcd ${etcd.needs} first: set k3s_version to ${suitableReleases(etcd)} and call apply, then continue. Or let fleet do both: call upgrade with the options { to: '${version}', upgradePath: 'auto' }.`,
   },
+  about: ({ version }) => ({ version }),
   example: {
     running: 'v1.33.4+k3s1',
     version: 'v1.34.5+k3s1',

@@ -85,9 +85,10 @@ function invalidValues(written: WrittenForK3s, version: K3sVersion): readonly Se
     if (invalid === undefined)
       return removed
         .filter((argument) => argument.setting === name && argument.value === value)
-        .map(({ because, fix, isFatal }) => ({
+        .map(({ name: argument, because, fix, isFatal }) => ({
           name,
           setting,
+          argument,
           because,
           fix,
           isFatal,

@@ -22,6 +22,8 @@ export interface RemovedArgument extends InvalidValue {
   readonly setting: string;
   /** As it is written. It may contain a secret, unlike `because`. */
   readonly value: string;
+  /** The flag or feature gate of Kubernetes that was removed. */
+  readonly name?: string;
 }
 
 /** The switches of a server that keep a component from starting. */
@@ -60,6 +62,7 @@ export function removedArguments(
         .map(({ name, because }) => ({
           setting: argument.setting,
           value: argument.text,
+          name,
           because: `${because}: ${component} would not start`,
           fix: `Remove ${name} from ${argument.setting}.`,
           isFatal,

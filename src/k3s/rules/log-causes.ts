@@ -1,7 +1,17 @@
+import type { TextContext } from '../../core/declare-error.ts';
+
 /** The most likely cause of a line in the log of k3s. */
 export interface LogCause {
   readonly line: RegExp;
+  /** Short enough for the line that is shown while waiting. */
   readonly cause: string;
+  readonly advice?: string;
+  /** Replaces an `advice` that names a flag, for users of the library. */
+  readonly libraryAdvice?: string;
+  /** More about a cause that has no `advice`. */
+  readonly remark?: string;
+  /** The k3s setting to correct. */
+  readonly setting?: string;
   /** k3s will exit for this reason at every start. */
   readonly final: boolean;
   /** The error may clear by itself, because another host is still starting. */
@@ -23,112 +33,130 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /bootstrap data already found and encrypted with different token/,
     cause: 'the token differs from the one that the cluster was created with',
+    setting: 'token',
     final: true,
   },
   {
     line: /token is required to join/,
-    cause: 'it has no token to join the cluster with: fleet up writes it',
+    cause: 'it has no token to join the cluster with',
+    advice: 'fleet up writes it',
     final: true,
   },
   {
     line: /tombstone file has been detected but --server is empty/,
-    cause: 'its Node was deleted, which removed it from etcd: fleet up lets it join again',
+    cause: 'its Node was deleted, which removed it from etcd',
+    advice: 'fleet up lets it join again',
     final: true,
   },
   {
     line: /newer than datastore/,
-    cause:
-      'its disk has newer CAs, passwords or encryption settings than the database, as after a restore: fleet reset --limit HOST, then fleet up lets it join again',
+    cause: 'its disk has newer CAs, passwords or encryption settings than the database, as after a restore',
+    advice: 'fleet reset --limit HOST, then fleet up lets it join again',
+    libraryAdvice:
+      'call reset on a cluster that is loaded with the option limit set to HOST, then apply lets it join again',
     final: true,
   },
   {
     // Before the causes for an external database: k3s repeats this too after "Failed to ping database connection".
     line: /database disk image is malformed|file is (?:encrypted or is )?not a database|malformed database schema/,
-    cause:
-      'its SQLite database is damaged: fleet snapshot ls shows the snapshots, and fleet snapshot restore NAME restores one',
+    cause: 'its SQLite database is damaged',
+    advice: 'fleet snapshot ls shows the snapshots, and fleet snapshot restore NAME restores one',
     final: true,
     stays: true,
   },
   {
     line: /wal(?:pb)?: crc mismatch|snap: crc mismatch|failed to recover v3 backend from snapshot|failed to open database.*(?:invalid database|checksum error)/,
-    cause:
-      'its etcd data is damaged: if the other servers have a quorum, run fleet remove HOST and then fleet up, otherwise fleet snapshot restore NAME',
+    cause: 'its etcd data is damaged',
+    advice:
+      'if the other servers have a quorum, run fleet remove HOST and then fleet up, otherwise fleet snapshot restore NAME',
     final: true,
   },
   {
     line: /exec: "k3s-(?:server|agent)": executable file not found/,
-    cause: 'the data directory is on a file system that is mounted noexec: fleet check names the mount',
+    cause: 'the data directory is on a file system that is mounted noexec',
+    advice: 'fleet check names the mount',
     final: true,
   },
   {
     line: /does not have a correct global unicast ip|unable to find interface/,
-    cause:
-      'the interface in flannel-iface is missing, is down, or does not have exactly one address: fleet check lists the interfaces',
+    cause: 'the interface in flannel-iface is missing, is down, or does not have exactly one address',
+    advice: 'fleet check lists the interfaces',
+    setting: 'flannel-iface',
     final: true,
   },
   {
     line: /default runtime \S+ was not found/,
-    cause: 'the program of default-runtime is not installed: fleet check names it',
+    cause: 'the program of default-runtime is not installed',
+    advice: 'fleet check names it',
+    setting: 'default-runtime',
     final: true,
   },
   {
     line: /invalid kernel flag/,
-    cause: 'protect-kernel-defaults is set, and a kernel parameter differs: fleet check names them all',
+    cause: 'protect-kernel-defaults is set, and a kernel parameter differs',
+    advice: 'fleet check names them all',
+    setting: 'protect-kernel-defaults',
     final: true,
   },
   {
     line: /open \/dev\/kmsg/,
-    cause: 'the host is a container without /dev/kmsg: see fleet explain kmsg',
+    cause: 'the host is a container without /dev/kmsg',
+    advice: 'see fleet explain kmsg',
     final: true,
   },
   {
     line: /critical configuration value mismatch/,
-    cause: 'a setting that all servers must share differs on this one; the log names it',
+    cause: 'a setting that all servers must share differs on this one',
+    remark: 'the log names it',
     final: true,
     isInLog: true,
   },
   {
     line: /password authentication failed|Access denied for user|invalid user ID or password/i,
     cause: 'the database refuses the user or the password in datastore-endpoint',
+    setting: 'datastore-endpoint',
     final: true,
     stays: true,
   },
   {
     line: /failed to ping (?:database )?connection/i,
-    cause:
-      'the database in datastore-endpoint does not answer: check its address, firewalls, and that it runs',
+    cause: 'the database in datastore-endpoint does not answer',
+    advice: 'check its address, firewalls, and that it runs',
+    setting: 'datastore-endpoint',
     final: false,
     stays: true,
   },
   {
     line: /snapshotter cannot be enabled/,
-    cause:
-      'the file system of the data directory does not support the snapshotter: set snapshotter: native, or fuse-overlayfs, in server_config_yaml and agent_config_yaml',
+    cause: 'the file system of the data directory does not support the snapshotter',
+    advice: 'set snapshotter: native, or fuse-overlayfs, in server_config_yaml and agent_config_yaml',
+    setting: 'snapshotter',
     final: false,
     stays: true,
   },
   {
     line: /creating storage endpoint/,
     cause: 'the database in datastore-endpoint does not answer, or returns a response that k3s cannot use',
+    setting: 'datastore-endpoint',
     final: false,
   },
   {
     line: /Node password rejected|duplicate hostname/i,
-    cause:
-      'another node has the same host name, or this machine was reinstalled: delete the old Node (kubectl delete node NAME), or use another name',
+    cause: 'another node has the same host name, or this machine was reinstalled',
+    advice: 'delete the old Node (kubectl delete node NAME), or use another name',
     final: false,
     stays: true,
   },
   {
     line: /duplicate node name found/,
-    cause:
-      'an old Node with this name is still an etcd member: delete it (kubectl delete node NAME), then run again',
+    cause: 'an old Node with this name is still an etcd member',
+    advice: 'delete it (kubectl delete node NAME), then run again',
     final: true,
   },
   {
     line: /flag provided but not defined|unknown flag|unknown shorthand flag|unrecognized feature gate|invalid (?:flag use|CIDR|configuration)|unable to parse|(?:^|\s)yaml:/i,
-    cause:
-      'k3s does not understand its config or arguments: check server_config_yaml, agent_config_yaml, extra_server_args and extra_agent_args',
+    cause: 'k3s does not understand its config or arguments',
+    advice: 'check server_config_yaml, agent_config_yaml, extra_server_args and extra_agent_args',
     final: true,
   },
   {
@@ -139,54 +167,60 @@ export const logCauses: readonly LogCause[] = [
   },
   {
     line: /bind: address already in use/i,
-    cause: 'another program uses a port that k3s needs: fleet check names it',
+    cause: 'another program uses a port that k3s needs',
+    advice: 'fleet check names it',
     // After a kill, the old k3s can keep the port for a moment.
     final: false,
   },
   {
     line: /failed to find memory cgroup/i,
-    cause:
-      'the kernel has no memory cgroups: set allow_reboot: true, or add cgroup_enable=memory to its command line',
+    cause: 'the kernel has no memory cgroups',
+    advice: 'set allow_reboot: true, or add cgroup_enable=memory to its command line',
     final: true,
   },
   {
     line: /no default routes? found/i,
-    cause: 'the host has no default route, from which k3s takes its address: set node_ip and flannel_iface',
+    cause: 'the host has no default route, from which k3s takes its address',
+    advice: 'set node_ip and flannel_iface',
     final: true,
   },
   {
     line: /running with swap on is not supported/i,
-    cause: 'swap is on: set swap: off, or swap: limited',
+    cause: 'swap is on',
+    advice: 'set swap: off, or swap: limited',
     final: true,
   },
   {
     line: /(CA hash|certificate signed by unknown authority|x509|token CA hash does not match)/i,
-    cause:
-      'the CA of the server is not the one in the token; the token or the address belongs to another cluster',
+    cause: 'the CA of the server is not the one in the token',
+    remark: 'the token or the address belongs to another cluster',
     final: false,
     stays: true,
   },
   {
     line: /(not authorized|401 Unauthorized|invalid token)/i,
     cause: 'the token is wrong',
+    setting: 'token',
     final: false,
     stays: true,
   },
   {
     line: /Failed to validate connection to cluster/,
-    cause:
-      'the API of the cluster does not answer or refuses the token; check api_endpoint, the firewall for its port, and the token',
+    cause: 'the API of the cluster does not answer or refuses the token',
+    remark: 'check api_endpoint, the firewall for its port, and the token',
     final: false,
   },
   {
     line: /too many learner members/,
-    cause: 'another server is joining; etcd accepts one new member at a time',
+    cause: 'another server is joining',
+    remark: 'etcd accepts one new member at a time',
     final: false,
     passes: true,
   },
   {
     line: /connection refused|i\/o timeout|no route to host/i,
-    cause: 'the other host does not answer: check addresses and firewalls, and that the servers are running',
+    cause: 'the other host does not answer',
+    advice: 'check addresses and firewalls, and that the servers are running',
     final: false,
     passes: true,
   },
@@ -195,4 +229,13 @@ export const logCauses: readonly LogCause[] = [
 
 export function causeOf(line: string): LogCause | undefined {
   return logCauses.find((known) => known.line.test(line));
+}
+
+/** A cause with its advice or remark. */
+export function causeText(
+  { cause, advice, libraryAdvice = advice, remark }: LogCause,
+  { audience }: TextContext = {},
+): string {
+  if (advice !== undefined) return `${cause}: ${audience === 'library' ? libraryAdvice : advice}`;
+  return remark === undefined ? cause : `${cause}; ${remark}`;
 }

@@ -13,6 +13,8 @@ export interface SettingProblem {
   readonly name: string;
   /** As it is written, possibly with its value. Without secrets. */
   readonly setting: string;
+  /** For a setting such as `kubelet-arg`: the flag or feature gate that was removed. */
+  readonly argument?: string;
   readonly because: string;
   readonly fix: string;
   /** Whether the problem stops a run before any change. */
@@ -29,10 +31,11 @@ export interface SettingProblem {
 export interface SettingDetails {
   readonly setting: string;
   readonly written: string;
+  readonly argument?: string;
   readonly reason: string;
   readonly correction: string;
 }
 
-export function settingDetails({ name, setting, because, fix }: SettingProblem): SettingDetails {
-  return { setting: name, written: setting, reason: because, correction: fix };
+export function settingDetails({ name, setting, argument, because, fix }: SettingProblem): SettingDetails {
+  return { setting: name, written: setting, argument, reason: because, correction: fix };
 }

@@ -1,5 +1,5 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
-import { amended } from '../../core/declare-error.ts';
+import { amended, type ProblemTexts } from '../../core/declare-error.ts';
 import type { Problem } from '../../core/errors.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
@@ -10,12 +10,14 @@ import { restoreImages } from '../facts/images.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { configPartsFolder, type Kept, kept } from '../facts/kept.ts';
 import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
+import { startFailed, startTimedOut } from '../node/error-codes.ts';
 import { k3sNode, observedNodeName } from '../node/node.ts';
 import type { ObservedNodes } from '../node/own-node.ts';
 import { askNodes, askService } from '../node/queries.ts';
 import { nodeIsReady, nodeWait, serverToAsk, withReadyNode } from '../node/readiness.ts';
 import { restoreLabels } from '../node/selinux-labels.ts';
 import { startAction, startWait } from '../node/service.ts';
+import { failureHeading, failureText } from '../node/start-failure.ts';
 import { binaryPath, configFolder, formerAgentUnit, keptFolder } from '../rules/paths.ts';
 import { linkBinary } from './keep.ts';
 
@@ -107,21 +109,31 @@ function afterFailure(wait: Action, failure: string | undefined, cause: Problem 
     ...wait,
     what: `${wait.what} as before the change`,
     fault: (reason, standard) => {
-      const problem = amended(wait.fault?.(reason, standard) ?? standard, ({ message, fix }) => {
-        const known = message.split('\n');
-        const original = failure.split('\n', 2).filter((line, index) => index === 0 || !known.includes(line));
-        return {
-          message: `the previous files were restored, but ${message}\nthe change had failed: ${original.join('\n')}`,
-          fix,
-        };
-      });
+      const again = wait.fault?.(reason, standard) ?? standard;
+      // A playbook may pass another text than the rescued error.
+      const original = (cause?.message === failure ? briefStartFailure(cause, again) : undefined) ?? failure;
+      const problem = amended(again, ({ message, fix }) => ({
+        message: `the previous files were restored, but ${message}\nthe change had failed: ${original}`,
+        fix,
+      }));
       return { ...problem, cause };
     },
   };
 }
 
+/** A failed start without its log, and without a reason that the start after the rollback repeats. `undefined` for other errors. */
+function briefStartFailure(first: ProblemTexts, again: ProblemTexts): string | undefined {
+  const timeout = startTimedOut.detailsOf(first);
+  if (timeout !== undefined) return startTimedOut({ ...timeout, log: { messages: [] } }).message;
+  const start = startFailed.detailsOf(first);
+  if (start === undefined) return undefined;
+  const heading = failureHeading(start.stage);
+  const isRepeated = startFailed.detailsOf(again)?.failure.logged === start.failure.logged;
+  return isRepeated ? heading : `${heading}\n${failureText(start.failure)}`;
+}
+
 /**
- * @param anew gives the files a new timestamp, so that k3s is restarted even if this run is interrupted; otherwise they
+ * @param refreshMtime gives the files a new timestamp, so that k3s is restarted even if this run is interrupted; otherwise they
  * keep their timestamps, because the running process has read them
  */
 function putBackScript(paths: readonly string[], refreshMtime: boolean): ShellScript {
