@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { subjectOf } from '../../../src/core/declare-error.ts';
+import { problemOf } from '../../../src/engine/step.ts';
 import { k3sAirgapStep } from '../../../src/k3s/airgap/airgap.ts';
 import type { ClusterNeeds, DesiredImage } from '../../../src/k3s/airgap/desired-images.ts';
 import type { ArchiveContent } from '../../../src/k3s/airgap/facts/archived-images.ts';
@@ -10,7 +12,7 @@ import type { AirgapFile } from '../../../src/k3s/facts/airgap-folder.ts';
 import type { InspectedFile } from '../../../src/k3s/facts/airgap-inspection.ts';
 import type { ImageArchive } from '../../../src/k3s/facts/images.ts';
 import { mustParseVersion, parseVersion } from '../../../src/k3s/rules/version.ts';
-import { actionsIn, decided, nodesOf, scriptsIn, settled } from '../rules/inventory-of.ts';
+import { actionsIn, decided, nodesOf, phraseOf, scriptsIn, settled } from '../rules/inventory-of.ts';
 
 const release = 'v1.33.4+k3s1';
 const file = (name: string, sizeBytes = 1): AirgapFile => ({ name, path: `/srv/airgap/${name}`, sizeBytes });
@@ -109,6 +111,7 @@ describe('the images of an airgap folder', () => {
     expect(actionsIn(plan).slice(1, -1).sort()).toEqual(
       sent.map((name) => `send /var/lib/rancher/k3s/agent/images/${name.replace('images/', '')}`).sort(),
     );
+    expect(phraseOf(k3sImagesStep, plan)).toBe('uploaded the container images');
     expect(settled(k3sImagesStep, observed(there(...names), machine), host).verdict).toBe('unchanged');
   });
 
@@ -154,6 +157,7 @@ describe('the images of an airgap folder', () => {
       `record which archives are fleet's`,
     ]);
     expect(scriptsIn(plan)).not.toMatch(/theirs|gone/);
+    expect(phraseOf(k3sImagesStep, plan)).toBe('removed obsolete image archives');
   });
 
   it('are sent again if one differs', async () => {
@@ -390,6 +394,17 @@ describe('the check of an airgap folder before anything is sent', () => {
     expect(plan).toMatchObject({ verdict: 'refuse', because: expect.stringMatching(because) });
     if (given.machine !== 'riscv64')
       expect(plan.because).toMatch(/^airgap_dir \/srv\/airgap cannot serve s1: /);
+  });
+
+  it.each<[string, Case, string | undefined]>([
+    ['another bundle', { bundle, wanted: 'v1.34.1+k3s1' }, 'v1.34.1+k3s1'],
+    ['another binary', { more: { k3s: { releases: ['v1.32.1+k3s1'] } } }, release],
+    ['a later version', { bundle, vars: { upgrade_versions: [release, 'v1.34.1+k3s1'] } }, 'v1.34.1+k3s1'],
+    ['a full disk', { bytes: 1e9, freeKiB: 500_000 }, undefined],
+  ])('blames the version, or not, for %s', async (_name, given, version) => {
+    const plan = await checked(given);
+    if (plan.verdict !== 'refuse') throw new Error(plan.because);
+    expect([plan.code, subjectOf(problemOf(plan))?.version]).toEqual(['REFUSED', version]);
   });
 
   it('refuses archives that k3s would ignore, unless another form is there', async () => {
@@ -640,6 +655,14 @@ describe('the packages of k3s’ SELinux policy in a folder', () => {
       ['a new host that has them waiting is rebooted', { isInNextBoot: true }, [], ['reboot']],
     ])('%s', async (_name, policy, paths, expected) => {
       expect(actionsIn(await onSle(policy, paths, allowed))).toEqual(expected);
+    });
+
+    it.each<[string, object, readonly string[]]>([
+      ['installed the SELinux policy of k3s and rebooted', {}, []],
+      ['installed the SELinux policy of k3s', {}, k3s],
+      ['rebooted to activate the SELinux policy of k3s', { isInNextBoot: true }, []],
+    ])('the summary is: %s', async (phrase, policy, paths) => {
+      expect(phraseOf(k3sAirgapSelinuxStep, await onSle(policy, paths, allowed))).toBe(phrase);
     });
 
     it('a host that runs k3s waits for its turn to reboot', async () => {

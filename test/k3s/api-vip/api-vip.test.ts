@@ -12,6 +12,7 @@ import {
   actionsIn,
   decided,
   nodesOf,
+  phraseOf,
   settled,
   shownOf,
   writtenBy,
@@ -69,6 +70,18 @@ describe('a server that shares a virtual address', () => {
     const other = await nodesOf({ servers, vars: { api_vip: '10.0.0.11' } });
     const changed = decided(k3sApiVipStep, { own: all, networks: three }, other('s1'));
     expect(actionsIn(changed).at(-1)).toContain('start keepalived');
+  });
+
+  test('has a summary for each repair, and for the removal', async () => {
+    const host = (await nodesOf({ servers, vars: { api_vip: '10.0.0.10' } }))('s1');
+    const phrase = (own: VipService, on = host) =>
+      phraseOf(k3sApiVipStep, decided(k3sApiVipStep, { own, networks: three }, on));
+    const own = ownAfter(decided(k3sApiVipStep, { own: nothing, networks: three }, host));
+    expect(phrase(nothing)).toBe('set up the virtual IP');
+    expect(phrase({ ...own, running: false })).toBe('started keepalived');
+    expect(phrase({ ...own, isStale: true })).toBe('restarted keepalived');
+    expect(phrase({ ...own, enabled: false })).toBe('enabled keepalived at boot');
+    expect(phrase(own, (await nodesOf({ servers }))('s1'))).toBe('removed the virtual IP');
   });
 
   test('has one of each family', async () => {

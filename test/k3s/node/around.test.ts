@@ -19,6 +19,7 @@ import {
   type Nodes,
   nodesOf,
   password,
+  phraseOf,
   scriptsIn,
   settled,
   shownOf,
@@ -61,6 +62,7 @@ describe('the kubeconfig of the control node', () => {
       actions: [{ kind: 'save', path, mode: '0600', backup: true }],
       diff: [{ after: 'context home at https://10.0.0.1:6443\n' }],
     });
+    expect(phraseOf(k3sKubeconfigStep, plan)).toBe(`wrote the context home to ${path}`);
     const [save] = plan.verdict === 'change' ? plan.actions : [];
     const content = save?.kind === 'save' ? save.content : undefined;
     if (typeof content !== 'function') throw new Error('it does not edit the file');

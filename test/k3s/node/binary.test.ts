@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { sh } from '../../../src/core/shell.ts';
+import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
 import type { AirgapFile } from '../../../src/k3s/facts/airgap-folder.ts';
 import type { InstalledBinary } from '../../../src/k3s/facts/binary.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
@@ -18,6 +19,7 @@ import {
   decided,
   type Nodes,
   nodesOf,
+  phraseOf,
   scriptsIn,
   settled,
 } from '../rules/inventory-of.ts';
@@ -271,4 +273,38 @@ describe('a staged binary', () => {
       because: expect.stringMatching(/skip a minor version/),
     });
   });
+});
+
+describe('the summary of a change', () => {
+  it.each([
+    [undefined, 'installed k3s v1.33.10+k3s1'],
+    ['v1.33.9+k3s1', 'upgraded k3s from v1.33.9+k3s1 to v1.33.10+k3s1'],
+    ['v1.33.11+k3s1', 'downgraded k3s from v1.33.11+k3s1 to v1.33.10+k3s1'],
+  ])('to the binary %s', async (version, phrase) => {
+    const { plan } = await planned({ version, wanted: 'v1.33.10+k3s1' });
+    expect(phraseOf(k3sBinaryStep, plan)).toBe(phrase);
+  });
+
+  it.each<[Case, string]>([
+    [{}, 'downloaded k3s v1.33.4+k3s1'],
+    [
+      { nodes: { vars: { airgap_dir: '/srv/airgap' } }, airgap: [file('k3s')] },
+      'uploaded k3s v1.33.4+k3s1 from airgap_dir',
+    ],
+    [{ version: 'v1.33.4+k3s1', staged: 'v1.34.1+k3s1' }, 'removed an unused k3s download'],
+  ])('to the staged binary with %j', async (given, phrase) => {
+    expect(phraseOf(k3sStageStep, (await planned(given)).stage)).toBe(phrase);
+  });
+});
+
+it('a downgrade is a danger whose subject has both versions', async () => {
+  const { plan } = await planned({ version: 'v1.33.9+k3s1' });
+  expect(plan.verdict === 'change' && dangersOf(plan)).toMatchObject([
+    { kind: 'downgrades', subject: { type: 'k3s-downgrade', values: ['v1.33.9+k3s1', 'v1.33.4+k3s1'] } },
+  ]);
+});
+
+it('a staged binary is used whether the node or the control node has downloaded it', async () => {
+  const { stage } = await planned({ nodes: { vars: { binary_source: 'node' } }, staged: 'v1.33.4+k3s1' });
+  expect(stage.verdict).toBe('unchanged');
 });

@@ -7,8 +7,7 @@ it.each(['file is not a database', 'database disk image is malformed'])(
   (reason) => {
     const line = `Said=time="2026-01-01T00:00:00Z" level=error msg="Failed to ping database connection: ${reason}"\n`;
     const state = startStateIn(`ActiveState=activating\nNRestarts=0\n${line.repeat(5)}`);
-    expect(failureReason(startFailure(state, state))).toMatch(
-      /SQLite database is damaged.*fleet snapshot restore/,
-    );
+    const failure = startFailure(state, state);
+    expect(failure && failureReason(failure)).toMatch(/SQLite database is damaged.*fleet snapshot restore/);
   },
 );

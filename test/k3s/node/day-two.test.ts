@@ -14,7 +14,15 @@ import { k3sRunningStep } from '../../../src/k3s/node/start-stop-restart.ts';
 import { k3sLeftoversStep } from '../../../src/k3s/removal/leftovers.ts';
 import { k3sNodeAbsentStep } from '../../../src/k3s/removal/node-absent.ts';
 import { k3sUnmanagedNodesStep } from '../../../src/k3s/removal/unmanaged-nodes.ts';
-import { type AnyPlan, actionsIn, decided, nodesOf, scriptsIn, settled } from '../rules/inventory-of.ts';
+import {
+  type AnyPlan,
+  actionsIn,
+  decided,
+  nodesOf,
+  phraseOf,
+  scriptsIn,
+  settled,
+} from '../rules/inventory-of.ts';
 import { agentNode, running, serverNode, stopped } from '../rules/seen-of.ts';
 
 const node = (name: string, more: Partial<K3sNode> = {}): K3sNode =>
@@ -260,6 +268,17 @@ describe('stop, start and restart', () => {
     ]);
   });
 
+  it.each([
+    ['stopped', running, 'stopped k3s'],
+    ['started', stopped, 'started k3s'],
+    ['restarted', running, 'restarted k3s'],
+    ['restarted', stopped, 'started k3s'],
+  ])('has a summary for the state %s', async (state, service, phrase) => {
+    const observed = { hostName: hostName('a1'), names, services: allRun, service, nodes: healthy };
+    const plan = planned(k3sRunningStep, observed, { state }, await inPlay('a1', ['a1']));
+    expect(phraseOf(k3sRunningStep, plan, { state })).toBe(phrase);
+  });
+
   it('start does not wait for a single server', async () => {
     const observed = {
       hostName: hostName('s1'),
@@ -341,6 +360,15 @@ describe('labels and taints', () => {
     expect(actionsIn(plan)).toEqual(['mark a1: disk-, dedicated:NoSchedule- (on s1)']);
     expect(scriptsIn(plan)).toContain('"fleet.k3s/marks":null');
     expect(settled(k3sNodeLabelsStep, observed, host).verdict).toBe('unchanged');
+  });
+
+  it.each([
+    ['hdd', 'updated labels and taints'],
+    ['ssd', 'recorded the labels and taints as managed'],
+  ])('have a summary if the node has disk=%s', async (disk, phrase) => {
+    const host = (await nodes({ node_labels: 'disk=ssd' }))('a1');
+    const plan = decided(k3sNodeLabelsStep, seenWith(marksOf({ labels: { disk } })), host);
+    expect(phraseOf(k3sNodeLabelsStep, plan)).toBe(phrase);
   });
 
   it('need no change if there are none and none are wanted', async () => {
@@ -427,6 +455,7 @@ users: [{name: default, user: {client-key-data: a2V5}}]
 
   it('removes only its context from the kubeconfig', async () => {
     const plan = await absent({ remote, local: localOf(merged('T1VSUw==')) });
+    expect(phraseOf(k3sKubeconfigStep, plan)).toMatch(/^removed the context \S+ from \/\S+$/);
     const [save] = plan.verdict === 'change' ? plan.actions : [];
     const now = new Secret(merged('T1VSUw=='));
     const text =

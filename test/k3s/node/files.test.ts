@@ -7,6 +7,7 @@ import { Secret } from '../../../src/core/secret.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sConfigStep } from '../../../src/k3s/node/config.ts';
+import { k3sKubeletSwapStep, kubeletSwapPath } from '../../../src/k3s/node/kubelet-swap.ts';
 import { k3sMembershipStep } from '../../../src/k3s/node/membership.ts';
 import { k3sRegistriesStep } from '../../../src/k3s/node/registries.ts';
 import { configPath, fleetConfigPath, registriesPath } from '../../../src/k3s/rules/paths.ts';
@@ -18,6 +19,7 @@ import {
   type Nodes,
   nodesOf,
   password,
+  phraseOf,
   settled,
   shownOf,
   writtenBy,
@@ -444,5 +446,41 @@ describe('how a node joins its cluster', () => {
   it('needs no file on agents', async () => {
     const plan = await planFor('a1', { agents: ['a1'] }, new Map());
     expect([plan.verdict, actionsIn(plan)]).toEqual(['unchanged', []]);
+  });
+});
+
+describe('the summary of a change', () => {
+  const text = 'debug: true\n';
+
+  it.each([
+    ['wrote config.yaml', text, ownSite(undefined)],
+    ['set the owner and mode of config.yaml', text, ownSite(text, '0644')],
+    ['recorded config.yaml as managed', text, ownSite(text)],
+    ['removed config.yaml', '', ownSite(text, '0600', [text])],
+  ])('is: %s', async (phrase, desired, observed) => {
+    const host = (await nodesOf({ vars: { server_config_yaml: desired } }))('s1');
+    expect(phraseOf(k3sConfigStep, decided(k3sConfigStep, observed, host))).toBe(phrase);
+  });
+
+  it('names registries.yaml', async () => {
+    const observed = ownedSite(text, '0600', registriesPath, [text]);
+    const plan = decided(k3sRegistriesStep, observed, (await nodesOf())('s1'));
+    expect(phraseOf(k3sRegistriesStep, plan)).toBe('removed registries.yaml');
+  });
+
+  it('tells the swap settings from their mode and their removal', async () => {
+    const swap = async (mode: string, found: string | undefined) => {
+      const { inUse: _, ...file } = site(found);
+      const observed = { ...file, facts: { cgroupVersion: 2 }, config: noContent, copies: [] };
+      return decided(k3sKubeletSwapStep, observed, (await nodesOf({ vars: { swap: mode } }))('s1'));
+    };
+    const first = await swap('limited', undefined);
+    const written = writtenBy(first, kubeletSwapPath).text;
+    const plans = [first, await swap('limited', written), await swap('keep', written)];
+    expect(plans.map((plan) => phraseOf(k3sKubeletSwapStep, plan))).toEqual([
+      'allowed pods to use swap',
+      'set the owner and mode of the swap settings of the kubelet',
+      'removed the swap settings of the kubelet',
+    ]);
   });
 });

@@ -13,6 +13,7 @@ import {
   type Nodes,
   nodesOf,
   password,
+  phraseOf,
   scriptsIn,
   settled,
   shownOf,
@@ -661,4 +662,12 @@ describe('the install script', () => {
     });
     expect(drift.plan).toMatchObject({ after: { inUse: { state: 'active', newerThanStart: [serverEnv] } } });
   });
+});
+
+it.each<[string, Installation]>([
+  ['installed the k3s service', nothing('server')],
+  ['updated the k3s service', installed('server', {}, { args: ['server', '--debug'] })],
+  ['set the mode of the k3s environment file', installed('server', {}, { envMode: '0644' })],
+])('the summary of a change is: %s', async (phrase, there) => {
+  expect(phraseOf(k3sInstallStep, (await planned({ there })).plan)).toBe(phrase);
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { raw } from '../../../src/core/shell.ts';
 import { changedMeanwhile } from '../../../src/engine/action.ts';
+import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
 import { notJoinedYet } from '../../../src/k3s/facts/node-password.ts';
 import { deleteNode, sameNode } from '../../../src/k3s/node/node-removal.ts';
 import { binaryPath } from '../../../src/k3s/rules/paths.ts';
@@ -75,4 +76,16 @@ describe('a host that has joined since it was asked', () => {
   ])('with %j in its database folder ends the script with %j', (files, code) => {
     expect(joined(...files)).toBe(code);
   });
+});
+
+it('the deletion of a Node is a danger with a subject and a plural', () => {
+  expect(dangersOf({ actions: deleteNode('a1', 's1') })).toEqual([
+    {
+      kind: 'removes',
+      subject: { type: 'node-and-password', values: ['a1'] },
+      what: 'delete the node a1 and its node password',
+      plural: 'delete the nodes a1 and their node passwords',
+      cluster: true,
+    },
+  ]);
 });

@@ -12,6 +12,7 @@ import {
   decided,
   type Nodes,
   nodesOf,
+  phraseOf,
   scriptsIn,
   settled,
 } from '../rules/inventory-of.ts';
@@ -539,4 +540,15 @@ describe('ready', () => {
     const { plan: first } = await planned({ service: stopped, data: empty, seen: new Map([['s1', down]]) });
     expect(first).toMatchObject({ touches: expect.arrayContaining(['k3s:server-data:*', 'k3s:kubeconfig']) });
   });
+});
+
+it.each<[string, InUse]>([
+  ['restarted k3s', stale('/etc/rancher/k3s/config.yaml')],
+  ['restarted k3s', { ...stale('/etc/rancher/k3s/config.yaml'), state: 'activating' }],
+  ['started k3s', { ...stopped, enabled: false }],
+  ['enabled k3s at boot', { ...running, enabled: false }],
+  ['waited for k3s to start', { ...running, state: 'activating' }],
+  ['enabled k3s at boot and waited for k3s to start', { ...running, state: 'activating', enabled: false }],
+])('the summary of a change is: %s', async (phrase, service) => {
+  expect(phraseOf(k3sServiceStep, (await planned({ service })).plan)).toBe(phrase);
 });

@@ -37,3 +37,10 @@ test('a restore and a failed query give warnings', () => {
   );
   expect(assessed([strandedVolumes(['a'], cluster)], {}).join()).toMatch(/^VOLUMES_UNKNOWN/);
 });
+
+test('the subject of a danger has the volume, its claim and its nodes', () => {
+  const { volumes } = tiedTo('zone', 'east');
+  expect(strandedVolumes(['b', 'a'], cluster).assess({ volumes: new Map([['s1', volumes]]) })).toMatchObject({
+    dangers: [{ subject: { type: 'stranded-volume', values: ['pv', 'shop/db', 'a', 'b'] } }],
+  });
+});

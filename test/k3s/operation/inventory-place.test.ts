@@ -10,9 +10,9 @@ import { waitUntil } from '../../../src/engine/action.ts';
 import { commandExited } from '../../../src/engine/actions/error-codes.ts';
 import { waitUntilHolds } from '../../../src/engine/actions/wait.ts';
 import type { Host } from '../../../src/engine/fleet.ts';
-import { downloadFailed } from '../../../src/engine/http/error-codes.ts';
+import { downloadFailed, sumMissing } from '../../../src/engine/http/error-codes.ts';
 import { problemOf, viewOf } from '../../../src/engine/step.ts';
-import { noTokenYet, settingRejected, versionRefused } from '../../../src/k3s/node/error-codes.ts';
+import { noTokenYet } from '../../../src/k3s/node/error-codes.ts';
 import { failsWithK3s } from '../../../src/k3s/node/start-fault.ts';
 import { withInventoryPlace } from '../../../src/k3s/operation/inventory-place.ts';
 import { causeOf } from '../../../src/k3s/rules/log-causes.ts';
@@ -112,7 +112,7 @@ it('has the reason once, what was rolled back, the variable and the next command
     code: 'ROLLED_BACK',
     message: `k3s failed to start
 k3s exited: ${reason}
-likely: ${causeOf(reason)?.cause}
+likely: k3s does not understand its config or arguments: check server_config_yaml, agent_config_yaml, extra_server_args and extra_agent_args
 rolled back: ${config}; k3s v1.36.3+k3s1 runs as before, and the node is Ready`,
     fix: expect.stringMatching(
       /^Correct server_config_yaml, then run fleet up again\. For the k3s log, run on the host: journalctl -u k3s\. The rejected/,
@@ -156,12 +156,18 @@ it.each([
   expect(explained({ ...failed, step: 'k3s_stage' }).where?.line).toBe(line);
 });
 
-it('has the line of a refused version or setting', () => {
-  const texts = { because: 'is wrong', fix: 'Correct it.' };
-  const lineOf = (version: string) =>
-    explained({ ...versionRefused({ ...texts, version }), step: 'k3s_release' }).where?.line;
-  expect([lineOf('v1.36.4+k3s1'), lineOf('v1.35.1+k3s1')]).toEqual([4, undefined]);
-  expect(explained(settingRejected({ ...texts, setting: '--node-ip' })).where?.line).toBe(6);
+it('has the line of the version if its checksum is not published', () => {
+  const missing = sumMissing({
+    url: 'https://example.org/v1.36.4%2Bk3s1/sha256sum-arm.txt',
+    name: 'k3s-armhf',
+  });
+  expect(explained({ ...missing, step: 'k3s_stage' }).where?.line).toBe(4);
+});
+
+it('names an option instead of a flag to users of the library', async () => {
+  const error = await failure('server-ca.crt newer than datastore', [config]);
+  expect(error.message).toContain('as after a restore: fleet reset --limit HOST, then');
+  expect(wordedForLibrary(error.toFault()).message).toContain('the option limit set to HOST');
 });
 
 it("never has fleet's playbook as its place", () => {

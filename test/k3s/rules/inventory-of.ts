@@ -6,7 +6,9 @@ import { stringify } from 'yaml';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { reveal } from '../../../src/core/secret.ts';
 import { describeAction } from '../../../src/engine/actions/action-text.ts';
+import type { Task } from '../../../src/engine/play.ts';
 import type { AnyStep, HostView, Plan } from '../../../src/engine/step.ts';
+import { summarizeChange } from '../../../src/k3s/operation/summarize-change.ts';
 
 /** The secret that no plan may show. */
 export const password = 'hunter2-hunter2';
@@ -69,6 +71,12 @@ export function decided(
 /** What a person is shown of the actions, in order. */
 export function actionsIn(plan: AnyPlan): readonly string[] {
   return plan.verdict === 'change' ? plan.actions.map(describeAction) : [];
+}
+
+/** A change as the log reports it. */
+export function phraseOf(step: AnyStep, plan: AnyPlan, args: object = {}): string | undefined {
+  if (plan.verdict !== 'change') throw new Error(`no change but ${plan.verdict}: ${plan.because}`);
+  return summarizeChange({ task: { step } as Task, args, change: plan })?.past;
 }
 
 /** Everything of a plan that a person may come to see. */

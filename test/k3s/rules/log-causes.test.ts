@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { causeOf, logCauses } from '../../../src/k3s/rules/log-causes.ts';
+import { causeOf, causeText, logCauses } from '../../../src/k3s/rules/log-causes.ts';
 
 /** Lines as k3s logs them, from its issue threads; what they are about, and whether waiting can help. */
 const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[] = [
@@ -115,7 +115,9 @@ const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[]
 
 describe('what a log line means', () => {
   it.each(lines)('%s', (line, cause, final) => {
-    expect(causeOf(line)).toMatchObject({ cause: expect.stringMatching(cause), final });
+    const known = causeOf(line);
+    expect(known && causeText(known)).toMatch(cause);
+    expect(known?.final).toBe(final);
   });
 
   it.each([

@@ -8,7 +8,7 @@ import {
   isSince,
   mustParseVersion,
   parseVersion,
-  whyNotUpgrade,
+  upgradeProblem,
 } from '../../../src/k3s/rules/version.ts';
 import { fc } from '../../core/fast-check.ts';
 
@@ -134,13 +134,13 @@ describe('upgrades of a server', () => {
     ['v1.32.0+k3s1', 'v1.31.9+k3s1', /cannot go back/],
     ['v1.32.0+k3s1', 'v2.0.0+k3s1', /cannot/],
   ])('%s as %s', (from, to, because) => {
-    const hindrance = whyNotUpgrade(mustParseVersion(from), mustParseVersion(to));
+    const hindrance = upgradeProblem(mustParseVersion(from), mustParseVersion(to));
     if (because === undefined) expect(hindrance).toBeUndefined();
-    else expect(hindrance?.because).toMatch(because);
+    else expect(hindrance?.message).toMatch(because);
   });
 
   it('names the minor to go to first', () => {
-    const hindrance = whyNotUpgrade(mustParseVersion('v1.30.1+k3s1'), mustParseVersion('v1.33.0+k3s1'));
+    const hindrance = upgradeProblem(mustParseVersion('v1.30.1+k3s1'), mustParseVersion('v1.33.0+k3s1'));
     expect(hindrance?.fix).toContain('v1.31');
   });
 });

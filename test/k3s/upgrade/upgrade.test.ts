@@ -3,12 +3,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { commandExited } from '../../../src/engine/actions/error-codes.ts';
 import type { BarePod } from '../../../src/k3s/facts/bare-pods.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Kept } from '../../../src/k3s/facts/kept.ts';
 import type { K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { noTraces } from '../../../src/k3s/facts/traces.ts';
+import { startFailed, startTimedOut } from '../../../src/k3s/node/error-codes.ts';
 import { k3sOtherRoleStep } from '../../../src/k3s/removal/other-role.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sSavedBeforeStep } from '../../../src/k3s/snapshots/before-upgrade.ts';
@@ -16,7 +18,15 @@ import { k3sDrainStep, k3sUncordonStep } from '../../../src/k3s/upgrade/drain.ts
 import { k3sFailedStep } from '../../../src/k3s/upgrade/failed.ts';
 import { k3sKeepStep } from '../../../src/k3s/upgrade/keep.ts';
 import { k3sRollbackStep } from '../../../src/k3s/upgrade/rollback.ts';
-import { actionsIn, decided, type Nodes, nodesOf, scriptsIn, settled } from '../rules/inventory-of.ts';
+import {
+  actionsIn,
+  decided,
+  type Nodes,
+  nodesOf,
+  phraseOf,
+  scriptsIn,
+  settled,
+} from '../rules/inventory-of.ts';
 import { agentNode as agent, member, serverNode as node, running } from '../rules/seen-of.ts';
 
 const old = 'v1.33.4+k3s1';
@@ -56,9 +66,10 @@ describe('draining', () => {
       verdict: 'change',
       actions: [
         { kind: 'wait', host: 's1', isPreparation: true },
-        { kind: 'run', what: 'drain a1', host: 's1' },
+        { kind: 'run', what: 'drain a1', host: 's1', subject: { type: 'node-drain', values: ['a1'] } },
       ],
     });
+    expect(phraseOf(k3sDrainStep, plan)).toBe('drained the node');
     expect(settled(k3sDrainStep, all, view).verdict).toBe('unchanged');
   });
 
@@ -230,6 +241,36 @@ describe('putting back', () => {
     expect(scriptsIn(plan)).toContain('touch "$temporary"');
   });
 
+  it.each([
+    [kept.differs, `rolled back k3s to ${old}`],
+    [['/etc/rancher/k3s/config.yaml'], 'rolled back the k3s configuration'],
+  ])('has a summary for %j', async (differs, phrase) => {
+    expect(phraseOf(k3sRollbackStep, await rollback(dead, { ...kept, differs }))).toBe(phrase);
+  });
+
+  const log = { messages: ['a line of the log'] };
+  const exited = (logged: string) =>
+    startFailed({ stage: 'started', failure: { hasExited: true, logged }, log });
+
+  it.each([
+    [exited('first'), 'k3s failed to start\nk3s exited: first'],
+    [exited('second'), 'k3s failed to start'],
+    [startTimedOut({ seconds: 9, what: 'k3s', reason: 'slow', log }), 'waited 9 s for k3s: slow'],
+    [
+      commandExited({ what: 'install', status: 1, output: 'a\nb' }),
+      'install failed with exit status 1:\na\nb',
+    ],
+  ])('reports the first failure if k3s fails again: %#', async (rescued, original) => {
+    const observed = { service: dead, kept, hostName: named('s1'), nodes: new Map() };
+    const host = { ...(await nodesOf())('s1'), rescued };
+    const plan = decided(k3sRollbackStep, observed, host, { failure: rescued.message });
+    const wait =
+      plan.verdict === 'change' ? plan.actions.find((action) => action.kind === 'wait') : undefined;
+    expect(wait?.fault?.('', exited('second')).message).toBe(
+      `the previous files were restored, but ${exited('second').message}\nthe change had failed: ${original}`,
+    );
+  });
+
   it('are restored without a restart if the process is still the same', async () => {
     const plan = await rollback({ ...running, newerThanStart: ['/usr/local/bin/k3s'] }, kept);
     expect(actionsIn(plan)).toHaveLength(1);
@@ -251,7 +292,7 @@ describe('the end of a failed change', () => {
     message: 'waited 9 s for k3s to start',
     fix: 'Look.',
     step: 'k3s_service',
-  };
+  } as const;
   const failed = async (rollback: unknown) =>
     k3sFailedStep.plan({}, { error, rollback }, (await nodesOf())('s1'));
 
