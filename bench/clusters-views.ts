@@ -3,10 +3,10 @@
  * has the events of a short run on three hosts, ten are in work at a time, and one in fifty fails.
  */
 
-import type { ErrorCode } from '../src/core/declare-error.ts';
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { ClusterRow } from '../src/clusters/cluster-row.ts';
+import type { ErrorCode } from '../src/core/declare-error.ts';
 import { ClustersJson } from '../src/ui/clusters-json.ts';
 import { ClustersLines } from '../src/ui/clusters-lines.ts';
 import { clustersPage } from '../src/ui/clusters-page.ts';
@@ -62,7 +62,11 @@ export function clustersViews(): string {
 
 function endOf(at: number): ClusterRow {
   const name = `shop-${at}`;
-  const fault = { code: 'DISK_FULL' as ErrorCode, message: `no room on server${at}`, fix: 'Free some space: df -h' };
+  const fault = {
+    code: 'DISK_FULL' as ErrorCode,
+    message: `no room on server${at}`,
+    fix: 'Free some space: df -h',
+  };
   return {
     name,
     inventory: `clusters/${name}.yml`,

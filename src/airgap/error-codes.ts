@@ -1,12 +1,11 @@
 import { declareError } from '../core/declare-error.ts';
-import { fileUnreadable } from '../core/error-codes.ts';
+import { fileUnreadable, flagValueMissing } from '../core/error-codes.ts';
 import { fleetPlatforms } from '../core/fleet-file.ts';
 import { imagesPossiblyMissing } from '../k3s/airgap/error-codes.ts';
 import { bundleListName } from '../k3s/facts/airgap-bundle.ts';
 import { manifestReplacesAddon } from '../k3s/rules/error-codes.ts';
 import { type SelinuxTarget, selinuxTargets } from '../k3s/rules/selinux-source.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
-import { recipientInvalid } from '../k3s/snapshots/error-codes.ts';
 import { intermediateVersionsNeeded } from '../k3s/upgrade/error-codes.ts';
 
 export const bundleListMissing = declareError('NO_BUNDLE', {
@@ -79,38 +78,38 @@ export const upgradePathNeedsTwoVersions = intermediateVersionsNeeded.variant({
   fix: 'Give both: --version OLDEST,NEWEST --upgrade-path',
 });
 
-export const unknownArchitecture = recipientInvalid.variant({
+export const unknownArchitecture = flagValueMissing.variant({
   message: ({ name }: { name: string }) => `k3s is not released for the architecture ${JSON.stringify(name)}`,
   fix: 'Write for example --arch amd64,arm64,arm.',
   example: { name: 'x86' },
 });
 
-export const unknownSelinuxTarget = recipientInvalid.variant({
+export const unknownSelinuxTarget = flagValueMissing.variant({
   message: ({ name }: { name: string }) =>
     `k3s has no SELinux policy for ${JSON.stringify(name)}, only for ${selinuxTargets.join(', ')}`,
   fix: 'Write for example --selinux el9,slemicro.',
   example: { name: 'debian' },
 });
 
-export const invalidRpmRepoFlag = recipientInvalid.variant({
+export const invalidRpmRepoFlag = flagValueMissing.variant({
   message: ({ value }: { value: string }) =>
     `--rpm-repo takes a system and a repository URL, not ${JSON.stringify(value)}`,
   fix: 'Write for example --rpm-repo el9=https://mirror.example.org/rocky/9/AppStream/x86_64/os.',
   example: { value: 'el9' },
 });
 
-export const rpmRepoWithoutTarget = recipientInvalid.variant({
+export const rpmRepoWithoutTarget = flagValueMissing.variant({
   message: ({ target }: { target: SelinuxTarget }) => `--rpm-repo names ${target}, but --selinux does not`,
   fix: ({ target }) => `Write for example --selinux ${target}.`,
   example: { target: 'el9' },
 });
 
-export const selinuxFlagMissing = recipientInvalid.variant({
+export const selinuxFlagMissing = flagValueMissing.variant({
   message: '--selinux-url or --rpm-key is set, but --selinux is missing',
   fix: 'Write for example --selinux el9.',
 });
 
-export const invalidKeepCount = recipientInvalid.variant({
+export const invalidKeepCount = flagValueMissing.variant({
   message: '--keep takes a whole number from 1',
   fix: 'Write for example --keep 2.',
 });

@@ -151,7 +151,9 @@ function explained(wordings: readonly [AnyDeclaration, ...AnyDeclaration[]]): Ex
     code,
     meaning: explanation,
     messages: [...new Set(examples.map(({ message }) => unwrapped(message)))],
-    fixes: [...new Set([advice, ...examples.map(({ fix }) => fix)].flatMap((fix) => fix ?? []).map(unwrapped))],
+    fixes: [
+      ...new Set([advice, ...examples.map(({ fix }) => fix)].flatMap((fix) => fix ?? []).map(unwrapped)),
+    ],
   };
 }
 

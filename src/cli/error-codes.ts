@@ -1,10 +1,9 @@
 import { inventoryMissing } from '../ansible/inventory/error-codes.ts';
 import { missingArgument } from '../ansible/steps/error-codes.ts';
 import { declareError } from '../core/declare-error.ts';
+import { flagNeedsAll, flagValueMissing } from '../core/error-codes.ts';
 import { quote } from '../core/shell.ts';
 import { nobodyToConfirm } from '../k3s/operation/error-codes.ts';
-import { recipientInvalid } from '../k3s/snapshots/error-codes.ts';
-import { waitWithoutServer } from '../k3s/status/error-codes.ts';
 import { commandHint, flagHint } from '../ui/other-tools.ts';
 import type { OwnFlagName, SharedFlagName } from './catalogue/entries.ts';
 
@@ -116,13 +115,7 @@ export const commandLineInvalid = commandAndStep.variant({
   example: { command: 'run', reason: "missing required argument 'pattern'" },
 });
 
-export const flagValueMissing = recipientInvalid.variant({
-  message: ({ flag }: { command: CommandName; flag: string }) => `${flag} needs a value`,
-  fix: ({ command }) => withHelp(command),
-  example: { command: 'up', flag: '--inventory' },
-});
-
-export const flagChoiceUnknown = recipientInvalid.variant({
+export const flagChoiceUnknown = flagValueMissing.variant({
   message: ({
     flag,
     choices,
@@ -138,7 +131,7 @@ export const flagChoiceUnknown = recipientInvalid.variant({
   example: { command: 'status', flag: '--output', choices: ['text', 'json'], value: 'jsn', near: 'json' },
 });
 
-export const formatOfOtherCommands = recipientInvalid.variant({
+export const formatOfOtherCommands = flagValueMissing.variant({
   message: ({ formats, value }: { command: string; formats: readonly string[]; value: string }) =>
     `--output is one of ${formats.join(', ')} here, not ${JSON.stringify(value)}`,
   fix: ({ command }) => withHelp(command),
@@ -157,27 +150,21 @@ const valueForms = {
   split: { takes: 'a size', example: '3900M' },
 } satisfies Partial<Record<SharedFlagName | OwnFlagName, typeof wholeNumber>>;
 
-export const flagValueMalformed = recipientInvalid.variant({
+export const flagValueMalformed = flagValueMissing.variant({
   message: ({ name, value }: { name: keyof typeof valueForms; value: string }) =>
     `--${name} takes ${valueForms[name].takes}, not ${JSON.stringify(value)}`,
   fix: ({ name }) => `Write for example --${name} ${valueForms[name].example}.`,
   example: { name: 'forks', value: 'all' },
 });
 
-export const flagTimeMalformed = recipientInvalid.variant({
+export const flagTimeMalformed = flagValueMissing.variant({
   message: ({ name, value }: { name: string; value: string }) =>
     `--${name} takes a time greater than 0, not ${JSON.stringify(value)}`,
   fix: ({ name }) => `Write seconds or a unit: --${name} 20, --${name} 10m.`,
   example: { name: 'timeout', value: 'soon' },
 });
 
-export const flagNeedsAll = waitWithoutServer.variant({
-  message: ({ flag }: { flag: string }) => `${flag} applies only to runs on several clusters`,
-  fix: 'Add --all, or leave it out.',
-  example: { flag: '--waves' },
-});
-
-export const flagNeedsOneCluster = waitWithoutServer.variant({
+export const flagNeedsOneCluster = flagNeedsAll.variant({
   message: ({ flag }: { flag: string }) => `${flag} works only on a single cluster`,
   fix: 'Choose one by its name: --cluster NAME.',
   example: { flag: '--list-hosts' },

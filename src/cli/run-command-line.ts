@@ -1,3 +1,4 @@
+import { flagNeedsAll } from '../core/error-codes.ts';
 import { asFleetErrors, usageError } from '../core/errors.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
 import type { SharedFlagName } from './catalogue/entries.ts';
@@ -5,7 +6,7 @@ import type { Invocation } from './command.ts';
 import { findSubcommand } from './commands.ts';
 import { commentOnErrors, type ReportErrors, refuseLabel } from './comment.ts';
 import { Console } from './console.ts';
-import { flagNeedsAll, workingDirectoryGone } from './error-codes.ts';
+import { workingDirectoryGone } from './error-codes.ts';
 import { type ExitCode, exit, exitCodeOf } from './exit-codes.ts';
 import { keyOfName } from './flags.ts';
 import { commandText } from './help-text.ts';

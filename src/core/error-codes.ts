@@ -56,3 +56,17 @@ export const invalidTimeoutFactor = declareError('TIMEOUT_FACTOR_INVALID', {
   fix: 'Set for example FLEET_TIMEOUT_FACTOR=5, or unset it.',
   example: { value: '1.5', largest: 100 },
 });
+
+export const flagValueMissing = declareError('FLAG_VALUE', {
+  explanation: 'A flag has no value, or a value that it does not accept.',
+  message: ({ flag }: { command: CommandName; flag: string }) => `${flag} needs a value`,
+  fix: ({ command }) => withHelp(command),
+  example: { command: 'up', flag: '--inventory' },
+});
+
+export const flagNeedsAll = declareError('FLAG_MEANINGLESS', {
+  explanation: 'A flag does not apply to this command, or cannot be combined with another flag.',
+  message: ({ flag }: { flag: string }) => `${flag} applies only to runs on several clusters`,
+  fix: 'Add --all, or leave it out.',
+  example: { flag: '--waves' },
+});

@@ -95,8 +95,10 @@ function publicEvent(event: Exclude<OperationEvent, PlanReady>, inventory: Inven
 
 /** The event with options in place of flags. */
 function worded(event: StampedEvent, { redactor }: InventoryOptions): StampedEvent {
-  const reworded = <Shown extends Problem>(problem: Shown): Shown => redactor.maskDeep(wordedForLibrary(problem), originOf);
-  if (event.kind === 'warning') return { ...reworded(event), ...(event.leftOut && { leftOut: reworded(event.leftOut) }) };
+  const reworded = <Shown extends Problem>(problem: Shown): Shown =>
+    redactor.maskDeep(wordedForLibrary(problem), originOf);
+  if (event.kind === 'warning')
+    return { ...reworded(event), ...(event.leftOut && { leftOut: reworded(event.leftOut) }) };
   return 'error' in event && event.error !== undefined ? { ...event, error: reworded(event.error) } : event;
 }
 

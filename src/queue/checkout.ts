@@ -1,4 +1,3 @@
-import { gitFailed } from '../k3s/checkout/error-codes.ts';
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative, sep } from 'node:path';
@@ -7,6 +6,7 @@ import { asFleetErrors, FleetError, usageError } from '../core/errors.ts';
 import { orElse } from '../core/or-else.ts';
 import { retry } from '../core/retry.ts';
 import { jsonText } from '../core/whole-number.ts';
+import { gitFailed } from '../k3s/checkout/error-codes.ts';
 import { git, worktreeRootOf } from '../k3s/checkout/git.ts';
 import { type OperationContext, warn } from '../k3s/operation/context.ts';
 import { branchMissing, branchUnreachable, commitNotOnBranch } from './error-codes.ts';

@@ -1,6 +1,6 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { describe, expect, it } from 'vitest';
 import { Console } from '../../src/cli/console.ts';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { Redactor, Secret } from '../../src/core/secret.ts';
 
 describe('a secret that the user types', () => {
@@ -39,7 +39,10 @@ it('hides the secrets of all clusters in work in an error that may come from any
   const ofCluster = new Redactor();
   ofCluster.add(new Secret('correct-horse-battery'));
   console.redactorsInWork.add(ofCluster);
-  const problem = { code: 'INTERNAL' as ErrorCode, message: 'there is a bug in fleet: correct-horse-battery' };
+  const problem = {
+    code: 'INTERNAL' as ErrorCode,
+    message: 'there is a bug in fleet: correct-horse-battery',
+  };
   expect(console.withoutSecrets(problem).message).toBe('there is a bug in fleet: [secret]');
   expect(console.stack(new Error('correct-horse-battery'))).not.toContain('horse');
 });

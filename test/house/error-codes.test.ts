@@ -56,12 +56,15 @@ describe('the files error-codes.ts', () => {
 
   test('are all in the catalogue', () => {
     const listed = [...textOf('cli/error-catalogue.ts').matchAll(/^import \* as \w+ from '(.+)'/gm)];
-    expect(listed.map(([, path = '']) => join('cli', path)).sort()).toEqual(sources.filter(isDeclarations).sort());
+    expect(listed.map(([, path = '']) => join('cli', path)).sort()).toEqual(
+      sources.filter(isDeclarations).sort(),
+    );
     expect(errorCodes.length).toBeGreaterThan(450);
   });
 
   test('make every error: no other file writes a code with a message', () => {
-    const adHoc = /\bcode: '[A-Z][A-Z0-9_]+',\s*(?:message|fix)\b|\brefuse\([^;]*?,\s*'[A-Z]+_[A-Z_]+',?\s*\)|\bdeclareError\(|\.variant\(/;
+    const adHoc =
+      /\bcode: '[A-Z][A-Z0-9_]+',\s*(?:message|fix)\b|\brefuse\([^;]*?,\s*'[A-Z]+_[A-Z_]+',?\s*\)|\bdeclareError\(|\.variant\(/;
     const others = sources.filter((path) => !isDeclarations(path) && path !== 'core/declare-error.ts');
     expect(others.filter((path) => adHoc.test(textOf(path)))).toEqual([]);
   });
@@ -70,7 +73,9 @@ describe('the files error-codes.ts', () => {
     const known: ErrorCode = 'HOST_UNREACHABLE';
     // @ts-expect-error
     const unknown: ErrorCode = 'HOST_UNREACHBLE';
-    expect(errorCodes.map(({ code }) => code).filter((code) => code === known || code === unknown)).toEqual([known]);
+    expect(errorCodes.map(({ code }) => code).filter((code) => code === known || code === unknown)).toEqual([
+      known,
+    ]);
   });
 
   test('tell users of the library of options, not of flags', () => {

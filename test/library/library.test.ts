@@ -208,8 +208,10 @@ it('names the option, not the flag, in errors and in events', async () => {
   const error = { ...hostsUnavailable.example(), host: 'server-1' };
   expect(error.fix).toMatch(/--[a-z]/);
   const events: library.FleetEvent[] = [];
-  await call({ sources: [], redactor: new Redactor() }, { emit: (event) => events.push(event) }, async ({ emit }) =>
-    emit({ kind: 'run-failed', at: '', sequence: 1, error }),
+  await call(
+    { sources: [], redactor: new Redactor() },
+    { emit: (event) => events.push(event) },
+    async ({ emit }) => emit({ kind: 'run-failed', at: '', sequence: 1, error }),
   );
   expect(events).toMatchObject([{ error: { fix: expect.not.stringMatching(/--[a-z]/) } }]);
 });

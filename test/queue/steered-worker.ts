@@ -1,6 +1,7 @@
 /** A worker whose operation only waits: until its parent process names its end, or with WAIT_MS for that time. */
-import type { ErrorCode } from '../../src/core/declare-error.ts';
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { type Deferred, deferred } from '../../src/core/deferred.ts';
 import { FleetError } from '../../src/core/errors.ts';
 import { parseQueueAddress } from '../../src/queue/address.ts';

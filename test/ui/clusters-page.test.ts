@@ -1,6 +1,6 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { clustersPage } from '../../src/ui/clusters-page.ts';
 import { FakePage } from './clusters-browser.ts';
 import { diskFull, manyRows, row } from './clusters-rows.ts';
@@ -83,7 +83,14 @@ describe('the page over all clusters', () => {
       inventory: evil,
       versions: [evil],
       state: 'failed',
-      fault: { code: evil as ErrorCode, message: evil, fix: evil, host: evil, step: evil, where: { file: evil } },
+      fault: {
+        code: evil as ErrorCode,
+        message: evil,
+        fix: evil,
+        host: evil,
+        step: evil,
+        where: { file: evil },
+      },
     });
     const html = clustersPage([odd], at);
     expect(html.match(/<\/?script/g)).toHaveLength(4);

@@ -1,5 +1,5 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { ClusterRow } from '../../src/clusters/cluster-row.ts';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 
 /** A cluster that is well, or what is given instead. */
 export function row(name: string, over: Partial<ClusterRow> = {}): ClusterRow {

@@ -1,5 +1,5 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { expect, onTestFinished, test } from 'vitest';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { ClustersTerminal } from '../../src/ui/clusters-terminal.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { row } from './clusters-rows.ts';

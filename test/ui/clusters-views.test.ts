@@ -1,6 +1,6 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { Ajv } from 'ajv';
 import { describe, expect, test } from 'vitest';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { eventJsonSchema } from '../../src/engine/event.ts';
 import { ClustersJson } from '../../src/ui/clusters-json.ts';
 import { ClustersLines } from '../../src/ui/clusters-lines.ts';

@@ -1,5 +1,5 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { describe, expect, test } from 'vitest';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { Event } from '../../src/engine/event.ts';
 import { htmlReport } from '../../src/ui/html.ts';
 import { recordedRun, stamp } from './recorded-run.ts';

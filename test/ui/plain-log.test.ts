@@ -1,5 +1,5 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { Event, EventOf } from '../../src/engine/event.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { HOLD_MS } from '../../src/ui/grouped-lines.ts';

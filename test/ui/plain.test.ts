@@ -1,5 +1,5 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { describe, expect, test } from 'vitest';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { Event } from '../../src/engine/event.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { PlainRenderer } from '../../src/ui/plain.ts';
@@ -114,7 +114,14 @@ describe('plain lines', () => {
         step: evil,
         status: 'failed',
         because: evil,
-        error: { code: evil as ErrorCode, message: evil, fix: evil, host: evil, step: evil, where: { file: evil } },
+        error: {
+          code: evil as ErrorCode,
+          message: evil,
+          fix: evil,
+          host: evil,
+          step: evil,
+          where: { file: evil },
+        },
         diff: [{ subject: evil, before: evil, after: `${evil}!` }],
         durationMs: 1,
       },

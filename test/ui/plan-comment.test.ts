@@ -1,7 +1,7 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { micromark } from 'micromark';
 import { gfm, gfmHtml } from 'micromark-extension-gfm';
 import { describe, expect, test } from 'vitest';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { StampedEvent } from '../../src/engine/event.ts';
 import { asHtml, asText, fenced, table } from '../../src/ui/markdown.ts';
 import { planComment } from '../../src/ui/plan-comment.ts';

@@ -1,5 +1,5 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { describe, expect, test } from 'vitest';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { Event, StampedEvent } from '../../src/engine/event.ts';
 import { countPlan } from '../../src/engine/plan-counts.ts';
 import { createPalette } from '../../src/ui/color.ts';

@@ -1,5 +1,5 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { describe, expect, test } from 'vitest';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { problemsView, problemView } from '../../src/ui/problem-view.ts';
 

@@ -1,5 +1,5 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { expect, it } from 'vitest';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { recapView } from '../../src/ui/recap.ts';
 import type { StampedEventOf } from '../../src/ui/renderer.ts';
@@ -39,7 +39,11 @@ it('a host that Ctrl-C stopped has not failed', () => {
 
 it('a rollback is one error, without the task that reports it and the refusal that follows from it', () => {
   const error = { code: 'ROLLED_BACK' as ErrorCode, message: 'k3s failed to start', host: 'a1' };
-  const refusal = { code: 'TOO_MANY_UNAVAILABLE' as ErrorCode, message: 'work on a1 failed in this run', host: 'a1' };
+  const refusal = {
+    code: 'TOO_MANY_UNAVAILABLE' as ErrorCode,
+    message: 'work on a1 failed in this run',
+    host: 'a1',
+  };
   const all = [{ ...error, step: 'Report the failure' }, { ...error, step: 'k3s_service' }, refusal];
   const text = recapView(finished('failed', 1), all, palette);
   expect(text.match(/^error.*/gm)).toEqual(['error[ROLLED_BACK] a1: k3s failed to start']);

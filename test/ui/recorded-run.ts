@@ -78,7 +78,12 @@ export const recordedRun: readonly StampedEvent[] = stamp([
     because: 'v1.33.1+k3s1 is installed',
     durationMs: 0,
   },
-  { kind: 'warning', code: 'EVEN_SERVERS' as ErrorCode, message: 'two servers have no quorum to lose', host: 'server2' },
+  {
+    kind: 'warning',
+    code: 'EVEN_SERVERS' as ErrorCode,
+    message: 'two servers have no quorum to lose',
+    host: 'server2',
+  },
   { kind: 'task-started', ...install, host: 'server3', because: 'k3s is not installed' },
   {
     kind: 'task-finished',

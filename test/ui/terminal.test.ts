@@ -1,5 +1,5 @@
-import type { ErrorCode } from '../../src/core/declare-error.ts';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { Event } from '../../src/engine/event.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { TerminalRenderer } from '../../src/ui/terminal.ts';

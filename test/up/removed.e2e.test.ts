@@ -38,7 +38,7 @@ afterAll(async () => {
 
 test('the log of a first up of three nodes has at most 30 lines', () => {
   const log = firstUp.stderr + firstUp.stdout;
-  expect(log).toMatch(/^server-\d.*: enabled IP forwarding$/m);
+  expect(log).toMatch(/^server-\d.*: enabled IP forwarding( at boot)?$/m);
   expect(log).toMatch(/^server-\d.*: wrote the manifest app\.yml$/m);
   expect(log).toMatch(/^server-3: installed k3s v1\.\S+$/m);
   // The number of waits depends on the load of this machine. With k3s 1.36, three nodes logged four.

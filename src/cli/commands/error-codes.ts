@@ -1,24 +1,23 @@
 import { missingArgument } from '../../ansible/steps/error-codes.ts';
 import { declareError } from '../../core/declare-error.ts';
+import { flagNeedsAll, flagValueMissing } from '../../core/error-codes.ts';
 import { fileUnwritable } from '../../engine/actions/error-codes.ts';
 import { hostUnknown } from '../../engine/hosts/error-codes.ts';
-import { recipientInvalid } from '../../k3s/snapshots/error-codes.ts';
-import { waitWithoutServer } from '../../k3s/status/error-codes.ts';
 import { invalidServerCount, inventoryNotOfTry } from '../../try/error-codes.ts';
 import { flagUnknown, subcommandUnknown } from '../error-codes.ts';
 
-export const airgapFlagNeedsInventory = waitWithoutServer.variant({
+export const airgapFlagNeedsInventory = flagNeedsAll.variant({
   message: ({ flag }: { flag: string }) => `${flag} applies only to fleet airgap pull with -i`,
   fix: 'Leave it out, or write for example fleet airgap pull -i inventory.yml.',
   example: { flag: '--limit' },
 });
 
-export const jobsMalformed = recipientInvalid.variant({
+export const jobsMalformed = flagValueMissing.variant({
   message: '--jobs takes a whole number from 1',
   fix: 'Write for example --jobs 4.',
 });
 
-export const archiveNotNamed = recipientInvalid.variant({
+export const archiveNotNamed = flagValueMissing.variant({
   message: 'unpack needs an archive from fleet airgap pack',
   fix: 'Write for example fleet airgap unpack k3s.tar.',
 });
@@ -57,7 +56,7 @@ export const pipelineFileExists = inventoryNotOfTry.variant({
   example: { path: '.gitlab-ci.yml' },
 });
 
-export const inventoryFlagWithCi = waitWithoutServer.variant({
+export const inventoryFlagWithCi = flagNeedsAll.variant({
   message: ({ flag }: { flag: string }) => `${flag} describes an inventory and cannot be combined with --ci`,
   fix: 'Run `fleet init` once for the inventory and once for the pipeline.',
   example: { flag: '--server' },
@@ -68,7 +67,7 @@ export const serversNotNamed = missingArgument.variant({
   fix: 'Write: fleet init --server debian@10.0.0.1 --agent debian@10.0.0.2',
 });
 
-export const tokenFlagsConflict = waitWithoutServer.variant({
+export const tokenFlagsConflict = flagNeedsAll.variant({
   message: ({ flag }: { flag: '--token' | '--token-from-env' }) =>
     `--no-token cannot be combined with ${flag}`,
   fix: 'Leave one of them out.',
@@ -108,7 +107,7 @@ export const pageUnwritable = fileUnwritable.variant({
   example: { path: '/var/www/run.html', reason: 'permission denied' },
 });
 
-export const pathNeedsCaRotation = waitWithoutServer.variant({
+export const pathNeedsCaRotation = flagNeedsAll.variant({
   message: '--path is only for fleet rotate ca',
   fix: 'Leave it out, or run fleet rotate ca.',
 });
@@ -129,7 +128,7 @@ export const snapshotArgumentMissing = missingArgument.variant({
   fix: 'Name one: fleet snapshot ls lists them.',
 });
 
-export const pageNeedsAll = waitWithoutServer.variant({
+export const pageNeedsAll = flagNeedsAll.variant({
   message: '--out writes a page of all clusters and cannot be used for a single cluster',
   fix: 'Add --all, or remove --out.',
 });

@@ -20,8 +20,11 @@ function taskFields({ actions = [], dangers, knownAfterApply }: Task): Partial<T
   return {
     dangers: dangers?.map((danger) => {
       const { kind, what } = danger;
-      if (kind === 'downgrades' && /^\S+ from \S+ to \S+$/.test(what)) return { ...danger, what: `downgrade ${what}` };
-      const isOpen = what.endsWith(': this may remove something, which is decided only after an earlier change');
+      if (kind === 'downgrades' && /^\S+ from \S+ to \S+$/.test(what))
+        return { ...danger, what: `downgrade ${what}` };
+      const isOpen = what.endsWith(
+        ': this may remove something, which is decided only after an earlier change',
+      );
       return isOpen && knownAfterApply === true ? { ...danger, undecided: true } : danger;
     }),
     allDanger: (actions.length > 0 && actions.every(isNamed)) || undefined,

@@ -1,6 +1,6 @@
 import { declareError } from '../../core/declare-error.ts';
+import { flagNeedsAll } from '../../core/error-codes.ts';
 import { quote } from '../../core/shell.ts';
-import { waitWithoutServer } from '../status/error-codes.ts';
 
 export const noHostSelected = declareError('NO_HOSTS', {
   explanation: 'The host pattern and the limit together select no host of the inventory.',
@@ -19,7 +19,7 @@ export const playbookDirMissing = declareError('PLAYBOOK_DIR', {
   example: { directory: 'playbooks', setBy: 'ANSIBLE_PLAYBOOK_DIR' },
 });
 
-export const playbookDirWithPlaybook = waitWithoutServer.variant({
+export const playbookDirWithPlaybook = flagNeedsAll.variant({
   message: ({ playbook }: { playbook: string }) =>
     `--playbook-dir is for commands without a playbook; the directory of ${playbook} is used instead`,
   fix: 'Leave out --playbook-dir.',

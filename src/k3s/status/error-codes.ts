@@ -1,5 +1,6 @@
 import { declareError } from '../../core/declare-error.ts';
 import { formatDeadline } from '../../core/duration-text.ts';
+import { flagNeedsAll } from '../../core/error-codes.ts';
 import { count } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { chartInstallFailed } from '../charts/error-codes.ts';
@@ -15,8 +16,7 @@ export const stillUnhealthy = declareError('NOT_WELL', {
   example: { waitMs: 600_000, problems: ['node1 does not answer'] },
 });
 
-export const waitWithoutServer = declareError('FLAG_MEANINGLESS', {
-  explanation: 'A flag does not apply to this command, or cannot be combined with another flag.',
+export const waitWithoutServer = flagNeedsAll.variant({
   message: '--wait needs a server to query, but --limit excludes all servers',
   fix: 'Leave --limit out, or add a server to it.',
   library: {

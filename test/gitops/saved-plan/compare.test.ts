@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { StampedEvent } from '../../../src/engine/event.ts';
 import { dangerSubject } from '../../../src/engine/approval/danger.ts';
+import type { StampedEvent } from '../../../src/engine/event.ts';
 import { differencesFrom } from '../../../src/gitops/saved-plan/compare.ts';
 import { writtenRecord } from '../../../src/k3s/facts/written-files.ts';
 
@@ -73,13 +73,20 @@ test('a changed file is not blamed on the later tasks that record it too', () =>
   expect(blamed('docker.io', 'a', 'x')).toEqual([config]);
 });
 
-const volume = (name: string, what: string) => ({ kind: 'removes', subject: dangerSubject('volume', name), what });
+const volume = (name: string, what: string) => ({
+  kind: 'removes',
+  subject: dangerSubject('volume', name),
+  what,
+});
 
 test('a reworded danger keeps a plan valid, and another subject in the same words does not', () => {
-  const removal = (digest: string, danger: object) => planOf(task('Remove', { digest, identity: 'same', dangers: [danger] }));
+  const removal = (digest: string, danger: object) =>
+    planOf(task('Remove', { digest, identity: 'same', dangers: [danger] }));
   const saved = removal('a', volume('one', 'delete the volume'));
   expect(differencesFrom(saved, removal('b', volume('one', 'erase the disk')))).toEqual([]);
-  expect(differencesFrom(saved, removal('a', volume('two', 'delete the volume')))).toEqual(['new: Delete the volume on a1']);
+  expect(differencesFrom(saved, removal('a', volume('two', 'delete the volume')))).toEqual([
+    'new: Delete the volume on a1',
+  ]);
 });
 
 test('a new danger of a wave makes a plan stale', () => {
@@ -90,7 +97,12 @@ test('a new danger of a wave makes a plan stale', () => {
       leftOut: [],
       strangers: [],
     } as unknown as StampedEvent);
-  const apiDown = { kind: 'interrupts', subject: dangerSubject('api', 's1'), what: 'stop the API', cluster: true };
+  const apiDown = {
+    kind: 'interrupts',
+    subject: dangerSubject('api', 's1'),
+    what: 'stop the API',
+    cluster: true,
+  };
   expect(differencesFrom(rollout(apiDown), rollout(apiDown))).toEqual([]);
   expect(differencesFrom(rollout(), rollout(apiDown))).toEqual(['new: Stop the API']);
 });

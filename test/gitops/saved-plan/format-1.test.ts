@@ -11,12 +11,31 @@ import { checkedJob } from '../../../src/queue/job.ts';
 
 const source = { play: 'Nodes', host: 'a1', task: 'Clean up' };
 const task = (more: object) =>
-  ({ ...source, kind: 'task-finished', at: '', sequence: 1, step: 'file', status: 'would-change', because: '', durationMs: 0, ...more }) as StampedEvent;
+  ({
+    ...source,
+    kind: 'task-finished',
+    at: '',
+    sequence: 1,
+    step: 'file',
+    status: 'would-change',
+    because: '',
+    durationMs: 0,
+    ...more,
+  }) as StampedEvent;
 const planOf = (event: StampedEvent) => ({ tokenDigest: '', events: [event] });
-const tree = (path: string, what = `remove ${path} and all below it`): Danger => ({ kind: 'removes', subject: dangerSubject('tree', path), what });
+const tree = (path: string, what = `remove ${path} and all below it`): Danger => ({
+  kind: 'removes',
+  subject: dangerSubject('tree', path),
+  what,
+});
 const undecided = task({
   knownAfterApply: true,
-  dangers: [{ kind: 'removes', what: 'Clean up: this may remove something, which is decided only after an earlier change' }],
+  dangers: [
+    {
+      kind: 'removes',
+      what: 'Clean up: this may remove something, which is decided only after an earlier change',
+    },
+  ],
 });
 
 test('a stored plan gets the fields that its sentences held', async () => {
@@ -32,16 +51,25 @@ test('a stored plan gets the fields that its sentences held', async () => {
     {
       waves: [
         { installs: true, harmless: true, versions: [] },
-        { installs: undefined, harmless: undefined, versions: [{ from: 'v1.35.1+k3s1', to: 'v1.36.3+k3s1' }] },
+        {
+          installs: undefined,
+          harmless: undefined,
+          versions: [{ from: 'v1.35.1+k3s1', to: 'v1.36.3+k3s1' }],
+        },
       ],
     },
   ]);
 });
 
 test('it runs while its dangers have the same words, and is stale otherwise', () => {
-  const [event] = migrateEvents([task({ digest: 'a', dangers: [{ kind: 'removes', what: 'remove /srv and all below it' }] })]);
+  const [event] = migrateEvents([
+    task({ digest: 'a', dangers: [{ kind: 'removes', what: 'remove /srv and all below it' }] }),
+  ]);
   const differences = (digest: string, danger: Danger) =>
-    differencesFrom(planOf(event as StampedEvent), planOf(task({ digest, identity: 'b', dangers: [danger] })));
+    differencesFrom(
+      planOf(event as StampedEvent),
+      planOf(task({ digest, identity: 'b', dangers: [danger] })),
+    );
   expect(differences('a', tree('/srv'))).toEqual([]);
   expect(differences('c', tree('/srv'))).toHaveLength(1);
   expect(differences('a', tree('/srv', 'delete /srv'))).toHaveLength(1);
@@ -69,6 +97,8 @@ test('a job of format 1 approves what it names, and its saved plan is migrated',
     },
     ['up'],
   );
-  expect(new Approval([], job.approval).unnamed([tree('/srv'), tree('/home')], source)).toEqual([tree('/home')]);
+  expect(new Approval([], job.approval).unnamed([tree('/srv'), tree('/home')], source)).toEqual([
+    tree('/home'),
+  ]);
   expect(job.saved?.events).toMatchObject([{ dangers: [{ undecided: true }] }]);
 });
