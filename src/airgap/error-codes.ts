@@ -1,5 +1,5 @@
 import { declareError } from '../core/declare-error.ts';
-import { fileUnreadable, flagValueMissing } from '../core/error-codes.ts';
+import { fileUnreadable, flagTimeMalformed } from '../core/error-codes.ts';
 import { fleetPlatforms } from '../core/fleet-file.ts';
 import { imagesPossiblyMissing } from '../k3s/airgap/error-codes.ts';
 import { bundleListName } from '../k3s/facts/airgap-bundle.ts';
@@ -78,38 +78,38 @@ export const upgradePathNeedsTwoVersions = intermediateVersionsNeeded.variant({
   fix: 'Give both: --version OLDEST,NEWEST --upgrade-path',
 });
 
-export const unknownArchitecture = flagValueMissing.variant({
+export const unknownArchitecture = flagTimeMalformed.variant({
   message: ({ name }: { name: string }) => `k3s is not released for the architecture ${JSON.stringify(name)}`,
   fix: 'Write for example --arch amd64,arm64,arm.',
   example: { name: 'x86' },
 });
 
-export const unknownSelinuxTarget = flagValueMissing.variant({
+export const unknownSelinuxTarget = flagTimeMalformed.variant({
   message: ({ name }: { name: string }) =>
     `k3s has no SELinux policy for ${JSON.stringify(name)}, only for ${selinuxTargets.join(', ')}`,
   fix: 'Write for example --selinux el9,slemicro.',
   example: { name: 'debian' },
 });
 
-export const invalidRpmRepoFlag = flagValueMissing.variant({
+export const invalidRpmRepoFlag = flagTimeMalformed.variant({
   message: ({ value }: { value: string }) =>
     `--rpm-repo takes a system and a repository URL, not ${JSON.stringify(value)}`,
   fix: 'Write for example --rpm-repo el9=https://mirror.example.org/rocky/9/AppStream/x86_64/os.',
   example: { value: 'el9' },
 });
 
-export const rpmRepoWithoutTarget = flagValueMissing.variant({
+export const rpmRepoWithoutTarget = flagTimeMalformed.variant({
   message: ({ target }: { target: SelinuxTarget }) => `--rpm-repo names ${target}, but --selinux does not`,
   fix: ({ target }) => `Write for example --selinux ${target}.`,
   example: { target: 'el9' },
 });
 
-export const selinuxFlagMissing = flagValueMissing.variant({
+export const selinuxFlagMissing = flagTimeMalformed.variant({
   message: '--selinux-url or --rpm-key is set, but --selinux is missing',
   fix: 'Write for example --selinux el9.',
 });
 
-export const invalidKeepCount = flagValueMissing.variant({
+export const invalidKeepCount = flagTimeMalformed.variant({
   message: '--keep takes a whole number from 1',
   fix: 'Write for example --keep 2.',
 });

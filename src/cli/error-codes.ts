@@ -1,7 +1,7 @@
 import { inventoryMissing } from '../ansible/inventory/error-codes.ts';
 import { missingArgument } from '../ansible/steps/error-codes.ts';
 import { declareError } from '../core/declare-error.ts';
-import { flagNeedsAll, flagValueMissing } from '../core/error-codes.ts';
+import { flagNeedsAll, flagTimeMalformed } from '../core/error-codes.ts';
 import { quote } from '../core/shell.ts';
 import { nobodyToConfirm } from '../k3s/operation/error-codes.ts';
 import { commandHint, flagHint } from '../ui/other-tools.ts';
@@ -115,7 +115,7 @@ export const commandLineInvalid = commandAndStep.variant({
   example: { command: 'run', reason: "missing required argument 'pattern'" },
 });
 
-export const flagChoiceUnknown = flagValueMissing.variant({
+export const flagChoiceUnknown = flagTimeMalformed.variant({
   message: ({
     flag,
     choices,
@@ -131,7 +131,7 @@ export const flagChoiceUnknown = flagValueMissing.variant({
   example: { command: 'status', flag: '--output', choices: ['text', 'json'], value: 'jsn', near: 'json' },
 });
 
-export const formatOfOtherCommands = flagValueMissing.variant({
+export const formatOfOtherCommands = flagTimeMalformed.variant({
   message: ({ formats, value }: { command: string; formats: readonly string[]; value: string }) =>
     `--output is one of ${formats.join(', ')} here, not ${JSON.stringify(value)}`,
   fix: ({ command }) => withHelp(command),
@@ -150,18 +150,17 @@ const valueForms = {
   split: { takes: 'a size', example: '3900M' },
 } satisfies Partial<Record<SharedFlagName | OwnFlagName, typeof wholeNumber>>;
 
-export const flagValueMalformed = flagValueMissing.variant({
+export const flagValueMalformed = flagTimeMalformed.variant({
   message: ({ name, value }: { name: keyof typeof valueForms; value: string }) =>
     `--${name} takes ${valueForms[name].takes}, not ${JSON.stringify(value)}`,
   fix: ({ name }) => `Write for example --${name} ${valueForms[name].example}.`,
   example: { name: 'forks', value: 'all' },
 });
 
-export const flagTimeMalformed = flagValueMissing.variant({
-  message: ({ name, value }: { name: string; value: string }) =>
-    `--${name} takes a time greater than 0, not ${JSON.stringify(value)}`,
-  fix: ({ name }) => `Write seconds or a unit: --${name} 20, --${name} 10m.`,
-  example: { name: 'timeout', value: 'soon' },
+export const flagValueMissing = flagTimeMalformed.variant({
+  message: ({ flag }: { command: CommandName; flag: string }) => `${flag} needs a value`,
+  fix: ({ command }) => withHelp(command),
+  example: { command: 'up', flag: '--inventory' },
 });
 
 export const flagNeedsOneCluster = flagNeedsAll.variant({

@@ -1,6 +1,5 @@
 import { CommanderError, Option, Command as Parser } from 'commander';
 import type { DeclaredProblem } from '../core/declare-error.ts';
-import { flagValueMissing } from '../core/error-codes.ts';
 import { usageError } from '../core/errors.ts';
 import { nearest } from '../core/nearest.ts';
 import { flagHint } from '../ui/other-tools.ts';
@@ -12,6 +11,7 @@ import {
   flagChoiceUnknown,
   flagOfOtherCommands,
   flagUnknown,
+  flagValueMissing,
   formatOfOtherCommands,
   severalPlaybooks,
   tooManyArguments,

@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
 import { secondsIn } from '../core/duration.ts';
+import { flagTimeMalformed } from '../core/error-codes.ts';
 import { usageError } from '../core/errors.ts';
 import { type Environment, expandPath } from '../core/local-system.ts';
 import { checkTimeoutFactor } from '../core/timeout-factor.ts';
 import { commaParts } from '../core/words.ts';
 import type { ColorChoice } from '../ui/color.ts';
 import type { SharedFlagKey, SharedFlagName } from './catalogue/entries.ts';
-import { flagTimeMalformed, flagValueMalformed } from './error-codes.ts';
+import { flagValueMalformed } from './error-codes.ts';
 import { type FlagValues, OwnFlags } from './flag-values.ts';
 
 /** The shared flags, checked and typed. */

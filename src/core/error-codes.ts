@@ -57,11 +57,12 @@ export const invalidTimeoutFactor = declareError('TIMEOUT_FACTOR_INVALID', {
   example: { value: '1.5', largest: 100 },
 });
 
-export const flagValueMissing = declareError('FLAG_VALUE', {
+export const flagTimeMalformed = declareError('FLAG_VALUE', {
   explanation: 'A flag has no value, or a value that it does not accept.',
-  message: ({ flag }: { command: CommandName; flag: string }) => `${flag} needs a value`,
-  fix: ({ command }) => withHelp(command),
-  example: { command: 'up', flag: '--inventory' },
+  message: ({ name, value }: { name: string; value: string }) =>
+    `--${name} takes a time greater than 0, not ${JSON.stringify(value)}`,
+  fix: ({ name }) => `Write seconds or a unit: --${name} 20, --${name} 10m.`,
+  example: { name: 'timeout', value: 'soon' },
 });
 
 export const flagNeedsAll = declareError('FLAG_MEANINGLESS', {

@@ -1,6 +1,6 @@
 import { declareError } from '../core/declare-error.ts';
 import { formatDeadline } from '../core/duration-text.ts';
-import { flagValueMissing } from '../core/error-codes.ts';
+import { flagTimeMalformed } from '../core/error-codes.ts';
 import { count, nameList, oneLine } from '../core/wording.ts';
 
 /** The URL of Redis, without user and password. */
@@ -285,7 +285,7 @@ export const operationNotServed = jobFormatUnknown.variant({
   example: { operation: 'upgrade' },
 });
 
-export const unknownOperation = flagValueMissing.variant({
+export const unknownOperation = flagTimeMalformed.variant({
   message: ({ name, operations }: { name: string; operations: readonly string[] }) =>
     `--operations takes some of ${operations.join(', ')}, not ${JSON.stringify(name)}`,
   fix: 'Write for example --operations plan,status,drift.',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Secret, withHiddenParts } from '../../src/core/secret.ts';
 import { isReference, isSecretKey, isSecretName } from '../../src/core/secret-places.ts';
-import { logCauses } from '../../src/k3s/rules/log-causes.ts';
+import { causeText, logCauses } from '../../src/k3s/rules/log-causes.ts';
 
 describe('a name', () => {
   it.each([
@@ -158,7 +158,7 @@ describe('an error message', () => {
     'level=error msg="unable to verify password: connection refused"',
     'invalid flag use; --token is required',
     'unknown flag: --my-secret\nlikely: a typo',
-    ...logCauses.map(({ cause }) => `k3s exited: a\nlikely: ${cause}\nrolled back: /etc/a`),
+    ...logCauses.map((one) => `k3s exited: a\nlikely: ${causeText(one)}\nrolled back: /etc/a`),
   ])('keeps its advice: %s', (text) => expect(withHiddenParts(text)).toBe(text));
 
   it.each([

@@ -108,7 +108,7 @@ describe('the changes in a log', () => {
   ])('of a wave to %s leave out bookkeeping', (what, text) => {
     begin(['a', 'b']);
     send(
-      wavesOf([{ wave: 'join', hosts: ['a'], what }]),
+      wavesOf([{ wave: 'join', hosts: ['a'], what, installs: what === 'install k3s v1' || undefined }]),
       { kind: 'wave-started', play: 'p', wave: 'join', hosts: ['a'], because: 'new', number: 1, of: 2 },
       did('a', 'wrote config.yaml', { step: 'k3s_config' }),
       did('a', 'installed k3s v1'),

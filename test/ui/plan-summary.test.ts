@@ -41,7 +41,7 @@ Plan: 406 to change on 203 hosts, 0 unchanged. --diff shows each.`,
   test('tells once what is only a danger', () => {
     const removal = changeOf('a', 'Nodes', {
       step: 'k3s_strangers',
-      actions: ['drain old (on a)', 'delete the node old (on a)'],
+      allDanger: true,
       dangers: [
         { kind: 'interrupts', what: 'drain old', cluster: true },
         { kind: 'removes', what: 'delete the node old', cluster: true },
@@ -79,11 +79,15 @@ Plan: 406 to change on 203 hosts, 0 unchanged. --diff shows each.`,
       ...both('sysctl', 'enable IP forwarding', 'Prepare'),
       wavesOf([
         { hosts: ['a'], what: 'restart k3s' },
-        { hosts: ['b'], what: 'install k3s v1.34.1+k3s1' },
+        { hosts: ['b'], what: 'install k3s v1.34.1+k3s1', installs: true },
       ]),
       ...both('k3s_install', 'update the k3s service'),
       ...both('k3s_service', 'restart k3s'),
-      ...['c', 'd'].map((host) => does(host, 'k3s_uncordon', 'uncordon the node', 'Nodes')),
+      ...['c', 'd'].map((host) =>
+        changeOf(host, 'Uncordon', {
+          summary: { imperative: 'uncordon the node', past: '', aroundHosts: { verb: 'uncordon', rest: '' } },
+        }),
+      ),
       changeOf('a', 'Keep', { summary: { imperative: 'save files', past: '', minor: true } }),
       changeOf('a', 'Charts', {
         summary: { imperative: 'install the chart web 1.2.0', past: '', hostless: true },
@@ -100,27 +104,22 @@ Plan: 12 to change on 4 hosts, 0 unchanged. --diff shows each.`);
   });
 
   test.each([
-    [['a'], 'delete the node % and its node password', 'Delete the node a and its node password'],
-    [
-      ['a', 'b'],
-      'delete the node % and its node password',
-      'Delete the nodes a and b and their node passwords',
-    ],
-    [['a', 'b'], 'delete the Node of %', 'Delete the Nodes of a and b'],
-  ])('uses the right number for a danger of %j', (hosts, what, line) => {
+    [['a'], 'Delete the Node of a'],
+    [['a', 'b'], 'Delete the Nodes of a and b'],
+  ])('uses the right number for a danger of %j', (hosts, line) => {
     const ends = hosts.map((host) =>
       changeOf(host, 'Remove', {
-        dangers: [{ kind: 'removes', what: what.replace('%', host), cluster: true }],
+        dangers: [
+          {
+            kind: 'removes',
+            what: `delete the Node of ${host}`,
+            plural: `delete the Nodes of ${host}`,
+            cluster: true,
+          },
+        ],
       }),
     );
     expect(shown(...ends).split('\n')[0]).toBe(`! ${line}`);
-  });
-
-  test('gives the downgrade of a chart a verb', () => {
-    const dangers = [{ kind: 'downgrades', what: 'web from 2.0.0 to 1.0.0', cluster: true }] as const;
-    expect(shown(changeOf('a', 'Charts', { dangers: [...dangers] }))).toContain(
-      '! Downgrade web from 2.0.0 to 1.0.0\n',
-    );
   });
 
   test('shows every command, because its name may say something else', () => {

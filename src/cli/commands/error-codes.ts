@@ -1,6 +1,6 @@
 import { missingArgument } from '../../ansible/steps/error-codes.ts';
 import { declareError } from '../../core/declare-error.ts';
-import { flagNeedsAll, flagValueMissing } from '../../core/error-codes.ts';
+import { flagNeedsAll, flagTimeMalformed } from '../../core/error-codes.ts';
 import { fileUnwritable } from '../../engine/actions/error-codes.ts';
 import { hostUnknown } from '../../engine/hosts/error-codes.ts';
 import { invalidServerCount, inventoryNotOfTry } from '../../try/error-codes.ts';
@@ -12,12 +12,12 @@ export const airgapFlagNeedsInventory = flagNeedsAll.variant({
   example: { flag: '--limit' },
 });
 
-export const jobsMalformed = flagValueMissing.variant({
+export const jobsMalformed = flagTimeMalformed.variant({
   message: '--jobs takes a whole number from 1',
   fix: 'Write for example --jobs 4.',
 });
 
-export const archiveNotNamed = flagValueMissing.variant({
+export const archiveNotNamed = flagTimeMalformed.variant({
   message: 'unpack needs an archive from fleet airgap pack',
   fix: 'Write for example fleet airgap unpack k3s.tar.',
 });

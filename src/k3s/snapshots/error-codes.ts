@@ -1,6 +1,6 @@
 import { missingArgument } from '../../ansible/steps/error-codes.ts';
 import { declareError } from '../../core/declare-error.ts';
-import { fileUnreadable, flagValueMissing } from '../../core/error-codes.ts';
+import { fileUnreadable, flagTimeMalformed } from '../../core/error-codes.ts';
 import { nameList, oneLine } from '../../core/wording.ts';
 import { fetchDamaged } from '../../engine/actions/error-codes.ts';
 import { refused } from '../../engine/error-codes.ts';
@@ -287,7 +287,7 @@ export const tokenNotDecrypted = declareError('PASSPHRASE_WRONG', {
   example: { path: `${exampleSnapshot}.token.age`, key: 'passphrase' },
 });
 
-export const recipientInvalid = flagValueMissing.variant({
+export const recipientInvalid = flagTimeMalformed.variant({
   message: '--recipient takes an age public key, age1…',
   fix: 'Make one with: age-keygen.',
 });
