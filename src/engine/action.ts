@@ -1,7 +1,7 @@
 import type { DeclaredProblem } from '../core/declare-error.ts';
 import type { Secret } from '../core/secret.ts';
 import type { ShellScript } from '../core/shell.ts';
-import type { DangerKind, DangerSubject } from './approval/danger.ts';
+import type { DangerKind, DangerSubject } from './danger.ts';
 import type { ControlFact, Fact } from './fact.ts';
 
 /** The closed set of operations on a host. */

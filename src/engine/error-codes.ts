@@ -1,5 +1,5 @@
-import { declareError } from '../core/declare-error.ts';
-import { jsonText } from '../core/whole-number.ts';
+import { declareError, runAgain, type TextContext } from '../core/declare-error.ts';
+import { slowHostAdvice } from '../core/timeout-factor.ts';
 
 export const refused = declareError('REFUSED', {
   explanation:
@@ -9,22 +9,68 @@ export const refused = declareError('REFUSED', {
   example: { because: '/etc/motd is a directory', fix: 'Remove the directory, or choose another path.' },
 });
 
-export const variableType = declareError('VARIABLE_TYPE', {
-  explanation: 'An inventory variable has a value of the wrong type or form.',
-  message: ({ name, expected, value }: { name: string; expected: string; value: unknown }) => {
-    const isDict = value !== null && typeof value === 'object';
-    const kind = Array.isArray(value) ? 'a list' : isDict ? 'a dict' : jsonText(value);
-    return `"${name}" must be ${expected}, not ${kind}`;
-  },
-  fix: ({ name }) => `Correct the value; \`fleet explain ${name}\` lists the valid ones.`,
-  example: { name: 'api_port', expected: 'a whole number', value: 'https' },
+/** How many lines of a failed command an error shows. */
+const shownLines = 12;
+
+/** How kubectl, curl, wget and fleet's scripts report a missed deadline. */
+const timeoutWords = /timed out|(?:timeout|deadline) (?:exceeded|reached)|^waited \d+ s/im;
+
+function lastLines(output: string): string {
+  return output.split('\n').slice(-shownLines).join('\n');
+}
+
+function quotedOutput(output: string): string {
+  return output === '' ? '' : `:\n${lastLines(output)}`;
+}
+
+function fixAndResume(context: TextContext): string {
+  return `Fix the reported problem, then ${runAgain(context)}: it continues where it stopped.`;
+}
+
+export const commandExited = declareError('COMMAND_FAILED', {
+  explanation:
+    'A command exited with an error: a script on a host, or a fleet command for one of several clusters.',
+  message: ({ what, status, output }: { what: string; status: number; output: string }) =>
+    `${what} failed with exit status ${status}${quotedOutput(output)}`,
+  fix: ({ output }, context) =>
+    `${fixAndResume(context)}${timeoutWords.test(lastLines(output)) ? ` ${slowHostAdvice}` : ''}`,
+  example: { what: 'restart nginx', status: 1, output: 'Job for nginx.service failed.' },
 });
 
-export const noWaves = declareError('NO_WAVES', {
+export const targetKeptChanging = declareError('CHANGED_MEANWHILE', {
   explanation:
-    'A play has `strategy: rolling`, which plans its waves from the state of a k3s cluster, and the inventory has no cluster.',
-  message: ({ play }: { play: string }) =>
-    `the play ${play} has strategy: rolling, which needs an inventory with a k3s cluster`,
-  fix: 'Use an inventory with a cluster, or serial: 1.',
-  example: { play: 'Patch the nodes' },
+    'Another process changed a file or an object between the check of fleet and its change, so fleet did not make the change.',
+  message: ({ what, output }: { what: string; output: string }) =>
+    `${what}: the target kept changing after fleet checked it${quotedOutput(output)}`,
+  fix: (_details, { command = 'the same command' }) =>
+    `Another process is changing it too. Run ${command} again when that process has finished.`,
+  example: { what: 'delete the Node node1', output: '' },
+});
+
+export interface FailedWait {
+  readonly what: string;
+  /** From `holds` or `hopeless`. */
+  readonly reason: string;
+  /** The result of the wait's `evidence`; empty if there is none. */
+  readonly evidence: string;
+}
+
+function reasonWithEvidence({ reason, evidence }: FailedWait): string {
+  return evidence === '' ? reason : `${reason}\n${evidence}`;
+}
+
+export const waitTimedOut = declareError('WAIT_TIMED_OUT', {
+  explanation: 'A condition was not met before its deadline.',
+  message: (wait: FailedWait & { seconds: number }) =>
+    `waited ${wait.seconds} s for ${wait.what}: ${reasonWithEvidence(wait)}`,
+  fix: (_wait, context) => fixAndResume(context),
+  example: { seconds: 180, what: 'k3s to stop', reason: 'it is deactivating', evidence: '' },
+});
+
+export const waitHopeless = declareError('WAIT_HOPELESS', {
+  explanation:
+    'A wait cannot succeed any more, for example because k3s exits at each start. The error gives the reason.',
+  message: (wait: FailedWait) => `stopped waiting for ${wait.what}: ${reasonWithEvidence(wait)}`,
+  fix: (_wait, context) => fixAndResume(context),
+  example: { what: 'k3s to start', reason: 'k3s exited: no space left on device', evidence: '' },
 });

@@ -1,8 +1,8 @@
 import { type Static, type TObject, type TProperties, Type } from '@sinclair/typebox';
 import type { Origin } from '../core/secret.ts';
-import { dangerKinds } from './approval/danger.ts';
 import { changeSummarySchema } from './change-summary.ts';
 import { clustersEventSchemas } from './clusters-event.ts';
+import { dangerKinds } from './danger.ts';
 import { durationMs, errorSchema, event, flag, host, names, position } from './event-parts.ts';
 
 /**

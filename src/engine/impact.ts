@@ -1,5 +1,5 @@
 import type { DeclaredProblem } from '../core/declare-error.ts';
-import type { Danger } from './approval/danger.ts';
+import type { Danger } from './danger.ts';
 import type { Queries } from './fact.ts';
 
 /** A warning of a step. */

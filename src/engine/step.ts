@@ -4,7 +4,7 @@ import type { Place, Problem } from '../core/errors.ts';
 import type { Secret } from '../core/secret.ts';
 import type { Answer } from '../ssh/connection.ts';
 import type { Action } from './action.ts';
-import type { Danger } from './approval/danger.ts';
+import type { Danger } from './danger.ts';
 import { refused } from './error-codes.ts';
 import type { Queries } from './fact.ts';
 import type { Fleet, Host, Variables } from './fleet.ts';

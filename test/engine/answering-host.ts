@@ -1,7 +1,7 @@
 import { raw } from '../../src/core/shell.ts';
 import type { Fact } from '../../src/engine/fact.ts';
-import { ActionClock } from '../../src/engine/facts/action-clock.ts';
-import { FactStore } from '../../src/engine/facts/fact-store.ts';
+import { ActionClock } from '../../src/engine/hosts/action-clock.ts';
+import { FactStore } from '../../src/engine/hosts/fact-store.ts';
 import type { HostSession } from '../../src/engine/hosts/host-session.ts';
 
 /** A question that only an `answering` host can answer. */

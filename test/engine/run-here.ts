@@ -13,10 +13,10 @@ import { Redactor } from '../../src/core/secret.ts';
 import { quote } from '../../src/core/shell.ts';
 import { type EventKind, type EventOf, eventJsonSchema, type StampedEvent } from '../../src/engine/event.ts';
 import type { OpenConnection } from '../../src/engine/hosts/sessions.ts';
-import type { WaveSource } from '../../src/engine/rolling/waves.ts';
-import { openRun, type Run } from '../../src/engine/run.ts';
-import type { RunResult } from '../../src/engine/run-result.ts';
+import { openRun, type Run } from '../../src/engine/run/run.ts';
+import type { RunResult } from '../../src/engine/run/run-result.ts';
 import type { AnyStep } from '../../src/engine/step.ts';
+import type { WaveSource } from '../../src/engine/waves.ts';
 import { allSteps, stepNamed } from '../../src/k3s/all-steps/step-library.ts';
 import { LocalConnection } from '../../src/ssh/local-connection.ts';
 

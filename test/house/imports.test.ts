@@ -48,6 +48,17 @@ const folders = [
   'ansible/inventory',
   'ansible/jinja',
   'ansible/config',
+  'engine/run',
+  'engine/rolling',
+  'engine/tasks',
+  'engine/approval',
+  'engine/actions',
+  'engine/http',
+  'engine/transfer',
+  'engine/locks',
+  'engine/facts',
+  'engine/hosts',
+  'engine/events',
   'engine',
   'ssh',
   'core',
@@ -85,6 +96,17 @@ describe('the folders under src/', () => {
         .map((target) => `${file} imports ${target}`),
     );
     expect(upwards).toEqual([]);
+  });
+
+  it('keep only definitions in engine/ itself, below its layers', () => {
+    const definitions = [
+      ...['step', 'phrase', 'impact', 'fact', 'action', 'danger', 'error-codes'],
+      ...['event', 'event-parts', 'clusters-event', 'change-summary'],
+      ...['fleet', 'written-value', 'play', 'waves'],
+    ];
+    expect(files.filter((file) => folderOf(file) === 'engine').sort()).toEqual(
+      definitions.map((name) => `engine/${name}.ts`).sort(),
+    );
   });
 
   it('are the folders of the tests too', () => {

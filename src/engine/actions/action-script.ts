@@ -4,10 +4,8 @@ import { reveal } from '../../core/secret.ts';
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { bytesOf } from '../../core/user-text.ts';
 import type { Action, Remove, Run, Write } from '../action.ts';
-import { chownNewFile } from '../fat.ts';
-
-/** Where jobs that outlive a connection keep their script and output. Only root can read it, and a reboot empties it. */
-export const jobsDirectory = '/run/fleet/jobs';
+import { chownNewFile } from '../hosts/fat.ts';
+import { jobsDirectory } from '../locks/lock-files.ts';
 
 /** In the same directory, because a rename is atomic only within one filesystem. */
 function temporaryBeside(path: string): string {

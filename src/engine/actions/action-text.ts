@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { type Action, changedMeanwhile, type Remove, type Run, type Write } from '../action.ts';
-import { commandExited, targetKeptChanging } from './error-codes.ts';
+import { commandExited, targetKeptChanging } from '../error-codes.ts';
 
 /** An action in one line: `write /etc/hosts (0644 root:root)`. Contains no content and no secret. */
 export function describeAction(action: Action): string {

@@ -2,34 +2,23 @@ import { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { Action, Run, Upload } from '../action.ts';
-import { controlNode } from '../facts/action-clock.ts';
-import type { Known } from '../facts/fact-store.ts';
+import { storeWaitResult, waitUntilHolds } from '../facts/wait.ts';
+import { controlNode } from '../hosts/action-clock.ts';
+import type { Known } from '../hosts/fact-store.ts';
 import type { HostSession } from '../hosts/host-session.ts';
+import { interrupted, pause } from '../hosts/interruption.ts';
 import { checksumIn, fetchText, fetchVerified } from '../http/download.ts';
 import { retryTimeoutMs } from '../http/web-retry.ts';
 import { handoverOf } from '../locks/fence.ts';
-import type { RunContext } from '../run-context.ts';
-import type { Decider } from '../tasks/decide.ts';
-import type { ReadyTask } from '../tasks/prepare.ts';
-import type { TaskReport } from '../tasks/report.ts';
 import { type LocalFile, localFile } from '../transfer/local-file.ts';
 import { uploadFile } from '../transfer/upload.ts';
 import { type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
 import { collectFile } from './collect.ts';
 import { fileChanged, promptSkipped } from './error-codes.ts';
+import type { ActingTask, ActionReport, PerformContext } from './perform-context.ts';
 import { rebootHost } from './reboot.ts';
 import { saveFile } from './save.ts';
-import { interrupted, pause, storeWaitResult, waitUntilHolds } from './wait.ts';
-
-export interface PerformContext {
-  readonly context: RunContext;
-  readonly session: HostSession;
-  /** The hosts whose facts an action outdates. The first is the host that owns the tasks. */
-  readonly hosts: readonly [string, ...string[]];
-  readonly decider: Decider;
-  readonly report: TaskReport;
-}
 
 /**
  * Performs an action that needs a separate round trip: anything but a script on the step's host.
@@ -38,29 +27,24 @@ export interface PerformContext {
  */
 export async function performAlone(
   action: Exclude<Action, ScriptedAction>,
-  ready: ReadyTask,
-  deadlineMs: number,
-  { context, session, report, hosts }: PerformContext,
+  task: ActingTask,
+  context: PerformContext,
   observed: Map<string, Known>,
   onAnswer: (answer: Answer | undefined) => void,
 ): Promise<void> {
-  const { signal, locks } = context;
+  const { session, hosts, signal, locks } = context;
+  const { report, deadlineMs } = task;
   const sessionOf = (host: string | undefined): HostSession =>
-    host === undefined ? session : context.sessionOf(host, ready.task.become);
+    host === undefined ? session : task.sessionOf(host);
   /** A failed action may have changed something too. */
   const acting = <Result>(work: Promise<Result>, ...more: readonly string[]): Promise<Result> =>
-    work.finally(() =>
-      context.clock.acted(
-        [...hosts, ...more],
-        action.kind === 'upload' && ready.task.step.onlyFiles === true,
-      ),
-    );
+    work.finally(() => session.clock.acted([...hosts, ...more], action.kind === 'upload' && task.onlyFiles));
   switch (action.kind) {
     case 'upload': {
       const file = await sourceFile(
         action,
-        (text, done, total) => report.progress(ready, text, done, total),
-        (reason) => report.waiting(ready, 'a download', reason, retryTimeoutMs),
+        (text, done, total) => report.progress(text, done, total),
+        (reason) => report.waiting('a download', reason, retryTimeoutMs),
       );
       await acting(
         uploadFile(
@@ -68,7 +52,7 @@ export async function performAlone(
           action,
           file,
           deadlineMs,
-          (sent) => report.progress(ready, `sending ${action.path}`, sent, file.size),
+          (sent) => report.progress(`sending ${action.path}`, sent, file.size),
           (send) => locks.fenced(session, send),
         ),
       );
@@ -83,7 +67,7 @@ export async function performAlone(
           action,
           target,
           signal,
-          (reason) => report.waiting(ready, action.what, reason, scaled(action.deadlineMs)),
+          (reason) => report.waiting(action.what, reason, scaled(action.deadlineMs)),
           (script) => context.beforeChange(target).then(() => locks.act(target, script)),
         ),
       );
@@ -92,12 +76,7 @@ export async function performAlone(
       return;
     }
     case 'reboot':
-      report.waiting(
-        ready,
-        'the host to come back from its reboot',
-        action.because,
-        scaled(action.deadlineMs),
-      );
+      report.waiting('the host to come back from its reboot', action.because, scaled(action.deadlineMs));
       await acting(rebootHost(session, action, context));
       return locks.afterReboot(session.host);
     case 'save':
@@ -105,21 +84,21 @@ export async function performAlone(
     case 'collect':
       return acting(
         collectFile(session, action, deadlineMs, (arrived) =>
-          report.progress(ready, `fetching ${action.source}`, arrived, action.sizeBytes),
+          report.progress(`fetching ${action.source}`, arrived, action.sizeBytes),
         ),
         controlNode,
       );
     case 'pause':
       if (action.prompt !== undefined)
-        return onAnswer(await acting(promptedAnswer(action.prompt, ready, { context, report })));
-      report.waiting(ready, 'the pause to end', `it lasts ${action.durationMs / 1000} s`, action.durationMs);
+        return onAnswer(await acting(promptedAnswer(action.prompt, report, context)));
+      report.waiting('the pause to end', `it lasts ${action.durationMs / 1000} s`, action.durationMs);
       return acting(pause(action.durationMs, signal));
     case 'run': {
       const runDeadlineMs = action.deadlineMs ?? deadlineMs;
       const other = sessionOf(action.host);
       // A server that was down when the run locked the others.
       if (locks.hasBegun) await locks.acquire(other);
-      const ended = reportIfSlow(report, ready, action, runDeadlineMs);
+      const ended = reportIfSlow(report, action, runDeadlineMs);
       const handover = handoverOf(action, other.host, runDeadlineMs);
       const answer = await acting(
         locks.act(other, scriptOf(action, {}, ''), runDeadlineMs, handover).finally(ended),
@@ -155,11 +134,11 @@ async function sourceFile(
 /** The line that the user types; `undefined` without a terminal, where the run continues as in Ansible. */
 async function promptedAnswer(
   { text, isPrivate }: NonNullable<Extract<Action, { kind: 'pause' }>['prompt']>,
-  ready: ReadyTask,
-  { context, report }: Pick<PerformContext, 'context' | 'report'>,
+  report: ActionReport,
+  context: Pick<PerformContext, 'promptInput' | 'signal'>,
 ): Promise<Answer | undefined> {
   if (context.promptInput === undefined) {
-    report.warning(ready, promptSkipped());
+    report.warning(promptSkipped());
     return undefined;
   }
   const stdout = await context.promptInput(text, isPrivate);
@@ -171,7 +150,7 @@ async function promptedAnswer(
 const slowAfterMs = 5_000;
 
 /** Reports a script as a wait if it has not ended after some seconds. @returns a function to call when the script has ended */
-export function reportIfSlow(report: TaskReport, ready: ReadyTask, run: Run, deadlineMs: number): () => void {
-  const timer = setTimeout(() => report.slow(ready, run.what, scaled(deadlineMs)), slowAfterMs);
+export function reportIfSlow(report: ActionReport, run: Run, deadlineMs: number): () => void {
+  const timer = setTimeout(() => report.slow(run.what, scaled(deadlineMs)), slowAfterMs);
   return () => clearTimeout(timer);
 }

@@ -3,21 +3,21 @@ import type { FleetError } from '../../core/errors.ts';
 import type { Answer, Item } from '../../ssh/connection.ts';
 import type { Action, Run } from '../action.ts';
 import type { Fact } from '../fact.ts';
-import type { Stamp } from '../facts/action-clock.ts';
-import type { Known } from '../facts/fact-store.ts';
 import { type Guard, guardScript } from '../facts/guard.ts';
+import type { Stamp } from '../hosts/action-clock.ts';
+import type { Known } from '../hosts/fact-store.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import { isConnectionLost, queryItem, sortedByKind } from '../hosts/host-session.ts';
 import { type Fence, type Handover, handoverOf, noFence } from '../locks/fence.ts';
 import type { AnyChange } from '../step.ts';
-import type { ReadyTask } from '../tasks/prepare.ts';
 import { isScripted, type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
-import { type PerformContext, performAlone, reportIfSlow } from './perform-alone.ts';
+import { performAlone, reportIfSlow } from './perform-alone.ts';
+import type { ActingTask, PerformContext } from './perform-context.ts';
 
-/** A ready task with the change that its step decided, from then until the change is made. */
+/** A change that a step has decided, from then until it is made. */
 export interface PendingChange {
-  readonly ready: ReadyTask;
+  readonly task: ActingTask;
   readonly change: AnyChange;
   /** Unique within a run, and stable when the change is sent again after a lost connection. */
   readonly identity: string;
@@ -34,7 +34,6 @@ export interface Outcome {
   readonly endedAt?: number;
 }
 
-const defaultDeadlineMs = 600_000;
 const queryDeadlineMs = 30_000;
 
 /** A change that is being made, with the script results so far. */
@@ -118,9 +117,9 @@ class BatchExecution {
   }
 
   /** The facts that must be queried after a change, to see that it has converged. */
-  #unverified({ pending: { ready, change }, observed }: ChangeInProgress): readonly Fact<unknown>[] {
+  #unverified({ pending: { task, change }, observed }: ChangeInProgress): readonly Fact<unknown>[] {
     if (change.imperative === true) return [];
-    return this.performContext.decider.ownFacts(ready).filter(({ key }) => !observed.has(key));
+    return task.ownFacts().filter(({ key }) => !observed.has(key));
   }
 
   /** Adds the queries after one change and the guard before the next. A fact that both need runs once, in the guard. */
@@ -138,12 +137,12 @@ class BatchExecution {
   }
 
   async #change(one: ChangeInProgress): Promise<void> {
-    const { ready, change } = one.pending;
+    const { task, change } = one.pending;
     let actions: readonly Action[];
     let environment: Readonly<Record<string, string>>;
     try {
       actions = await Promise.all(change.actions.map((action) => this.#withContent(action)));
-      environment = ready.view.environment?.() ?? {};
+      environment = task.environment();
     } catch (thrown) {
       await this.#send();
       this.#fail(one, thrown);
@@ -160,7 +159,7 @@ class BatchExecution {
       await this.#send();
       if (this.#stop !== undefined) return;
       this.#start(one);
-      await performAlone(action, ready, deadlineOf(ready), this.performContext, one.observed, (answer) => {
+      await performAlone(action, task, this.performContext, one.observed, (answer) => {
         one.answers[index] = answer;
       }).catch((thrown) => this.#fail(one, thrown));
       if (this.#stop !== undefined) return;
@@ -172,9 +171,7 @@ class BatchExecution {
     if (action.kind !== 'write' || typeof action.content !== 'object' || !('fact' in action.content))
       return action;
     const { fact } = action.content;
-    const known = (await this.performContext.context.control.ask([fact], this.performContext.hosts[0])).get(
-      fact.key,
-    );
+    const known = (await this.performContext.control.ask([fact], this.performContext.hosts[0])).get(fact.key);
     if (known !== undefined && 'error' in known) throw known.error;
     return { ...action, content: String(known?.value) };
   }
@@ -185,11 +182,11 @@ class BatchExecution {
     index: number,
     environment: Readonly<Record<string, string>>,
   ): ActionScript {
-    const { ready, identity } = one.pending;
+    const { task, identity } = one.pending;
     const job = createHash('sha256').update(`${identity}\0${index}`).digest('hex').slice(0, 24);
     const run = action.kind === 'run' ? action : undefined;
     const mustSucceed = run?.anyExit !== true;
-    const deadlineMs = run?.deadlineMs ?? deadlineOf(ready);
+    const deadlineMs = run?.deadlineMs ?? task.deadlineMs;
     return {
       kind: 'action',
       item: { script: scriptOf(action, environment, job), mustSucceed, needsSuccess: true },
@@ -216,12 +213,12 @@ class BatchExecution {
 
   /** If the host refuses an action and the run still has its locks, a begun change is completed, and any other is decided again. */
   async #sendFenced(scripts: readonly Script[]): Promise<void> {
-    const { context, session } = this.performContext;
+    const { locks, session } = this.performContext;
     const action = scripts.find(({ kind }) => kind === 'action');
     let fence = noFence;
     if (action !== undefined) {
       try {
-        fence = await context.locks.fenceOn(session);
+        fence = await locks.fenceOn(session);
       } catch (thrown) {
         return this.#fail((scripts.find(({ kind }) => kind !== 'query') ?? action).of, thrown);
       }
@@ -247,7 +244,7 @@ class BatchExecution {
   async #roundTrip(scripts: readonly Script[], fence: Fence): Promise<(Script & ActionScript) | undefined> {
     const [first] = scripts;
     if (first === undefined) return undefined;
-    const { context, session } = this.performContext;
+    const { locks, session } = this.performContext;
     let refused: (Script & ActionScript) | undefined;
     const sent = session.clock.stamp();
     const acted: ChangeInProgress[] = [];
@@ -259,14 +256,14 @@ class BatchExecution {
       acted.push(script.of);
       latest = [];
       this.#start(script.of);
-      const { ready } = script.of.pending;
-      return script.run && reportIfSlow(this.performContext.report, ready, script.run, script.deadlineMs);
+      const { report } = script.of.pending.task;
+      return script.run && reportIfSlow(report, script.run, script.deadlineMs);
     };
     let ended = begin(first);
     const onAnswer = (index: number, answer: Answer): void => {
       const script = scripts[index] as Script;
       ended?.();
-      if (script.kind === 'action' && context.locks.wasRefused(session, answer)) refused = script;
+      if (script.kind === 'action' && locks.wasRefused(session, answer)) refused = script;
       if (refused !== undefined) return;
       answered = index + 1;
       if (script.kind === 'action') script.onAnswer(answer);
@@ -307,7 +304,7 @@ class BatchExecution {
     const wasAlone = clock.now === sent.allHosts;
     clock.acted(
       hosts,
-      acted.every(({ pending }) => pending.ready.task.step.onlyFiles === true),
+      acted.every(({ pending }) => pending.task.onlyFiles),
     );
     return {
       ownHost: wasAloneOnHost ? clock.now : sent.ownHost,
@@ -328,11 +325,7 @@ class BatchExecution {
   #start(one: ChangeInProgress): void {
     if (one.isStarted) return;
     one.isStarted = true;
-    const { ready, change } = one.pending;
-    const { report } = this.performContext;
-    if (change.warning !== undefined) report.warning(ready, change.warning);
-    ready.startedAt = Date.now();
-    report.started(ready, change);
+    one.pending.task.report.started();
   }
 
   #fail(of: ChangeInProgress, thrown: unknown): void {
@@ -351,8 +344,4 @@ function itemOf(script: Script, fence: Fence): Item {
 function deadlineOfScript(script: Script): number {
   if (script.kind === 'action') return script.deadlineMs;
   return queryDeadlineMs * (script.kind === 'guard' ? script.of.pending.guards.length : 1);
-}
-
-function deadlineOf({ task }: ReadyTask): number {
-  return task.deadlineMs ?? defaultDeadlineMs;
 }

@@ -6,9 +6,9 @@ import { scaled } from '../../core/timeout-factor.ts';
 import type { Reboot } from '../action.ts';
 import type { Fact } from '../fact.ts';
 import type { HostSession } from '../hosts/host-session.ts';
-import type { RunContext } from '../run-context.ts';
+import { pause } from '../hosts/interruption.ts';
 import { rebootTimedOut } from './error-codes.ts';
-import { pause } from './wait.ts';
+import type { PerformContext } from './perform-context.ts';
 
 /** Differs for each boot of a host. In a container the kernel's boot id stays the same, so the start time of process 1 is added. */
 const bootIdentity: Fact<string> = {
@@ -31,7 +31,7 @@ const pollEveryMs = 1_000;
 export async function rebootHost(
   session: HostSession,
   reboot: Reboot,
-  { signal, locks }: Pick<RunContext, 'signal' | 'locks'>,
+  { signal, locks }: Pick<PerformContext, 'signal' | 'locks'>,
 ): Promise<void> {
   const before = await identity(session);
   await locks.act(session, rebootScript, 30_000);

@@ -1,6 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
+import type { Danger } from '../danger.ts';
 import type { Event } from '../event.ts';
-import type { Danger } from './danger.ts';
 import { dangerNotPlanned } from './error-codes.ts';
 
 /** The task on a host that a danger belongs to. */

@@ -3,8 +3,8 @@ import type { KeyedDigests } from '../../core/keyed-digest.ts';
 import { reveal, Secret } from '../../core/secret.ts';
 import type { Action } from '../action.ts';
 import { describeAction } from '../actions/action-text.ts';
+import type { Task } from '../play.ts';
 import type { AnyChange } from '../step.ts';
-import type { NamedTask } from '../tasks/prepare.ts';
 
 /** Two digests of a change. They differ in how an action counts. */
 export interface ChangeDigests {
@@ -14,6 +14,12 @@ export interface ChangeDigests {
   readonly identity: string;
 }
 
+interface DigestedTask {
+  readonly task: Pick<Task, 'noLog' | 'diff'>;
+  /** The secrets in its arguments. */
+  readonly secrets?: readonly Secret[];
+}
+
 /**
  * Digests of a change's effect on its host, secrets included: two plans with equal digests make the same changes. Reasons, scripts and
  * paths of the control node do not count, because they can vary without affecting the host.
@@ -21,7 +27,7 @@ export interface ChangeDigests {
  */
 export function changeDigests(
   digests: KeyedDigests,
-  { task, secrets = [] }: NamedTask,
+  { task, secrets = [] }: DigestedTask,
   { actions, diff = [], replaces }: AnyChange,
 ): ChangeDigests | undefined {
   const onHost = actions.filter((action) =>

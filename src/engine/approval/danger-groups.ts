@@ -2,8 +2,8 @@ import { escapeRegExp } from '../../core/glob.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { allHosts } from '../../core/host-names.ts';
 import { capitalized, oneLine } from '../../core/wording.ts';
+import { type Danger, type DangerKind, dangerKinds } from '../danger.ts';
 import type { Event } from '../event.ts';
-import { type Danger, type DangerKind, dangerKinds } from './danger.ts';
 
 /** A plan line marked with `!`, as plain text. */
 export interface ShownDanger {

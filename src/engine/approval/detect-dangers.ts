@@ -1,8 +1,8 @@
 import { Secret } from '../../core/secret.ts';
 import type { Action } from '../action.ts';
 import { describeAction } from '../actions/action-text.ts';
+import { type Danger, type DangerKind, type DangerSubject, dangerSubject } from '../danger.ts';
 import type { AnyChange } from '../step.ts';
-import { type Danger, type DangerKind, type DangerSubject, dangerSubject } from './danger.ts';
 
 /** The dangers of a change: those that its step names, and those of its actions. */
 export function dangersOf({

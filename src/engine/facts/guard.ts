@@ -4,7 +4,7 @@ import { lines, quote, raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { changedMeanwhile } from '../action.ts';
 import { type Fact, kindOf, type Recheck } from '../fact.ts';
-import type { Known } from './fact-store.ts';
+import type { Known } from '../hosts/fact-store.ts';
 
 /** A fact that a change was decided on, which the host checks again just before it makes the change. */
 export interface Guard {

@@ -1,3 +1,4 @@
+import { kept } from '../../core/once-per.ts';
 import { touches } from '../fact.ts';
 
 /** The names by which check mode recognizes a fact. */
@@ -81,6 +82,31 @@ export class PredictedFacts {
     this.#values.clear();
     this.#changedThrough.clear();
     this.#unknown = [];
+  }
+}
+
+/** The predicted facts of all hosts of a run. */
+export class Predictions {
+  readonly #byHost = new Map<string, PredictedFacts>();
+
+  of(host: string): PredictedFacts {
+    return kept(this.#byHost, host, () => new PredictedFacts());
+  }
+
+  /** Discards the predictions that `act` makes on any host. Facts that it queries stay cached. */
+  async discarding<Result>(act: () => Promise<Result>): Promise<Result> {
+    const predicted = (): PredictedFacts[] => [...this.#byHost.values()].filter((one) => !one.isEmpty);
+    const restorers = predicted().map((one) => one.checkpoint());
+    try {
+      return await act();
+    } finally {
+      for (const one of predicted()) one.clear();
+      for (const restore of restorers) restore();
+    }
+  }
+
+  clear(): void {
+    this.#byHost.clear();
   }
 }
 

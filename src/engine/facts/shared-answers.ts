@@ -1,7 +1,17 @@
 import { kept } from '../../core/once-per.ts';
 import { type EachQuery, factAsked } from '../fact.ts';
+import type { ActionClock } from '../hosts/action-clock.ts';
+import type { HostSession } from '../hosts/host-session.ts';
 import type { TaskBecome } from '../play.ts';
-import type { RunContext } from '../run-context.ts';
+import type { Predictions } from './predicted-facts.ts';
+
+/** The known and the predicted facts of all hosts of a run. */
+interface RunFacts {
+  readonly clock: ActionClock;
+  readonly sessionOf: (host: string, become: TaskBecome | undefined) => HostSession;
+  readonly predictions: Predictions;
+  readonly oneByOne?: true;
+}
 
 type Values = ReadonlyMap<string, unknown>;
 
@@ -11,7 +21,7 @@ interface Entry {
   readonly values: Values | undefined;
 }
 
-const entries = new WeakMap<RunContext['clock'], WeakMap<EachQuery<unknown>, Entry>>();
+const entries = new WeakMap<ActionClock, WeakMap<EachQuery<unknown>, Entry>>();
 
 /**
  * The result of a query on several hosts, if it is the same for the tasks of all hosts: every fact is current, none is predicted, and no
@@ -19,7 +29,7 @@ const entries = new WeakMap<RunContext['clock'], WeakMap<EachQuery<unknown>, Ent
  * one for every other host.
  */
 export function sharedAnswer(
-  context: RunContext,
+  context: RunFacts,
   query: EachQuery<unknown>,
   become: TaskBecome | undefined,
 ): Values | undefined {
@@ -34,7 +44,7 @@ export function sharedAnswer(
 }
 
 function currentValues(
-  context: RunContext,
+  context: RunFacts,
   query: EachQuery<unknown>,
   become: TaskBecome | undefined,
 ): Values | undefined {
@@ -42,7 +52,7 @@ function currentValues(
   for (const host of query.hosts) {
     const { key, volatile } = factAsked(query, host);
     // Facts about the cluster expire by time.
-    if (volatile === 'cluster' || !context.predictionsOf(host).isEmpty) return undefined;
+    if (volatile === 'cluster' || !context.predictions.of(host).isEmpty) return undefined;
     const known = context.sessionOf(host, become).facts.get(key);
     if (known === undefined) return undefined;
     values.set(host, 'value' in known ? known.value : undefined);

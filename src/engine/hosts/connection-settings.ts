@@ -1,6 +1,6 @@
 import type { ConnectionSettings } from '../../ssh/read-settings.ts';
 import type { Host } from '../fleet.ts';
-import { SettingValues } from '../setting-values.ts';
+import { SettingValues } from './setting-values.ts';
 
 /** Settings with several names, highest precedence first. Ansible uses the last one in its own list that is set. */
 const NAMES: Readonly<Record<string, readonly string[]>> = {

@@ -15,9 +15,9 @@ import type {
   Shell,
 } from '../../ssh/connection.ts';
 import { type Fact, kindOf } from '../fact.ts';
-import type { ActionClock, Stamp } from '../facts/action-clock.ts';
-import { FactStore, type Known } from '../facts/fact-store.ts';
+import type { ActionClock, Stamp } from './action-clock.ts';
 import { factMissing, factUnparsable } from './error-codes.ts';
+import { FactStore, type Known } from './fact-store.ts';
 import { asHostError } from './host-error.ts';
 
 const queryDeadlineMs = 120_000;

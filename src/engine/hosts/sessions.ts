@@ -4,10 +4,9 @@ import type { Become, Connection } from '../../ssh/connection.ts';
 import { REFUSED_FOR_MS } from '../../ssh/errors.ts';
 import type { EmitEvent } from '../event.ts';
 import type { Fact } from '../fact.ts';
-import { ActionClock } from '../facts/action-clock.ts';
-import { PredictedFacts } from '../facts/predicted-facts.ts';
 import type { Host } from '../fleet.ts';
 import type { TaskBecome } from '../play.ts';
+import { ActionClock } from './action-clock.ts';
 import { HostSession } from './host-session.ts';
 
 /** How hosts are reached. Made by `access.ts`. */
@@ -23,7 +22,6 @@ export interface OpenConnection {
 /** All sessions of a run: one connection per host, one session per host and user. */
 export class Sessions {
   readonly clock = new ActionClock();
-  readonly #predictions = new Map<string, PredictedFacts>();
   /** By host, then by the user that they become. */
   readonly #sessions = new Map<string, Map<string, HostSession>>();
   /** The same sessions by the `become` of a task, because they are looked up for every query. */
@@ -106,26 +104,6 @@ export class Sessions {
     this.#unreached.clear();
     for (const ofHost of this.#sessions.values())
       for (const session of ofHost.values()) session.facts.forget('everything');
-  }
-
-  predictionsOf(host: string): PredictedFacts {
-    return kept(this.#predictions, host, () => new PredictedFacts());
-  }
-
-  /** Discards the predictions that `act` makes on any host. Facts that it queries stay cached. */
-  async discardingPredictions<Result>(act: () => Promise<Result>): Promise<Result> {
-    const predicted = (): PredictedFacts[] => [...this.#predictions.values()].filter((one) => !one.isEmpty);
-    const restorers = predicted().map((one) => one.checkpoint());
-    try {
-      return await act();
-    } finally {
-      for (const one of predicted()) one.clear();
-      for (const restore of restorers) restore();
-    }
-  }
-
-  clearPredictions(): void {
-    this.#predictions.clear();
   }
 
   async close(): Promise<void> {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { interrupted, pause } from '../actions/wait.ts';
+import { interrupted, pause } from '../hosts/interruption.ts';
 import { lockLost, lockUnconfirmed } from './error-codes.ts';
 import type { HostLock, Standing } from './host-lock.ts';
 

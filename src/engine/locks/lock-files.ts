@@ -10,6 +10,9 @@ export const lastOwnerFile = `${runtimeDirectory}/last-owner`;
 /** Has each run's lease file, and a file `RUN.NAME.action` for each of its shells. */
 export const runsDirectory = `${runtimeDirectory}/runs`;
 
+/** Where jobs that outlive a connection keep their script and output. Only root can read it. */
+export const jobsDirectory = `${runtimeDirectory}/jobs`;
+
 /** Has the host's uptime, in hundredths of a second, until which the run may begin actions. */
 export function leaseFile(runId: string): string {
   return `${runsDirectory}/${runId}.lease`;

@@ -1,7 +1,6 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
-import { jobsDirectory } from '../actions/action-script.ts';
 import { staleAfterSeconds } from './lease-duration.ts';
-import { lastOwnerFile, leaseFile, runsDirectory, runtimeDirectory } from './lock-files.ts';
+import { jobsDirectory, lastOwnerFile, leaseFile, runsDirectory, runtimeDirectory } from './lock-files.ts';
 import { type LockState, readLock } from './lock-state.ts';
 import { runIdOf } from './owner.ts';
 import { actionsOf, endOverdueScript, listWorkScript, selectFinished } from './running-work.ts';

@@ -1,6 +1,6 @@
 import { waitUntil } from '../action.ts';
-import { type ActInWait, waitUntilHolds } from '../actions/wait.ts';
 import type { EmitEvent } from '../event.ts';
+import { type ActInWait, waitUntilHolds } from '../facts/wait.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import { unfinishedJob } from './error-codes.ts';
 import { type LockState, lockState } from './lock-state.ts';

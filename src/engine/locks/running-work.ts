@@ -1,7 +1,6 @@
 import { quote, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { killTreeScript } from '../../ssh/kill-tree.ts';
-import { jobsDirectory } from '../actions/action-script.ts';
-import { runsDirectory } from './lock-files.ts';
+import { jobsDirectory, runsDirectory } from './lock-files.ts';
 
 /**
  * Notes the current shell as a running action, without starting a process. Nothing has to remove the note when the action ends: it

@@ -4,15 +4,15 @@ import type { Answer } from '../../ssh/connection.ts';
 import type { Remove, Run, Write } from '../action.ts';
 import { scriptOf } from '../actions/action-script.ts';
 import { commandFailed } from '../actions/action-text.ts';
-import { storeWaitResult, waitUntilHolds } from '../actions/wait.ts';
 import type { Fact } from '../fact.ts';
-import { valueIn } from '../facts/fact-store.ts';
+import { storeWaitResult, waitUntilHolds } from '../facts/wait.ts';
+import { valueIn } from '../hosts/fact-store.ts';
 import { asHostError, isUnreachable } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Play } from '../play.ts';
-import type { RunContext } from '../run-context.ts';
 import type { Notice } from '../step.ts';
-import type { RolloutRun, WaveGate } from './waves.ts';
+import type { RunContext } from '../tasks/run-context.ts';
+import type { RolloutRun, WaveGate } from '../waves.ts';
 
 /** The queries of a rollout run as root. */
 export const asRoot = { enabled: true } as const;

@@ -30,3 +30,12 @@ export const hostsInNoWave = internal.variant({
     `hosts with pending changes are in no wave: ${hosts.join(', ')}`,
   example: { hosts: ['node1'] },
 });
+
+export const noWaves = declareError('NO_WAVES', {
+  explanation:
+    'A play has `strategy: rolling`, which plans its waves from the state of a k3s cluster, and the inventory has no cluster.',
+  message: ({ play }: { play: string }) =>
+    `the play ${play} has strategy: rolling, which needs an inventory with a k3s cluster`,
+  fix: 'Use an inventory with a cluster, or serial: 1.',
+  example: { play: 'Patch the nodes' },
+});

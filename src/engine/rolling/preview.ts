@@ -1,11 +1,10 @@
 import type { Event } from '../event.ts';
 import type { Host } from '../fleet.ts';
-import type { Sessions } from '../hosts/sessions.ts';
 import type { Play } from '../play.ts';
-import { type HostState, newHostState, type RunContext, variablesChanged } from '../run-context.ts';
 import { Batch } from '../tasks/batch.ts';
 import { HostRun } from '../tasks/host-run.ts';
-import type { Intent, PreviewedHost } from './waves.ts';
+import { type HostState, newHostState, type RunContext, variablesChanged } from '../tasks/run-context.ts';
+import type { Intent, PreviewedHost } from '../waves.ts';
 
 /** A preview with its events. If there is nothing to do, a run of the host would send the same ones. */
 export interface Preview extends PreviewedHost {
@@ -14,12 +13,7 @@ export interface Preview extends PreviewedHost {
 }
 
 /** Dry-runs a play on one host, without changes, events or side effects. */
-export async function preview(
-  context: RunContext,
-  sessions: Sessions,
-  play: Play,
-  host: Host,
-): Promise<Preview> {
+export async function preview(context: RunContext, play: Play, host: Host): Promise<Preview> {
   const real = context.stateOf(host.name);
   const state: HostState = {
     ...newHostState(),
@@ -40,7 +34,7 @@ export async function preview(
     knownStateOf: (name) => (name === host.name ? state : context.knownStateOf(name)),
     onIntent: (intent) => void intents.push(intent),
   };
-  await sessions.discardingPredictions(() =>
+  await context.predictions.discarding(() =>
     new HostRun(trial, play, host, new Batch(trial, play, [host], 1)).run(),
   );
   const { failed: error } = state;

@@ -1,18 +1,17 @@
 import { FleetError } from '../../core/errors.ts';
 import { notPlanned } from '../approval/approval.ts';
-import { valueIn } from '../facts/fact-store.ts';
-import { lookAhead, type QueryGroup } from '../facts/look-ahead.ts';
 import type { Host } from '../fleet.ts';
+import { valueIn } from '../hosts/fact-store.ts';
 import { isUnreachable } from '../hosts/host-error.ts';
-import type { Sessions } from '../hosts/sessions.ts';
 import type { Play } from '../play.ts';
-import type { RunContext } from '../run-context.ts';
 import { runBatch } from '../tasks/batch-run.ts';
+import { lookAhead, type QueryGroup } from '../tasks/look-ahead.ts';
+import type { RunContext } from '../tasks/run-context.ts';
+import type { Rollout, RolloutInput, RolloutWave, WaveSource } from '../waves.ts';
 import { afterWave } from './after-wave.ts';
 import { asRoot, type BetweenWaves } from './between-waves.ts';
 import { hostLeftOut, hostsInNoWave, notSettled } from './error-codes.ts';
 import { type Preview, preview, replay } from './preview.ts';
-import type { Rollout, RolloutInput, RolloutWave, WaveSource } from './waves.ts';
 
 /** Between waves, older facts are queried again: somebody else may have changed the hosts. */
 const freshForMs = 30_000;
@@ -44,7 +43,6 @@ export class Rolling {
     private readonly play: Play,
     private readonly source: WaveSource,
     private readonly between: BetweenWaves,
-    private readonly sessions: Sessions,
     private readonly forks: number,
     /** When the facts were last gathered, in ms since the epoch. */
     private lookedAt: number,
@@ -137,9 +135,7 @@ export class Rolling {
   async #previews(): Promise<readonly Preview[]> {
     const previews: Preview[] = [];
     for (const host of this.#remainingHosts())
-      previews.push(
-        this.#earlyPreviewOf(host) ?? (await preview(this.context, this.sessions, this.play, host)),
-      );
+      previews.push(this.#earlyPreviewOf(host) ?? (await preview(this.context, this.play, host)));
     this.foreseen = new Map();
     return previews;
   }
@@ -168,7 +164,7 @@ export class Rolling {
         if (failed !== undefined && (!this.#initialHosts.includes(host) || isUnreachable(failed, host)))
           return undefined;
         return valueIn(
-          context.predictionsOf(host).get(fact.key) ??
+          context.predictions.of(host).get(fact.key) ??
             (await context.sessionOf(host, asRoot).ask([fact])).get(fact.key),
         );
       },

@@ -1,4 +1,4 @@
-import type { Danger } from '../approval/danger.ts';
+import type { Danger } from '../danger.ts';
 import type { Impact, ImpactCheck } from '../impact.ts';
 import type { AnyPlan } from '../step.ts';
 import type { Decider } from './decide.ts';

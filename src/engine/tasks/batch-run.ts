@@ -1,8 +1,8 @@
 import type { Host } from '../fleet.ts';
 import type { Play } from '../play.ts';
-import type { RunContext } from '../run-context.ts';
 import { Batch } from './batch.ts';
 import { HostRun } from './host-run.ts';
+import type { RunContext } from './run-context.ts';
 
 /** Runs a play on the hosts of a batch. */
 export async function runBatch(

@@ -3,12 +3,12 @@ import { kept } from '../../core/once-per.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { Host } from '../fleet.ts';
 import type { DynamicInclude, Play, PlayAdditions, PlayRole, RoleVariables, Task } from '../play.ts';
-import type { RunContext } from '../run-context.ts';
 import { withLoopVars } from './entries.ts';
 import { HandlerTable } from './handler-table.ts';
 import { Lockstep } from './lockstep.ts';
 import { variablesOfRoles } from './play-roles.ts';
 import type { Position } from './position.ts';
+import type { RunContext } from './run-context.ts';
 import { nonePublished, playVariables, scopeWithoutHost } from './scope.ts';
 
 /** The variables that are the same for all hosts of a batch. */

@@ -1,10 +1,10 @@
 import { asDict } from '../../core/dict.ts';
 import { ifReadable } from '../../core/or-else.ts';
-import { asData } from '../as-data.ts';
 import type { Variables } from '../fleet.ts';
 import type { DynamicInclude, Task } from '../play.ts';
-import type { HostState, RunContext, TaskResult } from '../run-context.ts';
+import { asData } from './as-data.ts';
 import { namesSetBy } from './register.ts';
+import type { HostState, RunContext, TaskResult } from './run-context.ts';
 import { firstUnmet } from './task-keywords.ts';
 import { mayRead, readsAny, readsOthers } from './task-reads.ts';
 

@@ -3,20 +3,21 @@ import { FleetError } from '../../core/errors.ts';
 import { withSecretArgumentsMasked } from '../../core/given-secrets.ts';
 import { orElse } from '../../core/or-else.ts';
 import { isSecretName, MASK } from '../../core/secret-places.ts';
-import type { Outcome, PendingChange } from '../actions/perform.ts';
-import { asData } from '../as-data.ts';
+import type { Outcome } from '../actions/perform.ts';
 import type { TaskStatus } from '../event.ts';
 import type { Variables } from '../fleet.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { Play, Task } from '../play.ts';
-import type { RunContext, TaskResult } from '../run-context.ts';
 import type { AnyChange, Notice } from '../step.ts';
+import type { TaskChange } from './apply.ts';
+import { asData } from './as-data.ts';
 import { failedWhen, untilInVain } from './error-codes.ts';
 import { isOutOfReach, isRescuable, TaskFailed } from './failed-task.ts';
 import type { NamedTask, ReadyTask } from './prepare.ts';
 import type { Registered } from './register.ts';
 import { type Ending, hiddenText, type Presumption, type TaskReport } from './report.ts';
 import { withShownDiff } from './result-diff.ts';
+import type { RunContext, TaskResult } from './run-context.ts';
 import { firstUnmet } from './task-keywords.ts';
 
 /** Returned instead of a result when `until` requires another attempt. */
@@ -112,7 +113,7 @@ export class Conclusions {
   }
 
   /** The change was made, or it failed. */
-  applied({ ready, change }: PendingChange, outcome: Outcome): TaskResult | typeof again {
+  applied({ ready, change }: TaskChange, outcome: Outcome): TaskResult | typeof again {
     const { error, answers, endedAt = Date.now() } = outcome;
     const times = { start: new Date(ready.startedAt ?? endedAt), end: new Date(endedAt) };
     // A command that fails has run, and Ansible counts it as a change.

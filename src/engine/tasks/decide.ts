@@ -9,17 +9,17 @@ import {
   type Queries,
   withCorrections,
 } from '../fact.ts';
-import type { Known } from '../facts/fact-store.ts';
 import { type Guard, guardOf } from '../facts/guard.ts';
 import type { FactNames, PredictedFacts } from '../facts/predicted-facts.ts';
 import { sharedAnswer } from '../facts/shared-answers.ts';
 import type { Host } from '../fleet.ts';
+import type { Known } from '../hosts/fact-store.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Task } from '../play.ts';
-import type { RunContext } from '../run-context.ts';
 import type { AnyChange, AnyPlan } from '../step.ts';
 import { factNeverQueried } from './error-codes.ts';
 import type { ReadyTask } from './prepare.ts';
+import type { RunContext } from './run-context.ts';
 
 /** The verdict of a step, with guards for the facts that it rests on. */
 export interface Decision<Verdict extends AnyPlan = AnyPlan> {
@@ -102,7 +102,7 @@ export class Decider {
           optional: asked.of === 'each',
           isAlterable: !('isContext' in asked) && task.step.alters?.includes(queryName) !== false,
           isStable: 'isStable' in asked,
-          predictions: isPlanned ? this.context.predictionsOf(host) : undefined,
+          predictions: isPlanned ? this.context.predictions.of(host) : undefined,
         });
     }
     return facts;
@@ -258,7 +258,7 @@ export class Decider {
   }
 
   #namesOf({ session, fact }: QueriedFact): FactNames {
-    const predictions = this.context.predictionsOf(session.host);
+    const predictions = this.context.predictions.of(session.host);
     const valuesOf = (key: string): readonly unknown[] =>
       [predictions.get(key), session.facts.last(key)].flatMap((known) =>
         known !== undefined && 'value' in known ? [known.value] : [],
@@ -280,12 +280,12 @@ export class Decider {
     const all = this.#factsOf(ready).map((asked) => ({ ...asked, names: this.#namesOf(asked) }));
     const touches = change === undefined ? ready.task.step.mayTouch?.(ready.args) : change.touches;
     if (Array.isArray(touches))
-      this.context.predictionsOf(own.host).touch(
+      this.context.predictions.of(own.host).touch(
         touches,
         all.map(({ names }) => names),
       );
     for (const { session, queryName, optional, isAlterable, names } of all) {
-      const predictions = this.context.predictionsOf(session.host);
+      const predictions = this.context.predictions.of(session.host);
       if (after !== undefined && queryName in after) {
         const value = after[queryName];
         predictions.set(names, optional && value instanceof Map ? value.get(session.host) : value);

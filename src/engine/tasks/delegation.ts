@@ -1,8 +1,8 @@
 import { orElse } from '../../core/or-else.ts';
-import { asData } from '../as-data.ts';
 import type { Variables } from '../fleet.ts';
 import type { Play, Task } from '../play.ts';
-import type { RunContext } from '../run-context.ts';
+import { asData } from './as-data.ts';
+import type { RunContext } from './run-context.ts';
 import { variablesOfHost } from './scope.ts';
 
 /** A task with `delegate_to` on one host, for one item of its loop. */

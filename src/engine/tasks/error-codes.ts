@@ -68,3 +68,16 @@ export const factNeverQueried = internal.variant({
   message: ({ key }: { key: string }) => `${key} was never queried`,
   example: { key: 'k3s:nodes' },
 });
+
+export const notConverged = declareError('NOT_CONVERGED', {
+  explanation: 'fleet checks a host again after each change, and the step would still change it.',
+  message: ({ because }: { because: string }) =>
+    `its actions succeeded, but there is still something to change: ${because}`,
+  fix: 'Another process on the host reverts the change, or the change has no effect there. Check the reported difference.',
+  example: { because: 'the content of /etc/resolv.conf differs' },
+});
+
+export const performedInCheckMode = internal.variant({
+  message: ({ task }: { task: string }) => `check mode was about to perform the task '${task}'`,
+  example: { task: 'Restart nginx' },
+});

@@ -1,10 +1,10 @@
 import { FleetError } from '../../core/errors.ts';
-import { asData } from '../as-data.ts';
 import type { Variables } from '../fleet.ts';
 import { isUnreachable } from '../hosts/host-error.ts';
 import { isLocked } from '../locks/lock-errors.ts';
 import type { DynamicInclude, Task } from '../play.ts';
-import type { TaskResult } from '../run-context.ts';
+import { asData } from './as-data.ts';
+import type { TaskResult } from './run-context.ts';
 
 /** Ends the tasks of a host once one of them failed for good. The failure has been reported by then. */
 export class TaskFailed extends Error {

@@ -1,9 +1,8 @@
 import { type FleetError, usageError } from '../../core/errors.ts';
-import { interrupted } from '../actions/wait.ts';
 import type { Host, Variables } from '../fleet.ts';
 import { asHostError, isUnreachable } from '../hosts/host-error.ts';
+import { interrupted } from '../hosts/interruption.ts';
 import type { Block, DynamicInclude, Entry, Play, PlayAdditions, Task } from '../play.ts';
-import { type HostState, type RunContext, variablesChanged } from '../run-context.ts';
 import { actsForAll, type Batch, mayBeFatal } from './batch.ts';
 import { exceedsMaxFailPercentage } from './batches.ts';
 import { someEntry, withLoopVars } from './entries.ts';
@@ -16,6 +15,7 @@ import { after, Position } from './position.ts';
 import { templatedName } from './prepare.ts';
 import { Registered } from './register.ts';
 import { RoleProgress } from './role-progress.ts';
+import { type HostState, type RunContext, variablesChanged } from './run-context.ts';
 import { TaskScopes } from './scope.ts';
 import { firstUnmet, provisionalTask, runsOnce } from './task-keywords.ts';
 import type { IncludedPass, Turn } from './turn.ts';

@@ -1,16 +1,14 @@
 import { FleetError } from '../../core/errors.ts';
 import { orElse } from '../../core/or-else.ts';
-import { Applier } from '../actions/apply.ts';
-import { pause } from '../actions/wait.ts';
-import type { Known } from '../facts/fact-store.ts';
-import { expectedEntries, foreseenTasks, type ScopeOf } from '../facts/look-ahead.ts';
 import type { ForeseenTask, Outlook, UpcomingQueries } from '../facts/upcoming-queries.ts';
 import type { Host, Variables } from '../fleet.ts';
+import type { Known } from '../hosts/fact-store.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
+import { pause } from '../hosts/interruption.ts';
 import type { Entry, Loop, Play, Task } from '../play.ts';
-import type { RunContext, TaskResult } from '../run-context.ts';
 import { problemOf } from '../step.ts';
+import { Applier } from './apply.ts';
 import { ImpactAssessor } from './assess-impact.ts';
 import { CheckMode } from './check-mode.ts';
 import { again, Conclusions, type PlayCallbacks, resultInCheckMode, withWarning } from './conclude.ts';
@@ -18,6 +16,7 @@ import { Decider, isOnlyShown } from './decide.ts';
 import { delegationOf } from './delegation.ts';
 import { TaskFailed } from './failed-task.ts';
 import { lastsForLogin, type PathFact, withAbsolutePaths } from './host-paths.ts';
+import { expectedEntries, foreseenTasks, type ScopeOf } from './look-ahead.ts';
 import {
   breaks,
   itemsToRun,
@@ -32,6 +31,7 @@ import {
 import { type NamedTask, prepare, type ReadyTask, templatedName, withArguments } from './prepare.ts';
 import { Registered } from './register.ts';
 import { type Presumption, TaskReport } from './report.ts';
+import type { RunContext, TaskResult } from './run-context.ts';
 import { firstUnmet, renderedTask } from './task-keywords.ts';
 import { isDeferrable, type TaskEnd, TaskQueue } from './task-queue.ts';
 import { readsOutside } from './task-reads.ts';

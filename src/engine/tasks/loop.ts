@@ -2,14 +2,14 @@ import { isDict } from '../../core/dict.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { orElse } from '../../core/or-else.ts';
 import { withFloats } from '../../core/whole-float.ts';
-import { asData } from '../as-data.ts';
 import { textOf } from '../event-parts.ts';
 import type { Variables } from '../fleet.ts';
 import { isUnreachable } from '../hosts/host-error.ts';
 import type { DynamicInclude, Loop, Task } from '../play.ts';
-import type { TaskResult } from '../run-context.ts';
+import { asData } from './as-data.ts';
 import { loopNotAList } from './error-codes.ts';
 import { isOutOfReach, TaskFailed } from './failed-task.ts';
+import type { TaskResult } from './run-context.ts';
 import { firstUnmet, renderedLoop } from './task-keywords.ts';
 import { conditionReads, readsAny } from './task-reads.ts';
 

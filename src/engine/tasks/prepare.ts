@@ -6,10 +6,10 @@ import { holdsFloats, withFloats } from '../../core/whole-float.ts';
 import { ask, type Queries, withCorrections } from '../fact.ts';
 import type { Fleet, Host, Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
-import type { RunContext } from '../run-context.ts';
 import type { AnyStep, HostView } from '../step.ts';
 import { type PathFact, pathFacts } from './host-paths.ts';
 import type { LoopItem } from './loop.ts';
+import type { RunContext } from './run-context.ts';
 
 /** The fields that identify a task on a host in events. */
 export interface NamedTask {

@@ -1,8 +1,8 @@
 import { isDict } from '../../core/dict.ts';
-import { asData } from '../as-data.ts';
 import { hostNamed, type Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
-import { type HostState, type RunContext, type TaskResult, variablesChanged } from '../run-context.ts';
+import { asData } from './as-data.ts';
+import { type HostState, type RunContext, type TaskResult, variablesChanged } from './run-context.ts';
 
 /** Stores the registered results and facts of a host for its later tasks. */
 export class Registered {

@@ -3,15 +3,15 @@ import { maskSecretArguments } from '../../core/given-secrets.ts';
 import { type Origin, withHiddenParts } from '../../core/secret.ts';
 import { describeAction } from '../actions/action-text.ts';
 import { changeDigests } from '../approval/change-digest.ts';
-import type { Danger } from '../approval/danger.ts';
 import { dangersOf, isAllDanger, possibleDangers } from '../approval/detect-dangers.ts';
 import type { ChangeSummary } from '../change-summary.ts';
+import type { Danger } from '../danger.ts';
 import type { TaskStatus } from '../event.ts';
 import { textOf } from '../event-parts.ts';
 import type { DynamicInclude, Play } from '../play.ts';
-import type { HostState, RunContext } from '../run-context.ts';
 import type { AnyChange, Diff, Notice } from '../step.ts';
 import type { NamedTask } from './prepare.ts';
+import type { HostState, RunContext } from './run-context.ts';
 
 /** The best guess for a task that check mode cannot decide yet. */
 export interface Presumption {

@@ -1,7 +1,7 @@
 import { isDict } from '../../core/dict.ts';
-import type { TaskResult } from '../run-context.ts';
 import type { AnyChange } from '../step.ts';
 import type { ReadyTask } from './prepare.ts';
+import type { TaskResult } from './run-context.ts';
 
 /**
  * With `--diff` or `diff: true`, the `diff` of a result has the text that the change shows. As in Ansible, it goes to the entry with

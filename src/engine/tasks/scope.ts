@@ -1,7 +1,7 @@
 import { kept, oncePer } from '../../core/once-per.ts';
 import { type Fleet, type Host, hostNamed, type Variables } from '../fleet.ts';
 import type { Play, RoleVariables, Task } from '../play.ts';
-import type { RunContext } from '../run-context.ts';
+import type { RunContext } from './run-context.ts';
 
 type Named = Readonly<Record<string, unknown>>;
 

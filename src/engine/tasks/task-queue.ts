@@ -1,12 +1,12 @@
 import type { FleetError } from '../../core/errors.ts';
-import type { Applier } from '../actions/apply.ts';
-import type { Outcome, PendingChange } from '../actions/perform.ts';
-import { interrupted } from '../actions/wait.ts';
+import type { Outcome } from '../actions/perform.ts';
 import type { Fact } from '../fact.ts';
 import type { UpcomingQueries } from '../facts/upcoming-queries.ts';
 import { asHostError } from '../hosts/host-error.ts';
+import { interrupted } from '../hosts/interruption.ts';
 import type { Task } from '../play.ts';
 import type { AnyChange, Refuse, Unchanged } from '../step.ts';
+import type { Applier, TaskChange } from './apply.ts';
 import type { ImpactAssessor } from './assess-impact.ts';
 import type { Decider, Decision } from './decide.ts';
 import { type NextBatch, nextBatch } from './next-batch.ts';
@@ -19,7 +19,7 @@ export type TaskEnd =
   | Unchanged
   | Refuse
   | { readonly verdict: 'error'; readonly error: FleetError }
-  | { readonly verdict: 'applied'; readonly pending: PendingChange; readonly outcome: Outcome };
+  | { readonly verdict: 'applied'; readonly pending: TaskChange; readonly outcome: Outcome };
 
 interface QueuedTask {
   readonly ready: ReadyTask;
@@ -131,7 +131,7 @@ export class TaskQueue {
     tasks: readonly QueuedTask[],
     { changes, queries, isWhole: isLast }: NextBatch,
   ): Promise<void> {
-    const pending = changes.map(({ index, change, guards }): PendingChange => {
+    const pending = changes.map(({ index, change, guards }): TaskChange => {
       const { ready, identity } = tasks[index] as QueuedTask;
       return { ready, change, identity, guards };
     });
@@ -141,7 +141,7 @@ export class TaskQueue {
     const outcomes = await this.applier.apply(pending, [...queries, ...(later ?? [])]);
     const ends = outcomes.flatMap((outcome, at): TaskEnd[] => [
       ...(changes[at]?.unchangedBefore ?? []),
-      { verdict: 'applied', pending: pending[at] as PendingChange, outcome },
+      { verdict: 'applied', pending: pending[at] as TaskChange, outcome },
     ]);
     const isWhole = outcomes.length === pending.length;
     this.#maxChanges = isWhole ? 2 * this.#maxChanges : Math.max(minChanges, outcomes.length);

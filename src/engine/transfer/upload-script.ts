@@ -1,6 +1,6 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Upload } from '../action.ts';
-import { chownNewFile } from '../fat.ts';
+import { chownNewFile } from '../hosts/fat.ts';
 import type { LocalFile } from './local-file.ts';
 
 /** Exit statuses of a script that failed to receive a file. */

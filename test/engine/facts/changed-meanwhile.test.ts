@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Type } from '@sinclair/typebox';
 import { expect, it } from 'vitest';
+import type { ErrorCode } from '../../../src/core/declare-error.ts';
 import { FleetError } from '../../../src/core/errors.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { sh } from '../../../src/core/shell.ts';
@@ -86,7 +87,7 @@ it('a file on the control node is read anew, and what the new decision warns of 
             },
           },
         ],
-        text === 'ours' ? {} : { warning: { code: 'OTHERS', message: `beside ${text}` } },
+        text === 'ours' ? {} : { warning: { code: 'OTHERS' as ErrorCode, message: `beside ${text}` } },
       );
     },
   });

@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
+import type { ErrorCode } from '../../../src/core/declare-error.ts';
 import { FleetError } from '../../../src/core/errors.ts';
 import { isUnreachable } from '../../../src/engine/hosts/host-error.ts';
 
-const error = (code: string, host?: string) => new FleetError({ code, message: 'why', host });
+const error = (code: ErrorCode, host?: string) => new FleetError({ code, message: 'why', host });
 
 it.each([
   ['CONNECTION_LOST', undefined, true],
@@ -13,6 +14,6 @@ it.each([
   ['COMMAND_FAILED', 'a1', false],
   ['WAIT_TIMED_OUT', 'a1', false],
   ['COMMAND_TIMED_OUT', 'a1', false],
-])('%s of %s: whether a1 itself is out of reach is %s', (code, host, is) => {
+] as const)('%s of %s: whether a1 itself is out of reach is %s', (code, host, is) => {
   expect(isUnreachable(error(code, host), 'a1')).toBe(is);
 });

@@ -13,7 +13,7 @@ import type {
   WaveGate,
   WavePause,
   WaveSource,
-} from '../../../src/engine/rolling/waves.ts';
+} from '../../../src/engine/waves.ts';
 import { applied, here, messagesIn, onHost, only, opened, planned, play, tasksIn } from '../run-here.ts';
 
 /** Plays with `strategy: rolling`. The tests decide which hosts are next. */

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { contentOf } from '../../../src/ansible/facts/file.ts';
 import { argumentsOf } from '../../../src/ansible/steps/arguments.ts';
+import type { ErrorCode } from '../../../src/core/declare-error.ts';
 import { sh } from '../../../src/core/shell.ts';
 import { Approval } from '../../../src/engine/approval/approval.ts';
 import { ask } from '../../../src/engine/fact.ts';
@@ -18,7 +19,7 @@ async function risky(tasks: string, files: Record<string, string> = {}) {
     dangers: [{ kind: 'removes', what: `lose ${victim.text}` }],
   }));
   const impact = [
-    impactCheck({}, () => ({ warnings: [{ code: 'RISKY', message: 'risky' }], next: [second] })),
+    impactCheck({}, () => ({ warnings: [{ code: 'RISKY' as ErrorCode, message: 'risky' }], next: [second] })),
   ];
   const common = { summary: '', args: argumentsOf([], {}), examples: [''] } as const;
   const steps = [

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { sh } from '../../../src/core/shell.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
-import type { Known } from '../../../src/engine/facts/fact-store.ts';
 import { guardOf } from '../../../src/engine/facts/guard.ts';
+import type { Known } from '../../../src/engine/hosts/fact-store.ts';
 import { change, unchanged } from '../../../src/engine/step.ts';
 import type { Decider } from '../../../src/engine/tasks/decide.ts';
 import { nextBatch } from '../../../src/engine/tasks/next-batch.ts';

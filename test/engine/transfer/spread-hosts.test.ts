@@ -14,7 +14,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import type { ShellScript } from '../../../src/core/shell.ts';
-import { ActionClock } from '../../../src/engine/facts/action-clock.ts';
+import { ActionClock } from '../../../src/engine/hosts/action-clock.ts';
 import { HostSession } from '../../../src/engine/hosts/host-session.ts';
 import { noFence } from '../../../src/engine/locks/fence.ts';
 import { uploadFile } from '../../../src/engine/transfer/upload.ts';

@@ -1,15 +1,19 @@
-import type { FleetError } from '../core/errors.ts';
-import type { Approval } from './approval/approval.ts';
-import type { EmitEvent } from './event.ts';
-import type { ActionClock } from './facts/action-clock.ts';
-import type { PredictedFacts } from './facts/predicted-facts.ts';
-import type { ControlFacts } from './hosts/control-facts.ts';
-import type { HostSession } from './hosts/host-session.ts';
-import type { Locks } from './locks/locks.ts';
-import type { TaskBecome } from './play.ts';
-import type { Intent } from './rolling/waves.ts';
-import type { RunOptions } from './run-options.ts';
-import type { GatheredVariables, HostvarsWatch } from './tasks/hostvars-watch.ts';
+import type { FleetError } from '../../core/errors.ts';
+import type { KeyedDigests } from '../../core/keyed-digest.ts';
+import type { Secret } from '../../core/secret.ts';
+import type { Approval } from '../approval/approval.ts';
+import type { SummarizeChange } from '../change-summary.ts';
+import type { EmitEvent } from '../event.ts';
+import type { ControlFacts } from '../facts/control-facts.ts';
+import type { Predictions } from '../facts/predicted-facts.ts';
+import type { Fleet } from '../fleet.ts';
+import type { ActionClock } from '../hosts/action-clock.ts';
+import type { HostSession } from '../hosts/host-session.ts';
+import type { Locks } from '../locks/locks.ts';
+import type { TaskBecome } from '../play.ts';
+import type { CheckArgs } from '../step.ts';
+import type { Intent } from '../waves.ts';
+import type { GatheredVariables, HostvarsWatch } from './hostvars-watch.ts';
 
 /** The value for `register`: plain data, including `changed` and `failed`. */
 export type TaskResult = Record<string, unknown>;
@@ -48,21 +52,30 @@ export function variablesChanged({ stateOf, hostvars }: RunContext, host: string
   hostvars.changed(host, state);
 }
 
+/** The options of a run that reach its tasks. */
+export interface TaskOptions {
+  readonly fleet: Fleet;
+  readonly checkArgs: CheckArgs;
+  /** Fires once for Ctrl-C: running tasks are completed, and no new one is started. */
+  readonly signal: AbortSignal;
+  /** Marks each planned change with a digest, so that plans can be compared. */
+  readonly digests?: KeyedDigests;
+  /** Describes changes for plans and logs. Without it, they show the names of the tasks. */
+  readonly summarize?: SummarizeChange;
+  /** Decrypts vault text that a step finds on the control node. */
+  readonly decrypt?: (ciphertext: string) => Secret;
+  /** `--step`: called before each task, once for all hosts. */
+  readonly confirmTask?: (name: string) => Promise<boolean>;
+  /** Asks whether a paused rollout continues. Absent in a non-interactive run. */
+  readonly confirmPause?: (query: string) => Promise<boolean>;
+  /** Reads the answer to the prompt of a `pause` task. Absent in a non-interactive run. */
+  readonly promptInput?: (text: string, isPrivate: boolean) => Promise<string>;
+  /** Runs each task alone, on facts queried for that task. Slow: the reference that every optimization must agree with. */
+  readonly oneByOne?: true;
+}
+
 /** State shared by all hosts of a run. */
-export interface RunContext
-  extends Pick<
-    RunOptions,
-    | 'fleet'
-    | 'checkArgs'
-    | 'signal'
-    | 'oneByOne'
-    | 'digests'
-    | 'summarize'
-    | 'decrypt'
-    | 'confirmTask'
-    | 'confirmPause'
-    | 'promptInput'
-  > {
+export interface RunContext extends TaskOptions {
   readonly runId: string;
   readonly mode: 'plan' | 'apply';
   /** The value of `ansible_check_mode`. A preview has `mode: 'plan'` and keeps the value of its run. */
@@ -86,8 +99,8 @@ export interface RunContext
   /** Takes the lock of a host, and has the run recorded before its first change. @throws FleetError LOCKED */
   readonly beforeChange: (session: HostSession) => Promise<void>;
   readonly clock: ActionClock;
-  /** The predicted facts of a host in check mode. */
-  readonly predictionsOf: (host: string) => PredictedFacts;
+  /** Empty outside of check mode and previews. */
+  readonly predictions: Predictions;
   /** Whether actions on a host may change the files of the control node. */
   readonly isControlNode: (host: string) => boolean;
   /** The tasks that are running now, as `host: task`. */

@@ -1,17 +1,17 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { Budget } from '../../src/ansible/jinja/budget.ts';
-import { matchAll } from '../../src/ansible/jinja/regex.ts';
-import { sh } from '../../src/core/shell.ts';
-import { checkTimeoutFactor, scaled } from '../../src/core/timeout-factor.ts';
-import { waitUntil } from '../../src/engine/action.ts';
-import { commandFailed } from '../../src/engine/actions/action-text.ts';
-import { waitUntilHolds } from '../../src/engine/actions/wait.ts';
-import type { ChannelOpener } from '../../src/ssh/channel.ts';
-import { connectionLost } from '../../src/ssh/errors.ts';
-import { runScript } from '../../src/ssh/run-script.ts';
-import { resolveTarget } from '../../src/ssh/target.ts';
-import { passTime } from '../core/pass-time.ts';
-import { answering, fact } from './answering-host.ts';
+import { Budget } from '../../../src/ansible/jinja/budget.ts';
+import { matchAll } from '../../../src/ansible/jinja/regex.ts';
+import { sh } from '../../../src/core/shell.ts';
+import { checkTimeoutFactor, scaled } from '../../../src/core/timeout-factor.ts';
+import { waitUntil } from '../../../src/engine/action.ts';
+import { commandFailed } from '../../../src/engine/actions/action-text.ts';
+import { waitUntilHolds } from '../../../src/engine/facts/wait.ts';
+import type { ChannelOpener } from '../../../src/ssh/channel.ts';
+import { connectionLost } from '../../../src/ssh/errors.ts';
+import { runScript } from '../../../src/ssh/run-script.ts';
+import { resolveTarget } from '../../../src/ssh/target.ts';
+import { passTime } from '../../core/pass-time.ts';
+import { answering, fact } from '../answering-host.ts';
 
 afterEach(() => {
   vi.unstubAllEnvs();
@@ -39,7 +39,7 @@ describe('FLEET_TIMEOUT_FACTOR', () => {
 
   it.each([
     ['WAIT_TIMED_OUT', undefined],
-    ['CHART_FAILED', (message: string) => ({ code: 'CHART_FAILED', message })],
+    ['CHART_FAILED', (message: string) => ({ code: 'CHART_FAILED' as const, message })],
   ])('multiplies the deadline of a wait, whose error %s names it', async (code, fault) => {
     vi.stubEnv('FLEET_TIMEOUT_FACTOR', '10');
     vi.useFakeTimers({ toFake: ['Date'] });

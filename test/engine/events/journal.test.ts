@@ -2,8 +2,8 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, test } from 'vitest';
-import { openJournal } from '../../src/engine/journal.ts';
-import { newRunId } from '../../src/engine/run-id.ts';
+import { openJournal } from '../../../src/engine/events/journal.ts';
+import { newRunId } from '../../../src/engine/events/run-id.ts';
 
 function journalFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'fleet-journal-'));

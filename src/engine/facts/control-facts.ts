@@ -1,8 +1,8 @@
 import { FleetError } from '../../core/errors.ts';
 import type { ControlFact } from '../fact.ts';
-import { type ActionClock, controlNode, type Stamp } from '../facts/action-clock.ts';
-import type { Known } from '../facts/fact-store.ts';
-import { controlFactFailed } from './error-codes.ts';
+import { type ActionClock, controlNode, type Stamp } from '../hosts/action-clock.ts';
+import { controlFactFailed } from '../hosts/error-codes.ts';
+import type { Known } from '../hosts/fact-store.ts';
 
 /** The facts of the control node. Actions on hosts outdate them too, because a host may share a directory with it. */
 export class ControlFacts {

@@ -1,7 +1,7 @@
-import { isDict } from '../core/dict.ts';
-import { Secret } from '../core/secret.ts';
-import { keepingFloats } from '../core/whole-float.ts';
-import { UnsafeText } from './written-value.ts';
+import { isDict } from '../../core/dict.ts';
+import { Secret } from '../../core/secret.ts';
+import { keepingFloats } from '../../core/whole-float.ts';
+import { UnsafeText } from '../written-value.ts';
 
 /**
  * Protects a value from being read as a template. Otherwise a node could print `{{ lookup('file', …) }}` and read files of the

@@ -1,5 +1,5 @@
-import type { Problem } from '../core/errors.ts';
-import type { StampedEvent } from './event.ts';
+import type { Problem } from '../../core/errors.ts';
+import type { StampedEvent } from '../event.ts';
 
 /** The fields of an error that are shown and appear in events. */
 export type ShownProblem = Omit<Problem, 'blame'>;

@@ -1,15 +1,15 @@
 import { amended } from '../../core/declare-error.ts';
 import type { Fact } from '../fact.ts';
+import { valueIn } from '../hosts/fact-store.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Sessions } from '../hosts/sessions.ts';
 import { type LockState, lockState } from '../locks/lock-state.ts';
 import { hasOldWork } from '../locks/old-work.ts';
-import type { RunContext } from '../run-context.ts';
-import type { RunOptions } from '../run-options.ts';
 import { worksOnItsHosts } from '../tasks/entries.ts';
-import { valueIn } from './fact-store.ts';
-import { lookAhead } from './look-ahead.ts';
+import { lookAhead } from '../tasks/look-ahead.ts';
+import type { RunContext } from '../tasks/run-context.ts';
+import type { RunOptions } from './run-options.ts';
 
 /** A run uses the facts of the plan before it only if they are newer than this. */
 const freshForMs = 30_000;

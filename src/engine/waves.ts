@@ -1,10 +1,10 @@
-import type { FleetError } from '../../core/errors.ts';
-import type { Remove, Run, Wait, Write } from '../action.ts';
-import type { Danger } from '../approval/danger.ts';
-import type { ControlFact, Fact } from '../fact.ts';
-import type { Host } from '../fleet.ts';
-import type { Play } from '../play.ts';
-import type { Notice } from '../step.ts';
+import type { FleetError } from '../core/errors.ts';
+import type { Remove, Run, Wait, Write } from './action.ts';
+import type { Danger } from './danger.ts';
+import type { ControlFact, Fact } from './fact.ts';
+import type { Host } from './fleet.ts';
+import type { Play } from './play.ts';
+import type { Notice } from './step.ts';
 
 /** The data that a play with `strategy: rolling` and the source of its waves (the planner) exchange. */
 

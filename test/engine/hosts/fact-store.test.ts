@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ActionClock } from '../../../src/engine/facts/action-clock.ts';
-import { FactStore } from '../../../src/engine/facts/fact-store.ts';
+import { ActionClock } from '../../../src/engine/hosts/action-clock.ts';
+import { FactStore } from '../../../src/engine/hosts/fact-store.ts';
 
 const known = { value: 'observed' };
 

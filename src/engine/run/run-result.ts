@@ -1,6 +1,6 @@
-import type { FleetError } from '../core/errors.ts';
-import type { EventOf } from './event.ts';
-import type { HostState } from './run-context.ts';
+import type { FleetError } from '../../core/errors.ts';
+import type { EventOf } from '../event.ts';
+import type { HostState } from '../tasks/run-context.ts';
 
 export interface RunResult {
   readonly status: EventOf<'run-finished'>['status'];

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { applied, here, only, play } from './run-here.ts';
+import { applied, here, only, play } from '../run-here.ts';
 
 const tasks = play(`- pause: {prompt: "Token: ", echo: false}
   register: asked

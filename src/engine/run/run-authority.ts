@@ -1,11 +1,11 @@
 import { setMaxListeners } from 'node:events';
-import { asFleetErrors, type FleetError } from '../core/errors.ts';
-import { interrupted } from './actions/wait.ts';
-import type { HostSession } from './hosts/host-session.ts';
-import type { Sessions } from './hosts/sessions.ts';
-import { Locks, type LocksOptions } from './locks/locks.ts';
-import { asRoot } from './rolling/between-waves.ts';
-import type { RolloutRun } from './rolling/waves.ts';
+import { asFleetErrors, type FleetError } from '../../core/errors.ts';
+import type { HostSession } from '../hosts/host-session.ts';
+import { interrupted } from '../hosts/interruption.ts';
+import type { Sessions } from '../hosts/sessions.ts';
+import { Locks, type LocksOptions } from '../locks/locks.ts';
+import { asRoot } from '../rolling/between-waves.ts';
+import type { RolloutRun } from '../waves.ts';
 import type { RunOptions } from './run-options.ts';
 import type { RunResult } from './run-result.ts';
 

@@ -6,12 +6,12 @@ import { type ControlFact, type EachQuery, type Fact, factAsked, hostsAsked } fr
 import type { Host, Variables } from '../fleet.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { DynamicInclude, Entry, Play, Task, TaskBecome } from '../play.ts';
-import type { WaveSource } from '../rolling/waves.ts';
-import type { RunContext } from '../run-context.ts';
-import { passesOf } from '../tasks/loop.ts';
-import { prepare, type ReadyTask } from '../tasks/prepare.ts';
-import { playVariables, TaskScopes, taskScope } from '../tasks/scope.ts';
-import { firstUnmet, provisionalTask } from '../tasks/task-keywords.ts';
+import type { WaveSource } from '../waves.ts';
+import { passesOf } from './loop.ts';
+import { prepare, type ReadyTask } from './prepare.ts';
+import type { RunContext } from './run-context.ts';
+import { playVariables, TaskScopes, taskScope } from './scope.ts';
+import { firstUnmet, provisionalTask } from './task-keywords.ts';
 
 export type ScopeOf = (entry: Task | DynamicInclude) => Variables;
 

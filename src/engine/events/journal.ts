@@ -1,9 +1,9 @@
 import { createWriteStream, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeFolder } from '../core/make-folder.ts';
-import { kept } from '../core/once-per.ts';
-import { jsonText } from '../core/whole-number.ts';
-import type { StampedEvent } from './event.ts';
+import { makeFolder } from '../../core/make-folder.ts';
+import { kept } from '../../core/once-per.ts';
+import { jsonText } from '../../core/whole-number.ts';
+import type { StampedEvent } from '../event.ts';
 import { clusterInRunId } from './run-id.ts';
 
 /** How many journals are kept of each cluster, and of all runs without a cluster together. */

@@ -1,4 +1,4 @@
-import type { StampedEvent } from './event.ts';
+import type { StampedEvent } from '../event.ts';
 
 type TaskEnd = Extract<StampedEvent, { readonly kind: 'task-finished' }>;
 

@@ -10,12 +10,12 @@ import {
 import { join } from 'node:path';
 import { Type } from '@sinclair/typebox';
 import { describe, expect, it } from 'vitest';
-import { sha256Of } from '../../src/ansible/facts/file.ts';
-import { raw, sh } from '../../src/core/shell.ts';
-import type { StampedEvent } from '../../src/engine/event.ts';
-import { ask, type Fact } from '../../src/engine/fact.ts';
-import { type AnyStep, change, defineStep, refuse, unchanged } from '../../src/engine/step.ts';
-import { doorAt } from '../fleet/awaited.ts';
+import { sha256Of } from '../../../src/ansible/facts/file.ts';
+import { raw, sh } from '../../../src/core/shell.ts';
+import type { StampedEvent } from '../../../src/engine/event.ts';
+import { ask, type Fact } from '../../../src/engine/fact.ts';
+import { type AnyStep, change, defineStep, refuse, unchanged } from '../../../src/engine/step.ts';
+import { doorAt } from '../../fleet/awaited.ts';
 import {
   applied,
   type Here,
@@ -28,7 +28,7 @@ import {
   planned,
   play,
   tasksIn,
-} from './run-here.ts';
+} from '../run-here.ts';
 
 const copies = (count: number): string =>
   Array.from(

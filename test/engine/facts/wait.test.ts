@@ -2,11 +2,11 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FleetError } from '../../../src/core/errors.ts';
 import { raw } from '../../../src/core/shell.ts';
 import { waitUntil } from '../../../src/engine/action.ts';
-import { storeWaitResult, waitUntilHolds } from '../../../src/engine/actions/wait.ts';
+import { storeWaitResult, waitUntilHolds } from '../../../src/engine/facts/wait.ts';
 import { afterWave } from '../../../src/engine/rolling/after-wave.ts';
 import { BetweenWaves } from '../../../src/engine/rolling/between-waves.ts';
-import type { RolloutWave } from '../../../src/engine/rolling/waves.ts';
-import type { RunContext } from '../../../src/engine/run-context.ts';
+import type { RunContext } from '../../../src/engine/tasks/run-context.ts';
+import type { RolloutWave } from '../../../src/engine/waves.ts';
 import { passTime } from '../../core/pass-time.ts';
 import { answering, fact } from '../answering-host.ts';
 

@@ -2,7 +2,7 @@
  * FAT and exFAT, which hold the boot files of Raspberry Pis, store neither owners nor modes: the mount options give them to all files.
  * A chown to another owner fails, and a chmod succeeds without effect. Source: fs/fat/file.c of Linux.
  */
-import { type ShellScript, sh } from '../core/shell.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
 
 /** Succeeds if the file is on such a filesystem. */
 export function isOnFat(path: string | ShellScript): ShellScript {

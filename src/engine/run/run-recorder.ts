@@ -1,6 +1,6 @@
-import type { EventOf } from './event.ts';
-import type { Fact } from './fact.ts';
-import type { RolloutRun } from './rolling/waves.ts';
+import type { EventOf } from '../event.ts';
+import type { Fact } from '../fact.ts';
+import type { RolloutRun } from '../waves.ts';
 
 /** Keeps a record of the runs that change anything. It may refuse a run because of what the record says. */
 export interface RunRecorder {

@@ -1,15 +1,15 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { awakeMs } from '../../core/awake-clock.ts';
 import { amended, runAgain } from '../../core/declare-error.ts';
 import { FleetError } from '../../core/errors.ts';
 import type { ShellScript } from '../../core/shell.ts';
 import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
 import type { Wait, WaitProblem } from '../action.ts';
+import { type FailedWait, waitHopeless, waitTimedOut } from '../error-codes.ts';
 import type { Fact } from '../fact.ts';
-import type { Known } from '../facts/fact-store.ts';
+import type { Known } from '../hosts/fact-store.ts';
 import { isUnreachable } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
-import { type FailedWait, runInterrupted, waitHopeless, waitTimedOut } from './error-codes.ts';
+import { pause } from '../hosts/interruption.ts';
 
 const defaultEveryMs = 500;
 const probeEveryMs = 200;
@@ -186,16 +186,4 @@ async function evidenceOf(wait: Wait, session: HostSession): Promise<string> {
   session.facts.forget([wait.evidence.key]);
   const known = (await session.ask([wait.evidence])).get(wait.evidence.key);
   return known !== undefined && 'value' in known ? String(known.value) : '';
-}
-
-/** @throws FleetError INTERRUPTED when the signal fires first. */
-export async function pause(durationMs: number, signal: AbortSignal): Promise<void> {
-  await sleep(durationMs, undefined, { signal }).catch(() => {
-    throw interrupted();
-  });
-}
-
-/** The error of a host that Ctrl-C stopped, in a wait or before a task. */
-export function interrupted(nextTask?: string): FleetError {
-  return new FleetError(runInterrupted({ nextTask }));
 }

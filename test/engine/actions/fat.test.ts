@@ -2,15 +2,15 @@ import { linkSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { fileAt } from '../../src/ansible/facts/file.ts';
-import { attributesBelow } from '../../src/ansible/facts/file-tree.ts';
-import { attributeChange } from '../../src/ansible/steps/file-attributes.ts';
-import { stagedScript } from '../../src/ansible/steps/staged-file.ts';
-import { treeChange } from '../../src/ansible/steps/tree-attributes.ts';
-import { lines, type ShellScript, sh } from '../../src/core/shell.ts';
-import { scriptOf } from '../../src/engine/actions/action-script.ts';
-import { writeProject } from '../ansible/playbook/project.ts';
-import { runIn, shells } from '../ansible/steps/here.ts';
+import { fileAt } from '../../../src/ansible/facts/file.ts';
+import { attributesBelow } from '../../../src/ansible/facts/file-tree.ts';
+import { attributeChange } from '../../../src/ansible/steps/file-attributes.ts';
+import { stagedScript } from '../../../src/ansible/steps/staged-file.ts';
+import { treeChange } from '../../../src/ansible/steps/tree-attributes.ts';
+import { lines, type ShellScript, sh } from '../../../src/core/shell.ts';
+import { scriptOf } from '../../../src/engine/actions/action-script.ts';
+import { writeProject } from '../../ansible/playbook/project.ts';
+import { runIn, shells } from '../../ansible/steps/here.ts';
 
 /** Functions imitate what programs do on FAT. `up/raspberry-pi.real.test.ts` has the real one. */
 

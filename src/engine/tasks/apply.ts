@@ -1,17 +1,27 @@
 import { FleetError } from '../../core/errors.ts';
+import { type Outcome, type PendingChange, perform } from '../actions/perform.ts';
+import type { ActingTask } from '../actions/perform-context.ts';
 import { notPlanned } from '../approval/approval.ts';
-import type { Danger } from '../approval/danger.ts';
+import type { Danger } from '../danger.ts';
 import type { Fact } from '../fact.ts';
-import { controlNode } from '../facts/action-clock.ts';
+import { controlNode } from '../hosts/action-clock.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import { type HostSession, isConnectionLost } from '../hosts/host-session.ts';
+import { interrupted } from '../hosts/interruption.ts';
 import type { Task } from '../play.ts';
-import type { RunContext } from '../run-context.ts';
-import { type Decider, isOnlyShown } from '../tasks/decide.ts';
-import type { TaskReport } from '../tasks/report.ts';
+import type { AnyChange } from '../step.ts';
+import { type Decider, isOnlyShown } from './decide.ts';
 import { notConverged, performedInCheckMode } from './error-codes.ts';
-import { type Outcome, type PendingChange, perform } from './perform.ts';
-import { interrupted } from './wait.ts';
+import type { ReadyTask } from './prepare.ts';
+import type { TaskReport } from './report.ts';
+import type { RunContext } from './run-context.ts';
+
+/** A ready task with the change that its step has decided. */
+export interface TaskChange extends Omit<PendingChange, 'task'> {
+  readonly ready: ReadyTask;
+}
+
+const defaultDeadlineMs = 600_000;
 
 /** How often a change is planned again after a lost connection or a concurrent modification. */
 const repairAttempts = 3;
@@ -35,12 +45,12 @@ export class Applier {
    * @returns the outcomes of the changes that were started: execution stops after a failed change, and before a failed guard
    */
   async apply(
-    changes: readonly PendingChange[],
+    changes: readonly TaskChange[],
     queries: readonly Fact<unknown>[],
   ): Promise<readonly Outcome[]> {
     const outcomes: Outcome[] = [];
     for (const [index, outcome] of (await this.#send(changes, queries)).entries()) {
-      const error = await this.#errorOf(changes[index] as PendingChange, outcome);
+      const error = await this.#errorOf(changes[index] as TaskChange, outcome);
       const isTakenOver =
         error !== undefined && error.code !== 'INTERRUPTED' && (await this.context.locks.areLost());
       outcomes.push({ ...outcome, error: isTakenOver ? interrupted() : error });
@@ -49,12 +59,12 @@ export class Applier {
   }
 
   async #send(
-    changes: readonly PendingChange[],
+    changes: readonly TaskChange[],
     queries: readonly Fact<unknown>[],
   ): Promise<readonly Outcome[]> {
     const [first] = changes;
     if (first === undefined) return [];
-    const { context, decider, report } = this;
+    const { context, decider } = this;
     for (const { ready } of changes) requirePerformable(context, ready.task);
     const session = decider.sessionFor(first.ready);
     const stop = changes.findIndex((pending) => this.#unapproved(pending).length > 0);
@@ -81,23 +91,51 @@ export class Applier {
       session.host,
       ...(context.isControlNode(session.host) ? [controlNode] : []),
     ] as const;
-    return perform(changes, queries, { context, session, hosts, decider, report });
+    const { signal, locks, control, beforeChange, promptInput } = context;
+    return perform(
+      changes.map(({ ready, ...pending }) => ({ ...pending, task: this.#acting(ready, pending.change) })),
+      queries,
+      { session, hosts, signal, locks, control, beforeChange, promptInput },
+    );
+  }
+
+  #acting(ready: ReadyTask, change: AnyChange): ActingTask {
+    const { context, decider, report } = this;
+    const { task, view } = ready;
+    return {
+      deadlineMs: task.deadlineMs ?? defaultDeadlineMs,
+      onlyFiles: task.step.onlyFiles === true,
+      environment: () => view.environment?.() ?? {},
+      ownFacts: () => decider.ownFacts(ready),
+      sessionOf: (host) => context.sessionOf(host, task.become),
+      report: {
+        started: () => {
+          if (change.warning !== undefined) report.warning(ready, change.warning);
+          ready.startedAt = Date.now();
+          report.started(ready, change);
+        },
+        waiting: (what, reason, deadlineMs) => report.waiting(ready, what, reason, deadlineMs),
+        slow: (script, deadlineMs) => report.slow(ready, script, deadlineMs),
+        progress: (text, done, total) => report.progress(ready, text, done, total),
+        warning: (notice) => report.warning(ready, notice),
+      },
+    };
   }
 
   /** A `rescue` is not part of the plan, and must be free to undo a failed change. */
-  #unapproved({ ready, change }: PendingChange): readonly Danger[] {
+  #unapproved({ ready, change }: TaskChange): readonly Danger[] {
     if (this.context.unapproved === undefined || ready.scope.has('ansible_failed_result')) return [];
     return this.report.unapproved(ready, change);
   }
 
-  async #errorOf(pending: PendingChange, outcome: Outcome): Promise<FleetError | undefined> {
+  async #errorOf(pending: TaskChange, outcome: Outcome): Promise<FleetError | undefined> {
     const { error } = outcome;
     if (pending.change.imperative === true) return error;
     if (error === undefined) return this.#notConverged(pending, outcome);
     return isDecidedAnew(error) ? this.#retryChange(pending, error) : error;
   }
 
-  async #notConverged({ ready }: PendingChange, { observed }: Outcome): Promise<FleetError | undefined> {
+  async #notConverged({ ready }: TaskChange, { observed }: Outcome): Promise<FleetError | undefined> {
     try {
       const { plan: again } = await this.decider.decide(ready, { observed });
       if (again.verdict === 'unchanged') return undefined;
@@ -108,7 +146,7 @@ export class Applier {
   }
 
   /** Queries the current state and applies the rest of the change. Returns the error if that fails too. */
-  async #retryChange(pending: PendingChange, lost: FleetError): Promise<FleetError | undefined> {
+  async #retryChange(pending: TaskChange, lost: FleetError): Promise<FleetError | undefined> {
     const { ready } = pending;
     const session: HostSession = this.decider.sessionFor(ready);
     let error: FleetError | undefined = lost;
@@ -138,14 +176,14 @@ function requirePerformable(context: RunContext, task: Task): void {
   throw new FleetError({ ...performedInCheckMode({ task: task.name }), blame: 'fleet' });
 }
 
-function changesHost({ change }: PendingChange): boolean {
+function changesHost({ change }: TaskChange): boolean {
   return (
     change.changesNothing !== true && change.actions.some(({ kind }) => kind !== 'save' && kind !== 'collect')
   );
 }
 
 /** fleet's own records do not count as a change, but another run writes them too. A host that is waited for cannot be locked yet. */
-function needsLock({ change }: PendingChange): boolean {
+function needsLock({ change }: TaskChange): boolean {
   return (
     change.changesNothing !== true || change.actions.some(({ kind }) => kind === 'write' || kind === 'remove')
   );

@@ -1,29 +1,30 @@
-import { asFleetErrors, type FleetError, usageError } from '../core/errors.ts';
-import { kept, oncePer } from '../core/once-per.ts';
-import { secretsIn } from '../core/secret.ts';
-import type { Approval } from './approval/approval.ts';
-import { noWaves } from './error-codes.ts';
-import { type EmitEvent, type Event, originOf, type StampedEvent } from './event.ts';
-import { ActionClock } from './facts/action-clock.ts';
-import { InitialFacts } from './facts/initial-facts.ts';
-import type { Host } from './fleet.ts';
-import { ControlFacts } from './hosts/control-facts.ts';
-import { Sessions } from './hosts/sessions.ts';
-import { isLocked } from './locks/lock-errors.ts';
-import type { Locks } from './locks/locks.ts';
-import type { Play } from './play.ts';
-import { BetweenWaves } from './rolling/between-waves.ts';
-import { type EarlyPreviews, Rolling } from './rolling/rolling.ts';
+import { asFleetErrors, type FleetError, usageError } from '../../core/errors.ts';
+import { kept, oncePer } from '../../core/once-per.ts';
+import { secretsIn } from '../../core/secret.ts';
+import type { Approval } from '../approval/approval.ts';
+import { type EmitEvent, type Event, originOf, type StampedEvent } from '../event.ts';
+import { newRunId } from '../events/run-id.ts';
+import { ControlFacts } from '../facts/control-facts.ts';
+import { Predictions } from '../facts/predicted-facts.ts';
+import type { Host } from '../fleet.ts';
+import { ActionClock } from '../hosts/action-clock.ts';
+import { Sessions } from '../hosts/sessions.ts';
+import { isLocked } from '../locks/lock-errors.ts';
+import type { Locks } from '../locks/locks.ts';
+import type { Play } from '../play.ts';
+import { BetweenWaves } from '../rolling/between-waves.ts';
+import { noWaves } from '../rolling/error-codes.ts';
+import { type EarlyPreviews, Rolling } from '../rolling/rolling.ts';
+import type { Batch } from '../tasks/batch.ts';
+import { runBatch } from '../tasks/batch-run.ts';
+import { batchesOf } from '../tasks/batches.ts';
+import { mayChange, worksOnItsHosts } from '../tasks/entries.ts';
+import { HostvarsWatch } from '../tasks/hostvars-watch.ts';
+import { type HostState, newHostState, type RunContext } from '../tasks/run-context.ts';
+import { InitialFacts } from './initial-facts.ts';
 import { RunAuthority } from './run-authority.ts';
-import { type HostState, newHostState, type RunContext } from './run-context.ts';
-import { newRunId } from './run-id.ts';
 import type { RunOptions } from './run-options.ts';
 import { hostCounts, type RunResult, resultOf } from './run-result.ts';
-import type { Batch } from './tasks/batch.ts';
-import { runBatch } from './tasks/batch-run.ts';
-import { batchesOf } from './tasks/batches.ts';
-import { mayChange, worksOnItsHosts } from './tasks/entries.ts';
-import { HostvarsWatch } from './tasks/hostvars-watch.ts';
 
 /** Hosts worked on at the same time unless `--forks` says otherwise. ssh/ has a separate limit on connections. */
 const defaultForks = 100;
@@ -45,6 +46,7 @@ export class Run {
   readonly #sessions: Sessions;
   readonly #initialFacts: InitialFacts;
   readonly #control: ControlFacts;
+  readonly #predictions = new Predictions();
   #locks: Locks | undefined;
   readonly #emit: EmitEvent;
   #sequence = 0;
@@ -126,7 +128,7 @@ export class Run {
       if ((error.code !== 'INTERRUPTED' || !context.signal.aborted) && !(await context.locks.areLost()))
         fail(error);
     } finally {
-      if (mode === 'plan') this.#sessions.clearPredictions();
+      if (mode === 'plan') this.#predictions.clear();
       else this.#initialFacts.firstLocks.clear();
       await authority.end(resultOf(states, isLeftOut, mode, this.options.signal).status);
     }
@@ -209,16 +211,7 @@ export class Run {
     const { askedAt } = this.#initialFacts;
     const foreseen = this.#earlyPreviews.get(play);
     const previews = foreseen?.tick === context.clock.now ? foreseen.previews : undefined;
-    return new Rolling(
-      context,
-      play,
-      source,
-      this.#betweenWaves(context),
-      this.#sessions,
-      this.#forks,
-      askedAt,
-      previews,
-    );
+    return new Rolling(context, play, source, this.#betweenWaves(context), this.#forks, askedAt, previews);
   }
 
   get #forks(): number {
@@ -266,7 +259,7 @@ export class Run {
       locks: authority.locks,
       beforeChange: (session) => authority.beforeChange(session),
       clock: this.#sessions.clock,
-      predictionsOf: (host) => this.#sessions.predictionsOf(host),
+      predictions: this.#predictions,
       isControlNode: (host) => this.#initialFacts.isControlNode(host),
       oneByOne: this.options.oneByOne,
       summarize: this.options.summarize,

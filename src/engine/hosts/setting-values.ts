@@ -1,10 +1,10 @@
 import { stringify } from 'yaml';
-import { usageError } from '../core/errors.ts';
-import { Secret, withSecretsRevealed } from '../core/secret.ts';
-import { truthOf } from '../core/truth.ts';
-import { commaParts } from '../core/words.ts';
+import { usageError } from '../../core/errors.ts';
+import { Secret, withSecretsRevealed } from '../../core/secret.ts';
+import { truthOf } from '../../core/truth.ts';
+import { commaParts } from '../../core/words.ts';
+import type { Host } from '../fleet.ts';
 import { variableType } from './error-codes.ts';
-import type { Host } from './fleet.ts';
 
 /** Reads variables of a host as typed values. @throws FleetError VARIABLE_TYPE, from every method */
 export class SettingValues {

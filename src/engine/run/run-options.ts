@@ -1,0 +1,33 @@
+import type { Redactor } from '../../core/secret.ts';
+import type { StampedEvent } from '../event.ts';
+import type { OpenConnection } from '../hosts/sessions.ts';
+import type { Play } from '../play.ts';
+import type { TaskOptions } from '../tasks/run-context.ts';
+import type { WaveSource } from '../waves.ts';
+import type { RunRecorder } from './run-recorder.ts';
+
+export interface RunOptions extends TaskOptions {
+  /** The fleet command, for the journal: `up`. */
+  readonly command: string;
+  /** The cluster, for the identifier of the run: unique among the clusters that share a journal directory. */
+  readonly cluster?: string;
+  /** See `invocation` of the event `run-started`. */
+  readonly invocation?: string;
+  readonly plays: readonly Play[];
+  /** Opens connections and chooses the user that tasks run as. */
+  readonly open: OpenConnection;
+  readonly emit: (event: StampedEvent) => void;
+  readonly redactor: Redactor;
+  readonly forks?: number;
+  readonly extraVars?: Readonly<Record<string, unknown>>;
+  /**
+   * Hosts that the tasks of other hosts query, such as the servers of a cluster. All reachable ones are locked before the first change,
+   * so that two runs with a common leader exclude each other.
+   */
+  readonly leaders?: readonly string[];
+  readonly recorder?: RunRecorder;
+  /** Decides which hosts are next in plays with `strategy: rolling`. */
+  readonly waves?: WaveSource;
+  /** Hosts without which the run continues if they cannot be reached: a warning instead of a failure. */
+  readonly mayBeDown?: readonly string[];
+}
