@@ -17,6 +17,6 @@ export async function runBatch(
   context.clock.barrier();
   await (batch.isLinear ? context.hostvars.holding(runAll) : runAll());
   // The host that failed was rescued in a block that these had not entered.
-  if (!batch.isStopped) for (const run of runs) run.failIfTakenAlong();
+  if (!batch.isStopped) for (const run of runs) run.member.failIfTakenAlong();
   return batch;
 }

@@ -2,14 +2,16 @@ import { type FleetError, usageError } from '../../core/errors.ts';
 import type { Host, Variables } from '../fleet.ts';
 import { asHostError, isUnreachable } from '../hosts/host-error.ts';
 import { interrupted } from '../hosts/interruption.ts';
-import type { Block, DynamicInclude, Entry, Play, PlayAdditions, Task } from '../play.ts';
-import { actsForAll, type Batch, mayBeFatal } from './batch.ts';
-import { exceedsMaxFailPercentage } from './batches.ts';
-import { someEntry, withLoopVars } from './entries.ts';
+import type { DynamicInclude, Entry, Play, PlayAdditions, Task } from '../play.ts';
+import { actsForAll, type Batch } from './batch.ts';
+import { BatchMember, HostDone } from './batch-member.ts';
+import { Blocks } from './blocks.ts';
+import { withLoopVars } from './entries.ts';
 import { flushInHandler } from './error-codes.ts';
-import { failureVariables, isOutOfReach, isRescuable, TaskFailed } from './failed-task.ts';
+import { TaskFailed } from './failed-task.ts';
 import { Handlers } from './handlers.ts';
 import { HostTasks, pending } from './host-tasks.ts';
+import type { ScopeOf } from './look-ahead.ts';
 import { includedPasses } from './loop.ts';
 import { after, Position } from './position.ts';
 import { templatedName } from './prepare.ts';
@@ -20,39 +22,19 @@ import { TaskScopes } from './scope.ts';
 import { firstUnmet, provisionalTask, runsOnce } from './task-keywords.ts';
 import type { IncludedPass, Turn } from './turn.ts';
 
-/** Ends the play for a host without a failure (`meta: end_host`, `end_play`). */
-class HostDone extends Error {}
-
-/** Another host failed under `any_errors_fatal`. As in Ansible, this one goes to its `rescue` and `always` too. */
-class FailedElsewhere extends Error {
-  constructor(readonly error: FleetError) {
-    super(error.message);
-  }
-}
-
 interface LoadedPass extends IncludedPass {
   readonly additions: PlayAdditions | undefined;
 }
 
-/** Runs a play on one host: blocks, includes, handlers and `meta`. The batch decides where it waits for other hosts. */
+/** Walks one host through a play: its tasks, includes, handlers and `meta`. */
 export class HostRun {
-  /** After `meta: end_host`. */
-  #isDone = false;
-  /** A task could not reach the host or its delegate. As in Ansible, no `rescue`, `always` or forced handler follows. */
-  #isUnreachable = false;
-  /** In an `always`, or in forced handlers. */
-  #isInCleanup = false;
-  /** In the `rescue` of a preview, which must do nothing. */
-  #isPreviewRescue = false;
-  /** The number of blocks with a `rescue` around the current task. */
-  #rescueDepth = 0;
   /** The index of the play's entry that the host is in. */
   #outermost = 0;
-  /** The failure of another host that has ended this one. */
-  #takenAlongBy: FleetError | undefined;
   /** Whether the current task has a notification without a handler. That is an error only if the task makes a change. */
   #mayNotifyInVain = false;
   #unknownNotification: FleetError | undefined;
+  readonly member: BatchMember;
+  readonly #blocks: Blocks;
   readonly #state: HostState;
   readonly #scopes: TaskScopes;
   readonly #tasks: HostTasks;
@@ -67,16 +49,23 @@ export class HostRun {
   ) {
     this.#state = context.stateOf(host.name);
     this.#scopes = new TaskScopes(context, play, host);
-    this.#handlers = new Handlers(batch.handlers, (handler) => this.#scopeOf(handler));
+    const scopeOf: ScopeOf = (entry) => this.#scopeOf(entry);
+    this.#handlers = new Handlers(batch.handlers, scopeOf);
     this.#tasks = new HostTasks(context, play, host, {
-      scopeOf: (task) => this.#scopeOf(task),
-      isGuarded: () => this.#rescueDepth > 0,
+      scopeOf,
+      isGuarded: () => this.#blocks.isGuarded,
       onRun: (task, scope) => {
         this.#roles.ran(task);
         if (task.notify.length > 0)
           this.#mayNotifyInVain ||= this.#handlers.unknownIn(task, scope) !== undefined;
       },
       onChanged: (task, scope) => this.#notify(task, scope),
+    });
+    this.member = new BatchMember(context, play, host, batch, this.#tasks, scopeOf);
+    this.#blocks = new Blocks(context, host.name, batch, this.member, this.#roles, {
+      entries: (entries, at) => this.#entries(entries, at),
+      flush: () => this.#tasks.flush(),
+      scopeOf,
     });
   }
 
@@ -92,19 +81,12 @@ export class HostRun {
     else this.#unknownNotification ??= unknown;
   }
 
-  /** As in Ansible, an error in the use of handlers ends the run on all hosts: no `rescue`, `always` or handler follows. */
-  #endRun(error: FleetError): never {
-    this.batch.ended = 'play';
-    this.batch.isStopped = true;
-    throw error;
-  }
-
   #scopeOf(task: Task | DynamicInclude): Variables {
     const { play, published } = this.batch.variables;
     return this.#scopes.of(
       task,
       play,
-      this.#isPreviewRescue
+      this.#blocks.isPreviewRescue
         ? { ...published, vars: { ...published.vars, ansible_check_mode: true } }
         : published,
     );
@@ -118,46 +100,16 @@ export class HostRun {
         await this.#entries(tasks, Position.start);
         const end = Position.start.inner(tasks.length);
         // Before and after the handlers, another host may still fail for all.
-        if (this.batch.isLinear) await this.#meet(end);
+        if (this.batch.isLinear) await this.member.meet(end);
         await this.#endSection(end);
-        if (this.batch.isLinear) await this.#meet(end.end);
+        if (this.batch.isLinear) await this.member.meet(end.end);
       } catch (thrown) {
         if (thrown instanceof HostDone) return;
-        if (thrown instanceof FailedElsewhere) this.#takenAlongBy = thrown.error;
-        else this.#fail(thrown);
-        this.batch.remove(this.host.name);
-        this.#noteIfUnreachable(thrown);
-        if (forceHandlers === true && !this.#isUnreachable) await this.#forceHandlers();
+        this.member.leave(thrown);
+        if (forceHandlers === true && !this.member.isUnreachable)
+          await this.member.asCleanup(() => this.#forceHandlers());
       }
     });
-  }
-
-  /** Counts the failure of another host that has ended this one as its own. */
-  failIfTakenAlong(): void {
-    if (this.#takenAlongBy !== undefined && this.#state.failed === undefined) this.#fail(this.#takenAlongBy);
-  }
-
-  #fail(thrown: unknown): void {
-    const { batch, context, play, host } = this;
-    const error = thrown instanceof TaskFailed ? thrown.error : asHostError(thrown, host.name);
-    this.#state.failed = error;
-    batch.failures += 1;
-    if (this.#isFatal(thrown) || exceedsMaxFailPercentage(play, batch.failures, batch.hosts.length)) {
-      batch.isStopped = true;
-      if (batch.showsAllHosts) this.#tasks.checkMode.presumeTheRest();
-    }
-    context.emit({ kind: 'host-failed', host: host.name, error: error.toFault() });
-  }
-
-  #noteIfUnreachable(thrown: unknown): void {
-    this.#isUnreachable ||=
-      thrown instanceof TaskFailed && isOutOfReach(thrown.error, this.host.name, thrown.task);
-  }
-
-  #isFatal(thrown: unknown): boolean {
-    return (
-      (thrown instanceof TaskFailed ? thrown.task.anyErrorsFatal : undefined) ?? this.play.anyErrorsFatal
-    );
   }
 
   /** A host that has failed runs its handlers with those of the other hosts, at the end of the section that it failed in. */
@@ -166,14 +118,13 @@ export class HostRun {
     const flush = tasks.findIndex(
       (entry, index) => index >= this.#outermost && entry.kind === 'task' && entry.isImplicit === true,
     );
-    this.#isInCleanup = true;
     const at = Position.start.inner(flush < 0 ? tasks.length : flush);
     try {
       // Until then, other hosts may include a role with the handler that a notification means.
-      if (this.batch.isLinear) await this.#meet(at);
+      if (this.batch.isLinear) await this.member.meet(at);
       await this.#runHandlers(at);
     } catch (thrown) {
-      if (thrown instanceof TaskFailed && this.#state.failed === undefined) this.#fail(thrown);
+      if (thrown instanceof TaskFailed && this.#state.failed === undefined) this.member.fail(thrown);
     }
   }
 
@@ -208,7 +159,7 @@ export class HostRun {
   }
 
   async #entry(entry: Entry, at: Position): Promise<void> {
-    if (entry.kind === 'block') return this.#block(entry, at);
+    if (entry.kind === 'block') return this.#blocks.run(entry, at);
     if (this.#roles.omits(entry)) return;
     try {
       await (entry.kind === 'task' ? this.#task(entry, at) : this.#include(entry, at));
@@ -219,118 +170,9 @@ export class HostRun {
     }
   }
 
-  async #block(block: Block, at: Position): Promise<void> {
-    if (block.rescue.length === 0 && block.always.length === 0) {
-      await this.#entries(block.tasks, at);
-      if (block.role !== undefined) this.#roles.complete(block.role);
-      return;
-    }
-    await this.#tasks.flush();
-    const isShared = this.batch.isLinear || (this.batch.running.length > 1 && someEntry([block], mayBeFatal));
-    // A failure for all in the task before must not lead to the `rescue` or `always` of this block.
-    if (isShared) await this.#meet(at);
-    this.#throwIfPlayEnded();
-    /** Hosts leave a section together, so that a failure for all finds each of them in the block. */
-    const section = async (entries: readonly Entry[], position: Position): Promise<void> => {
-      try {
-        await this.#entries(entries, position);
-        await this.#tasks.flush();
-      } catch (thrown) {
-        this.#roles.failed(thrown instanceof TaskFailed ? thrown.task : undefined);
-        this.#noteIfUnreachable(thrown);
-        throw thrown;
-      }
-      if (isShared) await this.#meet(position.end);
-    };
-    let failure: unknown;
-    try {
-      await this.#guarded(block, at, section);
-    } catch (thrown) {
-      failure = thrown;
-      if (!(thrown instanceof HostDone) && this.#rescueDepth === 0) this.batch.remove(this.host.name);
-    }
-    // As in Ansible, no `always` runs after `meta: end_play`, `end_batch` or `end_host`.
-    const hasEnded = this.#isDone || this.batch.ended !== false || this.context.signal.aborted;
-    if (block.always.length > 0 && !hasEnded && !this.#isUnreachable) {
-      await this.#asCleanup(() => section(block.always, at.inner(2))).catch((thrown) => {
-        // Neither the end of the play nor the failure of another host hides this host's own failure.
-        if (thrown instanceof TaskFailed || !(failure instanceof TaskFailed)) failure = thrown;
-      });
-    }
-    if (failure !== undefined) throw failure;
-  }
-
-  /** Runs the tasks of a block and, if one fails, its `rescue`. */
-  async #guarded(
-    { tasks, rescue, always }: Block,
-    at: Position,
-    section: (entries: readonly Entry[], position: Position) => Promise<void>,
-  ): Promise<void> {
-    const guards = this.#rescueDepth;
-    const later = (): readonly Entry[] => always;
-    try {
-      if (rescue.length > 0) this.#rescueDepth += 1;
-      await section(tasks, at.inner(0, later));
-      this.#rescueDepth = guards;
-    } catch (thrown) {
-      this.#setFailureVariables(thrown);
-      this.#rescueDepth = guards;
-      if (rescue.length === 0 || !this.#isRescuable(thrown)) throw thrown;
-      if (thrown instanceof TaskFailed) {
-        this.#state.counts.failed -= thrown.times;
-        this.#state.counts.ignored += thrown.times;
-      } else {
-        // As in Ansible, only the host that has failed itself stays in `ansible_play_hosts`.
-        this.batch.remove(this.host.name);
-      }
-      return this.#rescue(() => section(rescue, at.inner(1, later)), thrown);
-    }
-    if (rescue.length > 0) await section([], at.inner(1));
-  }
-
-  #isRescuable(thrown: unknown): boolean {
-    if (!(thrown instanceof TaskFailed)) return thrown instanceof FailedElsewhere;
-    return !this.#isUnreachable && isRescuable(thrown.error, this.host.name, thrown.task);
-  }
-
-  /** An `always` runs even if another host's failure stops the play. */
-  async #asCleanup(run: () => Promise<void>): Promise<void> {
-    const wasCleaning = this.#isInCleanup;
-    this.#isInCleanup = true;
-    try {
-      await run();
-    } finally {
-      this.#isInCleanup = wasCleaning;
-    }
-  }
-
-  /** As in Ansible, the variables about a failure are set only if a `rescue` follows. */
-  #setFailureVariables(thrown: unknown): void {
-    if (!(thrown instanceof TaskFailed) || this.#rescueDepth === 0) return;
-    Object.assign(this.#state.variables, failureVariables(thrown, this.#scopeOf(thrown.task)));
-    this.#state.rescued = thrown.error;
-    variablesChanged(this.context, this.host.name);
-  }
-
-  async #rescue(run: () => Promise<void>, failed: unknown): Promise<void> {
-    const wasIdle = this.#isPreviewRescue;
-    // In a preview nothing was done, so there is nothing to roll back.
-    this.#isPreviewRescue = this.context.onIntent !== undefined;
-    try {
-      await run();
-    } catch (thrown) {
-      this.#setFailureVariables(thrown);
-      // If the rescue cannot reach the host, the original failure is the more useful error.
-      const isLost = thrown instanceof TaskFailed && isUnreachable(thrown.error, this.host.name);
-      throw isLost && failed instanceof TaskFailed ? failed : thrown;
-    } finally {
-      this.#isPreviewRescue = wasIdle;
-    }
-  }
-
   async #include(include: DynamicInclude, at: Position): Promise<void> {
     await this.#tasks.flush();
-    const turn = await this.#turnAt(include, at);
+    const turn = await this.member.turnAt(include, at);
     const scope = this.#scopeOf(include);
     const isOnce = runsOnce(include, scope);
     if (turn?.isLeftToAnother(isOnce) === true) return;
@@ -348,7 +190,7 @@ export class HostRun {
       const error = asHostError(thrown, this.host.name).within({ where: include.where });
       this.#tasks.report.included(include, 'failed', error.message, error);
       const failure = new TaskFailed(error, include, { changed: false, failed: true, msg: error.message });
-      throw this.#failedIn(turn, failure, isOnce);
+      throw this.member.failedIn(turn, failure, isOnce);
     }
     const passes = turn?.ranked(loaded) ?? loaded.map((pass, rank) => ({ ...pass, rank }));
     if (passes.length > 0) this.#roles.ran(include);
@@ -376,7 +218,7 @@ export class HostRun {
   }
 
   async #task(written: Task, at: Position): Promise<void> {
-    const turn = await this.#turnAt(written, at);
+    const turn = await this.member.turnAt(written, at);
     let scope = this.#scopeOf(written);
     if (this.context.signal.aborted) throw interrupted(templatedName(written, scope));
     const { confirmTask } = this.context;
@@ -392,12 +234,12 @@ export class HostRun {
       try {
         await this.#perform(written, scope, isOnce, turn);
       } catch (thrown) {
-        throw this.#failedIn(turn, thrown, isOnce);
+        throw this.member.failedIn(turn, thrown, isOnce);
       }
-      if (this.#unknownNotification !== undefined) this.#endRun(this.#unknownNotification);
+      if (this.#unknownNotification !== undefined) this.member.endRun(this.#unknownNotification);
     }
     if (written.meta === 'flush_handlers') return this.#flushHandlers(written, scope, at);
-    if (turn !== undefined && !this.batch.isLinear) await this.#meet(at.end);
+    if (turn !== undefined && !this.batch.isLinear) await this.member.meet(at.end);
   }
 
   async #perform(written: Task, scope: Variables, isOnce: boolean, turn: Turn | undefined): Promise<void> {
@@ -439,60 +281,11 @@ export class HostRun {
     });
   }
 
-  /** Lets the other hosts share a failure that concerns them all. @returns `thrown` */
-  #failedIn(turn: Turn | undefined, thrown: unknown, isOnce: boolean): unknown {
-    if (!(thrown instanceof TaskFailed)) return thrown;
-    const { checkMode } = this.#tasks;
-    const isFatal = this.#isFatal(thrown);
-    if (checkMode.isPresumed || (isFatal && this.batch.showsAllHosts)) checkMode.presumeTheRest();
-    // A rollout must not roll back healthy nodes.
-    const takesAlong = isFatal && this.play.strategy !== 'rolling' && !this.batch.showsAllHosts;
-    const ofOthers = takesAlong ? new FailedElsewhere(thrown.error) : undefined;
-    turn?.failed(this.host.name, isOnce ? thrown.elsewhere() : ofOthers);
-    return thrown;
-  }
-
-  /**
-   * Waits for the other hosts if they take this entry together.
-   * @throws HostDone if the play has ended for this host; or the failure of another host that concerns this one
-   */
-  async #turnAt(entry: Task | DynamicInclude, position: Position): Promise<Turn | undefined> {
-    const { batch, host } = this;
-    let turn: Turn | undefined;
-    if (batch.isShared(entry)) {
-      if (!batch.lockstep.isAlone) await this.#tasks.flush();
-      turn = await batch.lockstep.turn({
-        host: host.name,
-        position,
-        task: entry.kind === 'task' ? (entry.origin ?? entry) : undefined,
-        outlook: batch.isLinear
-          ? this.#tasks.outlook(entry, position.following, (later) => this.#scopeOf(later))
-          : undefined,
-      });
-    }
-    if (!batch.isLinear) this.context.checked.isPresumed = this.context.checked.hasLeft;
-    this.#throwIfPlayEnded();
-    return turn;
-  }
-
-  /** @throws HostDone if the play has ended for this host */
-  #throwIfPlayEnded(): void {
-    const { batch } = this;
-    // A host that failed has only its forced handlers left.
-    const isStopped = batch.stopsHosts && this.#state.failed === undefined && !this.#isInCleanup;
-    if (this.#isDone || batch.ended !== false || isStopped) throw new HostDone();
-  }
-
-  /** @throws the failure of another host that concerns this one */
-  async #meet(position: Position): Promise<void> {
-    await this.batch.lockstep.turn({ host: this.host.name, position });
-  }
-
   async #flushHandlers(task: Task, scope: Variables, at: Position): Promise<void> {
     if (!this.#tasks.checkMode.begin(task, scope)) return this.#tasks.inDoubt(task, scope);
     if (firstUnmet(task.when, scope) !== undefined) return;
     if (this.#handlers.isRunning) {
-      this.#endRun(usageError({ ...flushInHandler(), host: this.host.name, where: task.where }));
+      this.member.endRun(usageError({ ...flushInHandler(), host: this.host.name, where: task.where }));
     }
     await (task.isImplicit === true ? this.#endSection(at) : this.#runHandlers(at));
   }
@@ -507,9 +300,7 @@ export class HostRun {
         this.batch.ended = task.meta === 'end_play' ? 'play' : 'batch';
         throw new HostDone();
       case 'end_host':
-        this.#isDone = true;
-        this.batch.remove(this.host.name);
-        throw new HostDone();
+        return this.member.endHost();
       case 'reset_connection':
         return this.context.sessionOf(this.host.name, task.become).disconnect();
       case 'clear_facts':
