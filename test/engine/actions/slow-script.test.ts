@@ -13,6 +13,12 @@ it('a warning about a slow script names it and its deadline', async () => {
   });
   expect(result.status).toBe('changed');
   expect(only(events, 'task-waiting')).toMatchObject([
-    { host: 'a', what: expect.stringContaining('to end'), reason: 'it is still running', deadlineMs: 90_000 },
+    {
+      host: 'a',
+      what: expect.stringContaining('to end'),
+      reason: 'it is still running',
+      deadlineMs: 90_000,
+      slow: true,
+    },
   ]);
 });

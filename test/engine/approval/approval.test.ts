@@ -23,7 +23,11 @@ describe('an approved run', () => {
     const { result, has, events } = await approved({ old: '' }, remove('old'));
     expect([result.status, has('old')]).toEqual(['changed', false]);
     expect(only(events, 'task-started')[0]?.dangers).toEqual([
-      { kind: 'removes', what: expect.stringContaining('/old') },
+      {
+        kind: 'removes',
+        subject: { type: expect.any(String), values: [expect.stringMatching(/\/old$/)] },
+        what: expect.stringContaining('/old'),
+      },
     ]);
   });
 

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { raw, sh } from '../../../src/core/shell.ts';
 import type { Action } from '../../../src/engine/action.ts';
-import { dangersOf, possibleDangers } from '../../../src/engine/approval/detect-dangers.ts';
+import { dangersOf, isAllDanger, possibleDangers } from '../../../src/engine/approval/detect-dangers.ts';
+import { dangerSubject } from '../../../src/engine/danger.ts';
 
 const script = (text: string): Action => ({ kind: 'run', what: 'work', script: raw(text) });
 
@@ -12,8 +13,12 @@ describe('the dangers of a change', () => {
       { kind: 'reboot', because: 'a new kernel', deadlineMs: 1 },
     ] as const;
     expect(dangersOf({ actions })).toEqual([
-      { kind: 'removes', what: 'remove /srv/data and all below it' },
-      { kind: 'interrupts', what: 'reboot' },
+      {
+        kind: 'removes',
+        subject: dangerSubject('tree', '/srv/data'),
+        what: 'remove /srv/data and all below it',
+      },
+      { kind: 'interrupts', subject: dangerSubject('reboot'), what: 'reboot' },
     ]);
   });
 
@@ -51,11 +56,34 @@ describe('the dangers of a change', () => {
   });
 });
 
+describe('a change is all danger', () => {
+  const subject = dangerSubject('service', 'k3s');
+  const stop: Action = { kind: 'run', what: 'stop k3s', script: raw('true'), subject };
+
+  test('if each action is one', () => {
+    expect(isAllDanger({ actions: [script('rm /a'), { kind: 'remove', path: '/b' }] })).toBe(true);
+    expect(isAllDanger({ actions: [script('rm /a'), script('touch /b')] })).toBe(false);
+  });
+
+  test('if its step names a danger with the subject of the action, in any words', () => {
+    const danger = { kind: 'interrupts', what: 'shut k3s down', subject } as const;
+    expect(isAllDanger({ actions: [stop], dangers: [danger] })).toBe(true);
+    const other = { ...danger, what: 'stop k3s', subject: dangerSubject('service', 'etcd') };
+    expect(isAllDanger({ actions: [stop], dangers: [other] })).toBe(false);
+  });
+
+  test('not because neither has a subject', () => {
+    expect(isAllDanger({ actions: [script('true')], dangers: [{ kind: 'removes', what: 'work' }] })).toBe(
+      false,
+    );
+  });
+});
+
 describe('a task that is decided later', () => {
   test.each([[{ path: '/srv', state: 'absent' }], ['rm -rf {{ old }}'], [{ prune: true }]])(
     'may remove: %j',
     (args) => {
-      expect(possibleDangers('Clean', args)).toHaveLength(1);
+      expect(possibleDangers('Clean', args)).toMatchObject([{ kind: 'removes', undecided: true }]);
     },
   );
 

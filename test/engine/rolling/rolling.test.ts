@@ -558,7 +558,13 @@ describe('hosts that may be down', () => {
     });
     expect(result.status).toBe('changed');
     expect(order(where.folder)).toEqual(['a', 'c']);
-    expect(only(events, 'warning').map(({ host }) => host)).toEqual(['b']);
+    expect(only(events, 'warning')).toMatchObject([
+      {
+        host: 'b',
+        message: expect.stringMatching(/^left out: /),
+        leftOut: { host: 'b', message: expect.not.stringContaining('left out') },
+      },
+    ]);
     expect(only(events, 'host-failed')).toEqual([]);
   });
 });
