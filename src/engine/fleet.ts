@@ -33,6 +33,8 @@ export interface Variables {
    * are strings.
    */
   asWritten?(): Variables;
+  /** The same variables, rendered again at every read. So are those that `with` and `asWritten` derive from them. */
+  uncached?(): Variables;
   /** Whether a variable that was read depends on a file, the clock or a random generator. A later task may see another value. */
   hasReadOutside?(): boolean;
   /** Renders the templates in any value. As in Ansible, a string that is one expression keeps the type of its result. */

@@ -156,6 +156,9 @@ export interface Desired {
   readonly lostBefore?: string;
   readonly digests?: KeyedDigests;
   readonly forks?: number;
+  readonly oneByOne?: true;
+  /** Called whenever the arguments of a task are checked. */
+  readonly onCheckArgs?: () => void;
   /** Default: the hosts count as other machines, whose tasks are sent together. */
   readonly isControlNode?: OpenConnection['isControlNode'];
 }
@@ -206,7 +209,10 @@ export async function opened(
     fleet,
     plays,
     open,
-    checkArgs: (step, args, at) => readArguments(step, args, at),
+    checkArgs: (step, args, at) => {
+      desired.onCheckArgs?.();
+      return readArguments(step, args, at);
+    },
     emit: (event) => {
       const valid = isEvent(JSON.parse(JSON.stringify(event)));
       expect(valid, `${JSON.stringify(event)} ${ajv.errorsText(isEvent.errors)}`).toBe(true);
@@ -224,6 +230,7 @@ export async function opened(
     promptInput: desired.promptInput,
     digests: desired.digests,
     forks: desired.forks,
+    oneByOne: desired.oneByOne,
   });
   onTestFinished(() => run.close());
   return { run, events };

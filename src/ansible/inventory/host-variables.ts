@@ -3,8 +3,8 @@ import { FleetError, type Place, usageError } from '../../core/errors.ts';
 import { reveal, Secret } from '../../core/secret.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';
 import { withBigintsAsStrings } from '../../core/whole-number.ts';
-import { asData } from '../../engine/as-data.ts';
 import type { Variables } from '../../engine/fleet.ts';
+import { asData } from '../../engine/tasks/as-data.ts';
 import { placeOf, type WrittenValue } from '../../engine/written-value.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import { TemplateError } from '../jinja/error.ts';
@@ -83,6 +83,8 @@ export class HostVariables implements Variables {
     readonly overlays: readonly VarLayer[] = [],
     /** If set, only vault values are Secrets, and large integers are strings. */
     readonly isAsWritten = false,
+    /** If set, a variable is templated at every read. */
+    readonly isUncached = false,
   ) {
     this.#scope = {
       get: (name) => this.#forTemplates(name),
@@ -195,6 +197,7 @@ export class HostVariables implements Variables {
       outranksExtra ? new Map([...this.extra].filter(([name]) => !layer.has(name))) : this.extra,
       [...this.overlays, layer],
       this.isAsWritten,
+      this.isUncached,
     );
   }
 
@@ -207,8 +210,14 @@ export class HostVariables implements Variables {
       this.extra,
       this.overlays,
       true,
+      this.isUncached,
     );
     return this.#asWritten;
+  }
+
+  uncached(): Variables {
+    const { shared, host, layers, extra, overlays, isAsWritten } = this;
+    return new HostVariables(shared, host, layers, extra, overlays, isAsWritten, true);
   }
 
   hasReadOutside(): boolean {
@@ -291,7 +300,7 @@ export class HostVariables implements Variables {
   }
 
   #value(name: string): unknown {
-    const known = this.#cache.get(name);
+    const known = this.isUncached ? undefined : this.#cache.get(name);
     if (known !== undefined) {
       if ('error' in known) throw known.error;
       return known.value;

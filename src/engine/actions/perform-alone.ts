@@ -109,6 +109,12 @@ export async function performAlone(
   }
 }
 
+/** The action without the fields that only save a query or a transfer. */
+export function withoutShortcuts(action: Exclude<Action, ScriptedAction>): Exclude<Action, ScriptedAction> {
+  if (action.kind === 'upload') return { ...action, summedFor: undefined, spread: undefined };
+  return action.kind === 'wait' ? { ...action, tells: undefined, glance: undefined } : action;
+}
+
 async function sourceFile(
   { source }: Upload,
   onProgress: (text: string, done: number, total: number) => void,

@@ -16,6 +16,8 @@ export interface PerformContext {
   readonly beforeChange: (session: HostSession) => Promise<void>;
   /** Reads the answer to a prompt. Absent in a non-interactive run. */
   readonly promptInput?: (text: string, isPrivate: boolean) => Promise<string>;
+  /** The shortcuts that actions offer are not taken. */
+  readonly oneByOne?: true;
 }
 
 /** The task that a change belongs to, as far as its actions need it. */

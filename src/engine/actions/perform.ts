@@ -7,12 +7,12 @@ import { type Guard, guardScript } from '../facts/guard.ts';
 import type { Stamp } from '../hosts/action-clock.ts';
 import type { Known } from '../hosts/fact-store.ts';
 import { asHostError } from '../hosts/host-error.ts';
-import { isConnectionLost, queryItem, sortedByKind } from '../hosts/host-session.ts';
+import { type HostSession, isConnectionLost, sortedByKind } from '../hosts/host-session.ts';
 import { type Fence, type Handover, handoverOf, noFence } from '../locks/fence.ts';
 import type { AnyChange } from '../step.ts';
 import { isScripted, type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
-import { performAlone, reportIfSlow } from './perform-alone.ts';
+import { performAlone, reportIfSlow, withoutShortcuts } from './perform-alone.ts';
 import type { ActingTask, PerformContext } from './perform-context.ts';
 
 /** A change that a step has decided, from then until it is made. */
@@ -159,7 +159,8 @@ class BatchExecution {
       await this.#send();
       if (this.#stop !== undefined) return;
       this.#start(one);
-      await performAlone(action, task, this.performContext, one.observed, (answer) => {
+      const alone = this.performContext.oneByOne ? withoutShortcuts(action) : action;
+      await performAlone(alone, task, this.performContext, one.observed, (answer) => {
         one.answers[index] = answer;
       }).catch((thrown) => this.#fail(one, thrown));
       if (this.#stop !== undefined) return;
@@ -278,7 +279,7 @@ class BatchExecution {
     try {
       const deadlineMs = scripts.reduce((sum, script) => sum + deadlineOfScript(script), 0);
       await session.batch(
-        scripts.map((script) => itemOf(script, fence)),
+        scripts.map((script) => itemOf(script, fence, session)),
         { deadlineMs, onAnswer },
       );
     } catch (thrown) {
@@ -333,12 +334,12 @@ class BatchExecution {
   }
 }
 
-function itemOf(script: Script, fence: Fence): Item {
+function itemOf(script: Script, fence: Fence, session: HostSession): Item {
   if (script.kind === 'action')
     return { ...script.item, script: fence.around(script.item.script, script.handover) };
   if (script.kind === 'guard') return { script: guardScript(script.of.pending.guards), mustSucceed: true };
   // After a failure the last queries still run: no action follows them, so that their results are current.
-  return script.isLast ? queryItem(script.fact) : { script: script.fact.sh, needsSuccess: true };
+  return script.isLast ? session.queryItem(script.fact) : { script: script.fact.sh, needsSuccess: true };
 }
 
 function deadlineOfScript(script: Script): number {

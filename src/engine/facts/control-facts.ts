@@ -8,7 +8,11 @@ import type { Known } from '../hosts/fact-store.ts';
 export class ControlFacts {
   readonly #entries = new Map<string, { readonly stamp: Stamp; readonly known: Promise<Known> }>();
 
-  constructor(private readonly clock: ActionClock) {}
+  /** @param oneByOne only the facts that all hosts must agree on are used twice */
+  constructor(
+    private readonly clock: ActionClock,
+    private readonly oneByOne?: true,
+  ) {}
 
   /** @param reader the host whose task needs them */
   async ask(
@@ -32,6 +36,7 @@ export class ControlFacts {
 
   #isCurrent({ lasts }: ControlFact<unknown>, stamp: Stamp, reader: string): boolean {
     if (lasts === 'run') return true;
+    if (this.oneByOne) return false;
     if (lasts === 'until-local-action') return stamp.ownHost >= this.clock.lastActionOn(controlNode);
     return this.clock.isCurrent(stamp, controlNode, reader);
   }

@@ -28,9 +28,11 @@ const clusterForMs = 5000;
 export class FactStore {
   readonly #entries = new Map<string, Entry>();
 
+  /** @param oneByOne no fact counts as current: see `TaskOptions.oneByOne` */
   constructor(
     private readonly clock: ActionClock,
     private readonly host: string,
+    private readonly oneByOne?: true,
   ) {}
 
   /**
@@ -38,6 +40,7 @@ export class FactStore {
    * @param reader the host whose task needs it
    */
   get(key: string, reader = this.host): Known | undefined {
+    if (this.oneByOne) return undefined;
     const entry = this.#entries.get(key);
     return entry !== undefined && this.#isCurrent(entry, reader) ? entry.known : undefined;
   }

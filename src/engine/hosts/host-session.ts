@@ -61,11 +61,13 @@ export class HostSession {
       readonly siblings?: () => readonly HostSession[];
       readonly clock: ActionClock;
       readonly onLost: (reason: string) => void;
+      /** No fact is used twice, and queries share no process. */
+      readonly oneByOne?: true;
     },
   ) {
     this.tryAgain = options.tryAgain;
     this.clock = options.clock;
-    this.facts = new FactStore(options.clock, host);
+    this.facts = new FactStore(options.clock, host, options.oneByOne);
   }
 
   /**
@@ -114,8 +116,9 @@ export class HostSession {
     // Taken before sending: an action that ends meanwhile may have come after the query.
     const stamp = this.clock.stamp();
     try {
+      const items = facts.map((fact) => this.queryItem(fact));
       const answers = await this.#withReconnect(() =>
-        this.batch(facts.map(queryItem), { deadlineMs: queryDeadlineMs, gathered: true }),
+        this.batch(items, { deadlineMs: queryDeadlineMs, gathered: true }),
       );
       return facts.map((fact, index) => this.learn(fact, answers[index], stamp));
     } catch (thrown) {
@@ -125,6 +128,10 @@ export class HostSession {
         return { error };
       });
     }
+  }
+
+  queryItem({ sh: script, ofMany }: Fact<unknown>): Item {
+    return ofMany === undefined || this.options.oneByOne ? { script } : { script, ofMany };
   }
 
   async #withReconnect<Result>(attempt: () => Promise<Result>): Promise<Result> {
@@ -273,10 +280,6 @@ export class HostSession {
 
 export function isConnectionLost(thrown: unknown): boolean {
   return thrown instanceof FleetError && thrown.code === 'CONNECTION_LOST';
-}
-
-export function queryItem({ sh: script, ofMany }: Fact<unknown>): Item {
-  return ofMany === undefined ? { script } : { script, ofMany };
 }
 
 /** Sorts queries of the same kind next to each other, so that they share a process. */

@@ -34,10 +34,12 @@ export class Sessions {
   readonly #refused = new Map<string, { readonly error: unknown; readonly at: number }>();
   readonly #open: OpenConnection;
   readonly #emit: EmitEvent;
+  readonly #oneByOne: true | undefined;
 
-  constructor(open: OpenConnection, emit: EmitEvent) {
+  constructor(open: OpenConnection, emit: EmitEvent, oneByOne?: true) {
     this.#open = open;
     this.#emit = emit;
+    this.#oneByOne = oneByOne;
   }
 
   of(host: Host['name'], task: TaskBecome | undefined): HostSession {
@@ -57,6 +59,7 @@ export class Sessions {
       become,
       siblings: (): readonly HostSession[] => [...ofHost.values()].filter((other) => other !== session),
       clock: this.clock,
+      oneByOne: this.#oneByOne,
       onLost: (reason) => this.#emit({ kind: 'host-lost', host, reason }),
     });
     ofHost.set(identity, session);

@@ -114,6 +114,7 @@ export class Rolling {
   /** Queries the facts of the remaining hosts again: after any action, and after some time. */
   async #refreshFacts(): Promise<void> {
     this.context.clock.barrier();
+    if (this.context.oneByOne) return;
     const left = { ...this.play, hosts: this.#remainingHosts() };
     const queryGroups: QueryGroup[] = [];
     for await (const group of lookAhead([left], this.context, this.source)) queryGroups.push(group);
@@ -278,7 +279,11 @@ export class Rolling {
       });
     }
     const waiting = left.filter(({ intents, error }) => intents.length > 0 && error === undefined);
-    for (const one of left) if (!waiting.includes(one)) replay(this.context, one);
+    for (const one of left) {
+      if (waiting.includes(one)) continue;
+      if (!this.context.oneByOne || one.error !== undefined) replay(this.context, one);
+      else if (!(await this.#runHosts([one.host]))) return false;
+    }
     return waiting.length === 0 || this.#runHosts(waiting.map(({ host }) => host));
   }
 }

@@ -59,7 +59,7 @@ export class InitialFacts {
 
   /** Queries all hosts, unless a plan did so a moment ago. Unreachable hosts are marked as failed. */
   async take(context: RunContext): Promise<void> {
-    if (this.#tick === context.clock.now && Date.now() - this.askedAt < freshForMs) {
+    if (!context.oneByOne && this.#tick === context.clock.now && Date.now() - this.askedAt < freshForMs) {
       for (const [host, error] of this.#unreached) this.#unreachable(context, host, error);
     } else {
       await this.#gather(context);
@@ -84,6 +84,8 @@ export class InitialFacts {
       recorder?.hosts.includes(session.host) && session === this.sessions.of(session.host, { enabled: true })
         ? recorder.facts
         : [];
+    // With `oneByOne` the look-ahead only determines which hosts are needed, and which may be down.
+    const prefetched = <Query>(facts: readonly Query[]): readonly Query[] => (context.oneByOne ? [] : facts);
     const ask = async (
       session: HostSession,
       facts: readonly Fact<unknown>[],
@@ -91,7 +93,11 @@ export class InitialFacts {
     ): Promise<void> => {
       // A plan runs this query too, because an apply right after it reuses the results. It goes first: if no job is running by then, all
       // later results show a finished state.
-      const all = this.#queried.has(session) ? facts : [this.#lockState, ...recordsOf(session), ...facts];
+      const isFirst = !this.#queried.has(session);
+      const all = [
+        ...(isFirst ? [this.#lockState] : []),
+        ...prefetched(isFirst ? [...recordsOf(session), ...facts] : facts),
+      ];
       this.#queried.add(session);
       queries += all.length;
       await (connecting.get(session.host) ?? session.connect()).catch((error) => {
@@ -111,7 +117,7 @@ export class InitialFacts {
       answers.push(
         group.of === 'host'
           ? ask(group.session, group.facts, group.isAwaited)
-          : context.control.ask(group.facts),
+          : context.control.ask(prefetched(group.facts)),
       );
     const asked = new Set([...this.#queried].map(({ host }) => host));
     for (const name of worked)

@@ -69,8 +69,8 @@ export class Run {
     };
     const onAbort = (): void => this.#emit({ kind: 'interrupted', running: [...this.#running] });
     options.signal.addEventListener('abort', onAbort, { once: true });
-    this.#sessions = new Sessions(options.open, this.#emit);
-    this.#control = new ControlFacts(this.#sessions.clock);
+    this.#sessions = new Sessions(options.open, this.#emit, options.oneByOne);
+    this.#control = new ControlFacts(this.#sessions.clock, options.oneByOne);
     this.#initialFacts = new InitialFacts(this.#sessions, options, this.id);
   }
 
@@ -209,13 +209,14 @@ export class Run {
   #rolling(context: RunContext, play: Play): Rolling {
     const source = this.options.waves ?? refuseRolling(play);
     const { askedAt } = this.#initialFacts;
-    const foreseen = this.#earlyPreviews.get(play);
+    const foreseen = context.oneByOne ? undefined : this.#earlyPreviews.get(play);
     const previews = foreseen?.tick === context.clock.now ? foreseen.previews : undefined;
     return new Rolling(context, play, source, this.#betweenWaves(context), this.#forks, askedAt, previews);
   }
 
   get #forks(): number {
-    return this.options.forks ?? defaultForks;
+    // With `oneByOne` no guard notices that the task of another host has changed the same file.
+    return this.options.oneByOne ? 1 : (this.options.forks ?? defaultForks);
   }
 
   #context(

@@ -91,11 +91,11 @@ export class Applier {
       session.host,
       ...(context.isControlNode(session.host) ? [controlNode] : []),
     ] as const;
-    const { signal, locks, control, beforeChange, promptInput } = context;
+    const { signal, locks, control, beforeChange, promptInput, oneByOne } = context;
     return perform(
       changes.map(({ ready, ...pending }) => ({ ...pending, task: this.#acting(ready, pending.change) })),
       queries,
-      { session, hosts, signal, locks, control, beforeChange, promptInput },
+      { session, hosts, signal, locks, control, beforeChange, promptInput, oneByOne },
     );
   }
 

@@ -87,7 +87,7 @@ export class Batch {
 
   /** With `linear`, as they were before the current task. */
   get variables(): BatchVariables {
-    if (this.#variables === undefined || (this.#isOutdated && !this.isLinear)) this.#refresh();
+    if (this.#variables === undefined || (this.#needsRefresh && !this.isLinear)) this.#refresh();
     return this.#variables as BatchVariables;
   }
 
@@ -121,7 +121,11 @@ export class Batch {
     this.context.hostvars.publish();
     this.#wasStopped = this.isStopped;
     this.context.checked.isPresumed = this.context.checked.hasLeft;
-    if (this.#isOutdated) this.#refresh();
+    if (this.#needsRefresh) this.#refresh();
+  }
+
+  get #needsRefresh(): boolean {
+    return this.#isOutdated || this.context.oneByOne === true;
   }
 
   #refresh(): void {

@@ -81,7 +81,7 @@ export class Decider {
 
   /** @param shared of these queries only the facts of the task's own host are listed */
   #factsOf(ready: ReadyTask, shared = noneShared): readonly QueriedFact[] {
-    if (shared.size > 0) return this.#listFacts(ready, shared);
+    if (shared.size > 0 || this.context.oneByOne) return this.#listFacts(ready, shared);
     return kept(this.#queriedFacts, ready, () => this.#listFacts(ready, shared));
   }
 
@@ -149,6 +149,11 @@ export class Decider {
   /** Lets the step decide on current facts. */
   decide(ready: ReadyTask, options: QueryOptions = {}): Promise<Decision> {
     return this.#withFacts(ready, options, (facts) => this.#decision(ready, facts));
+  }
+
+  /** Queries the facts of a task, so that check mode can read them as the last known ones. */
+  query(ready: ReadyTask): Promise<void> {
+    return this.#withFacts(ready, {}, () => {});
   }
 
   /** The current results of further queries of a task. */
@@ -306,7 +311,8 @@ export class Decider {
     const known = new Map<string, Known>();
     const unknown = new Set<string>();
     for (const asked of this.#factsOf(ready)) {
-      const answer = this.#isUnpredictable(asked) ? undefined : this.#current(asked);
+      const queried = this.context.oneByOne ? asked.session.facts.last(asked.fact.key) : undefined;
+      const answer = this.#isUnpredictable(asked) ? undefined : (this.#current(asked) ?? queried);
       if (answer === undefined || !(asked.optional || 'value' in answer)) unknown.add(asked.queryName);
       else known.set(`${asked.session.host}\0${asked.fact.key}`, answer);
     }

@@ -28,6 +28,7 @@ import {
   skippedBy,
   withItemResult,
 } from './loop.ts';
+import { OneByOne } from './one-by-one.ts';
 import { type NamedTask, prepare, type ReadyTask, templatedName, withArguments } from './prepare.ts';
 import { Registered } from './register.ts';
 import { type Presumption, TaskReport } from './report.ts';
@@ -50,6 +51,7 @@ export class HostTasks {
   readonly #decider: Decider;
   readonly #assessor: ImpactAssessor;
   readonly #queue: TaskQueue;
+  readonly #oneByOne: OneByOne | undefined;
   /** Counts the tasks that ran: one task may run several times. */
   #number = 0;
 
@@ -68,6 +70,8 @@ export class HostTasks {
     this.#assessor = new ImpactAssessor(this.#decider, this.report);
     const applier = new Applier(context, host.name, this.#decider, this.report);
     this.#queue = new TaskQueue(host.name, this.#decider, this.#assessor, applier, context.signal);
+    this.#oneByOne =
+      context.oneByOne && new OneByOne(host.name, this.#decider, this.#assessor, applier, context.signal);
   }
 
   /** Runs the queued tasks. @throws TaskFailed if one of them fails */
@@ -136,7 +140,7 @@ export class HostTasks {
   async #loop(task: Task, loop: Loop, scope: Variables): Promise<TaskResult | typeof pending> {
     let found: ReturnType<typeof itemsToRun>;
     try {
-      found = itemsToRun(task, loop, scope);
+      found = itemsToRun(task, loop, scope, this.context.oneByOne);
     } catch (thrown) {
       await this.flush();
       const result = this.#conclusions.failed({ task, name: task.name }, asHostError(thrown, this.host.name));
@@ -148,7 +152,7 @@ export class HostTasks {
     }
     const { items } = found;
     const pass = new LoopPass(task, loop, scope, this.host.name, items);
-    const isChained = needsItemResults(task, scope);
+    const isChained = this.context.oneByOne || needsItemResults(task, scope);
     let latest = scope;
     for (const [index, value] of items.entries()) {
       if (index > 0 && loop.pauseMs > 0 && this.context.mode === 'apply') {
@@ -234,8 +238,7 @@ export class HostTasks {
       const ready = prepared.pathFacts.length === 0 ? prepared : await this.#withAbsolutePaths(prepared);
       if (ready === undefined) return pending;
       const hasWaited = attempt > 1 || (task.loop?.pauseMs ?? 0) > 0;
-      if ((hasWaited && this.context.mode === 'apply') || this.context.oneByOne)
-        this.#decider.forgetFacts(ready);
+      if (hasWaited && this.context.mode === 'apply') this.#decider.forgetFacts(ready);
       return await (isOnlyShown(this.context, ready.task) ? this.#planned(ready) : this.#queued(ready));
     } catch (thrown) {
       if (thrown instanceof TaskFailed) throw thrown;
@@ -252,7 +255,9 @@ export class HostTasks {
       return undefined;
     }
     const session = this.#decider.sessionFor(ready);
-    const missing = ready.pathFacts.filter((fact) => lastingPath(session, fact) === undefined);
+    const missing = ready.pathFacts.filter(
+      (fact) => this.context.oneByOne || lastingPath(session, fact) === undefined,
+    );
     // A queued task may add the user whose home directory is needed.
     if (missing.length > 0) await this.flush();
     const answers = await session.ask(missing, this.host.name);
@@ -262,6 +267,7 @@ export class HostTasks {
   /** Decides a task and shows its change without making it. */
   async #planned(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
     const { task, scope } = ready;
+    if (this.context.oneByOne) await this.#decider.query(ready);
     const isUnpredictable = this.#decider.isUnpredictable(ready);
     if (isUnpredictable || this.#decider.restsOnPredictions(ready))
       await this.checkMode.restsOnPredictions(task, () => this.#isRefusedAsItIs(ready));
@@ -306,9 +312,10 @@ export class HostTasks {
   async #queued(ready: ReadyTask): Promise<TaskResult | typeof pending | typeof again> {
     const { task, loopItem: item } = ready;
     const identity = this.#identityOf(ready);
-    const { oneByOne, isControlNode } = this.context;
+    if (this.#oneByOne !== undefined)
+      return this.#concluded(ready, await this.#oneByOne.run(ready, identity));
     const isRead = task.register !== undefined && item === undefined;
-    if (isDeferrable(task) && !isRead && oneByOne !== true && !isControlNode(this.host.name)) {
+    if (isDeferrable(task) && !isRead && !this.context.isControlNode(this.host.name)) {
       await this.#queue.add({ ready, identity, end: (how) => this.#concludeDeferred(ready, how) });
       return pending;
     }

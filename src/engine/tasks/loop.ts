@@ -102,11 +102,15 @@ function position({ omitsAllItems }: Loop, items: readonly unknown[], index: num
   };
 }
 
-/** The items of a task's loop or, if its conditions exclude all of them, the reason and the result to register. */
+/**
+ * The items of a task's loop or, if its conditions exclude all of them, the reason and the result to register.
+ * @param oneByOne tests each item, even if the conditions do not seem to read it
+ */
 export function itemsToRun(
   task: Task,
   loop: Loop,
   scope: Variables,
+  oneByOne?: true,
 ): { readonly items: readonly unknown[] } | { readonly because: string; readonly skipped: TaskResult } {
   let items: readonly unknown[];
   try {
@@ -119,7 +123,9 @@ export function itemsToRun(
   if (items.length === 0) return { because: emptyLoop.skipped_reason, skipped: emptyLoop };
   const names = [loop.variable, loop.indexVariable ?? [], 'ansible_loop'].flat();
   const unmet = conditionReads(task, new Set(names), scope) ? undefined : firstUnmet(task.when, scope);
-  if (unmet === undefined) return { items };
+  const isMet = (_item: unknown, index: number): boolean =>
+    firstUnmet(task.when, loopScope(loop, scope, items, index)) === undefined;
+  if (unmet === undefined || (oneByOne && items.some(isMet))) return { items };
   const results = items.map((_, index) => ({ ...skippedBy(unmet), ...itemVariables(loop, items, index) }));
   return { because: `condition is false: ${unmet}`, skipped: loopResult(results) };
 }

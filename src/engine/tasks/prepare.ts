@@ -44,7 +44,7 @@ const keepsFloats: ReadonlySet<string> = new Set(['set_fact', 'debug']);
 export function prepare(
   named: NamedTask,
   host: Host,
-  context: Pick<RunContext, 'fleet' | 'checkArgs' | 'decrypt' | 'knownStateOf'>,
+  context: Pick<RunContext, 'fleet' | 'checkArgs' | 'decrypt' | 'knownStateOf' | 'oneByOne'>,
   scope: Variables,
   attempt = 1,
   loopItem?: LoopItem,
@@ -97,12 +97,12 @@ const checkedByText = oncePer((_checkArgs: RunContext['checkArgs']) =>
 
 /** Checks arguments. Most hosts have the same few plain values, which are checked once. A custom step might modify them. */
 function checked(
-  { checkArgs }: Pick<RunContext, 'checkArgs'>,
+  { checkArgs, oneByOne }: Pick<RunContext, 'checkArgs' | 'oneByOne'>,
   { step, where }: Task,
   given: unknown,
 ): CheckedArguments {
   const check = (): CheckedArguments => ({ args: checkArgs(step, given, where), secrets: secretsIn(given) });
-  if (step.takesWritten || !isPlain(given)) return check();
+  if (oneByOne || step.takesWritten || !isPlain(given)) return check();
   const known = checkedByText(checkArgs)(step)(JSON.stringify(given ?? null));
   known.checked ??= check();
   return known.checked;

@@ -70,7 +70,10 @@ export interface TaskOptions {
   readonly confirmPause?: (query: string) => Promise<boolean>;
   /** Reads the answer to the prompt of a `pause` task. Absent in a non-interactive run. */
   readonly promptInput?: (text: string, isPrivate: boolean) => Promise<string>;
-  /** Runs each task alone, on facts queried for that task. Slow: the reference that every optimization must agree with. */
+  /**
+   * Runs one task on one host at a time, on facts that are queried and variables that are rendered for that task. Slow: the reference
+   * that every optimization must agree with, so each must be off with it.
+   */
   readonly oneByOne?: true;
 }
 

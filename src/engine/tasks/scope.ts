@@ -36,7 +36,7 @@ export class TaskScopes {
       context.hostvars.revision,
       ...[task.vars, task.defaults, task.params, task.loopVars].map(unlessEmpty),
     ];
-    const last = this.#last;
+    const last = context.oneByOne ? undefined : this.#last;
     // A task may have changed the files of `vars_files`.
     const isKept = last !== undefined && play.varsFiles === undefined && !last.scope.hasReadOutside?.();
     if (isKept && last.inputs.every((one, index) => one === inputs[index])) return last.scope;
@@ -78,7 +78,7 @@ export function scopeWithoutHost(
   variables: Named,
   published: RoleVariables,
 ): Variables {
-  const ofPlay = (play.fleet ?? context.fleet).vars.with(variables);
+  const ofPlay = ofInventory(context, play.fleet ?? context.fleet).with(variables);
   const base = ofPlay.with(play.varsFiles?.(ofPlay, false) ?? {}).with(published.vars);
   return withDefaults(base, { ...play.defaults, ...published.defaults, ...task.defaults })
     .with(task.vars)
@@ -99,7 +99,12 @@ export function variablesOfHost(context: RunContext, fleet: Fleet, name: string)
   const host = hostNamed(fleet, name);
   if (host === undefined) return undefined;
   context.hostvars.read(host.name);
-  return withFacts(host.vars, context.knownStateOf(host.name)?.inHostvars ?? {});
+  return withFacts(ofInventory(context, host), context.knownStateOf(host.name)?.inHostvars ?? {});
+}
+
+/** The variables that every scope begins with. */
+function ofInventory({ oneByOne }: RunContext, { vars }: Host | Fleet): Variables {
+  return oneByOne ? (vars.uncached?.() ?? vars) : vars;
 }
 
 /** As in Ansible, `ansible_facts` exists before facts were gathered. */
@@ -145,7 +150,7 @@ export function playVariables(
 /** A play's variables on a host, with the facts of that host. */
 function playScope(context: RunContext, play: Play, host: Host, variables: Named): Variables {
   const { facts } = context.stateOf(host.name);
-  const scope = withFacts(host.vars, facts).with(variables);
+  const scope = withFacts(ofInventory(context, host), facts).with(variables);
   return play.varsFiles === undefined
     ? scope
     : scope.with(play.varsFiles(scope, Object.keys(facts).length > 0));
