@@ -1,5 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import { notPlanned } from '../approval/approval.ts';
+import type { Event } from '../event.ts';
 import type { Host } from '../fleet.ts';
 import { valueIn } from '../hosts/fact-store.ts';
 import { isUnreachable } from '../hosts/host-error.ts';
@@ -281,9 +282,15 @@ export class Rolling {
     const waiting = left.filter(({ intents, error }) => intents.length > 0 && error === undefined);
     for (const one of left) {
       if (waiting.includes(one)) continue;
-      if (!this.context.oneByOne || one.error !== undefined) replay(this.context, one);
+      // After a failure the preview is no shortcut: a run would go into a `rescue`, although nothing was changed.
+      if (!this.context.oneByOne || one.error !== undefined || one.events.some(isFailure))
+        replay(this.context, one);
       else if (!(await this.#runHosts([one.host]))) return false;
     }
     return waiting.length === 0 || this.#runHosts(waiting.map(({ host }) => host));
   }
+}
+
+function isFailure(event: Event): boolean {
+  return event.kind === 'task-finished' && event.status === 'failed';
 }

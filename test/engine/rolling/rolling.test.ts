@@ -304,10 +304,12 @@ describe('a rolling play', () => {
     ]);
   });
 
-  it('runs no rescue in a preview, which has changed nothing', async () => {
-    const where = await here();
-    const waves = new InOrder(['a']);
-    const book = rolling(`
+  it.each([undefined, true] as const)(
+    'runs no rescue in a preview, which has changed nothing (oneByOne: %s)',
+    async (oneByOne) => {
+      const where = await here();
+      const waves = new InOrder(['a']);
+      const book = rolling(`
 - block:
     - name: Refuses
       fail: {msg: no}
@@ -316,10 +318,11 @@ describe('a rolling play', () => {
       shell: "echo back >> {{ playbook_dir }}/order"
       when: not ansible_check_mode
 `);
-    await applied(where, book, { waves });
-    expect(waves.rounds).toEqual([['a']]);
-    expect(order(where.folder)).toEqual([]);
-  });
+      await applied(where, book, { waves, oneByOne });
+      expect(waves.rounds).toEqual([['a']]);
+      expect(order(where.folder)).toEqual([]);
+    },
+  );
 
   it('fails if the planner names the same finished hosts again and again', async () => {
     const where = await here();
