@@ -1,7 +1,7 @@
 import { hostFacts } from '../ansible/facts/host.ts';
 import type { ErrorCode } from '../core/declare-error.ts';
 import type { Host } from '../engine/fleet.ts';
-import { SettingValues } from '../engine/setting-values.ts';
+import { SettingValues } from '../engine/hosts/setting-values.ts';
 import { viewOf } from '../engine/step.ts';
 import { installedBinary } from '../k3s/facts/binary.ts';
 import { hasPolicyPackage } from '../k3s/host/selinux-obstacles.ts';

@@ -4,7 +4,7 @@ import { type Problem, usageError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { count, oneLine } from '../core/wording.ts';
 import { Approval } from '../engine/approval/approval.ts';
-import { countPlan } from '../engine/plan-counts.ts';
+import { countPlan } from '../engine/events/plan-counts.ts';
 import type { RolloutPause } from '../k3s/inventory/rollout-pauses.ts';
 import { note, warn } from '../k3s/operation/context.ts';
 import type { RunOutcome } from '../k3s/operation/run.ts';

@@ -3,7 +3,7 @@ import { declareError } from '../core/declare-error.ts';
 import { formatPlace, type Place } from '../core/errors.ts';
 import { nameList, oneLine } from '../core/wording.ts';
 import { listed } from '../core/words.ts';
-import { commandExited } from '../engine/actions/error-codes.ts';
+import { commandExited } from '../engine/error-codes.ts';
 import { clusterUnknown } from '../k3s/inventory/error-codes.ts';
 import { nobodyToConfirm } from '../k3s/operation/error-codes.ts';
 import { stillUnhealthy } from '../k3s/status/error-codes.ts';

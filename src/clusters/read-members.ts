@@ -9,7 +9,7 @@ import { expandHome } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
 import { ifReadable } from '../core/or-else.ts';
 import type { Host } from '../engine/fleet.ts';
-import { SettingValues } from '../engine/setting-values.ts';
+import { SettingValues } from '../engine/hosts/setting-values.ts';
 import { type Cluster, clustersOf } from '../k3s/inventory/cluster.ts';
 import { noCluster } from '../k3s/inventory/no-cluster.ts';
 import { validateFleet } from '../k3s/inventory/validate.ts';

@@ -2,9 +2,9 @@ import type { ErrorCode } from '../core/declare-error.ts';
 import { asFleetErrors, type Problem } from '../core/errors.ts';
 import { oncePer } from '../core/once-per.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { problemIn } from '../engine/event-error.ts';
-import { countPlan } from '../engine/plan-counts.ts';
-import { newRunId } from '../engine/run-id.ts';
+import { problemIn } from '../engine/events/event-error.ts';
+import { countPlan } from '../engine/events/plan-counts.ts';
+import { newRunId } from '../engine/events/run-id.ts';
 import {
   Interrupted,
   isNotice,

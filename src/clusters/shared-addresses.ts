@@ -3,7 +3,7 @@ import type { Place, Problem } from '../core/errors.ts';
 import { groupBy } from '../core/grouping.ts';
 import { ifReadable } from '../core/or-else.ts';
 import { connectionSettingsOf } from '../engine/hosts/connection-settings.ts';
-import { SettingValues } from '../engine/setting-values.ts';
+import { SettingValues } from '../engine/hosts/setting-values.ts';
 import type { Chart } from '../k3s/inventory/charts/chart.ts';
 import {
   type AddressRange,

@@ -24,7 +24,7 @@ import { whyFailed } from '../core/system-failure.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import { count, nameList, oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { newRunId } from '../engine/run-id.ts';
+import { newRunId } from '../engine/events/run-id.ts';
 import { note, warn } from '../k3s/operation/context.ts';
 import type { QueueAddress } from './address.ts';
 import type { Commit } from './commit.ts';

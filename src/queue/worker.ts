@@ -9,7 +9,7 @@ import { whyFailed } from '../core/system-failure.ts';
 import { scaled } from '../core/timeout-factor.ts';
 import { oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { problemIn } from '../engine/event-error.ts';
+import { problemIn } from '../engine/events/event-error.ts';
 import { note, type OperationContext, unlessAborted, warn } from '../k3s/operation/context.ts';
 import type { QueueAddress } from './address.ts';
 import { workerLostRedis } from './error-codes.ts';

@@ -1,7 +1,7 @@
 import { visible } from '../core/terminal-text.ts';
 import { oneLine } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { problemIn, type ShownProblem } from '../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
 import type { Palette } from './color.ts';
 import { problemsView, problemView } from './problem-view.ts';
 import type { Renderer, Sink } from './renderer.ts';

@@ -1,6 +1,6 @@
 import type { ClusterRow, ClusterState } from '../clusters/cluster-row.ts';
 import { kept } from '../core/once-per.ts';
-import type { ShownProblem } from '../engine/event-error.ts';
+import type { ShownProblem } from '../engine/events/event-error.ts';
 
 /**
  * The outcome of a command on several clusters, matching its exit code: `stopped` by `stop_after` or at a pause, `interrupted`

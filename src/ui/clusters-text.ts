@@ -2,7 +2,7 @@ import type { ClusterRow } from '../clusters/cluster-row.ts';
 import { formatDuration } from '../core/duration-text.ts';
 import { count, indent, nameList, oneLine } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
-import type { ShownProblem } from '../engine/event-error.ts';
+import type { ShownProblem } from '../engine/events/event-error.ts';
 import type { ClustersTally } from './clusters-tally.ts';
 import type { Palette } from './color.ts';
 import { dangersView } from './dangers.ts';

@@ -3,7 +3,7 @@ import { kept } from '../core/once-per.ts';
 import { count, oneLine } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { problemIn, type ShownProblem } from '../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
 import { dangersStarted } from './dangers.ts';
 import { dispatch, type EventHandlers, ignoredProgress, type StampedEventOf, taskKey } from './renderer.ts';
 import { imperativeOf } from './task-words.ts';

@@ -4,7 +4,7 @@ import { visible } from '../core/terminal-text.ts';
 import { count, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
 import { dangerKey, type HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { problemIn, type ShownProblem } from '../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
 import type { Palette } from './color.ts';
 import { dangersStarted, dangersView } from './dangers.ts';
 import { GroupedLines } from './grouped-lines.ts';

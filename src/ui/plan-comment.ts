@@ -3,7 +3,7 @@ import { groupBy } from '../core/grouping.ts';
 import { allHosts } from '../core/host-names.ts';
 import { count, nameList } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import type { ShownProblem } from '../engine/event-error.ts';
+import type { ShownProblem } from '../engine/events/event-error.ts';
 import { createPalette } from './color.ts';
 import { asAdvice, asHtml, asText, bytesOf, fenced, folded, MOST_BYTES, table } from './markdown.ts';
 import { type PlanSummary, summarizePlan } from './plan-summary.ts';

@@ -10,8 +10,8 @@ import {
   type ShownDanger,
 } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { problemIn, type ShownProblem } from '../engine/event-error.ts';
-import { countPlan, type PlanCounts } from '../engine/plan-counts.ts';
+import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
+import { countPlan, type PlanCounts } from '../engine/events/plan-counts.ts';
 import type { StampedEventOf } from './renderer.ts';
 import { imperativeOf } from './task-words.ts';
 

@@ -1,8 +1,8 @@
 import { groupBy } from '../core/grouping.ts';
 import { capitalized, count, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import type { ShownProblem } from '../engine/event-error.ts';
-import type { PlanCounts } from '../engine/plan-counts.ts';
+import type { ShownProblem } from '../engine/events/event-error.ts';
+import type { PlanCounts } from '../engine/events/plan-counts.ts';
 import type { Palette } from './color.ts';
 import { type DiffMark, diffMark, diffView } from './diff-view.ts';
 import { problemView } from './problem-view.ts';

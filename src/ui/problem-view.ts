@@ -3,7 +3,7 @@ import { escapeRegExp } from '../core/glob.ts';
 import { groupBy } from '../core/grouping.ts';
 import { visible } from '../core/terminal-text.ts';
 import { indent, nameList, oneLine } from '../core/wording.ts';
-import type { ShownProblem } from '../engine/event-error.ts';
+import type { ShownProblem } from '../engine/events/event-error.ts';
 import type { Palette } from './color.ts';
 
 /** Names of the task in playbooks/k3s.yml that passes on the error of another task. Old journals have the second. */

@@ -1,5 +1,5 @@
 import type { StampedEvent } from '../engine/event.ts';
-import { problemIn, type ShownProblem } from '../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
 import type { Palette } from './color.ts';
 import { problemsView } from './problem-view.ts';
 import type { Renderer, Sink } from './renderer.ts';

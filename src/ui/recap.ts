@@ -2,7 +2,7 @@ import { formatDuration } from '../core/duration-text.ts';
 import { groupBy } from '../core/grouping.ts';
 import { count, nameList, oneLine } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
-import type { ShownProblem } from '../engine/event-error.ts';
+import type { ShownProblem } from '../engine/events/event-error.ts';
 import type { Palette } from './color.ts';
 import { dangersView } from './dangers.ts';
 import { isConsequence, isPassedOn, problemsView } from './problem-view.ts';

@@ -3,7 +3,7 @@ import { visible } from '../core/terminal-text.ts';
 import { indent, oneLine } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { problemIn, type ShownProblem } from '../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
 import { ConnectBoard } from './connect-board.ts';
 import { dangersStarted, dangersView } from './dangers.ts';
 import { STOPPING } from './live-content.ts';

@@ -8,7 +8,7 @@ import { expandHome } from '../core/local-system.ts';
 import { ifReadable } from '../core/or-else.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import type { Host } from '../engine/fleet.ts';
-import { SettingValues } from '../engine/setting-values.ts';
+import { SettingValues } from '../engine/hosts/setting-values.ts';
 import { type HostView, viewOf } from '../engine/step.ts';
 import { checkChartFile } from '../k3s/charts/chart-check.ts';
 import { chartFileCandidates, pathsOf } from '../k3s/charts/chart-files.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { Event, StampedEvent } from '../../src/engine/event.ts';
-import { countPlan } from '../../src/engine/plan-counts.ts';
+import { countPlan } from '../../src/engine/events/plan-counts.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { planText } from '../../src/ui/plan-summary-text.ts';
 import { recordedPlan, stamp } from './recorded-run.ts';

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { type Fact, ofMany } from '../../engine/fact.ts';
-import { isOnFat } from '../../engine/fat.ts';
+import { isOnFat } from '../../engine/hosts/fat.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { type FileStat, octal, typeOfBits } from './file.ts';
 import { parseSums } from './file-digests.ts';

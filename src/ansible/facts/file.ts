@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import { lines, sh } from '../../core/shell.ts';
 import { bytesOf } from '../../core/user-text.ts';
 import { type Fact, ofMany, type Recheck } from '../../engine/fact.ts';
-import { isOnFat } from '../../engine/fat.ts';
+import { isOnFat } from '../../engine/hosts/fat.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { subjectsOf } from './file-subjects.ts';
 

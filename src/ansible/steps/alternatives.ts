@@ -1,6 +1,6 @@
 import { type Static, Type } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type Alternative, type Follower, type LinkGroup, linkGroup } from '../facts/alternatives.ts';

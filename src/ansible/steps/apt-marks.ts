@@ -1,5 +1,5 @@
 import { sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, type Fact, type HostQuery } from '../../engine/fact.ts';
 import { change, type Plan } from '../../engine/step.ts';
 import { packageName } from './package-change.ts';

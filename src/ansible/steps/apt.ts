@@ -4,7 +4,7 @@ import { sh } from '../../core/shell.ts';
 import { count } from '../../core/wording.ts';
 import { commaParts } from '../../core/words.ts';
 import type { Run } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { inEnglish } from '../facts/english.ts';

@@ -1,6 +1,6 @@
 import { hasExpansions } from '../../core/path-parts.ts';
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
-import { type DangerSubject, dangerSubject } from '../../engine/approval/danger.ts';
+import { type DangerSubject, dangerSubject } from '../../engine/danger.ts';
 import { type Change, change, type Refuse, refuse, type Unchanged, unchanged } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { expansionScript } from '../facts/expanded-path.ts';

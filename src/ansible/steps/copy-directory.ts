@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { lines, sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { ControlEntry, ControlFile } from '../facts/control-file.ts';
 import { ancestorsOf, type FileStat, type FileState, touchesOfPath } from '../facts/file.ts';

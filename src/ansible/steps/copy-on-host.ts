@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { checksumOf } from '../facts/checksum.ts';

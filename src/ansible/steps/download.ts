@@ -3,7 +3,7 @@ import { Secret } from '../../core/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Run } from '../../engine/action.ts';
-import type { DangerSubject } from '../../engine/approval/danger.ts';
+import type { DangerSubject } from '../../engine/danger.ts';
 import { ask, type Fact, type HostQuery, ofMany } from '../../engine/fact.ts';
 import { type Notice, type Refuse, refuse } from '../../engine/step.ts';
 import type { ChecksumAlgorithm } from '../facts/checksum.ts';

@@ -1,6 +1,6 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
-import { type DangerSubject, dangerSubject } from '../../engine/approval/danger.ts';
+import { type DangerSubject, dangerSubject } from '../../engine/danger.ts';
 import { type Change, change, type Plan, unchanged } from '../../engine/step.ts';
 import { type FileStat, type FileState, touchesOfPath } from '../facts/file.ts';
 import type { FileArgs, ObservedFile } from './file-arguments.ts';

@@ -1,5 +1,5 @@
 import { lines } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { type Plan, refuse } from '../../engine/step.ts';
 import { touchesOfPath } from '../facts/file.ts';
 import { directoryScript, touchesOfParents } from './directory-script.ts';

@@ -1,6 +1,6 @@
 import { lines, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import type { Plan } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { linesOf } from '../facts/answer-lines.ts';

@@ -3,7 +3,7 @@ import { Secret } from '../../core/secret.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action, UploadSource } from '../../engine/action.ts';
 import { backupScript } from '../../engine/actions/action-script.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import {
   type Change,

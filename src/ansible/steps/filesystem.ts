@@ -1,6 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import { changedMeanwhile, type Run } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type DeviceContent, deviceContent } from '../facts/block-device.ts';

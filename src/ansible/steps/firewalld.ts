@@ -1,6 +1,6 @@
 import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
-import { type DangerSubject, dangerSubject } from '../../engine/approval/danger.ts';
+import { type DangerSubject, dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { firewalldEntry } from '../facts/firewall.ts';

@@ -1,7 +1,7 @@
 import type { Static } from '@sinclair/typebox';
 import { reveal } from '../../core/secret.ts';
 import { lines, sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Notice, type Plan } from '../../engine/step.ts';
 import { linesOf } from '../facts/answer-lines.ts';

@@ -1,5 +1,5 @@
 import { sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, unchanged } from '../../engine/step.ts';
 import { accountTouches, group } from '../facts/account.ts';

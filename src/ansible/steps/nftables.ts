@@ -1,5 +1,5 @@
 import { sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { nftRules } from '../facts/firewall.ts';

@@ -1,6 +1,6 @@
 import { globMatcher, wildcardRegExp } from '../../core/glob.ts';
 import type { Run } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { type Change, change, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import { type PackageManager, type PackageState, packageEffects } from '../facts/package.ts';

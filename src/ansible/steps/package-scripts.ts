@@ -1,7 +1,7 @@
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Run } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { inEnglish } from '../facts/english.ts';
 import type { PackageManager } from '../facts/package.ts';
 import { heldPackageLock } from '../facts/package-lock.ts';

@@ -4,7 +4,7 @@ import { withHiddenParts } from '../../core/secret.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { splitWords } from '../../core/words.ts';
 import type { Run } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, type Fact } from '../../engine/fact.ts';
 import {
   change,

@@ -1,6 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { change, defineStep } from '../../engine/step.ts';
 import { anything, argumentsOf, ignored, text, whole } from './arguments.ts';
 import { run } from './run-action.ts';

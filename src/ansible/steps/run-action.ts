@@ -1,6 +1,6 @@
 import type { ShellScript } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
-import type { DangerSubject } from '../../engine/approval/danger.ts';
+import type { DangerSubject } from '../../engine/danger.ts';
 
 /**
  * Runs a script. Plans show `what` and `subject`, so they must not hold a secret.

@@ -1,6 +1,6 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import {
   parseService,

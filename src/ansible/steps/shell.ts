@@ -1,6 +1,6 @@
 import { reveal } from '../../core/secret.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
 import { dangerOfScript } from '../../engine/approval/detect-dangers.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { type Change, defineStep } from '../../engine/step.ts';
 import { argumentsOf, secretText, text } from './arguments.ts';
 import { guardQueries } from './command-guards.ts';

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Write } from '../../engine/action.ts';
 import { backupScript, keepAccessScript, replaceScript } from '../../engine/actions/action-script.ts';
-import { chownNewFile } from '../../engine/fat.ts';
+import { chownNewFile } from '../../engine/hosts/fat.ts';
 
 /** A file whose content is produced on the host, by a copy or a download. */
 export interface StagedFile extends Omit<Write, 'kind' | 'content' | 'validate'> {

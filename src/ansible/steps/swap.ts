@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { lines, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type FileState, fileAt } from '../facts/file.ts';

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { defineStep, type Notice, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { normalSysctlValue, sysctlInUse, sysctlPath } from '../facts/sysctl.ts';

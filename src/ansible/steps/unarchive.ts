@@ -2,7 +2,7 @@ import { basename, posix } from 'node:path';
 import { expandPath } from '../../core/local-system.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { linesOf } from '../facts/answer-lines.ts';

@@ -1,7 +1,7 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { count } from '../../core/wording.ts';
 import type { Run } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { type Change, change, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type PackageManager, packageManagers } from '../facts/package.ts';
 import type { PackageLock } from '../facts/package-lock.ts';

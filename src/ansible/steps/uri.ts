@@ -5,7 +5,7 @@ import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { readJson } from '../../core/whole-number.ts';
 import type { Run } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { type Change, change, defineStep, type Plan, refuse } from '../../engine/step.ts';
 import { modifiedSince } from '../facts/download.ts';
 import { fileAt, touchesOfPath } from '../facts/file.ts';

@@ -1,7 +1,7 @@
 import type { Static } from '@sinclair/typebox';
 import { count } from '../../core/wording.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { endOf, type FileEnd, type FileState, fileAt } from '../facts/file.ts';

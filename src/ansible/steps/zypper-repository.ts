@@ -6,7 +6,7 @@ import { truthOf } from '../../core/truth.ts';
 import { decodeText } from '../../core/user-text.ts';
 import { listed } from '../../core/words.ts';
 import type { Run } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import type { Answer } from '../../ssh/connection.ts';

@@ -6,7 +6,7 @@ import { type ClusterSet, orderClusters } from '../../clusters/load-clusters.ts'
 import type { Member } from '../../clusters/member.ts';
 import type { MemberOperation } from '../../clusters/run-on-member.ts';
 import type { FleetError } from '../../core/errors.ts';
-import { fileNameFor } from '../../engine/run-id.ts';
+import { fileNameFor } from '../../engine/events/run-id.ts';
 import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { uniqueName } from '../../k3s/inventory/unique-names.ts';

@@ -1,4 +1,4 @@
-import type { ShownProblem } from '../../engine/event-error.ts';
+import type { ShownProblem } from '../../engine/events/event-error.ts';
 
 /** One way in which a cluster differs from its inventory. */
 export interface DriftItem {

@@ -1,5 +1,5 @@
 import { compareDecisions, type Decision } from '../../engine/approval/decisions.ts';
-import type { ShownProblem } from '../../engine/event-error.ts';
+import type { ShownProblem } from '../../engine/events/event-error.ts';
 import { decisionKey } from '../decision-key.ts';
 import type { ClusterDrift, DriftItem } from './cluster-drift.ts';
 import type { Baseline, KnownItem } from './report-file.ts';

@@ -6,7 +6,7 @@ import { version } from '../../core/fleet-version.ts';
 import { KeyedDigests } from '../../core/keyed-digest.ts';
 import { type Decision, decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
-import { problemIn, type ShownProblem } from '../../engine/event-error.ts';
+import { problemIn, type ShownProblem } from '../../engine/events/event-error.ts';
 import { historyWarningIn } from '../../k3s/history/warnings.ts';
 import { wholeCluster } from '../../k3s/inventory/cluster.ts';
 import { hostDriftCodes } from '../../k3s/node/overrides.ts';

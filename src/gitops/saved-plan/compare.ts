@@ -9,7 +9,7 @@ import {
   decisionsOf,
 } from '../../engine/approval/decisions.ts';
 import type { EventOf, StampedEvent } from '../../engine/event.ts';
-import { problemIn } from '../../engine/event-error.ts';
+import { problemIn } from '../../engine/events/event-error.ts';
 import { writtenRecord } from '../../k3s/facts/written-files.ts';
 import { decisionKey } from '../decision-key.ts';
 import type { PlannedCluster } from './format.ts';

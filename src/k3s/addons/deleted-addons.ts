@@ -1,5 +1,5 @@
 import { basename } from 'node:path/posix';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { addonOf, disablesFile, isManifest, isSkipped } from '../rules/addons.ts';
 import type { ServerAddons } from './facts/server-addons.ts';
 

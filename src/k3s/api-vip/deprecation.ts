@@ -1,7 +1,7 @@
 import { isIPv4 } from 'node:net';
 import { withSbin } from '../../ansible/facts/sbin.ts';
 import { lines, quote, raw } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { nodeStep } from '../node/node-step.ts';

@@ -1,6 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import { type Action, type Wait, waitUntil } from '../../engine/action.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { kubectl } from '../rules/paths.ts';
 import { chartUninstallFailed } from './error-codes.ts';
 import { chartAnnotation, type HelmChart, jobLabel } from './facts/helm-charts.ts';

@@ -1,5 +1,5 @@
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import type { Diff, Refuse } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { chosenVersion } from '../rules/chart-version.ts';

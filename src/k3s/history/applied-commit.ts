@@ -1,5 +1,5 @@
 import { oneLine } from '../../core/wording.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import type { Checkout, Order, Revision } from '../checkout/checkout.ts';
 import { commitText, timeText } from './history.ts';
 import type { StoredEntry } from './history-file.ts';

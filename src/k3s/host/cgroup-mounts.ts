@@ -4,7 +4,7 @@ import { touchesOfUnit } from '../../ansible/facts/service.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import { type CgroupBoot, cgroupBoot } from './facts/cgroup-boot.ts';

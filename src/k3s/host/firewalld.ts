@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { change, type Diff, refuse, unchanged } from '../../engine/step.ts';
 import { type FirewalldPart, type K3sFirewalld, managedPrefix } from '../facts/firewall.ts';
 import { rootFile } from '../node/root-files.ts';

@@ -5,7 +5,7 @@ import { ChangeParts } from '../../ansible/steps/change-parts.ts';
 import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import { needsIpv6 } from '../node/cluster-networks.ts';

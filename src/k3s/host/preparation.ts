@@ -1,5 +1,5 @@
 import type { Host } from '../../engine/fleet.ts';
-import { SettingValues } from '../../engine/setting-values.ts';
+import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import type { K3sNodeView } from '../node/node.ts';

@@ -4,7 +4,7 @@ import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { dnf, zypper } from '../../ansible/steps/package-scripts.ts';
 import { lines, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';

@@ -12,7 +12,7 @@ import { waitForPackages } from '../../ansible/steps/package-wait.ts';
 import { allUpToDate, upgradeAllScripts } from '../../ansible/steps/upgrade-all.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { hasBinary } from '../facts/traces.ts';

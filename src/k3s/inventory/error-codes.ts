@@ -2,7 +2,7 @@ import { inventoryTooLarge } from '../../ansible/inventory/error-codes.ts';
 import { declareError } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
-import { variableType } from '../../engine/error-codes.ts';
+import { variableType } from '../../engine/hosts/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 import type { SettingDetails } from '../rules/setting-problem.ts';
 import type { VariableName } from './variable-problem.ts';

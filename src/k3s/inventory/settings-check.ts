@@ -1,7 +1,7 @@
 import { ifReadable } from '../../core/or-else.ts';
 import { splitLine } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { SettingValues } from '../../engine/setting-values.ts';
+import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import { settingProblems } from '../rules/check-settings.ts';
 import { unescapedFromUnit } from '../rules/command-line.ts';
 import type { Role } from '../rules/paths.ts';

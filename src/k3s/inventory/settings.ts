@@ -4,7 +4,7 @@ import { oncePer } from '../../core/once-per.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Secret } from '../../core/secret.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { SettingValues } from '../../engine/setting-values.ts';
+import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import { parseApiEndpoint } from '../rules/api-endpoint.ts';
 import { splitAssignment } from '../rules/env-file.ts';
 import type { NodeMarks } from '../rules/node-marks.ts';

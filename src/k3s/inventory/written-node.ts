@@ -1,7 +1,7 @@
 import { ifReadable } from '../../core/or-else.ts';
 import { splitWords } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { SettingValues } from '../../engine/setting-values.ts';
+import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { splitAssignment } from '../rules/env-file.ts';

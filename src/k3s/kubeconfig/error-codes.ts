@@ -1,7 +1,7 @@
 import { declareError } from '../../core/declare-error.ts';
 import { fileUnreadable } from '../../core/error-codes.ts';
 import { quote } from '../../core/shell.ts';
-import { targetKeptChanging } from '../../engine/actions/error-codes.ts';
+import { targetKeptChanging } from '../../engine/error-codes.ts';
 
 const examplePath = '/home/ops/.kube/config';
 

@@ -4,7 +4,7 @@ import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import type { Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { changedMeanwhile } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';

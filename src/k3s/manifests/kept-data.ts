@@ -1,4 +1,4 @@
-import { type DangerSubject, dangerSubject } from '../../engine/approval/danger.ts';
+import { type DangerSubject, dangerSubject } from '../../engine/danger.ts';
 import type { OwnedObject, RemovedAddons } from './facts/removed-addons.ts';
 
 /** An object that is not deleted, because a user's data would go with it. */

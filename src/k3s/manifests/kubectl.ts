@@ -4,8 +4,7 @@ import { maskSecretArguments, withSecretArgumentsMasked } from '../../core/given
 import { jsonOf, reveal, Secret, secretsIn } from '../../core/secret.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
-import { asData } from '../../engine/as-data.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { askOn } from '../../engine/fact.ts';
 import {
   change,
@@ -16,6 +15,7 @@ import {
   refuse,
   unchanged,
 } from '../../engine/step.ts';
+import { asData } from '../../engine/tasks/as-data.ts';
 import { clusterContaining, clustersOf } from '../inventory/cluster.ts';
 import {
   type FoundObjects,

@@ -5,7 +5,7 @@ import { type FileDigests, fileDigests } from '../../ansible/facts/file-digests.
 import { sh } from '../../core/shell.ts';
 import { nameList } from '../../core/wording.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askControl, type Fact } from '../../engine/fact.ts';
 import { change, type HostView, type Notice, type Refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { identity, ObjectTable } from '../facts/kubectl-get.ts';

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile } from '../../engine/action.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, unchanged, unchangedBut } from '../../engine/step.ts';

@@ -2,7 +2,7 @@ import { sha256Of } from '../../ansible/facts/file.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, type HostView, type Refuse, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type AirgapFile, binaryIn } from '../facts/airgap-folder.ts';

@@ -1,7 +1,7 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Run } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { cordonAnnotation, drainAnnotation, type K3sNode } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { K3sNodeView } from './node.ts';

@@ -7,8 +7,7 @@ import {
 } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
-import { type FailedWait, waitHopeless, waitTimedOut } from '../../engine/actions/error-codes.ts';
-import { refused } from '../../engine/error-codes.ts';
+import { type FailedWait, refused, waitHopeless, waitTimedOut } from '../../engine/error-codes.ts';
 import { argsQuoteUnclosed } from '../inventory/error-codes.ts';
 import { minorSkipped, twoClusters } from '../rules/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';

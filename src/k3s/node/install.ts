@@ -4,7 +4,7 @@ import { touchesOfUnit } from '../../ansible/facts/service.ts';
 import { Secret } from '../../core/secret.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { askStable } from '../../engine/fact.ts';
 import { type Change, change, type Plan, refuse, type Unchanged, unchanged } from '../../engine/step.ts';
 import { type AirgapFile, installScriptIn } from '../facts/airgap-folder.ts';

@@ -1,5 +1,5 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { change, type Diff, type Plan, type Unchanged, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type K3sNode, type LabelsAndTaints, marksAnnotation } from '../facts/nodes.ts';
 import { type NodeMarks, taintIdentity, taintText } from '../rules/node-marks.ts';

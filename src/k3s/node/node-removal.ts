@@ -1,6 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile, type Run, waitUntil } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { type K3sNodes, k3sNodes, type ObservedObject } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';

@@ -1,7 +1,7 @@
 import { noContent, noFile, sha256Of, touchesOfPath } from '../../ansible/facts/file.ts';
 import { fileTargetQueries } from '../../ansible/steps/file-write.ts';
 import { sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { type Change, change, type Plan, type Unchanged, unchanged } from '../../engine/step.ts';
 import { withNewer } from '../facts/in-use.ts';

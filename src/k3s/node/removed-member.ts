@@ -1,5 +1,5 @@
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { waitHopeless } from '../../engine/actions/error-codes.ts';
+import { waitHopeless } from '../../engine/error-codes.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';

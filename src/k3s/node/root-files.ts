@@ -1,6 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import type { Run, Write } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 
 /**
  * Writes a file that belongs to root.

@@ -2,7 +2,7 @@ import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import {
   change,

@@ -1,5 +1,5 @@
 import type { Wait } from '../../engine/action.ts';
-import { waitHopeless, waitTimedOut } from '../../engine/actions/error-codes.ts';
+import { waitHopeless, waitTimedOut } from '../../engine/error-codes.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { messageOf } from '../facts/log-endings.ts';
 import { isSame, lastLogLines } from '../facts/start.ts';

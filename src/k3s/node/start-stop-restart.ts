@@ -3,7 +3,7 @@ import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { argumentsOf, choice, flag } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import {
   change,
   defineStep,

@@ -1,4 +1,4 @@
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { K3sNode } from '../facts/nodes.ts';

@@ -5,7 +5,7 @@ import { FleetError, type Place, type Problem } from '../../core/errors.ts';
 import { escapeRegExp } from '../../core/glob.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { SettingValues } from '../../engine/setting-values.ts';
+import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import { positionInValue } from '../inventory/position-in-value.ts';
 import { rolledBack, startFailed } from '../node/error-codes.ts';
 import { binaryPath, configPath, type Role, registriesPath } from '../rules/paths.ts';

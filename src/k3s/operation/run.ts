@@ -2,11 +2,11 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { Approval } from '../../engine/approval/approval.ts';
 import type { StampedEvent } from '../../engine/event.ts';
-import { type Journal, openJournal } from '../../engine/journal.ts';
-import { countPlan } from '../../engine/plan-counts.ts';
-import { openRun } from '../../engine/run.ts';
-import type { RunOptions } from '../../engine/run-options.ts';
-import type { RunResult } from '../../engine/run-result.ts';
+import { type Journal, openJournal } from '../../engine/events/journal.ts';
+import { countPlan } from '../../engine/events/plan-counts.ts';
+import { openRun } from '../../engine/run/run.ts';
+import type { RunOptions } from '../../engine/run/run-options.ts';
+import type { RunResult } from '../../engine/run/run-result.ts';
 import type { HistoryRecorder } from '../history/history-recorder.ts';
 import {
   type ConfirmRequest,

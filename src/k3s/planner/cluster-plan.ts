@@ -1,5 +1,5 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
-import type { Rollout, Wave, WaveSummary } from '../../engine/rolling/waves.ts';
+import type { Rollout, Wave, WaveSummary } from '../../engine/waves.ts';
 import type { MaintenanceWindow } from '../inventory/maintenance-window.ts';
 import type { PausePoint } from '../inventory/rollout-pauses.ts';
 import type { Role } from '../rules/paths.ts';

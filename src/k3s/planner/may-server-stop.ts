@@ -1,5 +1,5 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import { type QuorumRisk, quorumAtRisk } from './error-codes.ts';

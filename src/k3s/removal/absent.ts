@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { listed } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { type K3sPlaces, type K3sTraces, type KeptPath, k3sTraces, noTraces } from '../facts/traces.ts';

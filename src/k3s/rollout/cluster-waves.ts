@@ -4,6 +4,8 @@ import { listed } from '../../core/words.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
+import { viewOf } from '../../engine/step.ts';
+import { hasStep } from '../../engine/tasks/entries.ts';
 import type {
   PreviewedHost,
   Rollout,
@@ -13,9 +15,7 @@ import type {
   Stop,
   WaveGate,
   WaveSource,
-} from '../../engine/rolling/waves.ts';
-import { viewOf } from '../../engine/step.ts';
-import { hasStep } from '../../engine/tasks/entries.ts';
+} from '../../engine/waves.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type Cluster, firstNodeOf } from '../inventory/cluster.ts';
 import { pausePoints, type RolloutPause } from '../inventory/rollout-pauses.ts';

@@ -1,4 +1,4 @@
-import type { Intent, PreviewedHost, Wave } from '../../engine/rolling/waves.ts';
+import type { Intent, PreviewedHost, Wave } from '../../engine/waves.ts';
 import type { ClusterView, NodeView } from '../planner/cluster-view.ts';
 import { compareVersions } from '../rules/version.ts';
 import type { Disruption } from '../workloads/disruption.ts';

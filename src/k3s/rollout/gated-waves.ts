@@ -1,6 +1,6 @@
 import type { Play } from '../../engine/play.ts';
-import type { Rollout, RolloutInput, RolloutRun, RolloutWave, Stop } from '../../engine/rolling/waves.ts';
 import { hasStep } from '../../engine/tasks/entries.ts';
+import type { Rollout, RolloutInput, RolloutRun, RolloutWave, Stop } from '../../engine/waves.ts';
 import type { Policy } from '../planner/cluster-plan.ts';
 import type { ClusterView } from '../planner/cluster-view.ts';
 import { type ReplicaHosts, splitBatch } from '../planner/split-batch.ts';

@@ -1,8 +1,8 @@
 import type { Fact } from '../../engine/fact.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
-import type { PreviewedHost, RolloutInput } from '../../engine/rolling/waves.ts';
 import { viewOf } from '../../engine/step.ts';
+import type { PreviewedHost, RolloutInput } from '../../engine/waves.ts';
 import { agentCaChecksum } from '../facts/agent-ca.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { etcdUse, etcdVoters } from '../facts/etcd-history.ts';

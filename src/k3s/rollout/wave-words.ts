@@ -1,5 +1,5 @@
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
-import type { RolloutWave, WaveSummary } from '../../engine/rolling/waves.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
+import type { RolloutWave, WaveSummary } from '../../engine/waves.ts';
 import type { ClusterWave, DesiredCluster, ObservedHost } from '../planner/cluster-plan.ts';
 import { apiInterrupted } from '../planner/may-server-stop.ts';
 import { compareVersions, mustParseVersion } from '../rules/version.ts';

@@ -1,7 +1,7 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, defineStep, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';

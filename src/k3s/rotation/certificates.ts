@@ -1,5 +1,5 @@
 import { sh } from '../../core/shell.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { change, refuse } from '../../engine/step.ts';
 import { dataFolderOption, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { argumentsOf, flag, list, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askControl, type ControlFact } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { localFile } from '../../engine/transfer/local-file.ts';

@@ -1,6 +1,6 @@
 import { argumentsOf, list } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, defineStep, refuse, unchanged, viewOf } from '../../engine/step.ts';

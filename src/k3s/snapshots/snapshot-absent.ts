@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, defineStep, unchanged } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';

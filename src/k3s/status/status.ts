@@ -1,7 +1,7 @@
 import type { ErrorCode } from '../../core/declare-error.ts';
 import { FleetError, type Problem, usageError } from '../../core/errors.ts';
 import { oneLine } from '../../core/wording.ts';
-import { changesByHost } from '../../engine/plan-counts.ts';
+import { changesByHost } from '../../engine/events/plan-counts.ts';
 import { problemOf } from '../../engine/step.ts';
 import { type HistoryEntry, publicEntry } from '../history/history.ts';
 import { historyWarningIn, warningOf } from '../history/warnings.ts';

@@ -1,5 +1,5 @@
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/approval/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { askEach } from '../../engine/fact.ts';
 import { toTheNode } from '../../engine/phrase.ts';
 import { change, defineStep, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';

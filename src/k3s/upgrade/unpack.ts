@@ -1,6 +1,6 @@
 import { sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/approval/danger.ts';
+import { dangerSubject } from '../../engine/danger.ts';
 
 /**
  * Makes k3s extract its binaries in the background, which otherwise adds several seconds to its first start. Any command that needs

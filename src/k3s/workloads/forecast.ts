@@ -1,5 +1,5 @@
-import type { Interruption } from '../../engine/rolling/waves.ts';
 import type { Notice } from '../../engine/step.ts';
+import type { Interruption } from '../../engine/waves.ts';
 import type { Disruption } from './disruption.ts';
 import { budgetBlocksDrain } from './error-codes.ts';
 import { isTiedToNode } from './placement.ts';

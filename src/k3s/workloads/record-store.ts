@@ -1,5 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
-import type { RolloutRun } from '../../engine/rolling/waves.ts';
+import type { RolloutRun } from '../../engine/waves.ts';
 import { baselineNotSaved, baselineUnreadable } from './error-codes.ts';
 import {
   newestRecord,

@@ -1,7 +1,7 @@
 import type { FleetError } from '../../core/errors.ts';
 import type { ShellScript } from '../../core/shell.ts';
-import type { RolloutRun } from '../../engine/rolling/waves.ts';
 import type { Notice } from '../../engine/step.ts';
+import type { RolloutRun } from '../../engine/waves.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { cordonScript, uncordonScript } from '../node/drain-script.ts';
 import {

@@ -1,5 +1,5 @@
 import { type Wait, waitUntil } from '../../engine/action.ts';
-import type { RolloutRun } from '../../engine/rolling/waves.ts';
+import type { RolloutRun } from '../../engine/waves.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { type WorkloadReading, workloadsFact } from './facts/workloads.ts';
 import { unreadableText } from './unavailable.ts';

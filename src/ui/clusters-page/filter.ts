@@ -1,6 +1,6 @@
 import type { ClusterRow } from '../../clusters/cluster-row.ts';
 import { orElse } from '../../core/or-else.ts';
-import type { ShownProblem } from '../../engine/event-error.ts';
+import type { ShownProblem } from '../../engine/events/event-error.ts';
 
 /** A cluster on the clusters page. Its strings are safe to display. */
 export interface PageCluster extends Pick<ClusterRow, 'name' | 'labels' | 'versions' | 'inventory'> {

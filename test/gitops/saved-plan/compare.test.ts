@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { dangerSubject } from '../../../src/engine/approval/danger.ts';
+import { dangerSubject } from '../../../src/engine/danger.ts';
 import type { StampedEvent } from '../../../src/engine/event.ts';
 import { differencesFrom } from '../../../src/gitops/saved-plan/compare.ts';
 import { writtenRecord } from '../../../src/k3s/facts/written-files.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Approval } from '../../../src/engine/approval/approval.ts';
-import { type Danger, dangerSubject } from '../../../src/engine/approval/danger.ts';
+import { type Danger, dangerSubject } from '../../../src/engine/danger.ts';
 import type { StampedEvent } from '../../../src/engine/event.ts';
 import { differencesFrom } from '../../../src/gitops/saved-plan/compare.ts';
 import { readPlan } from '../../../src/gitops/saved-plan/format.ts';

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { FleetError } from '../../../src/core/errors.ts';
 import { Redactor } from '../../../src/core/secret.ts';
+import { newRunId } from '../../../src/engine/events/run-id.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
 import type { Notice } from '../../../src/engine/impact.ts';
-import type { RolloutRun } from '../../../src/engine/rolling/waves.ts';
-import { newRunId } from '../../../src/engine/run-id.ts';
-import type { RunResult } from '../../../src/engine/run-result.ts';
+import type { RunResult } from '../../../src/engine/run/run-result.ts';
+import type { RolloutRun } from '../../../src/engine/waves.ts';
 import { mergeCopies } from '../../../src/k3s/history/history.ts';
 import { historyCopy, type StoredEntry } from '../../../src/k3s/history/history-file.ts';
 import { HistoryRecorder, type RecorderOptions } from '../../../src/k3s/history/history-recorder.ts';

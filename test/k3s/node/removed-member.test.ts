@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { wordedForLibrary } from '../../../src/core/declare-error.ts';
-import { waitHopeless } from '../../../src/engine/actions/error-codes.ts';
+import { waitHopeless } from '../../../src/engine/error-codes.ts';
 import type { K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sRemovedMemberStep } from '../../../src/k3s/node/removed-member.ts';

@@ -5,13 +5,7 @@ import { FleetError } from '../../../src/core/errors.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Fleet, Host } from '../../../src/engine/fleet.ts';
 import type { Play } from '../../../src/engine/play.ts';
-import type {
-  PreviewedHost,
-  Rollout,
-  RolloutInput,
-  RolloutRun,
-  Stop,
-} from '../../../src/engine/rolling/waves.ts';
+import type { PreviewedHost, Rollout, RolloutInput, RolloutRun, Stop } from '../../../src/engine/waves.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { EtcdUse } from '../../../src/k3s/facts/etcd-history.ts';
 import type { K3sNode } from '../../../src/k3s/facts/nodes.ts';

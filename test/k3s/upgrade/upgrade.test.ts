@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { commandExited } from '../../../src/engine/actions/error-codes.ts';
+import { commandExited } from '../../../src/engine/error-codes.ts';
 import type { BarePod } from '../../../src/k3s/facts/bare-pods.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Kept } from '../../../src/k3s/facts/kept.ts';

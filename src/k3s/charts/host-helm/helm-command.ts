@@ -14,7 +14,7 @@ import { jsonOf, reveal, Secret } from '../../../core/secret.ts';
 import { lines, type ShellScript, sh } from '../../../core/shell.ts';
 import type { Run } from '../../../engine/action.ts';
 import { exportsOf } from '../../../engine/actions/action-script.ts';
-import type { DangerSubject } from '../../../engine/approval/danger.ts';
+import type { DangerSubject } from '../../../engine/danger.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { type HostView, type Refuse, refuse } from '../../../engine/step.ts';
 import type { Answer } from '../../../ssh/connection.ts';

@@ -2,7 +2,7 @@ import { argumentsOf, choice, linkTarget, text } from '../../../ansible/steps/ar
 import { option } from '../../../ansible/steps/run-action.ts';
 import { sh } from '../../../core/shell.ts';
 import type { Run } from '../../../engine/action.ts';
-import { dangerSubject } from '../../../engine/approval/danger.ts';
+import { dangerSubject } from '../../../engine/danger.ts';
 import { ask } from '../../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../../engine/step.ts';
 import type { Answer } from '../../../ssh/connection.ts';

@@ -1,7 +1,7 @@
 import { argumentsOf, choice, flag, secretText, text } from '../../../ansible/steps/arguments.ts';
 import { reveal } from '../../../core/secret.ts';
 import { sh } from '../../../core/shell.ts';
-import { dangerSubject } from '../../../engine/approval/danger.ts';
+import { dangerSubject } from '../../../engine/danger.ts';
 import { ask } from '../../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../../engine/step.ts';
 import type { Answer } from '../../../ssh/connection.ts';

@@ -8,7 +8,7 @@ import { lines, type ShellScript, sh } from '../../../core/shell.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import { listed } from '../../../core/words.ts';
 import type { Run } from '../../../engine/action.ts';
-import { dangerSubject } from '../../../engine/approval/danger.ts';
+import { dangerSubject } from '../../../engine/danger.ts';
 import { ask, type Queries } from '../../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../../engine/step.ts';
 import { flagIf, HelmCommand, helmArguments, helmFailure } from './helm-command.ts';

@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
-import { jobsDirectory } from '../../../engine/actions/action-script.ts';
 import type { ControlFact, Fact } from '../../../engine/fact.ts';
+import { jobsDirectory } from '../../../engine/locks/lock-files.ts';
 import { readLock } from '../../../engine/locks/lock-state.ts';
 import { isOfThisProcess, machine } from '../../../engine/locks/owner.ts';
 

@@ -1,5 +1,5 @@
 import { declareError } from '../../../core/declare-error.ts';
-import { variableType } from '../../../engine/error-codes.ts';
+import { variableType } from '../../../engine/hosts/error-codes.ts';
 
 export const chartSettingInvalid = declareError('CHART_SETTING', {
   explanation: 'An entry of `charts` is not valid, or does not fit the other charts or the cluster.',

@@ -1,6 +1,6 @@
 import { truthOf } from '../../../core/truth.ts';
 import type { Variables } from '../../../engine/fleet.ts';
-import { SettingValues } from '../../../engine/setting-values.ts';
+import { SettingValues } from '../../../engine/hosts/setting-values.ts';
 
 /** Variables that no other playbook for k3s has. */
 const distinctive = [

@@ -11,7 +11,7 @@ import type { EventOf, StampedEvent } from '../../../../src/engine/event.ts';
 import { accessTo } from '../../../../src/engine/hosts/access.ts';
 import { connectionSettingsOf } from '../../../../src/engine/hosts/connection-settings.ts';
 import { isUnreachable } from '../../../../src/engine/hosts/host-error.ts';
-import { openRun } from '../../../../src/engine/run.ts';
+import { openRun } from '../../../../src/engine/run/run.ts';
 import { allSteps, stepNamed } from '../../../../src/k3s/all-steps/step-library.ts';
 import { HostHere } from '../../../engine/run-here.ts';
 import { outOf, writeCase } from './case-folder.ts';
