@@ -224,6 +224,11 @@ export const eventSchemas = [
     identity: Type.Optional(
       Type.String({ description: 'Like `digest`, but it stays the same if a danger is reworded.' }),
     ),
+    writes: Type.Optional(
+      Type.Array(Type.String(), {
+        description: 'Only if plans are compared: the small files that it writes.',
+      }),
+    ),
     rescued: Type.Optional(
       Type.Boolean({ description: 'It failed inside of a block whose `rescue` runs next.' }),
     ),
@@ -234,10 +239,11 @@ export const eventSchemas = [
   event('warning', 'A warning. The run continues.', {
     ...errorSchema.properties,
     dangers,
-    leftOut: Type.Optional({
-      ...errorSchema,
-      description: 'The error of a host that the run continues without.',
-    }),
+    leftOut: Type.Optional(
+      Type.Object(errorSchema.properties, {
+        description: 'The error of a host that the run continues without.',
+      }),
+    ),
   }),
   event('host-failed', 'A host leaves the run; no later task runs on it.', { host, error: errorSchema }),
   event('run-failed', 'An error that belongs to no single host.', { error: errorSchema }),
@@ -284,6 +290,7 @@ const origins: Readonly<Record<Exclude<Origin, 'name'>, readonly string[]>> = {
     'values',
     'item',
     'actions',
+    'writes',
     'awaits',
     'running',
     'imperative',

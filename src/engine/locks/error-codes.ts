@@ -76,6 +76,6 @@ export const unfinishedJob = declareError('UNFINISHED_JOB', {
   explanation: 'Work of an interrupted run, such as a package installation, is still running on a host.',
   message: ({ processes }: { processes: readonly string[] }) =>
     `an earlier run was interrupted, and its work is still running (process ${processes.join(', ')}); fleet ends a drain or an upload, and waits for anything else`,
-  fix: 'Wait: fleet continues when the job has ended.',
+  advice: 'Wait: fleet continues when the job has ended.',
   example: { processes: ['4242'] },
 });

@@ -12,7 +12,7 @@ export const rolloutPaused = declareError('PAUSED', {
 export const hostLeftOut = declareError('LEFT_OUT', {
   explanation: 'A host was skipped because it is unreachable.',
   message: ({ because }: { because: string }) => `nothing is done: ${because}`,
-  fix: 'Make the host reachable, then run the same command again.',
+  advice: 'Make the host reachable, then run the same command again.',
   example: { because: 'node1 is unreachable' },
 });
 

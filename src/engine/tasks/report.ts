@@ -143,6 +143,9 @@ export class TaskReport {
       : {
           because: hide(because, 'error'),
           actions: change?.actions.map((action) => hide(describeAction(action), 'own')),
+          writes:
+            this.context.digests &&
+            change?.actions.flatMap((action) => (action.kind === 'write' ? hide(action.path, 'own') : [])),
           allDanger: (change && isAllDanger(change)) || undefined,
           diff: task.diff === false ? undefined : change?.diff?.map((diff) => shownDiff(diff, hide)),
           output: output && hide(output, 'outside'),
