@@ -1,5 +1,6 @@
 import { groupBy } from '../core/grouping.ts';
 import { capitalized, count, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
+import { refused } from '../engine/error-codes.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { ShownProblem } from '../engine/events/event-error.ts';
 import type { PlanCounts } from '../engine/events/plan-counts.ts';
@@ -83,7 +84,7 @@ function changeView(group: readonly [TaskEnd, ...TaskEnd[]], hostsInPlay: number
     names.length === hostsInPlay && hostsInPlay > 1 ? `all ${hostsInPlay} hosts` : nameList(names);
   const head = `${paintMark(mark, palette)} ${palette.bold(headingOf(first))}  ${palette.cyan(where)}`;
   if (first.status === 'failed') {
-    const problem = first.error ?? { code: 'REFUSED', message: first.because };
+    const problem = first.error ?? { code: refused.code, message: first.because };
     // The heading already names all hosts of the group; the error names only one.
     const { host: _host, step: _step, ...shared } = problem;
     return indent([head, indent(problemView(shared, palette), '    ')].join('\n'), '  ');

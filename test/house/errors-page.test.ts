@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { commands, ownFlagsOf } from '../../src/cli/commands.ts';
 import { type Flag, flagGroups } from '../../src/cli/flags.ts';
 
-/** Flags of other programs that errors speak of: an inventory script's, sops', kubectl's and git's. */
+/** Flags of other programs that errors name (an inventory script, sops, kubectl, git, k3s, gpg, rpm), and wrong flags in examples. */
 const ofOthers = new Set([
   '--list',
   '--decrypt',
@@ -13,6 +13,16 @@ const ofOthers = new Set([
   '--ignore-daemonsets',
   '--global',
   '--add',
+  '--depth',
+  '--json',
+  '--node-ip',
+  '--export',
+  '--armor',
+  '--addsign',
+  '--idempotent',
+  '--output-type',
+  '--max-pod',
+  '--limt',
 ]);
 const flags: readonly Flag[] = [...Object.values(flagGroups).flat(), ...commands.flatMap(ownFlagsOf)];
 
