@@ -9,12 +9,14 @@
  * third-party role, an ignored file, a variable of -e. Every other error counts against fleet, also if Ansible reports it too,
  * and so does a fact that fleet does not gather.
  */
+
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { roleMissing } from '../src/ansible/playbook/error-codes.ts';
 import { formatPlace, type Problem } from '../src/core/errors.ts';
 import { groupBy } from '../src/core/grouping.ts';
 import type { PlaybookReport } from '../src/validate/check-playbook.ts';
@@ -106,8 +108,10 @@ function checkRepository(repository: string, scratch: string): readonly Checked[
     return playbook;
   };
   const isAbsent = ({ code, message }: Problem, { kind }: Unit): boolean => {
-    if (units.some((unit) => unit.kind === 'role' && message === `no role '${basename(unit.path)}'`))
-      return false;
+    // The report is JSON, which has no details.
+    const names = ({ path }: Unit): boolean =>
+      message === roleMissing({ name: basename(path), folders: [], known: [] }).message;
+    if (units.some((unit) => unit.kind === 'role' && names(unit))) return false;
     // A role may notify a handler of its play.
     return ABSENT.test(code) || (kind === 'role' && code === 'PLAYBOOK_HANDLER_UNKNOWN');
   };
