@@ -7,7 +7,7 @@ import { version } from '../core/fleet-version.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { baselineSchema } from '../gitops/drift/report-file.ts';
 import { clusterSchema } from '../gitops/saved-plan/format.ts';
-import { migrateEvents } from '../gitops/saved-plan/format-1.ts';
+import { migrateApprovalKey, migrateEvents } from '../gitops/saved-plan/format-1.ts';
 import { schemaProblem } from '../k3s/facts/schema-problem.ts';
 import type { OperationNotice } from '../k3s/operation/context.ts';
 import { jobFormatUnknown, jobInvalid, operationNotServed, unknownOperation } from './error-codes.ts';
@@ -102,10 +102,14 @@ export function checkedJob(data: unknown, allowed: readonly Operation[]): Job {
   throw new FleetError(operationNotServed({ operation: job.operation }));
 }
 
-/** The keys of `approval` stay: `Approval` accepts those of format 1. */
 function migrated(job: Job): Job {
-  if (job.format === JOB_FORMAT || job.saved === undefined) return job;
-  return { ...job, saved: { ...job.saved, events: migrateEvents(job.saved.events as StampedEvent[]) } };
+  if (job.format === JOB_FORMAT) return job;
+  const { approval, saved } = job;
+  return {
+    ...job,
+    approval: approval?.map(migrateApprovalKey),
+    saved: saved && { ...saved, events: migrateEvents(saved.events as StampedEvent[]) },
+  };
 }
 
 /** The result of a job that ended with an error outside of its operation. */

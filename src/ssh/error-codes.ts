@@ -570,7 +570,7 @@ export const scriptUnsendable = declareError('SCRIPT_UNSENDABLE', {
   explanation: 'fleet has built a script that it cannot pass to a shell.',
   message: ({ host, reason }: { host: string; reason: string }) =>
     `a script for ${host} cannot be sent: ${reason}`,
-  fix: 'Report it: this is a bug in fleet.',
+  advice: 'Report it: this is a bug in fleet.',
   example: { host: 'node1', reason: 'a shell word cannot hold a NUL byte' },
 });
 

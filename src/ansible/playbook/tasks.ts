@@ -152,7 +152,9 @@ function warnOfIgnored(context: Context, step: AnyStep, found: FoundStep): void 
   for (const [key = ''] of namedArguments(found)) {
     const name = canonicalName({ properties }, key);
     const schema = name === undefined ? undefined : properties[name];
-    if (schema?.[isIgnored] !== true) continue;
+    // Custom steps cannot mark an argument, and say it in its description.
+    const isDescribed = step.takesWritten === true && schema?.description?.startsWith('Ignored') === true;
+    if (schema === undefined || (schema[isIgnored] !== true && !isDescribed)) continue;
     warn(context, {
       ...argumentIgnored({ step: step.name, argument: key, description: schema.description }),
       where: found.placeOf(key),

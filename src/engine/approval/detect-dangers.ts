@@ -22,11 +22,13 @@ export function dangersOf({
 
 /** Whether the dangers of a change leave nothing else to say about it. */
 export function isAllDanger({ actions, dangers = [] }: Pick<AnyChange, 'dangers' | 'actions'>): boolean {
-  const named = new Set(dangers.map(({ subject }) => JSON.stringify(subject)));
-  return actions.every((action) => {
-    const subject = subjectOf(action);
-    return dangerOf(action) !== 'none' || (subject !== undefined && named.has(JSON.stringify(subject)));
-  });
+  const isNamed = (action: Action, { subject, what }: Danger): boolean =>
+    subject === undefined
+      ? action.kind === 'run' && action.what === what
+      : JSON.stringify(subject) === JSON.stringify(subjectOf(action));
+  return actions.every(
+    (action) => dangerOf(action) !== 'none' || dangers.some((one) => isNamed(action, one)),
+  );
 }
 
 function subjectOf(action: Action): DangerSubject | undefined {

@@ -9,7 +9,14 @@ export function upgradeControllerCheck(server: string, desired: K3sVersion): Imp
   return impactCheck({ plans: askEach([server], upgradePlans) }, ({ plans }) => {
     const conflicts = (plans.get(server) ?? []).filter((plan) => installsOtherVersion(plan, desired));
     if (conflicts.length === 0) return {};
-    return { warnings: [upgradeControllerConflict({ version: desired.text, plans: conflicts })] };
+    return {
+      warnings: [
+        upgradeControllerConflict({
+          version: desired.text,
+          plans: conflicts.map(({ namespace, name, version }) => ({ namespace, name, version })),
+        }),
+      ],
+    };
   });
 }
 

@@ -72,10 +72,10 @@ describe('a change is all danger', () => {
     expect(isAllDanger({ actions: [stop], dangers: [other] })).toBe(false);
   });
 
-  test('not because neither has a subject', () => {
-    expect(isAllDanger({ actions: [script('true')], dangers: [{ kind: 'removes', what: 'work' }] })).toBe(
-      false,
-    );
+  test('if a custom step names a danger in the words of the action', () => {
+    const named = (what: string) =>
+      isAllDanger({ actions: [script('true')], dangers: [{ kind: 'removes', what }] });
+    expect([named('work'), named('other work')]).toEqual([true, false]);
   });
 });
 

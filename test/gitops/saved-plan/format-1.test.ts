@@ -92,7 +92,10 @@ test('a job of format 1 approves what it names, and its saved plan is migrated',
       cluster: 'one',
       operation: 'up',
       invocation: '1',
-      approval: ['["removes","remove /srv and all below it","a1"]'],
+      approval: [
+        '["removes","remove /srv and all below it","a1"]',
+        '["downgrades","web from 2.0.0 to 1.0.0",null]',
+      ],
       saved: planOf(undecided),
     },
     ['up'],
@@ -100,5 +103,19 @@ test('a job of format 1 approves what it names, and its saved plan is migrated',
   expect(new Approval([], job.approval).unnamed([tree('/srv'), tree('/home')], source)).toEqual([
     tree('/home'),
   ]);
+  const downgrade: Danger = {
+    kind: 'downgrades',
+    subject: dangerSubject('chart', 'web'),
+    what: 'downgrade web from 2.0.0 to 1.0.0',
+    cluster: true,
+  };
+  expect(new Approval([], job.approval).unnamed([downgrade], source)).toEqual([]);
   expect(job.saved?.events).toMatchObject([{ dangers: [{ undecided: true }] }]);
+});
+
+test('a danger that several hosts share gets its plural', () => {
+  const dangers = [{ kind: 'removes', what: 'delete the node a1 and its node password', cluster: true }];
+  expect(migrateEvents([task({ dangers })])).toMatchObject([
+    { dangers: [{ plural: 'delete the nodes a1 and their node passwords' }] },
+  ]);
 });
