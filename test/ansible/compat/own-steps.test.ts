@@ -57,6 +57,16 @@ describe('a step of a user', () => {
     expect(err).toContain('site.yml:3:14');
   });
 
+  test('warns of an argument whose description begins with "Ignored"', () => {
+    const cwd = emptyFolder();
+    mkdirSync(join(cwd, 'steps'));
+    const source = readFileSync(join(example, 'steps', 'motd.mjs'), 'utf8');
+    writeFileSync(join(cwd, 'steps', 'motd.mjs'), source.replace('The line.', 'Ignored for now.'));
+    writeFileSync(join(cwd, 'site.yml'), '- hosts: all\n  tasks:\n    - motd: {line: a}\n');
+    const { out, err } = fleet(['play', 'site.yml', '-i', 'a,', '--syntax-check'], { cwd });
+    expect(out + err).toMatch(/ARGUMENT_IGNORED.*'line'/);
+  });
+
   test('is explained by fleet doc where its file is', () => {
     const cwd = emptyFolder();
     cpSync(example, cwd, { recursive: true });
