@@ -14,6 +14,7 @@ import { clustersTable } from '../src/ui/clusters-table.ts';
 import { ClustersTerminal } from '../src/ui/clusters-terminal.ts';
 import type { ClustersView } from '../src/ui/clusters-view.ts';
 import { createPalette } from '../src/ui/color.ts';
+import { tableText } from '../src/ui/table.ts';
 import { recordedRun } from '../test/ui/recorded-run.ts';
 import { digits, table } from './figures.ts';
 
@@ -98,7 +99,7 @@ function draw(name: string): Figures {
   const rows = Array.from({ length: CLUSTERS }, (_, at) => endOf(at));
   const begun = process.cpuUsage();
   if (name === 'page') write(clustersPage(rows, new Date()));
-  else for (const cells of clustersTable(rows, 120).rows) write(cells.map(({ text }) => text).join('  '));
+  else write(tableText(clustersTable(rows), createPalette(false), 120));
   return { ms: cpuMs(begun), written };
 }
 

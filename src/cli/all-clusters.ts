@@ -17,11 +17,11 @@ import type { ErrorCode } from '../core/declare-error.ts';
 import { version } from '../core/fleet-version.ts';
 import { type Comparison, loadClustersSince } from '../gitops/since/since.ts';
 import { statePaints, stateWords } from '../ui/clusters-states.ts';
-import type { Palette } from '../ui/color.ts';
+import { clustersTable } from '../ui/clusters-table.ts';
 import { safeJson } from '../ui/json.ts';
-import { type Cell, columnText } from '../ui/table.ts';
+import type { Cell, Table } from '../ui/table.ts';
 import type { OwnFlagKey } from './catalogue/entries.ts';
-import { clustersContext, clustersText } from './clusters-context.ts';
+import { clustersContext } from './clusters-context.ts';
 import type { Invocation } from './command.ts';
 import { type ExitCode, exitCodeOfRun } from './exit-codes.ts';
 import type { OwnFlags } from './flag-values.ts';
@@ -84,10 +84,8 @@ export class AllClusters {
       const clusters = results.map(({ row, report }) => ({ ...row, result: report }));
       console.asIs(safeJson({ compared: this.comparison, clusters }, 2));
     } else if (rows.length > 0 || this.comparison === undefined) {
-      console.asIs(
-        columns === undefined
-          ? clustersText(rows, console)
-          : reportsText(rows, columns.head, cells, console.outPalette),
+      console.maskedTable(
+        columns === undefined ? clustersTable(rows) : reportsTable(rows, columns.head, cells),
       );
     }
     return results;
@@ -123,22 +121,20 @@ export async function loadAll(
   return new AllClusters(invocation, set, comparison);
 }
 
-function reportsText(
+function reportsTable(
   rows: readonly ClusterRow[],
   head: readonly string[],
   cells: ReadonlyMap<string, readonly string[]>,
-  palette: Palette,
-): string {
-  return columnText(
-    ['CLUSTER', 'STATE', ...head, 'REASON'],
-    rows.map(({ name, state, fault }): (string | Cell)[] => [
+): Table {
+  return {
+    head: ['CLUSTER', 'STATE', ...head, 'REASON'],
+    rows: rows.map(({ name, state, fault }): (string | Cell)[] => [
       name,
       { text: stateWords[state], paint: statePaints[state] },
       ...(cells.get(name) ?? head.map(() => '-')),
       fault === undefined ? '' : `${fault.code}: ${fault.message}`,
     ]),
-    palette,
-  );
+  };
 }
 
 /** Flags that only override or add a check. They are not in the fingerprint, so a run with them resumes one that stopped without them. */

@@ -15,10 +15,8 @@ import { comparisonText } from '../ui/comparison-text.ts';
 import { versionChanges } from '../ui/plan-summary.ts';
 import { briefPlanText, planText } from '../ui/plan-summary-text.ts';
 import { problemView } from '../ui/problem-view.ts';
-import { columnText } from '../ui/table.ts';
 import type { Invocation } from './command.ts';
 import { writePlansComment } from './comment.ts';
-import type { Console } from './console.ts';
 import { listenForInterrupts } from './interrupts.ts';
 import { noticeContext } from './options.ts';
 import { canAsk, confirmChange, confirmContinue } from './prompt.ts';
@@ -138,15 +136,16 @@ function planPrinter(
       const text = settings.diff ? planText(plan, settings, palette) : briefPlanText(plan, palette);
       if (text === '') return;
       // stdout shares the screen with the live view.
-      void console.aside(async () => console.asIs(`${palette.bold(`${oneLine(row.name)}:`)}\n${text}\n`));
+      void console.aside(async () =>
+        console.maskedResult(`${palette.bold(`${oneLine(row.name)}:`)}\n${text}\n`),
+      );
     },
     end: async () => {
       const all = membersOf(pass).flatMap(({ name }) => ended.get(name) ?? []);
       if (!isComment)
-        return console.asIs(
-          clustersText(
+        return console.maskedTable(
+          clustersTable(
             all.map(({ row }) => row),
-            console,
             'plan',
           ),
         );
@@ -158,14 +157,4 @@ function planPrinter(
       );
     },
   };
-}
-
-/** A line for each cluster, as wide as the terminal. */
-export function clustersText(
-  rows: readonly ClusterRow[],
-  { out, outPalette }: Console,
-  kind?: 'plan',
-): string {
-  const table = clustersTable(rows, out.isTTY === true ? process.stdout.columns : undefined, kind);
-  return columnText(table.head, table.rows, outPalette);
 }

@@ -33,6 +33,6 @@ export type RunCommand = (invocation: Invocation) => Promise<ExitCode>;
 /** A command that needs no settings, such as `help`: see `runFastPath`. */
 export type StandaloneCommand = (
   asked: Pick<Invocation, 'arguments' | 'trailing'> & {
-    readonly console: Pick<Console, 'outPalette' | 'result'>;
+    readonly console: Pick<Console, 'asIs' | 'outPalette' | 'result'>;
   },
 ) => Promise<ExitCode>;

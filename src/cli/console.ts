@@ -7,7 +7,8 @@ import { createPalette, type Palette, wantsColor } from '../ui/color.ts';
 import { safeJson } from '../ui/json.ts';
 import { problemsView, problemView } from '../ui/problem-view.ts';
 import type { Renderer, Sink } from '../ui/renderer.ts';
-import { wrapProse } from '../ui/wrap.ts';
+import { mapCells, type Table, tableText } from '../ui/table.ts';
+import { terminalColumns, wrapProse } from '../ui/wrap.ts';
 import { askSecret } from './prompt.ts';
 import type { Settings } from './settings.ts';
 
@@ -17,9 +18,22 @@ export interface Outlet extends Sink {
   readonly columns?: number;
 }
 
+/** The stream with long lines wrapped, if it is a terminal. */
+function wrapping(stream: Outlet): Outlet {
+  return {
+    isTTY: stream.isTTY,
+    get columns() {
+      return stream.columns;
+    },
+    write: (text) => stream.write(wrapProse(text, terminalColumns(stream))),
+  };
+}
+
 /** The output of a command: results to stdout, everything else to stderr. Known secrets are masked on both. */
 export class Console {
+  /** Writes what it is given: JSON, YAML and the output of hosts. */
   readonly out: Outlet;
+  /** Has only text for people, which it wraps. */
   readonly err: Outlet;
   readonly outPalette: Palette;
   readonly errPalette: Palette;
@@ -39,7 +53,7 @@ export class Console {
     process: { readonly stdout: Outlet; readonly stderr: Outlet; readonly env: NodeJS.ProcessEnv },
   ) {
     this.out = process.stdout;
-    this.err = process.stderr;
+    this.err = wrapping(process.stderr);
     const { env } = process;
     this.outPalette = createPalette(
       wantsColor({ choice: settings.color, env, isTerminal: this.out.isTTY === true }),
@@ -73,9 +87,23 @@ export class Console {
     return secret;
   }
 
-  /** The result of the command, to stdout. */
+  /** The result of the command as text for people, to stdout. */
   result(text: string): void {
-    this.asIs(this.redactor.mask(text, 'own'));
+    this.maskedResult(this.redactor.mask(text, 'own'));
+  }
+
+  /** Like `result`, for text whose secrets are already masked by field, so that names which resemble a secret stay readable. */
+  maskedResult(text: string): void {
+    this.asIs(wrapProse(text, terminalColumns(this.out)));
+  }
+
+  /** Masks the cells first: a secret that is wrapped would no longer be found. */
+  table(table: Table): void {
+    this.maskedTable(mapCells(table, (text) => this.redactor.mask(text, 'own')));
+  }
+
+  maskedTable(table: Table): void {
+    this.asIs(tableText(table, this.outPalette, terminalColumns(this.out)));
   }
 
   /** The result of the command as JSON. Its keys stay as they are. */
@@ -88,7 +116,7 @@ export class Console {
     );
   }
 
-  /** Prints a result whose secrets are already masked by field, so that names which resemble a secret stay readable. */
+  /** Prints a result for programs, whose secrets are already masked. It is never wrapped. */
   asIs(text: string): void {
     this.out.write(`${text}\n`);
   }
@@ -123,9 +151,8 @@ export class Console {
 
   #print(text: string): void {
     const masked = `${[this.redactor, ...this.redactorsInWork].reduce((rest, redactor) => redactor.mask(rest, 'own'), text)}\n`;
-    const shown = this.err.isTTY === true ? wrapProse(masked, this.err.columns) : masked;
-    if (this.#renderer?.print === undefined) this.err.write(shown);
-    else this.#renderer.print(shown);
+    if (this.#renderer?.print === undefined) this.err.write(masked);
+    else this.#renderer.print(masked);
   }
 
   warn(warning: Problem): void {

@@ -5,7 +5,7 @@ import { realPath } from '../ansible/inventory/control-machine.ts';
 import type { Problem } from '../core/errors.ts';
 import { configuredInventoryMissing, defaultInventoryMissing, inventoryAmbiguous } from './error-codes.ts';
 
-const USUAL_FILE = 'inventory.yml';
+export const usualInventoryFile = 'inventory.yml';
 
 /** The inventory of a command without -i and FLEET_INVENTORY. */
 export interface DefaultInventory {
@@ -22,18 +22,18 @@ export function defaultInventory(config: AnsibleConfig): DefaultInventory {
   const value = config.value({ variables: ['ANSIBLE_INVENTORY'], keys: ['defaults.inventory'] });
   const written = value?.text.split(',').map((path) => path.trim()) ?? [];
   const paths = value === undefined ? [] : written.filter(Boolean).map((path) => config.path(path, value));
-  const usual = join(config.cwd, USUAL_FILE);
+  const usual = join(config.cwd, usualInventoryFile);
   if (value === undefined || paths.every((path) => realPath(path) === realPath(usual)))
-    return { sources: [USUAL_FILE], missing: existsSync(usual) ? undefined : noInventory() };
+    return { sources: [usualInventoryFile], missing: existsSync(usual) ? undefined : noInventory() };
   const sources = paths.map((path) => shortPath(path, config.cwd));
   const origin = originOf(value, config.cwd);
   if (existsSync(usual)) {
     const warning: Problem = {
-      ...inventoryAmbiguous({ used: USUAL_FILE, origin, sources }),
+      ...inventoryAmbiguous({ used: usualInventoryFile, origin, sources }),
       where: value.where,
       blame: 'usage',
     };
-    return { sources: [USUAL_FILE], warning };
+    return { sources: [usualInventoryFile], warning };
   }
   const absent = sources[paths.findIndex((path) => !existsSync(path))];
   if (absent === undefined)
@@ -47,7 +47,7 @@ export function defaultInventory(config: AnsibleConfig): DefaultInventory {
 }
 
 function noInventory(): Problem {
-  return { ...defaultInventoryMissing({ file: USUAL_FILE }), blame: 'usage' };
+  return { ...defaultInventoryMissing({ file: usualInventoryFile }), blame: 'usage' };
 }
 
 function originOf({ name, where }: ConfigValue, cwd: string): string {

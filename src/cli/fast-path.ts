@@ -9,9 +9,11 @@ import type { ExitCode } from './exit-codes.ts';
  */
 export async function runFastPath(argv: readonly string[]): Promise<ExitCode | undefined> {
   const { stdout, env } = process;
+  const print = (text: string): void => void stdout.write(`${text}\n`);
   const console: Parameters<StandaloneCommand>[0]['console'] = {
     outPalette: createPalette(wantsColor({ choice: 'auto', env, isTerminal: stdout.isTTY === true })),
-    result: (text) => stdout.write(`${text}\n`),
+    result: print,
+    asIs: print,
   };
   const [first = '--help', second, ...more] = argv;
   if (first === '__complete' && second === '--') {

@@ -17,15 +17,12 @@ import {
 } from '../k3s/operation/loaded-cluster.ts';
 import { type RunOutcome, succeeded } from '../k3s/operation/run.ts';
 import type { UpOptions } from '../k3s/up/up.ts';
-import type { Palette } from '../ui/color.ts';
 import { dangerLines } from '../ui/dangers.ts';
 import { summarizePlan } from '../ui/plan-summary.ts';
 import { planText } from '../ui/plan-summary-text.ts';
 import type { Renderer } from '../ui/renderer.ts';
-import { wrapProse } from '../ui/wrap.ts';
 import type { Invocation } from './command.ts';
 import { writeComment } from './comment.ts';
-import type { Outlet } from './console.ts';
 import { type ExitCode, exitCodeOfRun } from './exit-codes.ts';
 import { listenForInterrupts } from './interrupts.ts';
 import { oneOrAll } from './one-or-all.ts';
@@ -143,14 +140,11 @@ export async function showPlan(
   { events, purpose }: Omit<PlanReady, 'kind'>,
 ): Promise<void> {
   const { settings, console } = invocation;
-  // The lines of a diff are not prose.
-  const planFor = ({ isTTY, columns }: Outlet, palette: Palette): string =>
-    wrapProse(planText(events, settings, palette), isTTY === true && !settings.diff ? columns : undefined);
   // To stderr, like the prompt that follows.
-  if (purpose === 'confirm') console.err.write(`\n${planFor(console.err, console.errPalette)}\n`);
+  if (purpose === 'confirm') console.err.write(`\n${planText(events, settings, console.errPalette)}\n`);
   else if (settings.output === 'markdown') await writeComment(invocation, events);
   else if (settings.output !== 'text') return;
-  else if (purpose === 'result') console.asIs(planFor(console.out, console.outPalette));
+  else if (purpose === 'result') console.maskedResult(planText(events, settings, console.outPalette));
   else {
     const dangers = dangerLines(summarizePlan(events).dangers, console.errPalette);
     if (dangers !== '') console.note(dangers);

@@ -5,6 +5,7 @@ import { usageError } from '../core/errors.ts';
 import { Secret } from '../core/secret.ts';
 import { oneLine } from '../core/wording.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
+import { terminalColumns, wrapProse } from '../ui/wrap.ts';
 import { promptNeedsTerminal, stepFlagNeedsTerminal } from './error-codes.ts';
 
 /** Whether there is a terminal to prompt on. Prompts go to stderr, so stdout may be redirected. */
@@ -20,7 +21,7 @@ export async function ask(question: string, preset?: string): Promise<string> {
 
 /** Reads a line without echo. */
 export async function askSecret(question: string): Promise<string> {
-  process.stderr.write(`${question}: `);
+  process.stderr.write(wrapped(`${question}: `));
   // readline echoes to its output, so it gets one that discards everything.
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   try {
@@ -35,6 +36,12 @@ export async function confirm(question: string): Promise<boolean> {
   return /^y(es)?$/i.test(await ask(`${question} [y/N]`));
 }
 
+/** Wrapping drops the space before the cursor, so it is added again. */
+function wrapped(prompt: string): string {
+  const question = prompt.trimEnd();
+  return wrapProse(question, terminalColumns(process.stderr)) + prompt.slice(question.length);
+}
+
 function readLine(prompt: string, output: NodeJS.WritableStream): Promise<string> {
   if (!canAsk()) {
     throw usageError(promptNeedsTerminal({ prompt }));
@@ -46,7 +53,7 @@ function readLine(prompt: string, output: NodeJS.WritableStream): Promise<string
       reject(new Interrupted());
     });
     lines.on('close', () => reject(new Interrupted()));
-    lines.question(prompt, (answer) => {
+    lines.question(wrapped(prompt), (answer) => {
       resolve(answer);
       lines.close();
     });

@@ -161,6 +161,11 @@ export const noApiServerAnswers = declareError('API_AWAY', {
   fix: 'Check whether k3s is running on the servers: fleet status. To start it: fleet start.',
 });
 
+export const k3sNotInstalledYet = noApiServerAnswers.variant({
+  message: 'k3s is not installed on any server',
+  fix: 'Run fleet up.',
+});
+
 export const nodeNotReady = declareError('NODE_NOT_READY', {
   explanation: 'The API of a cluster responds, but a node of the inventory is not Ready.',
   message: ({ reason = 'the reason is unknown' }: { reason: string | undefined }) =>

@@ -4,9 +4,16 @@ import type { Finding } from '../k3s/preflight/finding.ts';
 import { compareVersions, parseVersion } from '../k3s/rules/version.ts';
 import type { CertificateStatus } from '../k3s/status/certificate-status.ts';
 import type { NodeStatus } from '../k3s/status/node-status.ts';
+import { isNotInstalled } from '../k3s/status/problems.ts';
 import type { ClusterStatus, StatusReport } from '../k3s/status/status.ts';
 import type { MemberOutcome } from './context.ts';
-import { certificatesExpired, noApiServerAnswers, nodeNotReady, workloadsUnhealthy } from './error-codes.ts';
+import {
+  certificatesExpired,
+  k3sNotInstalledYet,
+  noApiServerAnswers,
+  nodeNotReady,
+  workloadsUnhealthy,
+} from './error-codes.ts';
 
 export function statusOutcome({ isHealthy, report }: ClusterStatus): MemberOutcome<StatusReport> {
   const {
@@ -70,7 +77,7 @@ function firstUnreachable(
 function nodeProblem(nodes: readonly NodeStatus[], apiAnswers: boolean): Problem | undefined {
   const unreachable = firstUnreachable(nodes);
   if (unreachable !== undefined) return unreachable;
-  if (!apiAnswers) return noApiServerAnswers();
+  if (!apiAnswers) return isNotInstalled({ nodes }) ? k3sNotInstalledYet() : noApiServerAnswers();
   const unready = nodes.find(({ ready }) => ready !== true);
   if (unready === undefined) return undefined;
   return { ...nodeNotReady({ reason: unready.reason }), host: unready.host };

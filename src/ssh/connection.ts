@@ -67,6 +67,7 @@ export interface RunOptions {
 /** One authenticated connection to one host, kept for the whole run. All failures are `FleetError`s that name the host. */
 export interface Connection {
   readonly host: string;
+  readonly loginUser: string;
   /** Runs one script on a separate channel: for uploads and downloads beside the open shell. */
   run(script: ShellScript, options: RunOptions): Promise<Answer>;
   openShell(become: Become | undefined): Promise<Shell>;

@@ -1,7 +1,6 @@
 import { oneLine } from '../core/wording.ts';
 import { commitText, type HistoryEntry, timeText } from '../k3s/history/history.ts';
-import type { Palette } from './color.ts';
-import { columnText } from './table.ts';
+import type { Table } from './table.ts';
 
 export const historyHead: readonly string[] = [
   'SERIAL',
@@ -34,9 +33,9 @@ export function historyCells({
 }
 
 /** The table that `fleet history` prints. */
-export function historyTable(entries: readonly HistoryEntry[], palette: Palette): string {
+export function historyTable(entries: readonly HistoryEntry[]): Table {
   const rows = entries.map((entry) => [...historyCells(entry), entry.git?.repository ?? '-']);
-  return columnText([...historyHead, 'REPOSITORY'], rows, palette);
+  return { head: [...historyHead, 'REPOSITORY'], rows };
 }
 
 export function lastChangeLine({ serial, command, user, startedAt, outcome, git }: HistoryEntry): string {

@@ -1,20 +1,13 @@
 import type { Palette } from './color.ts';
+import { wrapLine } from './wrap.ts';
 
 /** The width of help and other fixed texts: the default of terminals. */
 const columns = 80;
 
-/**
- * Breaks plain text at spaces into lines that begin with `margin`. A word that is longer than a line, such as a URL, stays whole, so that
- * it can be copied. Unlike `wrapProse`, which keeps the commands in an error whole, it holds the width.
- */
+/** Breaks plain text into lines that begin with `margin`, also in a pipe. */
 export function paragraph(text: string, margin = ''): string[] {
-  const lines: string[] = [];
-  for (const word of text.split(/\s+/).filter((part) => part !== '')) {
-    const longer = `${lines.at(-1)} ${word}`;
-    if (lines.length > 0 && longer.length <= columns) lines[lines.length - 1] = longer;
-    else lines.push(margin + word);
-  }
-  return lines;
+  const words = text.trim().replace(/\s+/g, ' ');
+  return words === '' ? [] : wrapLine(margin + words, margin, columns);
 }
 
 /** Indented names, each with its text beside it. @param width of the names; the text of a longer name begins on the next line */

@@ -1,35 +1,32 @@
 import { count } from '../core/wording.ts';
-import type { NodeStatus } from '../k3s/status/node-status.ts';
-import type { Palette } from './color.ts';
-import { type Cell, columnText } from './table.ts';
+import { lacksK3s, type NodeStatus } from '../k3s/status/node-status.ts';
+import { type Cell, type Table, withoutEmptyColumns } from './table.ts';
 
 /** Every k3s version renews certificates at a restart within this many days of expiry; newer versions do so within 120 days. */
 const RENEWABLE_DAYS = 90;
 
-/** The table that `fleet status` prints. */
-export function statusTable(statuses: readonly NodeStatus[], palette: Palette): string {
+/** The table that `fleet status` prints. It has INSTALLED only if a binary is not the one that runs, and ETCD only with etcd. */
+export function statusTable(statuses: readonly NodeStatus[]): Table {
   const rows = statuses.map((one): (string | Cell)[] => [
     one.host,
     one.role,
     readiness(one),
     one.running ?? '-',
     one.installed === one.running || one.installed === undefined
-      ? (one.installed ?? '-')
+      ? '-'
       : { text: one.installed, paint: 'yellow' },
     { text: one.service, paint: one.service === 'active' ? 'green' : 'red' },
     one.voter === undefined ? '-' : one.voter ? 'voter' : { text: 'learner', paint: 'yellow' },
     certificate(one.certificateDays),
     driftCell(one.drift),
   ]);
-  return columnText(
-    ['HOST', 'ROLE', 'READY', 'RUNNING', 'INSTALLED', 'SERVICE', 'ETCD', 'CERTIFICATES', 'DRIFT'],
-    rows,
-    palette,
-  );
+  const head = ['HOST', 'ROLE', 'READY', 'RUNNING', 'INSTALLED', 'SERVICE', 'ETCD', 'CERTIFICATES', 'DRIFT'];
+  return withoutEmptyColumns({ head, rows }, ['INSTALLED', 'ETCD']);
 }
 
 function readiness(one: NodeStatus): Cell {
   if (one.error !== undefined) return { text: 'unreachable', paint: 'red' };
+  if (lacksK3s(one)) return { text: 'no k3s', paint: 'yellow' };
   if (one.ready === undefined) return { text: 'unknown', paint: 'yellow' };
   if (!one.ready) return { text: 'not ready', paint: 'red' };
   return one.cordoned ? { text: 'ready, cordoned', paint: 'yellow' } : { text: 'ready', paint: 'green' };

@@ -214,7 +214,7 @@ describe.skipIf(!isRoot)('fleet ping', () => {
     expect(code).toBe(0);
     expect(JSON.parse(out)).toMatchObject([
       { host: 'a', ok: true },
-      { host: 'b', ok: true },
+      { host: 'b', ok: true, loginUser: 'root', user: 'root' },
     ]);
   });
 });

@@ -2,12 +2,11 @@ import { describe, expect, test } from 'vitest';
 import type { ClusterRow } from '../../src/clusters/cluster-row.ts';
 import { clustersTable } from '../../src/ui/clusters-table.ts';
 import { createPalette } from '../../src/ui/color.ts';
-import { columnText } from '../../src/ui/table.ts';
+import { tableText } from '../../src/ui/table.ts';
 import { diskFull, manyRows, row } from './clusters-rows.ts';
 
 function drawn(rows: readonly ClusterRow[], width?: number): string[] {
-  const table = clustersTable(rows, width);
-  return columnText(table.head, table.rows, createPalette(false)).split('\n');
+  return tableText(clustersTable(rows), createPalette(false), width).split('\n');
 }
 
 describe('the table of clusters', () => {
@@ -33,8 +32,7 @@ describe('the table of clusters', () => {
       row('shop-1', { ...planned, versions: [] }),
       row('shop-2', { ...planned, state: 'changed', drift: 5, versions: ['v1.35.2+k3s1 → v1.36.3+k3s1'] }),
     ];
-    const table = clustersTable(rows, 80, 'plan');
-    expect(columnText(table.head, table.rows, createPalette(false)).split('\n')).toEqual([
+    expect(tableText(clustersTable(rows, 'plan'), createPalette(false), 80).split('\n')).toEqual([
       'CLUSTER  PLAN         K3S',
       'shop-2   5 to change  v1.35.2+k3s1 → v1.36.3+k3s1',
       'shop-1   no changes   -',
@@ -49,10 +47,10 @@ describe('the table of clusters', () => {
     ]);
   });
 
-  test.each([80, 100, 120])('fits a terminal of %i columns, with the end of every name', (width) => {
+  test.each([80, 100, 120])('fits a terminal of %i columns, with every name in full', (width) => {
     const rows = manyRows(50).map((one) => ({ ...one, name: `customer-of-the-northern-region-${one.name}` }));
     const lines = drawn(rows, width);
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(width);
-    expect(lines.slice(1).every((line) => /^customer\S*\d\d {2}/.test(line))).toBe(true);
+    for (const { name } of rows) expect(lines.filter((line) => line.startsWith(`${name} `))).toHaveLength(1);
   });
 });

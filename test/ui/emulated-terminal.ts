@@ -33,6 +33,17 @@ export class EmulatedTerminal {
     return texts.slice(0, texts.findLastIndex((text) => text !== '') + 1);
   }
 
+  /** Like `lines`, but a line that the terminal had to break is joined again. */
+  async unbrokenLines(): Promise<readonly string[]> {
+    const { length } = await this.lines();
+    const joined: string[] = [];
+    for (let row = 0; row < length; row++) {
+      const line = this.#terminal.buffer.active.getLine(row);
+      joined.push((line?.isWrapped ? (joined.pop() ?? '') : '') + (line?.translateToString() ?? ''));
+    }
+    return joined.map((line) => line.trimEnd());
+  }
+
   /** The lines, as soon as one of them matches. Each frame of the spinner is replaced by `*`. */
   showing(pattern: RegExp, timeout = 10_000): Promise<readonly string[]> {
     return vi.waitFor(

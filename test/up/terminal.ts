@@ -1,7 +1,9 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { stripVTControlCharacters } from 'node:util';
 import { inject } from 'vitest';
 import { quote } from '../../src/core/shell.ts';
+import { EmulatedTerminal } from '../ui/emulated-terminal.ts';
 import type { FleetCli } from './fleet-cli.ts';
 
 /** What a command has printed before and after its question. */
@@ -40,4 +42,23 @@ export function onTerminal(
       resolve({ code, before: plain(text.slice(0, asked)), after: plain(text.slice(asked ?? text.length)) }),
     );
   });
+}
+
+/** What stays on an interactive terminal of 80 × 24 after a command. @param answer is typed at its question */
+export async function onScreen(cli: FleetCli, args: readonly string[], answer = 'y'): Promise<string> {
+  const command = [process.execPath, inject('fleetCommand'), ...args].map(quote).join(' ');
+  const child = spawn('script', ['-qec', `stty cols 80 rows 24 && exec ${command}`, '/dev/null'], {
+    cwd: cli.folder,
+    env: { PATH: process.env.PATH, HOME: cli.home, TERM: 'xterm-256color' },
+  });
+  const terminal = new EmulatedTerminal();
+  let isAnswered = false;
+  child.stdout.setEncoding('utf8').on('data', (more: string) => {
+    terminal.stream.write(more);
+    if (isAnswered || !/\[y\/N\]:|continue:/.test(terminal.written)) return;
+    isAnswered = true;
+    child.stdin.write(`${answer}\n`);
+  });
+  await once(child, 'close');
+  return (await terminal.unbrokenLines()).join('\n');
 }

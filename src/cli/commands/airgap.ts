@@ -11,8 +11,7 @@ import { airgapFolder } from '../../k3s/facts/airgap-folder.ts';
 import { bundleOf } from '../../k3s/facts/airgap-inspection.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { withConnection } from '../../k3s/operation/loaded-cluster.ts';
-import { safeJson } from '../../ui/json.ts';
-import { type Cell, columnText } from '../../ui/table.ts';
+import type { Cell } from '../../ui/table.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { flagValueMalformed } from '../error-codes.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
@@ -78,11 +77,11 @@ async function pull(invocation: Invocation): Promise<ExitCode> {
     pullAirgap(loaded, { ...options, onProgress }, context),
   );
   const bytes = bundle.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-  console.result(
-    settings.output === 'json'
-      ? safeJson(bundle, 2)
-      : `${folder} holds ${bundle.versions.join(', ')} for ${bundle.architectures.join(', ')}: ${count(bundle.files.length, 'file')}, ${formatBytes(bytes)}`,
-  );
+  if (settings.output === 'json') console.json(bundle);
+  else
+    console.result(
+      `${folder} holds ${bundle.versions.join(', ')} for ${bundle.architectures.join(', ')}: ${count(bundle.files.length, 'file')}, ${formatBytes(bytes)}`,
+    );
   for (const notice of notices) context.emit(notice);
   return exit.ok;
 }
@@ -108,7 +107,7 @@ async function verify({
       { text: state, paint: paint[state] },
       because,
     ]);
-    console.result(columnText(['FILE', 'STATE', 'REASON'], rows, console.outPalette));
+    console.table({ head: ['FILE', 'STATE', 'REASON'], rows });
     if (verdict.signature !== undefined) console.result(`signature: ${verdict.signature}`);
   }
   if (verdict.isRight) return exit.ok;
@@ -137,7 +136,7 @@ async function ls({ arguments: [, path = defaultFolder], settings, console }: In
     const of = entry?.version ?? entry?.image ?? entry?.system ?? entry?.platform ?? '';
     return [name, entry?.kind ?? '', of, entry?.arch ?? '', formatBytes(sizeBytes)];
   });
-  console.result(columnText(['FILE', 'KIND', 'FOR', 'ARCH', 'SIZE'], rows, console.outPalette));
+  console.table({ head: ['FILE', 'KIND', 'FOR', 'ARCH', 'SIZE'], rows });
   return exit.ok;
 }
 
@@ -148,13 +147,9 @@ async function prune({
   console,
 }: Invocation): Promise<ExitCode> {
   const gone = await pruneBundle(path, Number(flags.text('keep') ?? 1));
-  console.result(
-    settings.output === 'json'
-      ? safeJson({ removed: gone }, 2)
-      : gone.length === 0
-        ? `nothing to remove from ${path}`
-        : `removed from ${path}: ${gone.join(', ')}`,
-  );
+  if (settings.output === 'json') console.json({ removed: gone });
+  else if (gone.length === 0) console.result(`nothing to remove from ${path}`);
+  else console.result(`removed from ${path}: ${gone.join(', ')}`);
   return exit.ok;
 }
 
@@ -166,7 +161,8 @@ async function pack({
 }: Invocation): Promise<ExitCode> {
   const out = flags.text('out') ?? `${path.replace(/\/+$/, '')}.tar`;
   const written = await packVerified(path, out, sizeOf(flags.text('split')));
-  console.result(settings.output === 'json' ? safeJson({ written }, 2) : written.join('\n'));
+  if (settings.output === 'json') console.json({ written });
+  else console.result(written.join('\n'));
   return exit.ok;
 }
 

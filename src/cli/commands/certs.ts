@@ -7,8 +7,7 @@ import {
   expiryWarningDays,
   type NodeCertificateStatus,
 } from '../../k3s/status/certificate-status.ts';
-import type { Palette } from '../../ui/color.ts';
-import { type Cell, columnText } from '../../ui/table.ts';
+import type { Cell, Table } from '../../ui/table.ts';
 import type { RunCommand } from '../command.ts';
 import { exit, exitCodeOfRun } from '../exit-codes.ts';
 import { oneOrAll } from '../one-or-all.ts';
@@ -25,7 +24,7 @@ export const certs: RunCommand = (invocation) => {
         context,
       );
       if (settings.output === 'json') console.json({ nodes });
-      else console.result(certificatesTable(nodes, console.outPalette));
+      else console.table(certificatesTable(nodes));
       for (const warning of warnings) console.warn(warning);
       console.errors(errors);
       return isHealthy ? exit.ok : exit.failed;
@@ -48,7 +47,7 @@ export const certs: RunCommand = (invocation) => {
   );
 };
 
-function certificatesTable(nodes: readonly NodeCertificateStatus[], palette: Palette): string {
+function certificatesTable(nodes: readonly NodeCertificateStatus[]): Table {
   const rows = nodes.map(
     ({ host, role, certificates: [first], authorities: [ca], error }): (string | Cell)[] => [
       host,
@@ -59,7 +58,7 @@ function certificatesTable(nodes: readonly NodeCertificateStatus[], palette: Pal
       ca === undefined ? '-' : { text: count(ca.days, 'day'), paint: paintOf(ca.days) },
     ],
   );
-  return columnText(['HOST', 'ROLE', 'FIRST TO EXPIRE', 'EXPIRES', 'DAYS', 'CA'], rows, palette);
+  return { head: ['HOST', 'ROLE', 'FIRST TO EXPIRE', 'EXPIRES', 'DAYS', 'CA'], rows };
 }
 
 function paintOf(days: number): 'red' | 'yellow' | 'green' {

@@ -4,7 +4,7 @@ import { count } from '../../core/wording.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { checkHosts } from '../../k3s/preflight/check.ts';
 import type { Finding } from '../../k3s/preflight/finding.ts';
-import { type Cell, columnText } from '../../ui/table.ts';
+import type { Cell, Table } from '../../ui/table.ts';
 import type { RunCommand } from '../command.ts';
 import { exitCodeOfRun } from '../exit-codes.ts';
 import { oneOrAll } from '../one-or-all.ts';
@@ -20,7 +20,7 @@ export const check: RunCommand = (invocation) => {
       const { hosts, findings } = await checkHosts(await loadCluster(inventory, context), context);
       if (settings.output === 'json') console.json({ findings });
       else if (findings.length === 0) console.result(`Nothing found on ${count(hosts, 'host')}.`);
-      else console.result(findingsText(findings, console.outPalette));
+      else console.table(findingsTable(findings));
       return exitCodeOfRun(checkOutcome(findings).status);
     },
     async (all) => {
@@ -40,12 +40,12 @@ export const check: RunCommand = (invocation) => {
   );
 };
 
-function findingsText(findings: readonly Finding[], palette: Parameters<typeof columnText>[2]): string {
+function findingsTable(findings: readonly Finding[]): Table {
   const rows = findings.map((one): (string | Cell)[] => [
     one.host,
     { text: one.severity, paint: one.severity === 'error' ? 'red' : 'yellow' },
     one.check,
     `${one.evidence}. ${one.fix}`,
   ]);
-  return columnText(['HOST', 'SEVERITY', 'CHECK', 'DETAILS'], rows, palette);
+  return { head: ['HOST', 'SEVERITY', 'CHECK', 'DETAILS'], rows };
 }

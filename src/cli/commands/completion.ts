@@ -70,6 +70,6 @@ export const completion: StandaloneCommand = async ({ arguments: [shell = ''], c
     const { shellUnknown } = await import('./error-codes.ts');
     throw usageError(shellUnknown({ shell, shells: Object.keys(scripts) }));
   }
-  console.result(script);
+  console.asIs(script);
   return exit.ok;
 };

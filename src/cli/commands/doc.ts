@@ -2,7 +2,6 @@ import { indent } from '../../core/wording.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { mustHaveStep, projectSteps } from '../../k3s/all-steps/project-steps.ts';
 import type { Palette } from '../../ui/color.ts';
-import { safeJson } from '../../ui/json.ts';
 import { paragraph } from '../../ui/paragraphs.ts';
 import { type ShownSchema, typeWords, valueWords } from '../../ui/schema-words.ts';
 import { definitionLines } from '../../ui/table.ts';
@@ -16,13 +15,13 @@ export const doc: RunCommand = async ({ arguments: [name], settings, console }) 
   if (name === undefined) {
     const steps = [...library.allSteps].sort((a, b) => a.name.localeCompare(b.name));
     const rows = steps.map(({ name, summary }) => [name, summary] as const);
-    console.result(
-      isJson ? safeJson(steps.map(asData), 2) : definitionLines(rows, console.outPalette).join('\n'),
-    );
+    if (isJson) console.json(steps.map(asData));
+    else console.result(definitionLines(rows, console.outPalette).join('\n'));
     return exit.ok;
   }
   const step = mustHaveStep(library, name);
-  console.result(isJson ? safeJson(asData(step), 2) : stepText(step, console.outPalette));
+  if (isJson) console.json(asData(step));
+  else console.result(stepText(step, console.outPalette));
   return exit.ok;
 };
 

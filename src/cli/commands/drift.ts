@@ -55,7 +55,9 @@ function showDrift(
   all: readonly ClusterDrift[],
   as: { readonly json: () => unknown; readonly line: () => string; readonly text: () => string },
 ): void {
-  console.asIs(output === 'json' ? safeJson(as.json(), 2) : output === 'line' ? as.line() : as.text());
+  if (output === 'json') console.asIs(safeJson(as.json(), 2));
+  else if (output === 'line') console.asIs(as.line());
+  else console.maskedResult(as.text());
   if (
     output === 'text' &&
     !all.some(isCheckoutBehind) &&

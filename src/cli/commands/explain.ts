@@ -7,7 +7,6 @@ import { explanations } from '../../k3s/preflight/explanations.ts';
 import { checks } from '../../k3s/preflight/finding.ts';
 import type { Palette } from '../../ui/color.ts';
 import { checkText, errorText } from '../../ui/explanation-text.ts';
-import { safeJson } from '../../ui/json.ts';
 import { paragraph } from '../../ui/paragraphs.ts';
 import { type ShownSchema, typeWords, valueWords } from '../../ui/schema-words.ts';
 import { definitionLines } from '../../ui/table.ts';
@@ -24,11 +23,13 @@ export const explain: RunCommand = async ({ arguments: [name], settings, console
   const palette = console.outPalette;
   if (name === undefined) {
     const rows = variableTexts.map(({ name, summary }) => [name, summary] as const);
-    console.result(isJson ? safeJson(allVariables(), 2) : definitionLines(rows, palette).join('\n'));
+    if (isJson) console.json(allVariables());
+    else console.result(definitionLines(rows, palette).join('\n'));
     return exit.ok;
   }
   const show = (json: unknown, text: string): ExitCode => {
-    console.result(isJson ? safeJson(json, 2) : text);
+    if (isJson) console.json(json);
+    else console.result(text);
     return exit.ok;
   };
   const showCheck = (check: (typeof checks)[number]): ExitCode =>

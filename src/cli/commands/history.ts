@@ -18,7 +18,7 @@ export const history: RunCommand = (invocation) => {
       const report = await historyOf(inventory, noticeContext(invocation));
       if (settings.output === 'json') console.json(report);
       else if (report.entries.length === 0) console.note('No change of this cluster has been recorded.');
-      else console.result(historyTable(report.entries, console.outPalette));
+      else console.table(historyTable(report.entries));
       for (const warning of report.warnings) console.warn(warning);
       return exit.ok;
     },

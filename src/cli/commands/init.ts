@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { asFleetErrors, usageError } from '../../core/errors.ts';
 import { packageRoot } from '../../core/package-root.ts';
+import { quote } from '../../core/shell.ts';
 import { saveFile } from '../../engine/actions/save.ts';
 import { Web } from '../../engine/http/web.ts';
 import type { Platform } from '../../gitops/pipelines/pipeline.ts';
@@ -18,6 +19,7 @@ import { variableInfo } from '../../k3s/inventory/variables.ts';
 import { parseChannels, releaseOn } from '../../k3s/rules/channels.ts';
 import { isChannel } from '../../k3s/rules/version.ts';
 import type { RunCommand } from '../command.ts';
+import { usualInventoryFile } from '../default-inventory.ts';
 import { exit } from '../exit-codes.ts';
 import type { OwnFlags } from '../flag-values.ts';
 import { ask, canAsk } from '../prompt.ts';
@@ -42,7 +44,7 @@ const tokenNotes: Readonly<Record<Token['from'], string>> = {
 export const init: RunCommand = async ({ flags, console }) => {
   const platform = flags.text('ci') as Platform | undefined;
   if (platform !== undefined) return writePipeline(platform, { flags, console });
-  const path = flags.text('out') ?? 'inventory.yml';
+  const path = flags.text('out') ?? usualInventoryFile;
   if (existsSync(path) && !flags.has('force')) {
     throw usageError(inventoryFileExists({ path }));
   }
@@ -68,7 +70,9 @@ export const init: RunCommand = async ({ flags, console }) => {
   console.note(
     `Editors with yaml-language-server validate it against ${editorSchemaFile}: keep both files in one directory.`,
   );
-  console.note(`Next: review it, then  fleet plan -i ${path}  and  fleet up -i ${path}`);
+  const isDefault = resolve(path) === resolve(usualInventoryFile) && !process.env.FLEET_INVENTORY;
+  const flag = isDefault ? '' : ` -i ${quote(path)}`;
+  console.note(`Next: review it, then run fleet plan${flag} and fleet up${flag}`);
   return exit.ok;
 };
 

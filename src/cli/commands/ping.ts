@@ -1,7 +1,7 @@
 import { formatDuration } from '../../core/duration-text.ts';
 import { pingHosts } from '../../k3s/adhoc/hosts.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
-import { type Cell, columnText } from '../../ui/table.ts';
+import type { Cell } from '../../ui/table.ts';
 import type { RunCommand } from '../command.ts';
 import { exit } from '../exit-codes.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
@@ -15,22 +15,24 @@ export const ping: RunCommand = async (invocation) => {
   const errors = hosts.flatMap(({ error }) => error ?? []);
   if (settings.output === 'json') {
     console.json(
-      hosts.map(({ host, isReachable, durationMs, identity, error }) => ({
+      hosts.map(({ host, isReachable, durationMs, loginUser, identity, error }) => ({
         host,
         ok: isReachable,
         durationMs,
+        loginUser,
         ...identity,
         ...(isReachable ? {} : { error: error?.toFault() }),
       })),
     );
   } else {
-    const rows = hosts.map(({ host, identity, durationMs }): (string | Cell)[] => [
+    const rows = hosts.map(({ host, loginUser, identity, durationMs }): (string | Cell)[] => [
       host,
       identity === undefined ? { text: 'failed', paint: 'red' } : { text: 'ok', paint: 'green' },
-      identity?.user ?? '',
+      loginUser ?? '-',
+      identity?.user ?? '-',
       formatDuration(durationMs),
     ]);
-    console.result(columnText(['HOST', 'STATUS', 'USER', 'TIME'], rows, console.outPalette));
+    console.table({ head: ['HOST', 'STATUS', 'USER', 'BECOMES', 'TIME'], rows });
     console.errors(errors);
   }
   return errors.length === 0 ? exit.ok : exit.failed;

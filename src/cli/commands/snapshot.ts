@@ -1,4 +1,6 @@
+import { posix } from 'node:path';
 import { usageError } from '../../core/errors.ts';
+import { groupBy } from '../../core/grouping.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { Secret } from '../../core/secret.ts';
 import { formatBytes, nameList } from '../../core/wording.ts';
@@ -10,7 +12,7 @@ import { listSchedules } from '../../k3s/snapshots/list-schedules.ts';
 import { type RestoreOutcome, restoreSnapshot, undoRestore } from '../../k3s/snapshots/restore.ts';
 import { saveSnapshot } from '../../k3s/snapshots/save.ts';
 import type { TokenKeys } from '../../k3s/snapshots/sealed-token.ts';
-import { type Cell, columnText } from '../../ui/table.ts';
+import type { Cell } from '../../ui/table.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { runChange } from '../operate.ts';
@@ -77,14 +79,17 @@ async function ls(invocation: Invocation): Promise<ExitCode> {
   if (settings.output === 'json') console.json({ snapshots });
   else if (snapshots.length === 0) console.note('There is no snapshot yet. Save one: fleet snapshot save');
   else {
-    const rows = snapshots.map(({ name, on, sizeBytes, at, location }) => [
+    const rows = snapshots.map(({ name, on, sizeBytes, at }) => [
       name,
       on,
       formatBytes(sizeBytes),
       minute(at),
-      location,
     ]);
-    console.result(columnText(['NAME', 'ON', 'SIZE', 'SAVED', 'LOCATION'], rows, console.outPalette));
+    console.table({ head: ['NAME', 'ON', 'SIZE', 'SAVED'], rows });
+    for (const same of groupBy(snapshots, ({ location }) => posix.dirname(location))) {
+      const places = nameList([...new Set(same.map(({ on }) => on))]);
+      console.note(`On ${places} they are in ${posix.dirname(same[0].location)}`);
+    }
   }
   console.errors(errors);
   return errors.length > 0 ? exit.failed : exit.ok;
@@ -140,13 +145,7 @@ async function schedule(invocation: Invocation): Promise<ExitCode> {
         folder ?? '-',
       ];
     });
-    console.result(
-      columnText(
-        ['HOST', 'SCHEDULE', 'KEEPS', 'LAST', 'OBJECT STORE', 'DIRECTORY'],
-        rows,
-        console.outPalette,
-      ),
-    );
+    console.table({ head: ['HOST', 'SCHEDULE', 'KEEPS', 'LAST', 'OBJECT STORE', 'DIRECTORY'], rows });
     console.note(
       'Change it in server_config_yaml (etcd-snapshot-schedule-cron, etcd-snapshot-retention, etcd-s3 …), then run fleet up.',
     );

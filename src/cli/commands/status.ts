@@ -1,8 +1,11 @@
 import { overallStatus } from '../../clusters/context.ts';
 import { statusOfMember } from '../../clusters/member-status.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
+import { nameList } from '../../core/wording.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { withConnection } from '../../k3s/operation/loaded-cluster.ts';
+import { lacksK3s } from '../../k3s/status/node-status.ts';
+import { isNotInstalled } from '../../k3s/status/problems.ts';
 import { type ClusterStatus, clusterStatus, statusDialTimeoutMs } from '../../k3s/status/status.ts';
 import { defaultStatusWaitMs } from '../../k3s/status/wait.ts';
 import { lastChangeLine } from '../../ui/history-table.ts';
@@ -64,14 +67,17 @@ export const status: RunCommand = (invocation) => {
 function printStatus(console: Console, { report, observed, isDriftKnown }: ClusterStatus): void {
   const { services, servicesError, failures } = observed;
   const remark = (text: string): void => console.note(console.errPalette.yellow(text));
-  console.result(statusTable(report.nodes, console.outPalette));
-  const below = servicesText(observed, console.outPalette);
+  const hasNoCluster = isNotInstalled(observed);
+  const withoutK3s = report.nodes.filter(lacksK3s).map(({ host }) => host);
+  console.table(statusTable(report.nodes));
+  const below = hasNoCluster ? '' : servicesText(observed, console.outPalette);
   if (below !== '') console.result(`\n${below}`);
   if (report.lastChange !== undefined) console.result(`\n${lastChangeLine(report.lastChange)}`);
-  if (!report.apiAnswers) remark('No API server answers.');
+  if (withoutK3s.length > 0) remark(`k3s is not installed on ${nameList(withoutK3s)}: run fleet up.`);
+  if (!report.apiAnswers && !hasNoCluster) remark('No API server answers.');
   if (servicesError !== undefined) remark(`Cannot list the workloads of the cluster: ${servicesError}.`);
-  for (const { host, reason } of report.nodes)
-    if (reason !== undefined) remark(`${host} is not ready: ${reason}.`);
+  for (const node of report.nodes)
+    if (node.reason !== undefined && !lacksK3s(node)) remark(`${node.host} is not ready: ${node.reason}.`);
   if (!isDriftKnown) remark('The drift is unknown; `fleet plan` shows why.');
   // The list of pods shows add-ons that are not running, with the reason.
   for (const warning of report.warnings)

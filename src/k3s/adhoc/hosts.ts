@@ -1,10 +1,10 @@
 import { ansibleFactsOf } from '../../ansible/facts/ansible-facts.ts';
 import { hostFacts } from '../../ansible/facts/host.ts';
-import { identity } from '../../ansible/facts/identity.ts';
+import { type Identity, identity } from '../../ansible/facts/identity.ts';
 import type { FleetError } from '../../core/errors.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
-import { type QueriedHost, queryHosts } from '../operation/query-hosts.ts';
+import { queryHosts, withHostQueries } from '../operation/query-hosts.ts';
 
 /** Logs in on the hosts of a pattern and becomes root there. */
 export async function pingHosts(
@@ -12,21 +12,31 @@ export async function pingHosts(
   { pattern }: { readonly pattern?: string },
   context: OperationContext,
 ): Promise<readonly PingResult[]> {
-  const hosts = await queryHosts(loaded, context, loaded.hostsOf(pattern), () => ({ identity }));
-  return hosts.map(({ host, facts, result }) => ({
-    host: host.name,
-    isReachable: result.failed === undefined,
-    durationMs: result.durationMs,
-    identity: facts.identity,
-    error: result.errorOf(identity),
-  }));
+  return withHostQueries(loaded, context, { asRoot: true }, (queries) =>
+    Promise.all(
+      loaded.hostsOf(pattern).map(async ({ name }) => {
+        const result = await queries.host(name, [identity]);
+        const isReachable = result.failed === undefined;
+        return {
+          host: name,
+          isReachable,
+          durationMs: result.durationMs,
+          loginUser: isReachable ? (await queries.session(name).connect()).loginUser : undefined,
+          identity: result.of(identity),
+          error: result.errorOf(identity),
+        };
+      }),
+    ),
+  );
 }
 
 interface PingResult {
   readonly host: string;
   readonly isReachable: boolean;
   readonly durationMs: number;
-  readonly identity: QueriedHost<{ identity: typeof identity }>['facts']['identity'];
+  readonly loginUser: string | undefined;
+  /** After `become`. */
+  readonly identity: Identity | undefined;
   readonly error: FleetError | undefined;
 }
 

@@ -12,6 +12,7 @@ export class SharedLogins {
       const connection = await kept(this.#connections, host, () => this.#logIn(open, host));
       return {
         host,
+        loginUser: connection.loginUser,
         run: (script, options) => connection.run(script, options),
         openShell: (become) => connection.openShell(become),
         closed: connection.closed,

@@ -48,6 +48,11 @@ export interface NodeStatus {
   readonly fix?: string;
 }
 
+/** Whether the host is reachable, and has no k3s service. */
+export function lacksK3s({ service }: NodeStatus): boolean {
+  return service === 'absent';
+}
+
 /** The facts that `status` queries on a host. */
 export interface StatusFacts {
   readonly binary: Fact<InstalledBinary>;

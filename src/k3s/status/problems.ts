@@ -5,6 +5,7 @@ import { isPermanent } from '../charts/chart-errors.ts';
 import { manifestFailed } from '../manifests/error-codes.ts';
 import { chartHasFailed } from './error-codes.ts';
 import type { NotRunning } from './facts/pods.ts';
+import { lacksK3s } from './node-status.ts';
 import type { ObservedChart, ObservedCluster, ObservedServices } from './observe-cluster.ts';
 
 const inWords = {
@@ -22,7 +23,7 @@ export function healthProblems(observed: ObservedCluster): readonly string[] {
       if (ready === true || (ready === undefined && !apiAnswers)) return [];
       return reason === undefined ? `the state of ${host} is unknown` : `${host} is not ready: ${reason}`;
     }),
-    ...(apiAnswers ? [] : ['no API server answers']),
+    ...(apiAnswers ? [] : [isNotInstalled(observed) ? 'k3s is not installed' : 'no API server answers']),
     ...api.virtual.flatMap(({ address, heldBy }) =>
       heldBy?.length === 1
         ? []
@@ -107,4 +108,10 @@ export function short(reason: string): string {
   const line = oneLine(reason);
   if (line.length <= maxReasonLength) return line;
   return `${line.slice(0, maxReasonLength / 2)} … ${line.slice(-maxReasonLength / 2)}`;
+}
+
+/** Whether every server is known to have no k3s, as before the first `fleet up`. */
+export function isNotInstalled({ nodes }: Pick<ObservedCluster, 'nodes'>): boolean {
+  const servers = nodes.filter(({ role }) => role === 'server');
+  return servers.length > 0 && servers.every(lacksK3s);
 }

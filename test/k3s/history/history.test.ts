@@ -4,13 +4,14 @@ import { beforeEach, expect, test } from 'vitest';
 import { maxEntries, publicEntry } from '../../../src/k3s/history/history.ts';
 import { createPalette } from '../../../src/ui/color.ts';
 import { historyTable, lastChangeLine } from '../../../src/ui/history-table.ts';
+import { tableText } from '../../../src/ui/table.ts';
 import { Servers } from './servers.ts';
 
 const format1 = readFileSync(join(import.meta.dirname, 'history-1.json'), 'utf8');
 let servers: Servers;
 const outcomes = (): readonly string[] =>
   servers.entries.map(({ serial, outcome }) => `${serial} ${outcome}`);
-const table = (): string => historyTable(servers.entries.map(publicEntry), createPalette(false));
+const table = (): string => tableText(historyTable(servers.entries.map(publicEntry)), createPalette(false));
 
 beforeEach(() => {
   servers = new Servers();
