@@ -30,22 +30,22 @@ function exists(target: string): boolean {
   return existsSync(path.join(root, file)) && (anchor === undefined || anchorsOf(file).includes(anchor));
 }
 
-test('every link between pages leads to a file and its heading', () => {
-  const pages = [
-    'README.md',
-    'CHANGELOG.md',
-    'CONTRIBUTING.md',
-    'bench/README.md',
-    ...filesIn('docs', /\.md$/),
-  ];
+/** The files and directories of the npm package. npm always adds the first two. */
+const packed: readonly string[] = ['README.md', 'LICENSE', ...JSON.parse(read('package.json')).files];
+
+test('every link between pages leads to a file and its heading, also in the installed package', () => {
+  const pages = [...packed.filter((entry) => entry.endsWith('.md')), ...filesIn('docs', /\.md$/)];
+  expect(pages).toContain('CHANGELOG.md');
   const links = pages.flatMap((page) =>
     [...proseOf(page).matchAll(/\]\((?!https?:)([^)\s]+)\)/g)].map(([, link = '']) => ({
       page,
       target: link.startsWith('#') ? page + link : path.join(path.dirname(page), link),
     })),
   );
+  const isPacked = (target: string): boolean =>
+    packed.some((entry) => `${target.replace(/#.*/, '')}/`.startsWith(`${entry}/`));
   expect(links.length).toBeGreaterThan(100);
-  expect(links.filter(({ target }) => !exists(target))).toEqual([]);
+  expect(links.filter(({ target }) => !exists(target) || !isPacked(target))).toEqual([]);
 });
 
 test('every page that a message or comment names exists, with its heading', () => {
