@@ -41,7 +41,7 @@ function sshCommand(target: Target): string {
 
 /** A socket or DNS failure before the first byte of SSH. */
 export function socketError(target: Target, error: NodeJS.ErrnoException): FleetError {
-  const { name: host, hostName, port } = target;
+  const { name: host, hostName } = target;
   switch (error.code) {
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
@@ -59,7 +59,7 @@ export function socketError(target: Target, error: NodeJS.ErrnoException): Fleet
       return connectionDropped(target, error);
     default:
       return new FleetError({
-        ...hostUnreachable({ ...destinationOf(target), port, errno: error.code, reason: error.message }),
+        ...hostUnreachable({ ...destinationOf(target), errno: error.code, reason: error.message }),
         host,
         cause: error,
       });
@@ -96,11 +96,11 @@ export function jumpRefused(
 ): FleetError {
   // SSH_OPEN_ADMINISTRATIVELY_PROHIBITED (RFC 4254, 5.1); sshd's message is only "open failed".
   const prohibited = error.reason === 1 || /prohibited/i.test(`${error.message} ${error.reason}`);
-  const { name: host, port } = target;
+  const host = target.name;
   const forwarding = { jump: jump.alias, address: formatAddress(target), reason: error.message };
   const problem = prohibited
     ? forwardingProhibited(forwarding)
-    : unreachableFromJumpHost({ ...forwarding, host, port });
+    : unreachableFromJumpHost({ ...forwarding, host });
   return new FleetError({ ...problem, host, cause: error });
 }
 

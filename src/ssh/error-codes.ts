@@ -29,22 +29,21 @@ const socketFailures: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'nothing listens on that port',
   EHOSTUNREACH: 'no route to the host',
   ENETUNREACH: 'no route to its network',
+  EHOSTDOWN: 'the host is down',
 };
+
+/** The first advice for a host that does not answer, because these are the likeliest causes. */
+function checkHost({ host, address }: Pick<Destination, 'host' | 'address'>): string {
+  return `Check that ${host} is switched on, and that ${address} is its address (ansible_host, ansible_port).`;
+}
 
 export const hostUnreachable = declareError('HOST_UNREACHABLE', {
   explanation: 'fleet cannot open an SSH connection to a host, or has lost it.',
-  message: ({
-    host,
-    address,
-    errno,
-    reason,
-  }: Destination & { port: number; errno?: string; reason: string }) =>
+  message: ({ host, address, errno, reason }: Destination & { errno?: string; reason: string }) =>
     `${host} cannot be reached at ${address}: ${socketFailures[errno ?? ''] ?? (reason || (errno ?? 'unknown'))}`,
-  fix: ({ host, port, command, errno }) =>
-    errno === 'ECONNREFUSED'
-      ? `Start sshd on the host, or correct ansible_port of ${host} (now ${port}).`
-      : `Check that the host is up and on the network; test with \`${command}\`.`,
-  example: { ...node1, port: 22, errno: 'EHOSTUNREACH', reason: 'connect EHOSTUNREACH 192.0.2.11:22' },
+  fix: ({ errno, command, ...destination }) =>
+    `${checkHost(destination)} If so, ${errno === 'ECONNREFUSED' ? 'start sshd on the host' : 'check the route or VPN to it'}; test with \`${command}\`.`,
+  example: { ...node1, errno: 'EHOSTUNREACH', reason: 'connect EHOSTUNREACH 192.0.2.11:22' },
 });
 
 interface Forwarding {
@@ -58,16 +57,16 @@ function notForwarded({ jump, address, reason }: Forwarding): string {
 }
 
 export const unreachableFromJumpHost = hostUnreachable.variant({
-  message: (details: Forwarding & { host: string; port: number }) => notForwarded(details),
-  fix: ({ jump, host, port }) => `Check from ${jump} whether ${host} is up and sshd listens on port ${port}.`,
-  example: { ...node1, port: 22, jump: 'jump.example.com', reason: 'Connection refused' },
+  message: (details: Forwarding & { host: string }) => notForwarded(details),
+  fix: (details) => `${checkHost(details)} If so, check that ${details.jump} can reach its sshd.`,
+  example: { ...node1, jump: 'jump.example.com', reason: 'Connection refused' },
 });
 
 export const opensshFailed = hostUnreachable.variant({
   message: ({ host, output }: Destination & { output: string }) =>
     `ssh could not log in on ${host}${outputSuffix(output)}`,
   fix: ({ command }) => `Try \`${command}\`; add -v for details.`,
-  example: { ...node1, output: 'ssh: connect to host 192.0.2.11 port 22: Network is unreachable' },
+  example: { ...node1, output: 'command-line line 0: Bad configuration option: usekeychain' },
 });
 
 export const forwardingProhibited = declareError('JUMP_REFUSED', {
@@ -81,7 +80,8 @@ export const hostNameUnresolved = declareError('HOST_NAME_UNRESOLVED', {
   explanation: 'The control node finds no IP address for the name of a host.',
   message: ({ host, name, isTemporary }: { host: string; name: string; isTemporary: boolean }) =>
     `the name ${JSON.stringify(name)} of ${host} does not resolve${isTemporary ? ' (the DNS server does not respond)' : ''}`,
-  fix: ({ host }) => `Set ansible_host of ${host} to its address, or correct the name.`,
+  fix: ({ host, name, isTemporary }) =>
+    `Check that ${host} is switched on, and that ${JSON.stringify(name)} is its name. If so, ${isTemporary ? 'check the DNS server of the control node, or ' : ''}set ansible_host to its IP address.`,
   example: { host: 'node1', name: 'node1.example.com', isTemporary: false },
 });
 
@@ -100,8 +100,10 @@ export const loginTimedOut = declareError('CONNECT_TIMED_OUT', {
   explanation: 'Connecting to a host and logging in took longer than the connection timeout.',
   message: ({ host, address, timeoutMs, stage }: Destination & { timeoutMs: number; stage: LoginStage }) =>
     `the login to ${host} (${address}) timed out after ${timeoutMs / 1000} s: ${unfinishedStages[stage]}`,
-  fix: ({ command }) =>
-    `Check whether a firewall drops the packets (test with \`${command}\`), or set ansible_ssh_timeout (seconds). ${slowHostAdvice}`,
+  fix: ({ command, stage, ...destination }) =>
+    stage === 'authentication'
+      ? `The host answers, but its login is slow: test with \`${command}\`, or raise ansible_ssh_timeout (seconds). ${slowHostAdvice}`
+      : `${checkHost(destination)} If so, a firewall may drop the packets: test with \`${command}\`. For a slow host, raise ansible_ssh_timeout (seconds) or FLEET_TIMEOUT_FACTOR.`,
   example: { ...node1, timeoutMs: 20_000, stage: 'dial' },
 });
 
@@ -126,7 +128,8 @@ export const proxyCommandFailed = declareError('PROXY_COMMAND_FAILED', {
   explanation: 'The program that provides the connection to a host exited, or could not be started.',
   message: ({ host, output }: { host: string; proxyCommand: string; output: string }) =>
     `the ProxyCommand to ${host} ended before login${outputSuffix(output)}`,
-  fix: ({ proxyCommand }) => `Try it by hand: \`${proxyCommand}\`.`,
+  fix: ({ host, proxyCommand }) =>
+    `Check that ${host} is switched on, and that its address is right (ansible_host, ansible_port). If so, try the command by hand: \`${proxyCommand}\`.`,
   example: { host: 'node1', proxyCommand: 'nc 192.0.2.11 22', output: 'nc: Connection refused' },
 });
 

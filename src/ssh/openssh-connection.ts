@@ -265,6 +265,9 @@ function errorFrom(target: Target, text: string): FleetError {
   if (/timed out/i.test(text)) return connectTimedOut(target, 'dial');
   if (/No route to host/i.test(text))
     return socketError(target, Object.assign(cause, { code: 'EHOSTUNREACH' }));
+  if (/Network is unreachable/i.test(text))
+    return socketError(target, Object.assign(cause, { code: 'ENETUNREACH' }));
+  if (/Host is down/i.test(text)) return socketError(target, Object.assign(cause, { code: 'EHOSTDOWN' }));
   if (/no matching .* found/i.test(text)) return algorithmsUnsupported(target, cause);
   if (/kex_exchange_identification|Connection (closed|reset) by/i.test(text))
     return connectionDropped(target, cause);
