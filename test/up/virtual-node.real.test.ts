@@ -106,7 +106,7 @@ describe.skipIf(realReleases() === undefined)(
       await lab.fleet('reset', '--yes', '--confirm', 'k3s-ansible');
       const traces =
         await lab.node.run(`pgrep -l 'k3s|containerd|httpd|coredns'; grep -E 'k3s|kubelet' /proc/mounts
-ip -o link | grep -E 'cni0|flannel'; iptables-save | grep -E 'KUBE-|CNI-|FLANNEL'; ufw show added | grep fleet
+ip -o link | grep -E 'cni0|flannel|veth'; iptables-save | grep -E 'KUBE-|CNI-|FLANNEL'; ufw show added | grep fleet
 ls -d /var/lib/rancher /var/lib/kubelet /etc/rancher /usr/local/bin/k3s 2> /dev/null; true`);
       expect(traces).toBe('');
     });

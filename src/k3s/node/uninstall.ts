@@ -7,9 +7,12 @@ import { killallPath } from '../rules/paths.ts';
 
 /**
  * Removes the devices and rules of the cluster's network. A plugin may use another backend of iptables than the host. 80 is the protocol
- * of Calico's routes.
+ * of Calico's routes. The veth devices of Flannel's pods go first: only their bridge distinguishes them from Docker's, and they outlive it.
  */
-const removePodNetwork: ShellScript = sh`for device in $(ip -o link show 2> /dev/null | sed 's/^[0-9]*: \\([^:@]*\\).*/\\1/'); do
+const removePodNetwork: ShellScript = sh`for device in $(ip -o link show 2> /dev/null | sed -n 's/^[0-9]*: \\(veth[^:@]*\\).* master cni0 .*/\\1/p'); do
+  ip link delete "$device" 2> /dev/null
+done
+for device in $(ip -o link show 2> /dev/null | sed 's/^[0-9]*: \\([^:@]*\\).*/\\1/'); do
   case $device in ${raw(pluginDevices.join('|'))}) ip link delete "$device" 2> /dev/null ;; *) continue ;; esac
   case $device in *cali*) ip route flush proto 80; ip -6 route flush proto 80 ;; esac 2> /dev/null
 done

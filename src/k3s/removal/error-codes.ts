@@ -80,7 +80,7 @@ export const leftBehind = declareError('LEFT_BEHIND', {
   message: ({ host, leftovers }: { host: string; leftovers: readonly string[] }) =>
     `${host} still has ${leftovers.join(', ')}`,
   fix: 'fleet keeps these, because other programs may use them. Remove files by hand if you do not need them. Devices and processes end with a reboot. Snapshots and token files contain secrets of the cluster.',
-  example: { host: 'node1', leftovers: ['/var/log/pods', '/etc/cni/net.d'] },
+  example: { host: 'node1', leftovers: ['/etc/cni/net.d', '/opt/cni/bin'] },
 });
 
 export const nodesNotInInventory = declareError('NODE_NOT_IN_INVENTORY', {

@@ -13,15 +13,17 @@ import { leftBehind } from './error-codes.ts';
 
 /** Left on a host after k3s was removed: files that other programs may own, and devices and processes that last until a reboot. */
 interface K3sLeftovers {
-  /** Non-empty directories. */
+  /** Directories with other files than the expected ones. */
   readonly paths: readonly string[];
+  /** Directories with only the logs of pods, or the cache of kubectl. */
+  readonly expected: readonly string[];
   /** Network devices. */
   readonly devices: readonly string[];
   /** Processes started from the k3s data directory. */
   readonly processes: readonly string[];
 }
 
-/** Never removed, only reported: other programs use them too, or workloads have written to them. */
+/** Never removed: other programs use them too, or workloads have written to them. */
 const sharedPaths = [
   '/var/log/pods',
   '/var/log/containers',
@@ -29,6 +31,13 @@ const sharedPaths = [
   '/etc/cni/net.d',
   '/opt/cni/bin',
 ];
+
+/**
+ * Shell patterns for files that every k3s leaves, and that need no warning. As with k3s' uninstall script the logs of pods stay: they may
+ * explain a failure, and any other kubelet uses the same names, NAMESPACE_POD_UID and POD_NAMESPACE_CONTAINER-ID.log.
+ * Source: `BuildPodLogsDirectory` and `logSymlink` in pkg/kubelet/kuberuntime of Kubernetes.
+ */
+const expectedFiles = raw('/var/log/pods/*_*_*|/var/log/containers/*_*_*.log|*/.kube/cache|*/lost+found');
 
 /** @param user owner of the ~/.kube to check */
 export function k3sLeftovers(dataFolder: string, user: string): Fact<K3sLeftovers> {
@@ -38,7 +47,12 @@ export function k3sLeftovers(dataFolder: string, user: string): Fact<K3sLeftover
 set -- ${sharedPaths}
 if [ -n "$home" ]; then set -- "$@" "$home/.kube"; fi
 for path in "$@"; do
-  if [ -d "$path" ] && [ -n "$(ls -A "$path" 2> /dev/null)" ]; then echo "path $path"; fi
+  found=
+  for entry in "$path"/* "$path"/.[!.]* "$path"/..?*; do
+    [ -e "$entry" ] || [ -L "$entry" ] || continue
+    case $entry in ${expectedFiles}) found=expected ;; *) found=path; break ;; esac
+  done
+  [ -z "$found" ] || echo "$found $path"
 done
 for device in /sys/class/net/*; do case \${device##*/} in ${raw(pluginDevices.join('|'))}) echo "device \${device##*/}" ;; esac; done
 data=${dataFolder}
@@ -51,6 +65,7 @@ done
 true`,
     parse: ({ stdout }) => ({
       paths: linesOf(stdout, 'path'),
+      expected: linesOf(stdout, 'expected'),
       devices: linesOf(stdout, 'device'),
       processes: linesOf(stdout, 'process'),
     }),
@@ -74,7 +89,12 @@ export const k3sLeftoversStep = nodeStep({
       ...left.processes.map((process) => `process ${process}`),
       ...keptPhrases(traces.kept),
     ];
-    if (found.length === 0) return unchanged('nothing is left');
+    if (found.length === 0)
+      return unchanged(
+        left.expected.length === 0
+          ? 'nothing is left'
+          : `only logs or caches are left, in ${left.expected.join(', ')}`,
+      );
     return unchangedBut(`left: ${found.join(', ')}`, leftBehind({ host: host.name, leftovers: found }));
   },
 });

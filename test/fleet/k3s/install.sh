@@ -261,6 +261,13 @@ for below in /run/k3s /var/lib/kubelet/pods /var/lib/kubelet/plugins /run/netns/
     umount -f "$point" && rm -rf "$point"
   done
 done
+# The namespaces of pods, then the ports of the bridge: these are found only while the bridge exists.
+for space in /run/netns/cni-*; do
+  if [ -e "$space" ]; then ip netns delete "${space##*/}"; fi
+done
+for port in $(ip -o link show 2>/dev/null | sed -n 's/^[0-9]*: \([^:@]*\).* master cni0 .*/\1/p'); do
+  ip link delete "$port"
+done
 for net in cni0 flannel.1 flannel-v6.1 kube-ipvs0 flannel-wg flannel-wg-v6; do
   if [ -d "/sys/class/net/$net" ]; then ip link delete "$net"; fi
 done

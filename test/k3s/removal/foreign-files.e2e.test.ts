@@ -169,6 +169,20 @@ printf '#!/bin/sh\\necho "$@" >> /tmp/tailscale\\n' > /usr/local/sbin/tailscale;
   ]);
 });
 
+test.each([
+  ['with the scripts of k3s', ':'],
+  ['without them', 'rm /usr/local/bin/k3s-*.sh'],
+])("the veth devices of pods go %s, and Docker's and the host's own stay", (_, setup) => {
+  // A namespace that something still holds keeps its veth pair, as the peers here do.
+  const { left } = removed(
+    `${setup}; ip link add cni0 type bridge; ip link add docker0 type bridge
+port() { ip link add "$1" type veth peer name "$2"; ip link set "$1" master "$3"; }
+port veth0a1b2c3d pod0 cni0; port veth4e5f6a7b pod1 cni0; port veth0a1b2c3 container0 docker0; port lan0 far0 cni0`,
+    `ip -o link | sed 's/^[0-9]*: \\([^:@]*\\).*/\\1/' | grep -E 'veth|cni|pod|docker|lan0'`,
+  );
+  expect(left).toEqual(['docker0', 'lan0', 'veth0a1b2c3']);
+});
+
 test("a rollback keeps the user's files and links beside their places, also after the next rollback", async () => {
   const parts = '/etc/rancher/k3s/config.yaml.d';
   const host = (await nodesOf())('s1');
