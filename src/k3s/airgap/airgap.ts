@@ -33,8 +33,10 @@ import {
   type AirgapSituation,
   airgapProblems,
   airgapQueries,
+  completingPull,
   hasOtherVersion,
   imagesFolderOf,
+  lacksVersion,
 } from './needs.ts';
 
 const args = argumentsOf([], {
@@ -149,17 +151,27 @@ export const k3sAirgapStep = defineStep({
         airgapDirInsufficient({
           ...unserved,
           version: observed.wanted.text,
-          reasons: [...problems, ...lacks],
+          problems,
+          pull: completingPull(situation),
           hasOtherVersion: hasOtherVersion(situation),
-          lacksContent: lacks.length > 0,
+          // The archive of the missing version may have these images.
+          missingContent: lacksVersion(situation) ? [] : lacks,
           inventories,
         }),
       );
     }
     for (const release of later) {
-      const reasons = airgapProblems({ ...situation, release, installed: observed.wanted });
-      if (reasons.length > 0)
-        return refuseWith(airgapDirLacksLaterVersion({ ...unserved, version: release.text, reasons }));
+      const then = { ...situation, release, installed: observed.wanted };
+      const problemsThen = airgapProblems(then);
+      if (problemsThen.length > 0)
+        return refuseWith(
+          airgapDirLacksLaterVersion({
+            ...unserved,
+            version: release.text,
+            problems: problemsThen,
+            pull: completingPull(then),
+          }),
+        );
       const unusableLater = whyNotArchives({ ...archives, wanted: release });
       if (unusableLater !== undefined) return unusableLater;
     }

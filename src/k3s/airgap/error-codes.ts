@@ -5,6 +5,7 @@ import { exampleVersion } from '../rules/example-version.ts';
 import type { K3sArch } from '../rules/version.ts';
 import { type ArchiveDefect, describeDefect } from './archive-defect.ts';
 import { pullCommand } from './pull-command.ts';
+import { remedyText, type UnservedHost } from './remedies.ts';
 
 interface DefectiveArchive {
   readonly file: string;
@@ -45,51 +46,46 @@ export const archivesRefused = archiveDefective.variant({
   },
 });
 
-/** What airgap_dir lacks for the k3s version of a node. */
-interface UnservedHost {
-  readonly airgapDir: string;
-  readonly host: string;
-  readonly arch: K3sArch;
-  readonly version: string;
-  readonly reasons: readonly string[];
-}
+const olderVersion = 'v1.31.8+k3s1';
 
 const exampleHost: UnservedHost = {
   airgapDir: '/srv/airgap',
   host: 'node1',
   arch: 'amd64',
   version: exampleVersion,
-  reasons: ['k3s, the binary for amd64, is missing'],
+  problems: [{ reason: `it lacks ${exampleVersion}, and has ${olderVersion}`, remedy: 'add-version' }],
+  pull: { versions: [exampleVersion], architectures: ['amd64'] },
 };
 
-function createAirgapDir({ version, arch, airgapDir }: UnservedHost): string {
-  return `Create the directory on a machine with internet access: fleet airgap pull --version ${version} --arch ${arch} --out ${airgapDir}`;
+function reasonsOf({ problems }: UnservedHost): readonly string[] {
+  return problems.map(({ reason }) => reason);
 }
 
 export const airgapDirInsufficient = refused.variant({
-  message: ({
-    airgapDir,
-    host,
-    reasons,
-  }: UnservedHost & {
-    /** The bundle or its binary is for another version. */
-    hasOtherVersion: boolean;
-    /** Charts or images that the inventory needs are missing. */
-    lacksContent: boolean;
-    inventories: readonly string[];
-  }) => `airgap_dir ${airgapDir} cannot serve ${host}: ${reasons.join('; ')}`,
-  fix: (unserved) =>
-    unserved.lacksContent
-      ? `Fetch what the inventory needs, on a machine with internet access: ${pullCommand(unserved.inventories, unserved.airgapDir)}. If nodes get images from a registry, name its mirror or login in registries_config_yaml.`
-      : createAirgapDir(unserved),
+  message: (
+    unserved: UnservedHost & {
+      /** The bundle or its binary is for another version. */
+      hasOtherVersion: boolean;
+      /** The charts and images that the inventory needs, and airgap_dir lacks. */
+      missingContent: readonly string[];
+      inventories: readonly string[];
+    },
+  ) =>
+    `airgap_dir ${unserved.airgapDir} cannot serve ${unserved.host}: ${[...reasonsOf(unserved), ...unserved.missingContent].join('; ')}`,
+  fix: (unserved, { variable }) => {
+    if (unserved.missingContent.length > 0)
+      return `Fetch what the inventory needs, on a machine with internet access: ${pullCommand(unserved.inventories, unserved.airgapDir)}. If nodes get images from a registry, name its mirror or login in registries_config_yaml.`;
+    const choice = `\nOr ${variable === undefined ? 'choose' : `set ${variable} to`} a version that airgap_dir has.`;
+    return `${remedyText(unserved)}${unserved.hasOtherVersion ? choice : ''}`;
+  },
   about: ({ version, hasOtherVersion }) => (hasOtherVersion ? { version } : undefined),
-  example: { ...exampleHost, hasOtherVersion: false, lacksContent: false, inventories: ['inventory.yml'] },
+  example: { ...exampleHost, hasOtherVersion: true, missingContent: [], inventories: ['inventory.yml'] },
 });
 
 export const airgapDirLacksLaterVersion = refused.variant({
-  message: ({ airgapDir, host, version, reasons }: UnservedHost) =>
-    `airgap_dir ${airgapDir} cannot serve ${host} with ${version}, which this upgrade installs later: ${reasons.join('; ')}`,
-  fix: createAirgapDir,
+  message: (unserved: UnservedHost) =>
+    `airgap_dir ${unserved.airgapDir} cannot serve ${unserved.host} with ${unserved.version}, which this upgrade installs later: ${reasonsOf(unserved).join('; ')}`,
+  fix: remedyText,
   about: ({ version }) => ({ version }),
   example: exampleHost,
 });
@@ -103,7 +99,6 @@ interface K3sImages {
 
 const exampleImages: K3sImages = { airgapDir: '/srv/airgap', arch: 'amd64', desired: exampleVersion };
 const exampleArchive = 'k3s-airgap-images-amd64.tar.zst';
-const olderVersion = 'v1.31.8+k3s1';
 
 export const k3sImagesWouldBeDeleted = declareError('AIRGAP_K3S_IMAGES', {
   explanation:

@@ -1,4 +1,5 @@
 import type { HostFacts } from '../../ansible/facts/host.ts';
+import { listed } from '../../core/words.ts';
 import type { Upload } from '../../engine/action.ts';
 import { ask, askControl, type Queries } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
@@ -8,11 +9,14 @@ import {
   baseName,
   binaryIn,
   chartsIn,
+  filesFor,
+  hasBinaryFor,
   hasReleaseImages,
   imagesIn,
   installScriptIn,
   isReleaseArchive,
   manifestsIn,
+  releaseFolders,
 } from '../facts/airgap-folder.ts';
 import { type AirgapInspection, airgapInspection, nothingInspected } from '../facts/airgap-inspection.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
@@ -23,8 +27,18 @@ import { hasPolicyPackage, installerOf } from '../host/selinux-obstacles.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { askAirgapFolder, askRelease } from '../node/queries.ts';
 import { transferOptions } from '../node/upload-options.ts';
-import { binaryName, type K3sArch, type K3sVersion, parseVersion } from '../rules/version.ts';
+import { selinuxTarget } from '../rules/selinux-source.ts';
+import {
+  binaryName,
+  compareVersions,
+  type K3sArch,
+  type K3sVersion,
+  k3sArchitectures,
+  mustParseVersion,
+  parseVersion,
+} from '../rules/version.ts';
 import { type ArchiveContents, archiveContents } from './facts/archived-images.ts';
+import type { AirgapProblem, CompletingPull, Remedy } from './remedies.ts';
 import { packagesFor, transactionalProblem } from './selinux.ts';
 
 export interface ChecksummedFile extends AirgapFile {
@@ -118,12 +132,10 @@ export interface AirgapSituation {
 }
 
 /** All reasons why airgap_dir is insufficient for this node, with the file names. */
-export function airgapProblems(situation: AirgapSituation): readonly string[] {
+export function airgapProblems(situation: AirgapSituation): readonly AirgapProblem[] {
   const { folder, inspection, release, arch } = situation;
-  const { bundle } = inspection;
-  if (bundle !== undefined && !bundle.versions.includes(release.text)) {
-    return [`it is a bundle for ${bundle.versions.join(', ')}, and k3s_version is ${release.text}`];
-  }
+  if (lacksVersion(situation))
+    return solvedBy('add-version', [`it lacks ${release.text}, and has ${listed(versionsIn(situation))}`]);
   const script = installScriptIn(folder, release.text);
   const images = desiredImages(folder, inspection, arch, release.text);
   const needsBinary = situation.installed?.text !== release.text;
@@ -146,32 +158,86 @@ export function airgapProblems(situation: AirgapSituation): readonly string[] {
     const damage = isSent(file) ? inspection.files.get(file.name)?.damage : undefined;
     const mismatches = checksumProblems(file, inspection);
     const reason = damage ?? (mismatches.length > 0 ? situation.contents.get(file.name)?.problem : undefined);
-    return reason === undefined ? mismatches : [...mismatches, `${file.name}: ${reason}`];
+    const isUnlisted = mismatches.length > 0 && inspection.files.get(file.name)?.published === undefined;
+    return solvedBy(
+      isUnlisted ? 'remove-files' : 'pull-files',
+      reason === undefined ? mismatches : [...mismatches, `${file.name}: ${reason}`],
+    );
   });
   return [
-    ...(needsBinary && binary === undefined
-      ? [`${binaryName(arch)}, the binary for ${arch}, is missing`]
-      : []),
+    ...(needsBinary && binary === undefined ? missingBinary(situation) : []),
     ...(needsBinary && binary !== undefined && damaged.length === 0
-      ? binaryProblems(binary, inspection, arch, release.text)
+      ? solvedBy(
+          hasOtherVersion(situation) ? 'add-version' : 'pull-files',
+          binaryProblems(binary, inspection, arch, release.text),
+        )
       : []),
     ...(!situation.hasRegistry &&
     hasReleaseImages(folder, release.text) &&
     !images.some((file) => isReleaseArchive(file.name))
-      ? [`k3s-airgap-images-${arch}.tar.zst, the images for ${arch}, is missing`]
+      ? solvedBy('pull-files', [`k3s-airgap-images-${arch}.tar.zst, the images for ${arch}, is missing`])
       : []),
     ...(isNew && script === undefined && !situation.hasCustomScript
-      ? ['k3s-install.sh, the install script, is missing']
+      ? solvedBy('pull-files', ['k3s-install.sh, the install script, is missing'])
       : []),
     ...selinuxProblems(situation),
     ...damaged,
-    ...spaceProblems(situation, needsBinary ? binary : undefined, images),
+    ...solvedBy('free-space', spaceProblems(situation, needsBinary ? binary : undefined, images)),
   ];
 }
 
+function solvedBy(remedy: Remedy, reasons: readonly string[]): readonly AirgapProblem[] {
+  return reasons.map((reason) => ({ reason, remedy }));
+}
+
+/** The versions of the bundle, or else those that have a subdirectory; oldest first. */
+function versionsIn({ folder, inspection }: AirgapSituation): readonly string[] {
+  return (inspection.bundle?.versions ?? releaseFolders(folder)).toSorted((one, other) =>
+    compareVersions(mustParseVersion(one), mustParseVersion(other)),
+  );
+}
+
+/** Without an index, a binary outside the subdirectories may have any version, and a node that has the version needs none. */
+export function lacksVersion(situation: AirgapSituation): boolean {
+  const { inspection, release, installed } = situation;
+  const versions = versionsIn(situation);
+  if (versions.length === 0 || versions.includes(release.text)) return false;
+  return (
+    inspection.bundle !== undefined ||
+    (installed?.text !== release.text && architecturesOf(situation).length === 0)
+  );
+}
+
+/** The architectures that have a binary for the desired version. */
+function architecturesOf({ folder, release }: AirgapSituation): readonly K3sArch[] {
+  return k3sArchitectures.filter((arch) => hasBinaryFor(filesFor(folder, release.text), arch));
+}
+
+function missingBinary(situation: AirgapSituation): readonly AirgapProblem[] {
+  const { folder, arch } = situation;
+  const missing = `${binaryName(arch)}, the binary for ${arch}, is missing`;
+  const others = architecturesOf(situation);
+  return others.length === 0
+    ? solvedBy(folder.length === 0 ? 'fill' : 'pull-files', [missing])
+    : solvedBy('add-architecture', [`it has k3s only for ${listed(others)}: ${missing}`]);
+}
+
+/** The download that adds what the node needs, and keeps what the other nodes need. */
+export function completingPull(situation: AirgapSituation): CompletingPull {
+  const { folder, inspection, release, arch, os } = situation;
+  // The first pull into a directory writes the index, and versions that it does not list no longer count.
+  const unlisted = inspection.bundle === undefined ? versionsIn(situation) : [];
+  return {
+    versions: [...new Set([...unlisted, release.text])],
+    architectures: k3sArchitectures.filter((each) => each === arch || hasBinaryFor(folder, each)),
+    selinux: needsPolicy(situation) ? selinuxTarget(os) : undefined,
+  };
+}
+
 /** Whether the bundle, or the binary that the node needs, is for another version than the desired one. */
-export function hasOtherVersion({ folder, inspection, release, arch, installed }: AirgapSituation): boolean {
-  if (inspection.bundle?.versions.includes(release.text) === false) return true;
+export function hasOtherVersion(situation: AirgapSituation): boolean {
+  if (lacksVersion(situation)) return true;
+  const { folder, inspection, release, arch, installed } = situation;
   const binary = installed?.text === release.text ? undefined : binaryIn(folder, arch, release.text);
   const versions = (binary && inspection.files.get(binary.name)?.releases) ?? [];
   return versions.length > 0 && !versions.includes(release.text);
@@ -220,12 +286,16 @@ function policyFilesIn(folder: readonly AirgapFile[]): readonly AirgapFile[] {
   return folder.filter(({ name }) => name.startsWith('selinux/') || name.endsWith('.rpm'));
 }
 
-function selinuxProblems(situation: AirgapSituation): readonly string[] {
+function selinuxProblems(situation: AirgapSituation): readonly AirgapProblem[] {
   const { selinux, mayReboot, folder, os } = situation;
   if (selinux.mode !== 'enforcing' || !needsPolicy(situation)) return [];
   if (!packagesFor(folder, os).some((file) => baseName(file).startsWith('k3s-selinux-')))
-    return [`k3s-selinux-*.rpm for ${os.prettyName} is missing, which a node that enforces SELinux needs`];
-  return selinux.isTransactional === true && !mayReboot ? [transactionalProblem] : [];
+    return solvedBy('pull-files', [
+      `k3s-selinux-*.rpm for ${os.prettyName} is missing, which a node that enforces SELinux needs`,
+    ]);
+  return selinux.isTransactional === true && !mayReboot
+    ? solvedBy('allow-reboot', [transactionalProblem])
+    : [];
 }
 
 function spaceProblems(

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
@@ -6,7 +7,7 @@ import type { ControlFact } from '../../engine/fact.ts';
 import { isManifest } from '../rules/addons.ts';
 import type { SelinuxTarget } from '../rules/selinux-source.ts';
 import { type K3sArch, k3sArchitectures, parseVersion } from '../rules/version.ts';
-import { airgapDirUnreadable } from './error-codes.ts';
+import { airgapDirMissing, airgapDirUnreadable } from './error-codes.ts';
 
 export interface AirgapFile {
   /** Relative to the folder: `k3s`, `v1.33.4+k3s1/k3s`. */
@@ -36,8 +37,9 @@ export function airgapFolder(folder: string): ControlFact<readonly AirgapFile[]>
       try {
         return await filesIn(folder, '');
       } catch (cause) {
+        const isMissing = (cause as NodeJS.ErrnoException).code === 'ENOENT' && !existsSync(folder);
         throw new FleetError({
-          ...airgapDirUnreadable({ directory: folder }),
+          ...(isMissing ? airgapDirMissing : airgapDirUnreadable)({ directory: folder }),
           where: { file: folder },
           blame: 'usage',
           cause,

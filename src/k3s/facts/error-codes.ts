@@ -1,5 +1,6 @@
 import { declareError } from '../../core/declare-error.ts';
 import { fileUnreadable } from '../../core/error-codes.ts';
+import { quote } from '../../core/shell.ts';
 import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 
@@ -7,6 +8,13 @@ export const airgapDirUnreadable = declareError('AIRGAP_DIR', {
   explanation: 'The directory in airgap_dir does not exist on the control node, or cannot be listed.',
   message: ({ directory }: { directory: string }) => `airgap_dir ${directory} cannot be read`,
   fix: 'Set airgap_dir to a directory with the k3s binary, the image archives and k3s-install.sh.',
+  example: { directory: '/srv/airgap' },
+});
+
+export const airgapDirMissing = airgapDirUnreadable.variant({
+  message: ({ directory }: { directory: string }) => `airgap_dir ${directory} does not exist`,
+  fix: ({ directory }) =>
+    `Correct airgap_dir. Or create the directory on a machine with internet access: fleet airgap pull --version VERSION --out ${quote(directory)}`,
   example: { directory: '/srv/airgap' },
 });
 
@@ -36,17 +44,23 @@ export const channelOffline = declareError('CHANNEL_OFFLINE', {
     'With airgap_dir, channels and upgrade paths resolve to the releases in that directory, and none of them fits.',
   message: ({ directory, version, available }: AirgapVersions) =>
     `airgap_dir ${directory} has no release for the channel ${version}: it has ${versionList(available)}`,
-  fix: `Set k3s_version to a version that airgap_dir contains, e.g. ${exampleVersion}.`,
+  fix: (contents) =>
+    contents.available.length === 0
+      ? 'Set k3s_version to the exact version of the binary in airgap_dir, which `k3s --version` prints.'
+      : `${addVersion(contents)}\nOr set k3s_version to a version that airgap_dir has.`,
   example: { directory: '/srv/airgap', version: 'v1.35', available: [exampleVersion] },
 });
 
 export const upgradePathOffline = channelOffline.variant({
   message: ({ directory, version, available, etcd }: AirgapVersions & { etcd?: EtcdUpgrade }) =>
     `airgap_dir ${directory} lacks ${etcd === undefined ? `a release of ${version}` : suitableReleases(etcd)}, which is on the upgrade path: it has ${versionList(available)}`,
-  fix: ({ directory, version, available }) =>
-    `Add it on a machine with internet access: fleet airgap pull --version ${[...available, version].join(',')} --out ${directory}`,
+  fix: addVersion,
   example: { directory: '/srv/airgap', version: 'v1.35', available: [exampleVersion] },
 });
+
+function addVersion({ directory, version, available }: AirgapVersions): string {
+  return `Add it on a machine with internet access: fleet airgap pull --version ${[...available, version].join(',')} --out ${quote(directory)}`;
+}
 
 function versionList(versions: readonly string[]): string {
   return versions.length === 0 ? 'no bundle.json and no version directories' : versions.join(', ');

@@ -339,7 +339,7 @@ describe('the check of an airgap folder before anything is sent', () => {
     [
       'is a bundle for another version',
       { bundle, wanted: 'v1.34.1+k3s1' },
-      /a bundle for v1\.33\.4\+k3s1, and k3s_version is v1\.34\.1\+k3s1/,
+      /it lacks v1\.34\.1\+k3s1, and has v1\.33\.4\+k3s1$/,
     ],
     [
       'has another version under the name',
@@ -405,6 +405,53 @@ describe('the check of an airgap folder before anything is sent', () => {
     const plan = await checked(given);
     if (plan.verdict !== 'refuse') throw new Error(plan.because);
     expect([plan.code, subjectOf(problemOf(plan))?.version]).toEqual(['REFUSED', version]);
+  });
+
+  const pull = (options: string): string =>
+    `on a machine with internet access: fleet airgap pull ${options} --out /srv/airgap`;
+  const orChoose = '\nOr choose a version that airgap_dir has.';
+  const versions = ['v1.33.10+k3s1', 'v1.33.9+k3s1'].map((version) => `${version}/k3s`);
+
+  it.each<[string, Case, string, string]>([
+    [
+      'subdirectories of other versions',
+      { names: [...versions, 'k3s-install.sh'] },
+      `it lacks ${release}, and has v1.33.9+k3s1 and v1.33.10+k3s1`,
+      `Add ${release} ${pull(`--version v1.33.9+k3s1,v1.33.10+k3s1,${release} --arch amd64`)}${orChoose}`,
+    ],
+    [
+      'a bundle of another version',
+      { bundle, wanted: 'v1.34.1+k3s1' },
+      `it lacks v1.34.1+k3s1, and has ${release}`,
+      `Add v1.34.1+k3s1 ${pull('--version v1.34.1+k3s1 --arch amd64')}${orChoose}`,
+    ],
+    [
+      'a bundle without a later version',
+      { bundle, vars: { upgrade_versions: [release, 'v1.34.1+k3s1'] } },
+      `it lacks v1.34.1+k3s1, and has ${release}`,
+      `Add v1.34.1+k3s1 ${pull('--version v1.34.1+k3s1 --arch amd64')}`,
+    ],
+    [
+      'another architecture',
+      { machine: 'aarch64' },
+      'it has k3s only for amd64: k3s-arm64, the binary for arm64, is missing',
+      `Add arm64 ${pull(`--version ${release} --arch amd64,arm64`)}`,
+    ],
+    [
+      'no files',
+      { names: [] },
+      'is missing',
+      `Fill the empty directory ${pull(`--version ${release} --arch amd64`)}`,
+    ],
+    [
+      'no SELinux policy',
+      { selinux: { mode: 'enforcing', installed: [] } },
+      'is missing',
+      `Download the missing or damaged files ${pull(`--version ${release} --arch amd64 --selinux el9`)}`,
+    ],
+    ['a full disk', { bytes: 1e9, freeKiB: 500_000 }, 'are free', 'Free disk space on s1.'],
+  ])('has a fix that fits %s', async (_name, given, because, fix) => {
+    expect(await checked(given)).toMatchObject({ because: expect.stringContaining(because), fix });
   });
 
   it('refuses archives that k3s would ignore, unless another form is there', async () => {

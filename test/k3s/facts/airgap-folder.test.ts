@@ -149,7 +149,22 @@ describe('an airgap folder', () => {
       put(`${version}/k3s`, 'x');
     expect((await asked('stable')).text).toBe('v1.34.1+k3s1');
     expect((await asked('v1.33')).text).toBe('v1.33.10+k3s1');
-    await expect(asked('v1.32')).rejects.toMatchObject({ code: 'CHANNEL_OFFLINE' });
+    await expect(asked('v1.32')).rejects.toMatchObject({
+      code: 'CHANNEL_OFFLINE',
+      fix: expect.stringMatching(/pull --version \S*v1\.34\.1\+k3s1\S*,v1\.32 --out/),
+    });
+  });
+
+  it('is to be created only if it does not exist', async () => {
+    put('file', 'x');
+    await expect(airgapFolder(`${folder}/none`).read()).rejects.toMatchObject({
+      code: 'AIRGAP_DIR',
+      message: expect.stringMatching(/does not exist$/),
+      fix: expect.stringContaining('create the directory'),
+    });
+    await expect(airgapFolder(`${folder}/file`).read()).rejects.toMatchObject({
+      message: expect.stringMatching(/cannot be read$/),
+    });
   });
 
   it('has the releases that an upgrade leads through, or is said to lack them', async () => {
