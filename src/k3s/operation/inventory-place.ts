@@ -58,8 +58,10 @@ export function withInventoryPlace(
   const place = cause && (cause.where ?? host.vars.where(cause.variable));
   // A flag such as --to has no line.
   const where = place?.line === undefined ? undefined : place;
+  // Without a line, these two may not be set by the user at all.
+  const isSet = where !== undefined || !['k3s_version', 'token'].includes(cause?.variable ?? '');
   const worded = wordedFor(error.toFault(), {
-    ...(cause !== undefined && where !== undefined && { variable: cause.variable }),
+    ...(cause !== undefined && isSet && { variable: cause.variable }),
     // Other commands need their arguments.
     ...((isStart || isRollback) &&
       (command === 'up' || command === 'upgrade') && { command: `fleet ${command}` }),

@@ -8,6 +8,8 @@ export interface LogCause {
   readonly advice?: string;
   /** Replaces an `advice` that names a flag, for users of the library. */
   readonly libraryAdvice?: string;
+  /** Replaces an `advice` that lists variables, once the one that caused the error is known. */
+  readonly adviceFor?: (variable: string) => string;
   /** More about a cause that has no `advice`. */
   readonly remark?: string;
   /** The k3s setting to correct. */
@@ -130,6 +132,8 @@ export const logCauses: readonly LogCause[] = [
     line: /snapshotter cannot be enabled/,
     cause: 'the file system of the data directory does not support the snapshotter',
     advice: 'set snapshotter: native, or fuse-overlayfs, in server_config_yaml and agent_config_yaml',
+    adviceFor: (variable) =>
+      `check ${variable}; the snapshotters native and fuse-overlayfs support more file systems`,
     setting: 'snapshotter',
     final: false,
     stays: true,
@@ -157,6 +161,7 @@ export const logCauses: readonly LogCause[] = [
     line: /flag provided but not defined|unknown flag|unknown shorthand flag|unrecognized feature gate|invalid (?:flag use|CIDR|configuration)|unable to parse|(?:^|\s)yaml:/i,
     cause: 'k3s does not understand its config or arguments',
     advice: 'check server_config_yaml, agent_config_yaml, extra_server_args and extra_agent_args',
+    adviceFor: (variable) => `check ${variable}`,
     final: true,
   },
   {
@@ -233,9 +238,10 @@ export function causeOf(line: string): LogCause | undefined {
 
 /** A cause with its advice or remark. */
 export function causeText(
-  { cause, advice, libraryAdvice = advice, remark }: LogCause,
-  { audience }: TextContext = {},
+  { cause, advice, libraryAdvice = advice, adviceFor, remark }: LogCause,
+  { audience, variable }: TextContext = {},
 ): string {
+  if (adviceFor !== undefined && variable !== undefined) return `${cause}: ${adviceFor(variable)}`;
   if (advice !== undefined) return `${cause}: ${audience === 'library' ? libraryAdvice : advice}`;
   return remark === undefined ? cause : `${cause}; ${remark}`;
 }

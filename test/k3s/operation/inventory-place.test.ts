@@ -112,12 +112,36 @@ it('has the reason once, what was rolled back, the variable and the next command
     code: 'ROLLED_BACK',
     message: `k3s failed to start
 k3s exited: ${reason}
-likely: k3s does not understand its config or arguments: check server_config_yaml, agent_config_yaml, extra_server_args and extra_agent_args
+likely: k3s does not understand its config or arguments: check server_config_yaml
 rolled back: ${config}; k3s v1.36.3+k3s1 runs as before, and the node is Ready`,
     fix: expect.stringMatching(
       /^Correct server_config_yaml, then run fleet up again\. For the k3s log, run on the host: journalctl -u k3s\. The rejected/,
     ),
   });
+});
+
+it.each([[[]], [['/etc/systemd/system/k3s.service']]])(
+  'names one variable as likely and in the fix, after a rollback of %j',
+  async (restored) => {
+    const { message, fix } = await failure('apiserver exited: unknown flag: --bad-switch', restored);
+    expect(message).toMatch(/^likely: .*: check extra_server_args$/m);
+    expect(fix).toMatch(/^Correct extra_server_args,/);
+  },
+);
+
+it('names a variable that has no line', async () => {
+  const { hosts } = await loadFleet({
+    sources: [file],
+    extraVars: ['{"extra_server_args": "--odd-switch"}'],
+  });
+  const error = new FleetError(await failedStart('unknown flag: --odd-switch', []));
+  const explained = withInventoryPlace(error, {
+    host: hosts.get('s1') as Host,
+    role: 'server',
+    command: 'up',
+  });
+  expect(explained.message).toMatch(/check extra_server_args$/);
+  expect(explained.fix).toMatch(/^Correct extra_server_args,/);
 });
 
 it('quotes each message of the log once after a timeout', async () => {
