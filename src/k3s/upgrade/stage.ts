@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { sh } from '../../core/shell.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
+import type { NodeSettings } from '../inventory/settings.ts';
 import { binaryQueries, binaryTransfer, isRelease, isStaged, type ObservedBinary } from '../node/binary.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { stagedFolder } from '../rules/paths.ts';
@@ -16,7 +17,7 @@ export const k3sStageStep = nodeStep<ObservedBinary>({
   onlyFiles: true,
   summary:
     'The binary of the version in k3s_version is on the host and verified: installed, or next to the installed one, so that k3s_binary only has to rename it.',
-  does: 'download k3s',
+  does: 'stage the k3s binary',
   look: (node) => binaryQueries(node),
   plan(observed, node, host): Plan<ObservedBinary> {
     const { installed, wanted } = observed;
@@ -40,22 +41,24 @@ export const k3sStageStep = nodeStep<ObservedBinary>({
         ...(isFirst ? [beginToUnpack(path, node.settings.k3sServerLocation)] : []),
       ],
       {
-        does: [
-          node.settings.airgapDir === undefined
-            ? `download k3s ${wanted.text}`
-            : `upload k3s ${wanted.text} from airgap_dir`,
-        ],
+        does: [transferPhrase(node.settings, wanted)],
         after: { staged: new Map([[posix.basename(path), wanted]]) },
       },
     );
   },
 });
 
+/** Only a node with `binary_source: node` downloads anything. The control node may have the binary in its cache. */
+function transferPhrase({ airgapDir, binarySource }: NodeSettings, { text }: K3sVersion): string {
+  if (airgapDir !== undefined) return `copy k3s ${text} from airgap_dir`;
+  return binarySource === 'node' ? `download k3s ${text}` : `copy k3s ${text} from the control node`;
+}
+
 /** After a cancelled upgrade, the nodes that were not upgraded still have its staged binary. */
 function removeStaged(desired: K3sVersion): Plan<ObservedBinary> {
   return change(
     `${desired.text} is installed, and another version is still staged`,
     [{ kind: 'run', what: `remove ${stagedFolder}`, danger: 'none', script: sh`rm -rf ${stagedFolder}` }],
-    { does: ['remove an unused k3s download'], after: { staged: new Map() } },
+    { does: ['remove an unused k3s binary'], after: { staged: new Map() } },
   );
 }

@@ -286,12 +286,17 @@ describe('the summary of a change', () => {
   });
 
   it.each<[Case, string]>([
-    [{}, 'downloaded k3s v1.33.4+k3s1'],
+    [{}, 'copied k3s v1.33.4+k3s1 from the control node'],
+    [{ nodes: { vars: { binary_source: 'node' } } }, 'downloaded k3s v1.33.4+k3s1'],
+    [
+      { nodes: { vars: { airgap_dir: '/srv/airgap', binary_source: 'node' } }, airgap: [file('k3s')] },
+      'copied k3s v1.33.4+k3s1 from airgap_dir',
+    ],
     [
       { nodes: { vars: { airgap_dir: '/srv/airgap' } }, airgap: [file('k3s')] },
-      'uploaded k3s v1.33.4+k3s1 from airgap_dir',
+      'copied k3s v1.33.4+k3s1 from airgap_dir',
     ],
-    [{ version: 'v1.33.4+k3s1', staged: 'v1.34.1+k3s1' }, 'removed an unused k3s download'],
+    [{ version: 'v1.33.4+k3s1', staged: 'v1.34.1+k3s1' }, 'removed an unused k3s binary'],
   ])('to the staged binary with %j', async (given, phrase) => {
     expect(phraseOf(k3sStageStep, (await planned(given)).stage)).toBe(phrase);
   });
