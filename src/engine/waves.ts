@@ -16,6 +16,8 @@ export interface Intent {
   readonly changes: boolean;
   /** Whether it acts depends on the result of an earlier change. */
   readonly isUndecided?: true | undefined;
+  /** The step's reason for its change; absent if it is undecided. */
+  readonly because?: string | undefined;
 }
 
 /** What a host's tasks would do if they ran now, as far as that can be predicted. */

@@ -82,7 +82,12 @@ export class Conclusions {
     because: string,
     ending: Ending,
   ): void {
-    this.context.onIntent?.({ step: named.task.step.name, changes, isUndecided: ending.knownAfterApply });
+    this.context.onIntent?.({
+      step: named.task.step.name,
+      changes,
+      isUndecided: ending.knownAfterApply,
+      because: ending.knownAfterApply === true || named.task.noLog ? undefined : because,
+    });
     this.#finished(named, scope, changes ? 'would-change' : 'unchanged', because, ending);
   }
 

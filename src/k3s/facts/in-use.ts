@@ -11,8 +11,11 @@ import {
   registriesPath,
   unitName,
 } from '../rules/paths.ts';
+import { inputIn, type StartupInput } from '../rules/startup-inputs.ts';
 import { lateAgent } from './late-agent.ts';
 import { type ProcessStart, processStart, processStartIn } from './process-start.ts';
+
+type PlannedInputs = Readonly<Record<string, readonly StartupInput[]>>;
 
 /** The k3s service, and files that have changed since it started. */
 export interface InUse {
@@ -26,6 +29,8 @@ export interface InUse {
   readonly newerThanStart: readonly string[];
   /** Only in a plan: files that the run would write, which k3s reads at its next start. */
   readonly readAnew?: readonly string[];
+  /** Only in a plan: the inputs that the run would change, by the file that it would write. */
+  readonly plannedInputs?: PlannedInputs;
 }
 
 /**
@@ -113,10 +118,17 @@ function openRcState(code: string): string {
 
 /** The service after a plan has written these files. */
 export function withNewer(state: InUse, ...paths: readonly string[]): InUse {
+  return withPlannedInputs(state, Object.fromEntries(paths.map((path) => [path, [inputIn(path)]])));
+}
+
+/** Like `withNewer`, for files whose path does not show which input changes. */
+export function withPlannedInputs(state: InUse, inputs: PlannedInputs): InUse {
   if (state.state === 'absent' || state.invocation === '') return state;
+  const paths = Object.keys(inputs);
   return {
     ...state,
     newerThanStart: [...new Set([...state.newerThanStart, ...paths])],
     readAnew: [...new Set([...(state.readAnew ?? []), ...paths])],
+    plannedInputs: { ...state.plannedInputs, ...inputs },
   };
 }

@@ -12,6 +12,7 @@ import {
   registriesPath,
   unitName,
 } from '../rules/paths.ts';
+import { versionFilter } from '../rules/version-line.ts';
 import { sameContentFunction } from './same-content.ts';
 
 /** The last working version and configuration, saved on the node for a rollback. */
@@ -22,6 +23,8 @@ export interface Kept {
   readonly invocation: string;
   /** Paths that have changed, disappeared or been added since. */
   readonly differs: readonly string[];
+  /** The binary differs, but has the saved version. */
+  readonly isSameVersion?: true;
 }
 
 /** All files in this directory are saved. k3s reads only `*.yaml` and `*.yml`. */
@@ -52,7 +55,9 @@ first_line "$from/role"; [ "$line" = ${role} ] || exit 0
 first_line "$from/version"; printf 'Version=%s\\n' "$line"
 first_line "$from/invocation"; printf 'Invocation=%s\\n' "$line"
 binary=${binaryPath}
-if [ ! "$binary" -ef "$from/k3s" ] && [ "$(stat -L -c '%s %Y' "$binary" 2> /dev/null)" != "$(stat -c '%s %Y' "$from/k3s" 2> /dev/null)" ]; then echo "Differs=$binary"; fi
+if [ ! "$binary" -ef "$from/k3s" ] && [ "$(stat -L -c '%s %Y' "$binary" 2> /dev/null)" != "$(stat -c '%s %Y' "$from/k3s" 2> /dev/null)" ]; then
+  echo "Differs=$binary"; echo "Installed=$("$binary" --version 2> /dev/null | ${versionFilter})"
+fi
 set -- ${keptPaths(role, systemdFolder)}
 is_read() { case $1 in *${nodeNamePath}) false ;; *.[yY][aA][mM][lL]|*.[yY][mM][lL]) [ -f "$1" ] ;; *) false ;; esac; }
 for path in ${configPartsFolder}/*; do ! is_read "$path" || set -- "$@" "$path"; done
@@ -69,8 +74,10 @@ true`,
       const pairs = assignmentsOf(stdout);
       if (pairs.length === 0) return undefined;
       const values = new Map(pairs);
+      const version = values.get('Version') ?? '';
       return {
-        version: values.get('Version') ?? '',
+        version,
+        ...(values.get('Installed') === version && { isSameVersion: true }),
         invocation: values.get('Invocation') ?? '',
         differs: pairs.flatMap(([name, path]) => (name === 'Differs' ? [path] : [])),
       };

@@ -12,7 +12,7 @@ import {
   type StagedBinaries,
   stagedBinaries,
 } from '../facts/binary.ts';
-import { withNewer } from '../facts/in-use.ts';
+import { withPlannedInputs } from '../facts/in-use.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { binaryPath, stagedFolder } from '../rules/paths.ts';
 import {
@@ -64,7 +64,9 @@ export const k3sBinaryStep = nodeStep({
       after: {
         installed: { machine: installed.machine, version: wanted },
         staged: new Map(),
-        inUse: withNewer(observed.inUse, binaryPath),
+        inUse: withPlannedInputs(observed.inUse, {
+          [binaryPath]: [installed.version === undefined ? 'binary' : 'version'],
+        }),
       },
     });
   },
@@ -174,7 +176,7 @@ function transferFor(host: HostView, observed: ObservedBinary, arch: K3sArch): B
     const file = binaryIn(observed.airgap, arch, observed.wanted.text);
     if (file === undefined)
       return refuse(
-        `airgap_dir ${settings.airgapDir} contains no k3s binary for ${arch}`,
+        `airgap_dir ${settings.airgapDir} contains no k3s binary for ${arch} of ${observed.wanted.text}`,
         'Add the file to airgap_dir, or remove airgap_dir to download it.',
       );
     return {

@@ -9,7 +9,7 @@ import { askStable } from '../../engine/fact.ts';
 import { type Change, change, type Plan, refuse, type Unchanged, unchanged } from '../../engine/step.ts';
 import { type AirgapFile, installScriptIn } from '../facts/airgap-folder.ts';
 import { type ConfigPart, configParts } from '../facts/config-parts.ts';
-import { type InUse, withNewer } from '../facts/in-use.ts';
+import { type InUse, withPlannedInputs } from '../facts/in-use.ts';
 import { installScript } from '../facts/install-script.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
@@ -18,6 +18,7 @@ import { argsWithoutSecrets, escapedForUnit } from '../rules/command-line.ts';
 import { renderEnvFile } from '../rules/env-file.ts';
 import { binaryPath, configPath, formerAgentUnit, unitName } from '../rules/paths.ts';
 import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
+import type { StartupInput } from '../rules/startup-inputs.ts';
 import { completeEnv, desiredEnv, differingVariables, joinedBy } from './install-environment.ts';
 import type { K3sNodeView } from './node.ts';
 import { nodeStep } from './node-step.ts';
@@ -168,6 +169,10 @@ function planInstallation(
   ];
   if (reasons.length + envReasons.length === 0)
     return unchanged(`${unitName(node.role)} is installed with these arguments and variables`);
+  const inputs: readonly StartupInput[] = [
+    ...(isSame ? [] : (['arguments'] as const)),
+    ...(wrongEnv.length === 0 ? [] : (['environment'] as const)),
+  ];
   const writeEnv = rootFile(there.envPath, new Secret(renderEnvFile(complete)));
   return change(
     [...reasons, ...envReasons].join('; '),
@@ -219,7 +224,9 @@ function planInstallation(
         inUse:
           observed.inUse.state === 'absent'
             ? { ...observed.inUse, state: 'inactive', enabled: true }
-            : withNewer(observed.inUse, there.envPath),
+            : withPlannedInputs(observed.inUse, {
+                [there.envPath]: inputs.length > 0 ? inputs : ['service definition'],
+              }),
       },
     },
   );

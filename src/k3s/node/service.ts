@@ -23,6 +23,7 @@ import type { ServerData } from '../facts/server-data.ts';
 import { type StartState, startState } from '../facts/start.ts';
 import { membersAmong, whyNotRestart } from '../planner/may-server-stop.ts';
 import { binaryPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
+import { inputsChange } from '../rules/startup-inputs.ts';
 import { nodeListWithVotes } from './cluster-nodes.ts';
 import { installedUnit } from './effective-unit.ts';
 import { whyNotReady } from './facts/ready.ts';
@@ -188,16 +189,21 @@ function isNodeDeleted(node: K3sNodeView, host: HostView, name: string, { data, 
 }
 
 function becauseOf(service: InUse, unit: string, nodeDeleted: boolean, domain: string | undefined): string {
+  const { plannedInputs = {} } = service;
+  const outdated = service.state === 'active' || isActivating(service) ? service.newerThanStart : [];
+  const planned = outdated.flatMap((path) => plannedInputs[path] ?? []);
+  const changed = outdated.filter((path) => plannedInputs[path] === undefined);
   const reasons = [
     ...(domain === undefined ? [] : [`it runs in the SELinux domain ${domain} instead of ${k3sDomain}`]),
     ...(nodeDeleted ? ['its Node was deleted, and k3s registers only when it starts'] : []),
     ...(service.enabled ? [] : ['it is not enabled at boot']),
     ...(service.state === 'active' ? [] : [`it is ${service.state}`]),
-    ...((service.state === 'active' || isActivating(service)) && service.newerThanStart.length > 0
-      ? [`${service.newerThanStart.join(', ')} changed after it started`]
-      : []),
+    ...(changed.length > 0 ? [`${changed.join(', ')} changed after it started`] : []),
   ];
-  return `${unit}: ${reasons.join('; ')}`;
+  return [
+    ...(planned.length > 0 ? [inputsChange(planned)] : []),
+    ...(reasons.length > 0 ? [`${unit}: ${reasons.join('; ')}`] : []),
+  ].join('; ');
 }
 
 /** A refused agent keeps trying with its old settings. `start` would change nothing: it needs a restart. */

@@ -65,7 +65,7 @@ export function agentWaves(
       .flatMap((batch) => keepingReplicas(view, batch))
       .map((batch) =>
         waveOf(kindOf(batch), batch, whyOf(batch), {
-          disruption: `pods of ${listed(hostsOf(batch))} may move; ${batch.length} of ${view.agents.length} agents at a time`,
+          disruption: `${batch.length} of ${view.agents.length} agents at a time`,
         }),
       ),
   ];

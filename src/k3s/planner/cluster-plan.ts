@@ -53,6 +53,8 @@ export interface ObservedHost {
   /** The sha256 of the CA that its token names. Two different ones among the servers mean two clusters. */
   readonly caHash: string | undefined;
   readonly pending: PendingWork;
+  /** Why its steps restart k3s, if they can be planned already. */
+  readonly restartReason?: string | undefined;
 }
 
 /** A Node object, as a healthy API server has it. */
@@ -101,6 +103,8 @@ export interface Policy {
   readonly joinsTogether?: boolean | undefined;
   /** No node joins or changes its role or version: see `inPlaceWaves`. */
   readonly inPlace?: boolean | undefined;
+  /** The play reboots the hosts, instead of restarting k3s. */
+  readonly reboots?: boolean | undefined;
   /** Hosts that failed earlier in this run. They are not tried again, and agents among them count as unavailable. */
   readonly failed?: readonly string[] | undefined;
   /** Hosts that this run has worked on already. None is worked on twice. */

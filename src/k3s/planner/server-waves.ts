@@ -22,7 +22,7 @@ import { restartInterruptsApi, restartProblem } from './may-server-stop.ts';
 import { isRefused, refused } from './refusal.ts';
 import { demote, promote } from './role-changes.ts';
 import { whyNotJoin } from './server-refusals.ts';
-import { noDisruption, WaveBuilder } from './wave-builder.ts';
+import { noDisruption, outageLength, WaveBuilder } from './wave-builder.ts';
 
 /** The waves of the servers, and the predicted cluster state after them. */
 export interface ServerWaves {
@@ -203,7 +203,7 @@ function restartPending(
       kind,
       [one],
       isNodeDeleted ? 'its Node is gone from the cluster, and k3s registers only when it starts' : because,
-      { ...restartImpact(builder, one), versionChanges: versionChange && [versionChange] },
+      { ...restartImpact(view, builder, one), versionChanges: versionChange && [versionChange] },
     );
   }
   return undefined;
@@ -229,21 +229,20 @@ export function reasonOf(one: NodeView): {
     const [from, to] = [version.text, target.text];
     return { kind: 'upgrade', because: `${from} → ${to}`, versionChange: { from, to } };
   }
-  return {
-    kind: 'restart',
-    because: target === undefined ? 'the playbook may restart it' : 'its configuration changes',
-  };
+  const possible = target === undefined ? 'the playbook may restart it' : 'its configuration may change';
+  return { kind: 'restart', because: one.observed?.restartReason ?? possible };
 }
 
-export function restartImpact(builder: WaveBuilder, one: NodeView): WaveImpact {
+export function restartImpact({ policy }: ClusterView, builder: WaveBuilder, one: NodeView): WaveImpact {
+  const length = outageLength(policy.reboots);
   const others = [...builder.apis].filter((host) => host !== one.host);
   const members = builder.members.has(one.desired.nodeName) ? builder.members.size : 0;
   if (restartInterruptsApi(others.length, members))
     return {
-      disruption: `the API is away for some seconds${members === 2 ? ': a two-member etcd cluster needs both for its quorum' : ''}`,
+      disruption: `the API is away ${length}${members === 2 ? ': a two-member etcd cluster needs both for its quorum' : ''}`,
       isApiDown: true,
     };
   return {
-    disruption: `the API of ${one.host} is away for some seconds; ${listed(others)} ${others.length === 1 ? 'serves' : 'serve'}`,
+    disruption: `the API of ${one.host} is away ${length}; ${listed(others)} ${others.length === 1 ? 'serves' : 'serve'}`,
   };
 }

@@ -6,6 +6,11 @@ export function noDisruption(reason?: string): WaveImpact {
   return { disruption: reason === undefined ? 'none' : `none: ${reason}`, harmless: true };
 }
 
+/** How long the API of a server is away. A reboot can take minutes. */
+export function outageLength(reboots = false): string {
+  return reboots ? 'during the reboot' : 'for some seconds';
+}
+
 /** The waves planned so far, and the predicted state of the servers after them. Each wave's gates verify the prediction. */
 export class WaveBuilder {
   readonly waves: ClusterWave[] = [];

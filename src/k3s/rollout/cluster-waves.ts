@@ -30,9 +30,10 @@ import type { Disruption } from '../workloads/disruption.ts';
 import { rolloutRecord } from '../workloads/facts/rollout-record.ts';
 import { type GateOptions, WorkloadGate } from '../workloads/workload-gate.ts';
 import { desiredCluster } from './desired.ts';
+import { disruptionsIn } from './disruptions.ts';
 import { gatedWaves } from './gated-waves.ts';
 import { type Observation, observe, observedHosts, queriesFor } from './observe.ts';
-import { wordsOf } from './wave-words.ts';
+import { noticeOf, wordsOf } from './wave-words.ts';
 
 /** The steps whose refusals the planner foresees for all servers together: a lost quorum, and several clusters. */
 const alsoPlanned: ReadonlySet<string> = new Set(['k3s_service', 'k3s_membership']);
@@ -112,7 +113,7 @@ class ClusterWaveSource implements WaveSource {
     const desired = await this.#desired(outlook, observed);
     const state = { ...observed, hosts };
     const replan = (changes: Partial<Policy>): Rollout | Stop =>
-      this.#plan(outlook.play, desired, state, { ...policy, ...changes }, out);
+      this.#plan(outlook, desired, state, { ...policy, ...changes }, out);
     const rollout = replan({});
     const gate = run && (await this.#gateOf(run));
     if (rollout.verdict === 'stop' || run === undefined || gate === undefined) return rollout;
@@ -141,7 +142,7 @@ class ClusterWaveSource implements WaveSource {
 
   /** @param out hosts that have failed because their preview did */
   #plan(
-    play: Play,
+    { play, previews }: RolloutInput,
     desired: DesiredCluster,
     observed: Observation,
     policy: Policy,
@@ -156,16 +157,18 @@ class ClusterWaveSource implements WaveSource {
     const known = {
       desired,
       hosts,
-      reboots: !hasStep(play, 'k3s_service'),
+      reboots: policy.reboots === true,
       work: inPlaceWork(play),
       laterVersions,
     };
     // No wave needs the reports of etcd's leader, which take up to 15 s each. They are awaited once, so that kubectl shows them afterwards.
     const last = this.options.joinsTogether === true ? undefined : plan.waves.at(-1);
     const voting = last?.gates.flatMap((gate) => (gate.kind === 'voter' ? gate.hosts : [])) ?? [];
+    const disruptionsOf = disruptionsIn(clusterView(desired, observed, policy), previews);
     const waves = plan.waves.map((wave) => ({
       ...this.#wave(wave, wave === last ? [...observed.unreported, ...voting] : []),
       ...wordsOf(wave, known),
+      disruption: noticeOf(wave, disruptionsOf(wave)),
     }));
     return { ...plan, waves, failed: out };
   }
@@ -250,6 +253,7 @@ class ClusterWaveSource implements WaveSource {
       forceBootstrap: this.options.forceBootstrap,
       limit: inPlace ? play.hosts.map(({ name }) => name) : this.options.limit,
       inPlace,
+      reboots: !inPlace && !changesNodes,
       joinsTogether: this.options.joinsTogether,
       failed,
       done,
@@ -284,8 +288,8 @@ class ClusterWaveSource implements WaveSource {
   }
 
   /** @param reported servers whose etcd members must be reported after it */
-  #wave(wave: ClusterWave, reported: readonly string[]): RolloutWave {
-    const { kind, hosts, because, disruption, harmless, gates, pause, held } = wave;
+  #wave(wave: ClusterWave, reported: readonly string[]): Omit<RolloutWave, 'disruption'> {
+    const { kind, hosts, because, harmless, gates, pause, held } = wave;
     const length = pause && this.#settings.pauseAfter[pause];
     const after = pause === 'servers' ? 'the servers' : `the canary ${listed(hosts)}`;
     // k3s starts its kubelet when /readyz is ok (`Kubelet` in pkg/executor/embed), and a new cluster has no other server to ask.
@@ -294,7 +298,6 @@ class ClusterWaveSource implements WaveSource {
       kind,
       hosts,
       because,
-      disruption,
       harmless,
       awaits: [...gates.map(awaited), ...(length === undefined ? [] : [pauseText(length)])],
       gates: () => this.#gates(asked, reported),

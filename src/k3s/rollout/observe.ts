@@ -176,6 +176,7 @@ async function observeHost(
           : undefined,
       caHash: data?.token === undefined ? undefined : caHashOf(data.token),
       pending: pendingOf(preview, service),
+      restartReason: restartReasonOf(preview),
     },
   };
 }
@@ -218,6 +219,14 @@ function pendingOf(preview: PreviewedHost | undefined, service: InUse): PendingW
   if (changing.some(({ step }) => disrupts(step) && !(isStarting && step === 'k3s_service')))
     return 'restart';
   return changing.length > 0 ? 'live' : 'nothing';
+}
+
+/** Only these steps restart k3s because of the node's state. The others do what the command asks for. */
+function restartReasonOf(preview: PreviewedHost | undefined): string | undefined {
+  return preview?.intents.find(
+    ({ step, changes, because }) =>
+      changes && because !== undefined && (step === 'k3s_service' || step === 'k3s_policy_boot'),
+  )?.because;
 }
 
 /** Nodes that become Ready only after the user has installed their network. */

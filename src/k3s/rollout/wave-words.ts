@@ -1,8 +1,11 @@
+import { listed } from '../../core/words.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import type { RolloutWave, WaveSummary } from '../../engine/waves.ts';
 import type { ClusterWave, DesiredCluster, ObservedHost } from '../planner/cluster-plan.ts';
 import { apiInterrupted } from '../planner/may-server-stop.ts';
+import { outageLength } from '../planner/wave-builder.ts';
 import { compareVersions, mustParseVersion } from '../rules/version.ts';
+import type { Disruption } from '../workloads/disruption.ts';
 
 interface Known {
   readonly desired: DesiredCluster;
@@ -20,7 +23,7 @@ export function wordsOf(wave: ClusterWave, known: Known): WaveSummary & Partial<
   const isServer = ({ servers }: DesiredCluster): boolean =>
     servers.some(({ host }) => wave.hosts.includes(host));
   const role = isServer(known.desired) ? 'server' : 'agent';
-  const interrupts = interruptionOf(wave, role);
+  const interrupts = interruptionOf(wave, role, known.reboots);
   const dangers = known.work === undefined ? dangersOf(wave, known) : [];
   return {
     ...(known.work === undefined || wave.kind === 'live' ? workOf(wave, role, known) : { what: known.work }),
@@ -29,6 +32,21 @@ export function wordsOf(wave: ClusterWave, known: Known): WaveSummary & Partial<
     ...(interrupts === undefined ? {} : { interrupts }),
     ...(dangers.length === 0 ? {} : { dangers }),
   };
+}
+
+/** The planner's notice for a wave, after the effect on the pods of its nodes. Only a drain moves pods. */
+export function noticeOf(wave: ClusterWave, disruptions: readonly Disruption[]): string {
+  // The notice of a role change names the eviction.
+  if (wave.harmless === true || wave.kind === 'convert' || disruptions.length === 0) return wave.disruption;
+  const drained = disruptions.filter(({ drains }) => drains !== 'no').map(({ host }) => host);
+  const rebooted = disruptions
+    .filter(({ drains, reboots }) => drains === 'no' && reboots)
+    .map(({ host }) => host);
+  const effects = [
+    ...(drained.length === 0 ? [] : [`pods of ${listed(drained)} may move`]),
+    ...(rebooted.length === 0 ? [] : [`pods of ${listed(rebooted)} stop during a reboot`]),
+  ];
+  return [...(effects.length === 0 ? ['no pod is evicted'] : effects), wave.disruption].join('; ');
 }
 
 function isDowngrade({ versionChanges = [] }: ClusterWave): boolean {
@@ -40,7 +58,7 @@ function isDowngrade({ versionChanges = [] }: ClusterWave): boolean {
 
 function dangersOf(
   { kind, hosts, isApiDown }: ClusterWave,
-  { desired, laterVersions = [] }: Known,
+  { desired, reboots, laterVersions = [] }: Known,
 ): readonly KnownDanger[] {
   const [host = ''] = hosts;
   const dangers: KnownDanger[] = [];
@@ -52,7 +70,11 @@ function dangersOf(
       : `begin a new cluster on ${host}`;
     dangers.push({ kind: 'creates', subject, what, cluster: true });
   }
-  if (isApiDown === true) dangers.push(apiInterrupted(host));
+  if (isApiDown === true)
+    dangers.push({
+      ...apiInterrupted(host),
+      ...(reboots && { what: `reboot ${host}: the API is away ${outageLength(true)}` }),
+    });
   if (kind === 'upgrade' && laterVersions.length > 0) {
     const what = `drain and restart the nodes again for each later upgrade: ${laterVersions.join(', ')}`;
     dangers.push({
@@ -103,9 +125,13 @@ function workOf(
   }
 }
 
-function interruptionOf({ kind, isApiDown }: ClusterWave, role: 'server' | 'agent'): string | undefined {
-  if (isApiDown === true) return 'the API is away for some seconds';
+function interruptionOf(
+  { kind, isApiDown }: ClusterWave,
+  role: 'server' | 'agent',
+  reboots: boolean,
+): string | undefined {
+  if (isApiDown === true) return `the API is away ${outageLength(reboots)}`;
   return role === 'server' && (kind === 'restart' || kind === 'upgrade')
-    ? 'the API of each is away for some seconds, while the others serve'
+    ? `the API of each is away ${outageLength(reboots)}, while the others serve`
     : undefined;
 }

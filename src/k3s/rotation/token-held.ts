@@ -4,7 +4,7 @@ import { reveal, Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { ask, askOn, type Fact } from '../../engine/fact.ts';
 import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
-import { type InUse, withNewer } from '../facts/in-use.ts';
+import { type InUse, withPlannedInputs } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { setVariable } from '../node/install-environment.ts';
@@ -98,7 +98,7 @@ function planWrite(
     const write = rootFile(place.path, new Secret(`${desired.reveal()}\n`));
     return change(`${place.path} contains another token`, [write], {
       touches: ['file:*', 'content:*'],
-      after: { file: desired, inUse: withNewer(observed.inUse, place.path) },
+      after: { file: desired, inUse: withPlannedInputs(observed.inUse, { [place.path]: ['token'] }) },
     });
   }
   const because = `${unitName(node.role)} on ${host.name} would start with ${there.env.has('K3S_TOKEN') ? 'another' : 'no'} token`;

@@ -178,6 +178,7 @@ export const k3sUncordonStep = nodeStep<ObservedNodes>({
         },
       ],
       {
+        does: own.cordonedByFleet ? undefined : ["remove fleet's drain annotation"],
         after: {
           nodes: withNode(observed.nodes, {
             ...own,

@@ -36,7 +36,9 @@ export const k3sKeepStep = nodeStep({
     return change(
       observed.kept === undefined
         ? 'nothing is saved yet'
-        : `${differs.join(', ')} changed since the last save`,
+        : readAnew.length > 0
+          ? 'k3s will run with other files than the saved ones'
+          : `${differs.join(', ')} changed since the last save`,
       [
         {
           kind: 'run',

@@ -19,6 +19,7 @@ import { restoreLabels } from '../node/selinux-labels.ts';
 import { startAction, startWait } from '../node/service.ts';
 import { failureHeading, failureText } from '../node/start-failure.ts';
 import { binaryPath, configFolder, formerAgentUnit, keptFolder } from '../rules/paths.ts';
+import { inputIn, inputNames } from '../rules/startup-inputs.ts';
 import { linkBinary } from './keep.ts';
 
 interface Observed extends ObservedNodes {
@@ -85,11 +86,7 @@ ${restoreLabels(node.settings)} || :`,
           ]
         : [putBack],
       {
-        does: [
-          differs.includes(binaryPath)
-            ? `roll back k3s${version === '' ? '' : ` to ${version}`}`
-            : 'roll back the k3s configuration',
-        ],
+        does: [rollbackPhrase(observed.kept)],
         touches: ['file:*', 'content:*', 'digest:*', 'k3s:binary', 'k3s:installation:*', 'k3s:images:*'],
         after: {
           service: { ...service, state: 'active', newerThanStart: [] },
@@ -101,6 +98,14 @@ ${restoreLabels(node.settings)} || :`,
     );
   },
 });
+
+function rollbackPhrase({ differs, version, isSameVersion }: Kept): string {
+  const others = differs.filter((path) => path !== binaryPath).map(inputIn);
+  const hasBinary = differs.includes(binaryPath);
+  if (hasBinary && isSameVersion !== true && version !== '')
+    return `roll back k3s to ${version}${others.length === 0 ? '' : ` with its previous ${inputNames(others)}`}`;
+  return `roll back the ${inputNames(hasBinary ? ['binary', ...others] : others)} of k3s`;
+}
 
 /** Adds the original failure to the error of a wait, and not to the lines that are shown while waiting. */
 function afterFailure(wait: Action, failure: string | undefined, cause: Problem | undefined): Action {

@@ -67,6 +67,16 @@ async function planned({ host = 's1', nodes = {}, ...observed }: Case) {
 const withAgent = { servers: ['s1'], agents: ['a1'] };
 
 describe('an existing installation', () => {
+  it.each<[Nodes['vars'], Partial<Installation>, readonly string[]]>([
+    [{ extra_server_args: '--debug' }, {}, ['arguments']],
+    [{ token: password }, {}, ['environment']],
+    [{ extra_server_args: '--debug', token: password }, {}, ['arguments', 'environment']],
+    [{}, { uninstaller: false }, ['service definition']],
+  ])('with %j and %j restarts for its %j', async (vars, more, inputs) => {
+    const { plan } = await planned({ nodes: { vars }, there: installed('server', {}, more) });
+    expect(plan).toMatchObject({ after: { inUse: { plannedInputs: { [serverEnv]: inputs } } } });
+  });
+
   it.each<[string, Case]>([
     ['a server without a token', { there: installed('server', {}) }],
     [

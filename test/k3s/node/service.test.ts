@@ -87,6 +87,25 @@ describe('the service', () => {
     expect(hopeless.plan.verdict).toBe('unchanged');
   });
 
+  it.each([
+    [['/usr/local/bin/k3s'], 'its version changes'],
+    [
+      ['/etc/rancher/k3s/config.yaml', '/etc/rancher/k3s/config.yaml.d/90-fleet.yaml'],
+      'its configuration changes',
+    ],
+    [['/etc/rancher/k3s/registries.yaml'], 'its registries change'],
+    [['/etc/rancher/k3s/k3s.env', '/usr/local/bin/k3s'], 'its version and environment change'],
+  ])('a plan that writes %j restarts because %s', async (paths, because) => {
+    expect((await planned({ service: withNewer(running, ...paths) })).plan.because).toBe(because);
+  });
+
+  it('a plan distinguishes the files that it writes from those that have changed already', async () => {
+    const service = withNewer(stale('/usr/local/bin/k3s'), '/etc/rancher/k3s/config.yaml');
+    expect((await planned({ service })).plan.because).toBe(
+      'its configuration changes; k3s: /usr/local/bin/k3s changed after it started',
+    );
+  });
+
   it('a plan predicts the files to save after the start: those that it writes, not those with a new timestamp', async () => {
     const readAnewAfter = async (service: InUse) => {
       const { plan } = await planned({ service });

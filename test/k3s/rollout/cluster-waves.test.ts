@@ -206,6 +206,33 @@ describe('what is to be done', () => {
     expect(wavesIn(await decided(whole))).toEqual([]);
   });
 
+  const service = { step: 'k3s_service', changes: true, because: 'its arguments change' };
+  const drain = { step: 'k3s_drain', changes: true };
+  const reboot = { step: 'reboot', changes: true };
+  const wavesFor = async (host: string, intents: PreviewedHost['intents'], steps: readonly string[]) => {
+    const answer = await decided({ ...whole, steps, previews: { [host]: { intents } } });
+    return answer.verdict === 'waves' ? answer.waves : [];
+  };
+
+  it('has the reason of the step that restarts k3s', async () => {
+    for (const host of ['s1', 'a1'])
+      expect(await wavesFor(host, [service], ['k3s_service'])).toMatchObject([
+        { because: 'its arguments change' },
+      ]);
+  });
+
+  it.each<[string, PreviewedHost['intents'], string]>([
+    ['a1', [service], 'no pod is evicted; 1 of 4 agents at a time'],
+    ['a1', [{ ...drain, isUndecided: true }, service], 'no pod is evicted; 1 of 4 agents at a time'],
+    ['a1', [drain, service], 'pods of a1 may move; 1 of 4 agents at a time'],
+    ['a1', [reboot], 'pods of a1 stop during a reboot; 1 of 4 agents at a time'],
+    ['s1', [drain, service], 'pods of s1 may move; the API of s1 is away for some seconds; s2 and s3 serve'],
+    ['s1', [drain, reboot], 'pods of s1 may move; the API of s1 is away during the reboot; s2 and s3 serve'],
+  ])('has a notice for %s with %j', async (host, intents, disruption) => {
+    const steps = intents.map(({ step }) => step);
+    expect(await wavesFor(host, intents, steps)).toMatchObject([{ disruption }]);
+  });
+
   it('a reboot for an SELinux policy counts as a restart: one server after the other', async () => {
     const reboots = { intents: [{ step: 'k3s_policy_boot', changes: true }] };
     const previews = { s1: reboots, s3: reboots, a2: reboots };

@@ -4,13 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { commandExited } from '../../../src/engine/error-codes.ts';
+import type { Task } from '../../../src/engine/play.ts';
+import type { AnyChange } from '../../../src/engine/step.ts';
 import type { BarePod } from '../../../src/k3s/facts/bare-pods.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
-import type { Kept } from '../../../src/k3s/facts/kept.ts';
+import { type Kept, kept as keptFact } from '../../../src/k3s/facts/kept.ts';
 import type { K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { noTraces } from '../../../src/k3s/facts/traces.ts';
 import { startFailed, startTimedOut } from '../../../src/k3s/node/error-codes.ts';
+import { summarizeChange } from '../../../src/k3s/operation/summarize-change.ts';
 import { k3sOtherRoleStep } from '../../../src/k3s/removal/other-role.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sSavedBeforeStep } from '../../../src/k3s/snapshots/before-upgrade.ts';
@@ -18,6 +21,7 @@ import { k3sDrainStep, k3sUncordonStep } from '../../../src/k3s/upgrade/drain.ts
 import { k3sFailedStep } from '../../../src/k3s/upgrade/failed.ts';
 import { k3sKeepStep } from '../../../src/k3s/upgrade/keep.ts';
 import { k3sRollbackStep } from '../../../src/k3s/upgrade/rollback.ts';
+import { MovedRoot } from '../node/moved-root.ts';
 import {
   actionsIn,
   decided,
@@ -181,6 +185,18 @@ describe('uncordoning', () => {
     );
   });
 
+  it('says so if it only removes the annotation', async () => {
+    const summaryOf = async (own: Partial<K3sNode>) => {
+      const change = (await uncordon({ unschedulable: true, drainedFor: next, ...own })) as AnyChange;
+      return summarizeChange({ task: { step: k3sUncordonStep } as Task, args: {}, change });
+    };
+    expect(await summaryOf({})).toEqual({
+      imperative: "remove fleet's drain annotation",
+      past: "removed fleet's drain annotation",
+    });
+    expect(await summaryOf({ cordonedByFleet: true })).toMatchObject({ aroundHosts: { verb: 'uncordon' } });
+  });
+
   it('keeps the cordon of somebody else, and nodes that accept pods', async () => {
     expect((await uncordon({ unschedulable: true })).verdict).toBe('unchanged');
     expect((await uncordon({})).verdict).toBe('unchanged');
@@ -216,7 +232,10 @@ describe('the files with which k3s runs well', () => {
   });
 
   it('will be saved again if a plan predicts a start with others', async () => {
-    expect((await keep({ ...running, readAnew: ['/usr/local/bin/k3s'] }, kept)).verdict).toBe('change');
+    expect(await keep({ ...running, readAnew: ['/usr/local/bin/k3s'] }, kept)).toMatchObject({
+      verdict: 'change',
+      because: 'k3s will run with other files than the saved ones',
+    });
     expect((await keep({ ...running, readAnew: [] }, kept)).verdict).toBe('unchanged');
   });
 });
@@ -241,11 +260,35 @@ describe('putting back', () => {
     expect(scriptsIn(plan)).toContain('touch "$temporary"');
   });
 
+  const binary = '/usr/local/bin/k3s';
+  it.each<[Partial<Kept>, string]>([
+    [{ differs: [binary] }, `rolled back k3s to ${old}`],
+    [{}, `rolled back k3s to ${old} with its previous configuration`],
+    [{ differs: [binary], isSameVersion: true }, 'rolled back the binary of k3s'],
+    [{ differs: ['/etc/rancher/k3s/config.yaml'] }, 'rolled back the configuration of k3s'],
+    [{ differs: ['/etc/systemd/system/k3s.service'] }, 'rolled back the arguments of k3s'],
+    [
+      { differs: ['/etc/rancher/k3s/k3s.env', '/etc/init.d/k3s'] },
+      'rolled back the arguments and environment of k3s',
+    ],
+    [{ differs: ['/etc/rancher/k3s/registries.yaml'] }, 'rolled back the registries of k3s'],
+  ])('has a summary for %j', async (found, phrase) => {
+    expect(phraseOf(k3sRollbackStep, await rollback(dead, { ...kept, ...found }))).toBe(phrase);
+  });
+
   it.each([
-    [kept.differs, `rolled back k3s to ${old}`],
-    [['/etc/rancher/k3s/config.yaml'], 'rolled back the k3s configuration'],
-  ])('has a summary for %j', async (differs, phrase) => {
-    expect(phraseOf(k3sRollbackStep, await rollback(dead, { ...kept, differs }))).toBe(phrase);
+    [old, true],
+    [next, undefined],
+  ])('compares the version of a replaced binary, %s', (installed, isSame) => {
+    const folder = '/usr/local/lib/fleet/k3s-kept';
+    const host = new MovedRoot({
+      [binary]: `echo k3s version ${installed}`,
+      [`${folder}/current`]: 'a',
+      [`${folder}/a/role`]: 'server',
+      [`${folder}/a/version`]: old,
+    });
+    const found = host.ask(keptFact('server', '/etc/systemd/system'));
+    expect([found?.differs, found?.isSameVersion]).toEqual([[binary], isSame]);
   });
 
   const log = { messages: ['a line of the log'] };

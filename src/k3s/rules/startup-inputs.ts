@@ -1,0 +1,38 @@
+import { listed } from '../../core/words.ts';
+import { binaryPath, formerAgentUnit, registriesPath } from './paths.ts';
+
+/** In the order in which messages name them. */
+const startupInputs = [
+  'version',
+  'binary',
+  'arguments',
+  'configuration',
+  'environment',
+  'registries',
+  'token',
+  'service definition',
+] as const;
+
+/** Something that k3s reads only when it starts, by its name in messages. */
+export type StartupInput = (typeof startupInputs)[number];
+
+/** The input that a file of k3s holds. */
+export function inputIn(path: string): StartupInput {
+  if (path === binaryPath) return 'version';
+  if (path === registriesPath) return 'registries';
+  if (path === formerAgentUnit) return 'service definition';
+  if (path.endsWith('.env')) return 'environment';
+  if (path.endsWith('.service') || path.startsWith('/etc/init.d/')) return 'arguments';
+  return 'configuration';
+}
+
+/** `arguments and environment` */
+export function inputNames(inputs: readonly StartupInput[]): string {
+  return listed(startupInputs.filter((input) => inputs.includes(input)));
+}
+
+/** `its arguments change`, `its version changes` */
+export function inputsChange(inputs: readonly StartupInput[]): string {
+  const isPlural = new Set(inputs).size > 1 || inputs[0] === 'arguments' || inputs[0] === 'registries';
+  return `its ${inputNames(inputs)} ${isPlural ? 'change' : 'changes'}`;
+}
