@@ -41,3 +41,4 @@ export {
   status,
   upgrade,
 } from './library/operations.ts';
+export { type Plain, type PlainValue, plain } from './library/plain.ts';

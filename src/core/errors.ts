@@ -8,11 +8,13 @@ export interface Place {
   readonly file: string;
   readonly line?: number;
   readonly column?: number;
+  /** In an object that was passed to the library, which has no lines: `inventory.server.vars.token`. */
+  readonly path?: string;
 }
 
 /** `file:line:column`, as editors and terminals understand it. */
 export function formatPlace(place: Place): string {
-  return [place.file, place.line, place.column].filter((part) => part !== undefined).join(':');
+  return place.path ?? [place.file, place.line, place.column].filter((part) => part !== undefined).join(':');
 }
 
 /**

@@ -37,6 +37,8 @@ export interface Variables {
   uncached?(): Variables;
   /** Whether a variable that was read depends on a file, the clock or a random generator. A later task may see another value. */
   hasReadOutside?(): boolean;
+  /** Whether a user of the library has marked this string as plain text, which is never read as a list, a number or a boolean. */
+  isPlainText?(value: unknown): boolean;
   /** Renders the templates in any value. As in Ansible, a string that is one expression keeps the type of its result. */
   template(value: unknown, where?: Place): unknown;
   /** Tests a Jinja expression without braces (`when`, `until`, `changed_when`). */

@@ -1,7 +1,7 @@
 import type { StampedEvent } from '../engine/event.ts';
 import type { ErrorDetails } from './fleet-error.ts';
 
-/** The content of a YAML inventory: groups with `hosts`, `vars` and `children`. */
+/** The content of a YAML inventory: groups with `hosts`, `vars` and `children`. Its strings are templates, unless `plain` marks them. */
 export type Inventory = Readonly<Record<string, unknown>>;
 
 /** A cluster from `loadCluster`. It holds no connection, and need not be closed. */
@@ -30,7 +30,7 @@ export interface LoadOptions extends OperationOptions {
   readonly cluster?: string;
   /** A host pattern. */
   readonly limit?: string;
-  /** Variables with the highest precedence. */
+  /** Variables with the highest precedence. Their strings are templates, unless `plain` marks them. */
   readonly extraVars?: Readonly<Record<string, unknown>>;
   readonly vaultPassword?: string;
 }

@@ -1,6 +1,6 @@
 import { wordedForLibrary } from '../core/declare-error.ts';
 import { asFleetErrors, FleetErrors, type Problem, usageError } from '../core/errors.ts';
-import { originOf, type StampedEvent } from '../engine/event.ts';
+import type { StampedEvent } from '../engine/event.ts';
 import {
   Interrupted,
   type OperationContext,
@@ -15,7 +15,7 @@ import { withoutRepeats } from '../ui/problem-view.ts';
 import type { Confirm, FleetEvent, OperationOptions, Plan } from './api.ts';
 import { aborted, planNotConfirmed } from './error-codes.ts';
 import { type ErrorDetails, FleetError } from './fleet-error.ts';
-import { isInObject } from './inventory-source.ts';
+import { textsForObject } from './object-wording.ts';
 
 /** Runs an operation for a user of the library: adapts the callbacks, masks secrets, and turns every failure into one error. */
 export async function call<Result>(
@@ -81,9 +81,24 @@ export function publicError(thrown: unknown, inventory: InventoryOptions): Fleet
 }
 
 export function detailsOf(problem: Problem, inventory: InventoryOptions): ErrorDetails {
-  const { code, message, fix, host, step, where } = wordedForLibrary(problem);
-  const place = where === undefined || isInObject(where, inventory) ? undefined : where;
-  return maskProblem({ code, message, fix, host, step, where: place }, inventory.redactor);
+  const { code, message, fix, host, step, where } = publicProblem(problem, inventory);
+  return { code, message, fix, host, step, where };
+}
+
+/** The problem with its secrets masked, options in place of flags, and a path in place of a position in an object. */
+function publicProblem<Shown extends Problem>(
+  problem: Shown,
+  { redactor, isObject }: InventoryOptions,
+): Shown {
+  const { where } = problem;
+  const isInObject = where === undefined ? isObject === true : where.path !== undefined;
+  const reworded = wordedForLibrary(problem);
+  const masked = maskProblem({ ...reworded, ...(isInObject && textsForObject(reworded)) }, redactor) as Shown;
+  const path = masked.where?.path;
+  // After masking, which would take the path for a part of a secret at the end of the message.
+  return path === undefined
+    ? masked
+    : { ...masked, message: `${masked.message} (at ${path})`, where: undefined };
 }
 
 function publicEvent(event: Exclude<OperationEvent, PlanReady>, inventory: InventoryOptions): FleetEvent {
@@ -93,10 +108,9 @@ function publicEvent(event: Exclude<OperationEvent, PlanReady>, inventory: Inven
   return structuredClone(worded(event, inventory));
 }
 
-/** The event with options in place of flags. */
-function worded(event: StampedEvent, { redactor }: InventoryOptions): StampedEvent {
-  const reworded = <Shown extends Problem>(problem: Shown): Shown =>
-    redactor.maskDeep(wordedForLibrary(problem), originOf);
+/** The event with its problems as users of the library get them. */
+function worded(event: StampedEvent, inventory: InventoryOptions): StampedEvent {
+  const reworded = <Shown extends Problem>(problem: Shown): Shown => publicProblem(problem, inventory);
   if (event.kind === 'warning')
     return { ...reworded(event), ...(event.leftOut && { leftOut: reworded(event.leftOut) }) };
   return 'error' in event && event.error !== undefined ? { ...event, error: reworded(event.error) } : event;

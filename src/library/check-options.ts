@@ -1,10 +1,18 @@
 import { isDict } from '../core/dict.ts';
 import { usageError } from '../core/errors.ts';
 import type { OperationOptions } from './api.ts';
-import { optionMissing, optionOfWrongType, optionsNotAnObject, optionUnknown } from './error-codes.ts';
+import {
+  optionMissing,
+  optionOfWrongType,
+  optionsNotAnObject,
+  optionTooLarge,
+  optionUnknown,
+} from './error-codes.ts';
+import { objectLimits } from './object-limits.ts';
 
 const isString = (value: unknown): boolean => typeof value === 'string' && value !== '';
-const isStrings = (value: unknown): boolean => Array.isArray(value) && value.every(isString);
+// `every` alone would skip the holes of a sparse array.
+const isStrings = (value: unknown): boolean => Array.isArray(value) && Array.from(value).every(isString);
 
 const types = {
   'a string': isString,
@@ -43,7 +51,22 @@ export function checkOptions<Options>(call: string, options: Options, own: Optio
     const type = typeof entry === 'string' ? entry : entry[0];
     if (given[name] === undefined && typeof entry !== 'string')
       throw usageError(optionMissing({ ...signature, name }));
+    requireWithinLimits(name, given[name]);
     if (given[name] !== undefined && !types[type](given[name]))
       throw usageError(optionOfWrongType({ ...signature, name, type }));
   }
+}
+
+/** Checks the size of a string or of a list of strings. @throws FleetError INVENTORY_OBJECT */
+export function requireWithinLimits(name: string, value: unknown): void {
+  const { optionEntries, optionCharacters } = objectLimits;
+  const items: readonly unknown[] = Array.isArray(value) ? value : [value];
+  if (items.length > optionEntries)
+    throw usageError(optionTooLarge({ name, limit: optionEntries, unit: 'entries' }));
+  const characters = items.reduce(
+    (sum: number, item) => sum + (typeof item === 'string' ? item.length : 0),
+    0,
+  );
+  if (characters > optionCharacters)
+    throw usageError(optionTooLarge({ name, limit: optionCharacters, unit: 'characters' }));
 }

@@ -39,9 +39,9 @@ import type {
   UpgradeOptions,
 } from './api.ts';
 import { call, detailsOf, planOf, publicError, requireSuccess } from './call.ts';
-import { checkOptions, type OptionTypes } from './check-options.ts';
+import { checkOptions, type OptionTypes, requireWithinLimits } from './check-options.ts';
 import { clusterNotLoaded, snapshotNotListed } from './error-codes.ts';
-import { jsonOfData, sourceOptions } from './inventory-source.ts';
+import { sourceOptions } from './inventory-source.ts';
 
 /** Keeps the inventory, with its secrets, out of the objects that users hold and may log. */
 const loadedClusters = new WeakMap<Cluster, LoadedCluster>();
@@ -58,12 +58,12 @@ export async function loadCluster(
       extraVars: 'an object',
       vaultPassword: 'a string',
     });
+    requireWithinLimits('inventory', typeof inventory === 'string' ? inventory : undefined);
     const { cluster, limit, extraVars, vaultPassword } = options;
     return {
-      ...sourceOptions(inventory),
+      ...sourceOptions(inventory, extraVars),
       cluster,
       limit,
-      extraVars: extraVars === undefined ? [] : [jsonOfData(extraVars, 'extraVars')],
       askVaultPassword: vaultPassword !== undefined,
       promptVaultPassword: vaultPassword === undefined ? undefined : async () => vaultPassword,
       redactor: new Redactor(),

@@ -1,11 +1,14 @@
+import type { Dict } from '../../core/dict.ts';
 import { expandHome } from '../../core/local-system.ts';
 import { beforeSecret } from '../../core/secret-places.ts';
 import { SourceText } from '../../core/source-text.ts';
 import { splitWords } from '../../core/words.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';
 import { extraVarsNotObject, extraVarsNotPair } from './error-codes.ts';
-import type { InventoryReader } from './inventory-reader.ts';
+import { type InventoryReader, writtenValue } from './inventory-reader.ts';
+import { objectNode } from './object-source.ts';
 import { readVarsFile, type VarLayer } from './vars-files.ts';
+import type { Vault } from './vault.ts';
 
 const FLAG = '-e';
 
@@ -16,6 +19,12 @@ export async function readExtraVars(args: readonly string[], reader: InventoryRe
   const layers = [];
   for (const argument of args) layers.push(await readOne(argument.trim(), reader));
   return new Map(layers.flatMap((layer) => [...layer]));
+}
+
+/** Reads the option `extraVars` of the library. */
+export function extraVarsOfObject(object: Dict, vault: Vault): VarLayer {
+  const { entries = [] } = objectNode(object, { file: FLAG, name: 'extraVars', level: 'variables' }, vault);
+  return new Map(entries.map((entry) => [entry.key, writtenValue(entry)]));
 }
 
 async function readOne(argument: string, reader: InventoryReader): Promise<VarLayer> {

@@ -46,6 +46,8 @@ export interface SharedVariables {
   readonly control: ControlMachine;
   /** Whether facts were gathered. If so, a host without facts was unreachable. */
   readonly factsGathered: boolean;
+  /** The strings that a user of the library has marked as plain text. */
+  readonly plainTexts?: ReadonlySet<string>;
 }
 
 /** The facts that inventories use, including network interfaces. */
@@ -90,6 +92,7 @@ export class HostVariables implements Variables {
       get: (name) => this.#forTemplates(name),
       raw: (name) => this.#find(name)?.value,
       names: () => this.names(),
+      isPlainText: (value) => this.isPlainText(value),
       templates: {
         included: (names, from) => this.#included(names, from),
         render: (name, variables) => this.#renderNamed(name, variables),
@@ -144,6 +147,10 @@ export class HostVariables implements Variables {
     return name === 'ansible_connection' ? this.#implied(name) : this.#magic(name);
   }
 
+  isPlainText(value: unknown): boolean {
+    return typeof value === 'string' && this.shared.plainTexts?.has(value) === true;
+  }
+
   where(name: string): Place | undefined {
     return placeOf(this.#find(name) ?? { value: undefined });
   }
@@ -151,6 +158,11 @@ export class HostVariables implements Variables {
   /** The value with the highest precedence and its source position, for locating nested values. */
   written(name: string): WrittenValue | undefined {
     return this.#find(name);
+  }
+
+  /** What `levels` are rendered from. */
+  writtenLevels(name: string): readonly WrittenValue[] {
+    return [...this.layers, ...this.overlays, this.extra].flatMap((layer) => layer.get(name) ?? []);
   }
 
   /** The untemplated value for `with`, with whole floats such as `1.0` preserved. */
@@ -173,10 +185,7 @@ export class HostVariables implements Variables {
 
   levels(name: string): readonly unknown[] {
     try {
-      return [...this.layers, ...this.overlays, this.extra].flatMap((layer) => {
-        const written = layer.get(name);
-        return written === undefined ? [] : [deepFreeze(toPlainNumber(this.#template(written.value)))];
-      });
+      return this.writtenLevels(name).map(({ value }) => deepFreeze(toPlainNumber(this.#template(value))));
     } catch (error) {
       throw this.#variableError(error, name);
     }

@@ -1,5 +1,6 @@
 import { dirname, extname, isAbsolute, join, resolve } from 'node:path';
 import type { ErrorCode } from '../../core/declare-error.ts';
+import type { Dict } from '../../core/dict.ts';
 import { type FleetError, FleetErrors } from '../../core/errors.ts';
 import { expandHome } from '../../core/local-system.ts';
 import { kept } from '../../core/once-per.ts';
@@ -14,7 +15,7 @@ import {
   nameShared,
   scriptNotExecutable,
 } from './error-codes.ts';
-import { readExtraVars } from './extra-vars.ts';
+import { extraVarsOfObject, readExtraVars } from './extra-vars.ts';
 import { Findings } from './findings.ts';
 import { folderEntries, isWavesFile, skippedFile } from './folder-entries.ts';
 import { LOCALHOST } from './host-selection.ts';
@@ -25,6 +26,7 @@ import { type InventoryFiles, realFiles } from './inventory-files.ts';
 import { InventoryReader } from './inventory-reader.ts';
 import { LoadedFleet } from './loaded-fleet.ts';
 import { lookupsOf } from './lookups.ts';
+import { type InventoryObjects, objectNode } from './object-source.ts';
 import { readScriptInventory } from './script-inventory.ts';
 import { readVarsFolder, type VarsOfFolder, YAML_EXTENSIONS } from './vars-files.ts';
 import { Vault } from './vault.ts';
@@ -36,6 +38,7 @@ export interface LoadOptions {
   readonly sources: readonly string[];
   /** The values of `-e`, in order. */
   readonly extraVars?: readonly string[];
+  readonly objects?: InventoryObjects;
   /** The folder of the playbook, which may have group_vars and host_vars, and is `playbook_dir`. */
   readonly playbookFolder?: string;
   /** The values of `--vault-id`: `id@source`, with a file, a program or `prompt` as source. */
@@ -63,6 +66,7 @@ export interface LoadOptions {
  * @throws FleetErrors with all errors; the fleet has the warnings
  */
 export async function loadFleet(options: LoadOptions): Promise<LoadedFleet> {
+  const { objects } = options;
   const findings = new Findings(options.tolerates);
   const files = options.files ?? realFiles;
   const cwd = options.cwd ?? process.cwd();
@@ -86,7 +90,10 @@ export async function loadFleet(options: LoadOptions): Promise<LoadedFleet> {
   }
   const folders: string[] = [];
   for (const source of options.sources) {
-    const folder = await readSource(source, draft, reader, cwd);
+    const folder =
+      objects?.inventory === undefined
+        ? await readSource(source, draft, reader, cwd)
+        : readObject(objects.inventory, resolve(cwd, source), draft, reader.vault);
     if (folder !== undefined) folders.push(folder);
   }
   draft.reconcile();
@@ -104,7 +111,10 @@ export async function loadFleet(options: LoadOptions): Promise<LoadedFleet> {
   const playbookFolder = resolve(cwd, options.playbookFolder ?? '.');
   const ofPlaybook =
     options.playbookFolder === undefined ? undefined : await besidePlaybook(playbookFolder, reader);
-  const extra = await readExtraVars(options.extraVars ?? [], reader);
+  const extra = new Map([
+    ...(await readExtraVars(options.extraVars ?? [], reader)),
+    ...extraVarsOfObject(objects?.extraVars ?? {}, reader.vault),
+  ]);
   if (findings.errors.length > 0) options.onUnreadable?.(findings.warnings);
   FleetErrors.throwIfAny(findings.errors);
   return new LoadedFleet({
@@ -114,6 +124,7 @@ export async function loadFleet(options: LoadOptions): Promise<LoadedFleet> {
     besideInventory,
     besidePlaybook: ofPlaybook,
     extra,
+    plainTexts: objects?.plainTexts,
     normalizeValue: options.normalizeValue ?? ((_name, value) => value),
     implied: options.implied ?? (() => undefined),
     playbookFolder,
@@ -156,6 +167,13 @@ async function readSource(
   }
   await (kind === 'folder' ? readFolder(path, draft, reader, 0) : readFile(path, draft, reader));
   return kind === 'folder' ? path : dirname(path);
+}
+
+/** Reads an object as if it were the file at `path`. Returns the folder of that file. */
+function readObject(inventory: Dict, path: string, draft: InventoryDraft, vault: Vault): string {
+  draft.source = path;
+  readYamlInventory(objectNode(inventory, { file: path, name: 'inventory', level: 'groups' }, vault), draft);
+  return dirname(path);
 }
 
 async function readFolder(

@@ -3,6 +3,7 @@ import { type FleetError, FleetErrors } from '../../core/errors.ts';
 import { portablePath } from '../../core/local-system.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
 import { type Fleet, type Group, type Host, hostNamed, type Variables } from '../../engine/fleet.ts';
+import { asData } from '../../engine/tasks/as-data.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import type { Lookup } from '../jinja/scope.ts';
@@ -29,6 +30,7 @@ export interface FleetParts extends PlaybookParts {
   readonly draft: InventoryDraft;
   readonly besideInventory: readonly VarsOfFolder[];
   readonly extra: VarLayer;
+  readonly plainTexts?: ReadonlySet<string>;
   readonly normalizeValue: NormalizeValue;
   readonly implied: Implied;
   readonly vault: Vault;
@@ -143,9 +145,9 @@ export class LoadedFleet implements Fleet {
     return new LoadedFleet({ ...this.parts, warnings: [...this.warnings, ...more] });
   }
 
-  /** The same fleet with more variables of the highest precedence. */
+  /** The same fleet with more variables of the highest precedence, which are not templates. */
   withExtraVars(vars: Readonly<Record<string, unknown>>): LoadedFleet {
-    const more = Object.entries(vars).map(
+    const more = Object.entries(asData(vars)).map(
       ([name, value]) => [name, { value, where: { file: '-e' } }] as const,
     );
     return new LoadedFleet({
@@ -274,6 +276,7 @@ class FleetVariables implements SharedVariables {
   readonly implied: Implied;
   readonly control: ControlMachine;
   readonly factsGathered: boolean;
+  readonly plainTexts: ReadonlySet<string> | undefined;
   readonly #layers = new Map<string, readonly VarLayer[]>();
   readonly #ancestors = new Map<DraftGroup, ReadonlySet<DraftGroup>>();
   #groups: Readonly<Record<string, readonly string[]>> | undefined;
@@ -286,6 +289,7 @@ class FleetVariables implements SharedVariables {
     this.control = parts.control;
     this.normalizeValue = parts.normalizeValue;
     this.implied = parts.implied;
+    this.plainTexts = parts.plainTexts;
     this.factsGathered = parts.facts !== undefined;
     this.lookups = new Map<string, Lookup>([
       ...parts.lookups,

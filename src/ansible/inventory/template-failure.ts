@@ -1,7 +1,9 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { type FleetError, type Place, usageError } from '../../core/errors.ts';
+import { placeBelow } from '../../core/object-path.ts';
 import { placeOf, type WrittenValue } from '../../engine/written-value.ts';
 import { TemplateError, type TemplateErrorKind } from '../jinja/error.ts';
+import { keysOfFailure } from '../jinja/failed-template.ts';
 import { quotable } from '../jinja/secretly.ts';
 import type { TemplateFailure } from './error-codes.ts';
 import {
@@ -61,7 +63,9 @@ class VariableError extends TemplateError {
 export function insideVariable(error: TemplateError, name: string, written: WrittenValue): VariableError {
   if (error instanceof VariableError) return error;
   const expression = quotable(name, written.value);
-  return new VariableError(error, name, expression, placeOf(written));
+  const where = placeOf(written);
+  const keys = where?.path === undefined ? [] : keysOfFailure(error, written.value);
+  return new VariableError(error, name, expression, placeBelow(where, keys));
 }
 
 const declarationByKind: Readonly<Record<TemplateErrorKind, (failure: TemplateFailure) => DeclaredProblem>> =

@@ -27,6 +27,8 @@ export interface TemplateScope {
   /** The value of a variable before templating. */
   raw?(name: string): unknown;
   names?(): readonly string[];
+  /** Whether a result stays a string although it reads like a list, a dict or a boolean. */
+  isPlainText?(value: unknown): boolean;
   readonly templates?: TemplateFiles;
   /** The lookups for files and environment variables. Templates have no other access to them. */
   readonly lookups?: ReadonlyMap<string, Lookup>;

@@ -12,6 +12,7 @@ import {
 import { floatAt, keepingFloats, WholeFloat } from '../../core/whole-float.ts';
 import { UnsafeText } from '../../engine/written-value.ts';
 import { TemplateError } from './error.ts';
+import { renderingOf } from './failed-template.ts';
 import { isTemplate } from './template-text.ts';
 
 /** A copy of plain data in which every string is a Secret. */
@@ -42,8 +43,11 @@ function marked(value: unknown, isSecret: boolean, depth: number): unknown {
   if (typeof value === 'number' || typeof value === 'bigint' || typeof value === 'boolean')
     return isSecret ? hidden(String(value), value) : value;
   if (value instanceof WholeFloat) return isSecret ? hidden(String(value), value.value) : value;
-  if (value instanceof UnsafeText)
-    return isSecret ? hidden(value.text, value) : withHiddenParts(value.text, value);
+  if (value instanceof UnsafeText) {
+    if (!isSecret) return withHiddenParts(value.text, value);
+    // It is never rendered, so `{{ my_password }}` is the secret itself and no reference.
+    return value.text === '' ? value : new Secret(value.text, { plain: value });
+  }
   if (value instanceof Secret)
     return isSecret ? fullyMasked(value) : value.isPartial ? withMoreHidden(value) : value;
   if (depth > 100) return value;
@@ -84,9 +88,11 @@ function itemMarked(
 
 /** `K3S_TOKEN=…` as an item of a list: all that follows is the secret, over several lines too. */
 function assignment(item: unknown): Secret | undefined {
-  const [, name = '', value = ''] = (typeof item === 'string' && /^([\w.-]+)=([\s\S]+)$/.exec(item)) || [];
-  if (!isSecretName(name) || isReference(value)) return undefined;
-  return new Secret(String(item), { shown: `${name}=${MASK}`, parts: [value] });
+  const isUnsafe = item instanceof UnsafeText;
+  if (!isUnsafe && typeof item !== 'string') return undefined;
+  const [, name = '', value = ''] = /^([\w.-]+)=([\s\S]+)$/.exec(String(item)) ?? [];
+  if (!isSecretName(name) || (!isUnsafe && isReference(value))) return undefined;
+  return new Secret(String(item), { plain: item, shown: `${name}=${MASK}`, parts: [value] });
 }
 
 /** An empty string (a cleared variable) and a reference to a secret are not sensitive. */
@@ -105,7 +111,11 @@ export function quotable(name: string, value: unknown): string | undefined {
 export function templatedSecret(secret: Secret, render: (template: string) => unknown): unknown {
   const text = secret.reveal();
   if (secret.plain instanceof UnsafeText) return secret.standingFor(text);
-  if (!isTemplate(text)) return secret;
+  return isTemplate(text) ? renderingOf(text, () => renderedSecret(secret, render)) : secret;
+}
+
+function renderedSecret(secret: Secret, render: (template: string) => unknown): unknown {
+  const text = secret.reveal();
   try {
     const rendered = render(text);
     return secret.isPartial ? withSecretPlaces('', rendered) : asSecrets(rendered);

@@ -6,6 +6,7 @@ import { Budget } from './budget.ts';
 import { converted, literalOf } from './converted.ts';
 import { TemplateError } from './error.ts';
 import { Evaluator, type Operation, type Vocabulary } from './evaluator.ts';
+import { renderingOf } from './failed-template.ts';
 import { DATA_FILTERS } from './filters-data.ts';
 import { ENCODING_FILTERS } from './filters-encoding.ts';
 import { IP_FILTERS } from './filters-ip.ts';
@@ -74,14 +75,20 @@ export function renderTemplate(text: string, scope: TemplateScope): unknown {
 
 /** Like `renderTemplate`, but preserves whole floats such as `1.0`. */
 export function renderValue(text: string, scope: TemplateScope): unknown {
-  if (!isTemplate(text)) return text;
+  return isTemplate(text) ? renderingOf(text, () => rendered(text, scope)) : text;
+}
+
+function rendered(text: string, scope: TemplateScope): unknown {
   const block = blockOf(text);
   return withBudget((budget) => {
     const context = new ScopeContext(scope, budget, VOCABULARY, fileBlock);
     const printed = print(block, context);
     const [first] = printed;
     const staysText =
-      printed.length === 1 && (context.texts.has(first?.value) || isRenderedText(block, scope));
+      printed.length === 1 &&
+      (context.texts.has(first?.value) ||
+        scope.isPlainText?.(first?.value) === true ||
+        isRenderedText(block, scope));
     const result = resultOf(block, printed, newlinesAtEnd(text), staysText);
     return result === OMIT ? undefined : result;
   });

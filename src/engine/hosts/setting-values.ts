@@ -1,4 +1,5 @@
 import { stringify } from 'yaml';
+import { mapLeaves } from '../../core/dict.ts';
 import { usageError } from '../../core/errors.ts';
 import { Secret, withSecretsRevealed } from '../../core/secret.ts';
 import { truthOf } from '../../core/truth.ts';
@@ -29,7 +30,13 @@ export class SettingValues {
   yaml(name: string): string | undefined {
     const value = this.host.vars.get(name);
     if (value === null || typeof value !== 'object' || value instanceof Secret) return this.text(name);
-    return stringify(withSecretsRevealed(value));
+    const data = withSecretsRevealed(value);
+    let hasPlainText = false;
+    mapLeaves(data, (leaf) => {
+      hasPlainText ||= this.host.vars.isPlainText?.(leaf) === true;
+    });
+    // k3s reads YAML 1.1, where `no` and `1_000` are strings only in quotes.
+    return stringify(data, hasPlainText ? { compat: 'yaml-1.1' } : {});
   }
 
   /** Arguments of a command line, as text or a list. An item may be a flag with its value. */

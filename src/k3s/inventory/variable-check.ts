@@ -27,12 +27,18 @@ function desiredForm(info: VariableInfo): string {
   return listed([...forms], 'or');
 }
 
-/** An example of a value, as a line of YAML. */
-export function exampleOf(name: string): string | undefined {
+/** A valid value that is not empty. */
+export function exampleValueOf(name: string): unknown {
   const info = variableInfo(name);
   const value = info?.example ?? info?.default;
   const isEmpty = value === undefined || value === '' || Object.keys(Object(value)).length === 0;
-  if (isEmpty && !['number', 'boolean'].includes(typeof value)) return undefined;
+  return isEmpty && !['number', 'boolean'].includes(typeof value) ? undefined : value;
+}
+
+/** An example of a value, as a line of YAML. */
+export function exampleOf(name: string): string | undefined {
+  const value = exampleValueOf(name);
+  if (value === undefined) return undefined;
   const text = stringify(
     { [name]: value },
     { collectionStyle: 'flow', lineWidth: 0, flowCollectionPadding: false },

@@ -36,6 +36,7 @@ export async function readInventory(
     normalizeValue,
     implied: impliedByTechnoTim,
     extraVars: options.extraVars,
+    objects: options.objects,
     vaultIds: options.vaultIds,
     vaultPasswordFiles: options.vaultPasswordFiles,
     askVaultPassword: options.askVaultPassword,

@@ -2,6 +2,7 @@ import { bundledPlaybook } from '../../ansible/playbook/bundled.ts';
 import type { FleetError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import type { Fleet } from '../../engine/fleet.ts';
+import { asData } from '../../engine/tasks/as-data.ts';
 import { clusterName, firstNodeOf } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
 import { note, type OperationContext } from './context.ts';
@@ -24,7 +25,7 @@ interface BundledPlaybook {
   readonly command: string;
   /** A file in playbooks/, without its extension. */
   readonly playbook: string;
-  /** The user's extra variables take precedence. */
+  /** They are no templates. The user's extra variables take precedence. */
   readonly vars?: Readonly<Record<string, unknown>>;
   /** The inventory in which the causes of errors are searched, if fleet has overridden some of its variables. */
   readonly written?: Fleet;
@@ -42,8 +43,8 @@ export async function prepareClusterRun(
   const { serverGroup, agentGroup, nodes } = cluster;
   const narrowed: LoadedCluster = {
     ...loaded,
-    scope: loaded.scope.with({ server_group: serverGroup, agent_group: agentGroup, ...vars }),
-    extraVars: { ...vars, ...loaded.extraVars },
+    scope: loaded.scope.with(asData({ server_group: serverGroup, agent_group: agentGroup, ...vars })),
+    extraVars: { ...asData(vars), ...loaded.extraVars },
     hostsOf: (pattern) => loaded.hostsOf(pattern).filter((host) => nodes.includes(host)),
   };
   const path = bundledPlaybook(playbook);

@@ -1,5 +1,6 @@
 import type { SearchPaths } from '../../ansible/config/search-paths.ts';
 import type { InventoryFiles } from '../../ansible/inventory/inventory-files.ts';
+import type { InventoryObjects } from '../../ansible/inventory/object-source.ts';
 import type { AskPassword } from '../../ansible/inventory/vault-passwords.ts';
 import type { StepLibrary } from '../../ansible/playbook/step-library.ts';
 import type { ErrorCode } from '../../core/declare-error.ts';
@@ -38,6 +39,7 @@ export interface InventoryOptions {
   readonly files?: InventoryFiles;
   /** The inventory is an object of a library user, so no commit describes it. */
   readonly isObject?: boolean;
+  readonly objects?: InventoryObjects;
   readonly connection?: ConnectionOptions;
   readonly playDefaults?: PlayDefaults;
   /** Learns the secrets of the inventory. Each cluster has its own. */

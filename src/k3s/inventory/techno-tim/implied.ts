@@ -2,6 +2,7 @@ import type { Implied } from '../../../ansible/inventory/host-variables.ts';
 import { oncePer } from '../../../core/once-per.ts';
 import { ifReadable } from '../../../core/or-else.ts';
 import type { Variables } from '../../../engine/fleet.ts';
+import { asData } from '../../../engine/tasks/as-data.ts';
 import type { WrittenValue } from '../../../engine/written-value.ts';
 import { chartsOfTechnoTim } from './charts.ts';
 import { isOfTechnoTim, PlaybookValues } from './values.ts';
@@ -38,7 +39,7 @@ const equivalents: ReadonlyMap<string, (written: Written, vars: Variables) => Wr
           ...(where === undefined ? {} : { where }),
           // Lazy, because the value may depend on facts that are not known yet.
           get value() {
-            return chartsOfTechnoTim(vars);
+            return asData(chartsOfTechnoTim(vars));
           },
         };
       },
@@ -73,6 +74,8 @@ function serverAddresses(vars: Variables): readonly unknown[] {
   const groups = vars.get('groups') as Readonly<Record<string, readonly string[]>> | undefined;
   return (groups?.master ?? groups?.server ?? []).flatMap((server) => [
     server,
-    ifReadable(() => vars.with({ server }).template('{{ hostvars[server].ansible_host | default(server) }}')),
+    ifReadable(() =>
+      vars.with(asData({ server })).template('{{ hostvars[server].ansible_host | default(server) }}'),
+    ),
   ]);
 }

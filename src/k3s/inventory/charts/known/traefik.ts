@@ -55,10 +55,12 @@ function defaultsFor(entry: ChartEntry): Values {
 
 function yamlOf(values: Values): string | Secret {
   const secrets = secretsIn(values);
-  const text = stringify(withSecretsRevealed(values));
+  // Helm reads YAML 1.1, where `no` and `1_000` are strings only in quotes.
+  const options = { compat: 'yaml-1.1' };
+  const text = stringify(withSecretsRevealed(values), options);
   if (secrets.length === 0) return text;
   return new Secret(text, {
-    shown: stringify(withSecretsAs(values, String)),
+    shown: stringify(withSecretsAs(values, String), options),
     parts: secrets.flatMap(({ parts }) => parts),
   });
 }
