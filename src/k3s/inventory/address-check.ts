@@ -2,10 +2,12 @@ import { isIP } from 'node:net';
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { whyNotAnAddress } from '../../core/host-address.ts';
 import { ifReadable } from '../../core/or-else.ts';
+import { commaParts } from '../../core/words.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
 import { parseApiEndpoint } from '../rules/api-endpoint.ts';
 import { readCidr } from '../rules/cidr.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
+import { listErrors } from './entry-problems.ts';
 import {
   apiClientInvalid,
   endpointWithoutPort,
@@ -22,37 +24,41 @@ export function checkAddressForms(
   severity: 'error' | 'warning',
   findings: SharedFindings,
 ): void {
-  const { host, role, values } = node;
-  const report = (name: string, problem: DeclaredProblem): void => {
-    const where = host.vars.where(name) ?? host.where;
-    // k3s does not start with a wrong node_ip.
-    findings.report(
-      name === 'node_ip' ? 'error' : severity,
-      variableProblem(host, name, { ...problem, where }),
-    );
-  };
-  const list = (name: string): readonly string[] => ifReadable(() => values.list(name)) ?? [];
+  const { host, role } = node;
   const connection = ifReadable(() => connectionSettingsOf(host));
   if (connection !== undefined && connection.ansible_connection !== 'local') {
     const value = connection.ansible_host ?? host.name;
     const variable = host.vars.has('ansible_ssh_host') ? 'ansible_ssh_host' : 'ansible_host';
     const reason = whyNotReachable(value);
-    if (reason !== undefined)
-      report(variable, hostAddressInvalid({ variable, value, reason, host: host.name }));
+    if (reason !== undefined) {
+      const problem = hostAddressInvalid({ variable, value, reason, host: host.name });
+      const where = host.vars.where(variable) ?? host.where;
+      findings.report(severity, variableProblem(host, variable, { ...problem, where }));
+    }
   }
-  for (const value of list('node_ip'))
-    if (isIP(value.trim()) === 0) report('node_ip', nodeIpInvalid({ value }));
+  // k3s does not start with a wrong node_ip.
+  findings.reportAll('error', listErrors(host, 'node_ip', nodeIpProblem));
   if (role !== 'server') return;
-  for (const name of list('opt_tls_san')
-    .flatMap((text) => text.split(','))
-    .map((text) => text.trim())) {
-    const reason = name === '' ? undefined : whyNotAnAddress(name.replace(/^\*\./, ''));
-    if (reason !== undefined) report('opt_tls_san', tlsSanInvalid({ value: name, reason }));
+  findings.reportAll(severity, listErrors(host, 'opt_tls_san', tlsSanProblem));
+  findings.reportAll(severity, listErrors(host, 'firewall_api_clients', apiClientProblem));
+}
+
+function nodeIpProblem(value: string): DeclaredProblem | undefined {
+  return isIP(value.trim()) === 0 ? nodeIpInvalid({ value }) : undefined;
+}
+
+/** An entry from a vault may have several names. */
+function tlsSanProblem(text: string): DeclaredProblem | undefined {
+  for (const value of commaParts(text)) {
+    const reason = whyNotAnAddress(value.replace(/^\*\./, ''));
+    if (reason !== undefined) return tlsSanInvalid({ value, reason });
   }
-  for (const client of list('firewall_api_clients')) {
-    const isValid = client === 'any' || isIP(client) !== 0 || readCidr(client) !== undefined;
-    if (!isValid) report('firewall_api_clients', apiClientInvalid({ value: client }));
-  }
+  return undefined;
+}
+
+function apiClientProblem(value: string): DeclaredProblem | undefined {
+  const isValid = value === 'any' || isIP(value) !== 0 || readCidr(value) !== undefined;
+  return isValid ? undefined : apiClientInvalid({ value });
 }
 
 /** An alias in ssh_config may have any characters, so only the usual mistakes count. */

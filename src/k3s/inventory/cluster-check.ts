@@ -3,7 +3,7 @@ import { amended } from '../../core/declare-error.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
-import { disabledComponents, manifestProblem } from '../rules/addons.ts';
+import { disabledComponents, manifestProblems } from '../rules/addons.ts';
 import { secretKeys } from '../rules/config-text.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
@@ -12,6 +12,7 @@ import { type K3sVersion, parseVersion } from '../rules/version.ts';
 import { checkAddressForms, checkEndpointPort } from './address-check.ts';
 import { checkCharts } from './charts/known/check.ts';
 import { type Cluster, clusterName, groupToSetIn } from './cluster.ts';
+import { listEntries, listErrors } from './entry-problems.ts';
 import {
   addressTwice,
   embeddedRegistryUnsupported,
@@ -169,11 +170,14 @@ function checkAgreement(
 }
 
 /** Checks only the names: removing or stopping a cluster needs none of the files. */
-function checkManifestNames({ host, values, config, args }: WrittenNode, findings: SharedFindings): void {
-  const paths = ifReadable(() => values.list('extra_manifests')) ?? [];
-  const names = paths.map((path) => basename(path));
-  const problem = manifestProblem(names, disabledComponents(config, args));
-  if (problem === undefined) return;
-  const named = amended(problem, ({ message, fix }) => ({ message: `"extra_manifests": ${message}`, fix }));
-  findings.report('error', variableProblem(host, 'extra_manifests', named));
+function checkManifestNames({ host, config, args }: WrittenNode, findings: SharedFindings): void {
+  const names = listEntries(host, 'extra_manifests').map(({ text }) => basename(text));
+  const problems = manifestProblems(names, disabledComponents(config, args));
+  const errors = listErrors(host, 'extra_manifests', (_path, index) => {
+    const problem = problems[index];
+    return (
+      problem && amended(problem, ({ message, fix }) => ({ message: `"extra_manifests": ${message}`, fix }))
+    );
+  });
+  findings.reportAll('error', errors);
 }

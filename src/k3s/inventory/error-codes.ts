@@ -1,9 +1,11 @@
 import { inventoryTooLarge } from '../../ansible/inventory/error-codes.ts';
 import { declareError } from '../../core/declare-error.ts';
+import type { PathKey } from '../../core/object-path.ts';
 import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
 import { variableType } from '../../engine/hosts/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
+import type { MarkProblem } from '../rules/mark-problems.ts';
 import type { SettingDetails } from '../rules/setting-problem.ts';
 import type { VariableName } from './variable-problem.ts';
 
@@ -342,14 +344,18 @@ export const hostAddressInvalid = declareError('ADDRESS_INVALID', {
 
 export const nodeIpInvalid = hostAddressInvalid.variant({
   message: ({ value }: { value: string }) => `"node_ip": ${JSON.stringify(value)} is not an IP address`,
-  fix: 'Write one of the host addresses, without a prefix length: 192.168.1.10.',
+  fix: ({ value }) =>
+    `Write one of the host addresses${value.includes('/') ? ', without a prefix length' : ', for example'}: 192.168.1.10.`,
   example: { value: '192.0.2.21/24' },
 });
 
 export const tlsSanInvalid = hostAddressInvalid.variant({
   message: ({ value, reason }: { value: string; reason: string }) =>
     `"opt_tls_san": ${JSON.stringify(value)} ${reason}`,
-  fix: 'Write a DNS name or an IP address, without scheme and port.',
+  fix: ({ value }) =>
+    value.includes(':')
+      ? 'Write a DNS name or an IP address, without scheme and port.'
+      : 'Write a valid DNS name or IP address, for example k3s.example.org or 192.0.2.10.',
   example: { value: 'k3s.example.com:6443', reason: 'contains ":", which is not valid in a host name' },
 });
 
@@ -480,9 +486,13 @@ interface WrongType {
   readonly validLine: string | undefined;
 }
 
+function shortened(value = 'this secret'): string {
+  return value.length > 60 ? `${value.slice(0, 57)}...` : value;
+}
+
 export const variableMistyped = variableType.variant({
-  message: ({ variable, reason, value = 'this secret' }: WrongType) =>
-    `${quoted(variable)} ${reason}, not ${value.length > 60 ? `${value.slice(0, 57)}...` : value}`,
+  message: ({ variable, reason, value }: WrongType) =>
+    `${quoted(variable)} ${reason}, not ${shortened(value)}`,
   fix: ({ variable, validLine }) =>
     `${validLine === undefined ? 'Correct it' : `Write for example "${validLine}"`}; \`fleet explain ${variable.name}\` shows the accepted values.`,
   example: {
@@ -507,50 +517,82 @@ export const apiPortsDiffer = variableType.variant({
   example: { value: 'k3s.example.com:443', port: 443, apiPort: 6443 },
 });
 
+/** An entry of a list can be as long as a file. */
+function excerpt(value: string): string {
+  return JSON.stringify(value.length > 400 ? `${value.slice(0, 400)}...` : value);
+}
+
 export const labelMalformed = variableType.variant({
-  message: ({ value }: { value: string }) => `"node_labels": ${JSON.stringify(value)} is not a label`,
-  fix: 'Write key=value, e.g. disk=ssd, or a dict: {disk: ssd}.',
-  example: { value: 'disk ssd' },
+  message: ({ value, reason }: MarkProblem & { value: string }) =>
+    `"node_labels": ${excerpt(value)} is not a label: ${reason}`,
+  fix: ({ fix }) => fix,
+  example: { value: 'disk ssd', reason: 'it has no "=" between key and value', fix: 'Write disk=ssd.' },
 });
 
 export const taintMalformed = variableType.variant({
-  message: ({ value }: { value: string }) => `"node_taints": ${JSON.stringify(value)} is not a taint`,
-  fix: 'Write key=value:Effect, where Effect is NoSchedule, PreferNoSchedule or NoExecute.',
-  example: { value: 'gpu=true' },
+  message: ({ value, reason }: MarkProblem & { value: string }) =>
+    `"node_taints": ${excerpt(value)} is not a taint: ${reason}`,
+  fix: ({ fix }) => fix,
+  example: { value: 'gpu=true', reason: 'it has no effect', fix: 'Write for example gpu=true:NoSchedule.' },
 });
 
 /** The item may hold a password, so the message does not quote it. */
 export const assignmentMalformed = variableType.variant({
-  message: ({ variable, index }: { variable: VariableName; index: number }) =>
-    `${quoted(variable)}: item ${index + 1} is not NAME=value`,
-  fix: 'Write for example [HTTPS_PROXY=http://proxy.example.org:3128].',
-  example: { variable: { name: 'extra_service_envs' }, index: 0 },
+  message: ({ variable, index, hasEquals }: { variable: VariableName; index: number; hasEquals: boolean }) =>
+    `${quoted(variable)}: item ${index + 1} is not NAME=value${hasEquals ? ': the name before its "=" is not valid' : ''}`,
+  fix: ({ hasEquals }) =>
+    hasEquals
+      ? 'Use only letters, digits and "_" in the name, and do not begin it with a digit.'
+      : 'Write for example ["HTTPS_PROXY=http://proxy.example.org:3128"].',
+  example: { variable: { name: 'extra_service_envs' }, index: 0, hasEquals: false },
+});
+
+export const entryMistyped = variableType.variant({
+  message: ({ variable, reason, key, value }: Omit<WrongType, 'validLine'> & { key: PathKey }) =>
+    `${quoted(variable)} ${reason}, but ${typeof key === 'number' ? `item ${key + 1}` : `the value of ${excerpt(key)}`} is ${shortened(value)}`,
+  fix: ({ variable }) =>
+    `Correct or remove this entry; \`fleet explain ${variable.name}\` shows the accepted values.`,
+  example: {
+    variable: { name: 'opt_tls_san' },
+    reason: 'must be a list of strings or text',
+    key: 1,
+    value: 'null',
+  },
 });
 
 export const maintenanceWindowMalformed = variableType.variant({
-  message: ({ value }: { value: string }) =>
-    `"maintenance_window": ${JSON.stringify(value)} is not a valid maintenance window`,
-  fix: 'Write for example Sat 02:00-05:00 Europe/Berlin, Mon-Fri 22:00-06:00 UTC or 02:00-04:00, or a list of these.',
+  message: ({ value, unknownZone }: { value: string; unknownZone?: string }) =>
+    `"maintenance_window": ${JSON.stringify(value)} is not a valid maintenance window${unknownZone === undefined ? '' : `: the time zone ${unknownZone} is unknown`}`,
+  fix: ({ unknownZone }) =>
+    unknownZone === undefined
+      ? 'Write for example Sat 02:00-05:00 Europe/Berlin, Mon-Fri 22:00-06:00 UTC or 02:00-04:00, or a list of these.'
+      : 'Write the IANA name of the time zone, for example Europe/Berlin or UTC.',
   example: { value: 'weekends' },
 });
 
 export const exemptWorkloadMalformed = variableType.variant({
   message: ({ value }: { value: string }) =>
     `"workload_exempt": ${JSON.stringify(value)} is not NAMESPACE/NAME`,
-  fix: 'Write for example [shop/reports, staging/*].',
+  fix: ({ value }) =>
+    /^[^/]+\/[^/]+$/.test(value)
+      ? 'Use only lower-case letters, digits, "-" and "*" in both parts. The name may also contain ".".'
+      : 'Write for example ["shop/reports", "staging/*"].',
   example: { value: 'reports' },
 });
 
 export const pauseMalformed = variableType.variant({
   message: ({ value, isKey }: { value: string; isKey: boolean }) =>
     `"pause_after": ${JSON.stringify(value)} is not a valid ${isKey ? 'pause point' : 'pause'}`,
-  fix: 'Write canary and servers, each with a time (30s, 10m, 2h), ask, or both: ask 10m.',
+  fix: ({ isKey }) =>
+    isKey
+      ? 'Use the keys canary and servers.'
+      : 'Write a time with its unit (30s, 10m, 2h), ask, or both: ask 10m.',
   example: { value: 'agents', isKey: true },
 });
 
 export const pauseWithoutCanary = variableType.variant({
   message: '"pause_after": a pause after the canary hosts is set, but there are no canary hosts',
-  fix: 'Set them: canary: [agent1].',
+  fix: 'Set them: canary: ["agent1"].',
 });
 
 export const kubeconfigServerMalformed = variableType.variant({

@@ -1,8 +1,11 @@
 import { isMap } from 'yaml';
 import type { VariableScope } from '../../ansible/inventory/variable-kinds.ts';
 import { isVaultText } from '../../ansible/inventory/vault.ts';
+import { withSecretPlaces } from '../../ansible/jinja/secretly.ts';
 import { readYaml } from '../../ansible/jinja/yaml-read.ts';
+import { asDict, isDict } from '../../core/dict.ts';
 import { FleetError } from '../../core/errors.ts';
+import type { PathKey } from '../../core/object-path.ts';
 import { Secret, withSecretsRevealed } from '../../core/secret.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { splitWords } from '../../core/words.ts';
@@ -10,14 +13,16 @@ import type { Host } from '../../engine/fleet.ts';
 import { versionIsNumber, versionMalformed } from '../rules/error-codes.ts';
 import { newerVersionWarning } from '../rules/supported-releases.ts';
 import { isChannel, parseVersion } from '../rules/version.ts';
+import { entryErrors } from './entry-check.ts';
+import { entryProblem, firstErrors } from './entry-problems.ts';
 import {
   argsQuoteUnclosed,
   configYamlInvalid,
+  entryMistyped,
   installVariableIgnored,
   variableMistyped,
   vaultTagMissing,
 } from './error-codes.ts';
-import { nodeMarksOf } from './node-marks.ts';
 import { positionInValue } from './position-in-value.ts';
 import { checkNotation } from './settings.ts';
 import type { SharedFindings } from './shared-findings.ts';
@@ -34,27 +39,30 @@ export function checkHost(host: Host, scopes: ReadonlySet<VariableScope>, findin
 
 function checkValue(host: Host, name: string, findings: SharedFindings): void {
   let value: unknown;
+  let reason: string | undefined;
   try {
     value = host.vars.get(name);
-    // `value` comes only from the highest-precedence level, but these lists are merged across all levels.
-    if (name === 'node_labels' || name === 'node_taints') nodeMarksOf(host);
-    if (invalidValueReason(name, value) === undefined) checkNotation(host, name);
+    reason = invalidValueReason(name, value);
+    if (isVaultText(firstText(value))) {
+      const problem = vaultTagMissing({ variable: variableName(host, name) });
+      findings.report('error', variableProblem(host, name, problem));
+      return;
+    }
+    const typeErrors = reason === undefined ? [] : mistypedEntries(host, name, reason);
+    findings.reportAll('error', typeErrors);
+    if (reason === undefined || typeErrors.length > 0) findings.reportAll('error', entryErrors(host, name));
+    if (typeErrors.length > 0) return;
+    if (reason === undefined) checkNotation(host, name);
   } catch (error) {
     if (!(error instanceof FleetError)) throw error;
     findings.report('error', error.within({ host: host.name }));
     return;
   }
-  if (isVaultText(String(withSecretsRevealed(value)))) {
-    const problem = vaultTagMissing({ variable: variableName(host, name) });
-    findings.report('error', variableProblem(host, name, problem));
-    return;
-  }
-  const reason = invalidValueReason(name, value);
   if (reason !== undefined) {
     const problem = variableMistyped({
       variable: variableName(host, name),
       reason,
-      value: value instanceof Secret ? undefined : (jsonText(value) ?? String(value)),
+      value: shownValue(value),
       validLine: exampleOf(name),
     });
     findings.report('error', variableProblem(host, name, problem), name);
@@ -72,6 +80,42 @@ function checkValue(host: Host, name: string, findings: SharedFindings): void {
     const problem = checkConfigText(host, name, value);
     if (problem !== undefined) findings.report('error', problem);
   }
+}
+
+/** The value, or the first item of a list, if that is a string. */
+function firstText(value: unknown): string {
+  const [first] = [withSecretsRevealed(value)].flat();
+  return typeof first === 'string' ? first : '';
+}
+
+/** `undefined` for a secret. */
+function shownValue(value: unknown): string | undefined {
+  return value instanceof Secret ? undefined : (jsonText(value) ?? String(value));
+}
+
+/** The entries of a wrong type, if the variable accepts a list or dict as such. */
+function mistypedEntries(host: Host, name: string, reason: string): readonly FleetError[] {
+  const value = host.vars.get(name);
+  const isList = Array.isArray(value);
+  if ((!isList && !isDict(value)) || invalidValueReason(name, isList ? [] : {}) !== undefined) return [];
+  // Normalizing splits items, after which their indexes are no longer those that the user sees.
+  const written = withSecretPlaces(name, host.vars.levels(name).at(-1));
+  const items: readonly unknown[] | undefined = Array.isArray(written) ? written : undefined;
+  const entries: readonly (readonly [PathKey, unknown])[] = items
+    ? [...items.entries()]
+    : Object.entries(asDict(written));
+  const invalid = entries.filter(
+    ([key, item]) => invalidValueReason(name, items ? [item] : { [key]: item }) !== undefined,
+  );
+  return firstErrors(invalid, ([key, item]) => {
+    const problem = entryMistyped({
+      variable: variableName(host, name),
+      reason,
+      key,
+      value: shownValue(item),
+    });
+    return entryProblem(host, name, { keys: [key] }, problem);
+  });
 }
 
 /** Checks an exact version. The step `k3s_release` checks the version that a channel resolves to. */

@@ -19,6 +19,7 @@ import {
   missingFamilies,
 } from '../rules/node-addresses.ts';
 import { parseVersion } from '../rules/version.ts';
+import { listErrors } from './entry-problems.ts';
 import { networkInvalid, nodeIpLacksFamily } from './error-codes.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { podNetworks } from './techno-tim/values.ts';
@@ -72,24 +73,25 @@ export function checkNetworks(
 }
 
 function checkApiVip(
-  { host, values }: WrittenNode,
+  { host }: WrittenNode,
   settings: NetworkSettings,
   nodes: readonly HostAddress[],
   findings: SharedFindings,
 ): void {
-  const read = readApiVip(ifReadable(() => values.list('api_vip')) ?? []);
-  const problems =
-    'error' in read
-      ? [read.error]
-      : read.addresses.flatMap((address) => {
-          const text = addressText(address);
-          const owner = nodes.find((node) => addressText(node.address) === text);
-          if (owner !== undefined) return [apiVipOfNode({ address: text, host: owner.host })];
-          return clashOf(networksOf(settings), address) === undefined
-            ? []
-            : [apiVipInClusterNetwork({ address: text })];
-        });
-  for (const problem of problems) findings.report('error', variableProblem(host, 'api_vip', problem));
+  const accepted: string[] = [];
+  const errors = listErrors(host, 'api_vip', (entry) => {
+    const read = readApiVip([...accepted, entry]);
+    if ('error' in read) return read.error;
+    accepted.push(entry);
+    const address = read.addresses.at(-1);
+    if (address === undefined) return undefined;
+    const text = addressText(address);
+    const owner = nodes.find((node) => addressText(node.address) === text);
+    if (owner !== undefined) return apiVipOfNode({ address: text, host: owner.host });
+    const clash = clashOf(networksOf(settings), address);
+    return clash === undefined ? undefined : apiVipInClusterNetwork({ address: text });
+  });
+  findings.reportAll('error', errors);
 }
 
 function checkFamilies(node: WrittenNode, settings: NetworkSettings, findings: SharedFindings): void {

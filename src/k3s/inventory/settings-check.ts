@@ -1,3 +1,7 @@
+import { hasTemplate } from '../../ansible/jinja/template-text.ts';
+import { isDict } from '../../core/dict.ts';
+import type { FleetError } from '../../core/errors.ts';
+import type { PathKey } from '../../core/object-path.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { splitLine } from '../../core/words.ts';
 import type { Host } from '../../engine/fleet.ts';
@@ -5,9 +9,11 @@ import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import { settingProblems } from '../rules/check-settings.ts';
 import { unescapedFromUnit } from '../rules/command-line.ts';
 import type { Role } from '../rules/paths.ts';
-import { settingDetails } from '../rules/setting-problem.ts';
+import { type SettingProblem, settingDetails } from '../rules/setting-problem.ts';
 import { supportedReleases } from '../rules/supported-releases.ts';
 import { isChannel, type K3sVersion, mustParseVersion, parseVersion } from '../rules/version.ts';
+import { entryPosition } from './entry-position.ts';
+import { firstErrors } from './entry-problems.ts';
 import { settingInVariableInvalid } from './error-codes.ts';
 import { positionInValue } from './position-in-value.ts';
 import type { SharedFindings } from './shared-findings.ts';
@@ -40,18 +46,48 @@ export function checkK3sSettings(host: Host, role: Role, findings: SharedFinding
     release.version,
     release.name,
   );
-  for (const found of problems) {
-    const { setting, fix, isFatal, at, dependsOnRelease, dependsOnMinor } = found;
-    // A channel is resolved only during a run, where the step `k3s_release` checks the setting.
-    if (dependsOnRelease === true && !release.isExact) continue;
-    if (dependsOnMinor === true && !release.hasMinor) continue;
-    const { name, text, offsetOf } = places[at.in];
-    const problem = {
-      ...settingInVariableInvalid({ ...settingDetails(found), variable: variableName(host, name) }),
-      where: positionInValue(host, name, text, offsetOf(at.index)),
+  // A channel is resolved only during a run, where the step `k3s_release` checks the setting.
+  const known = problems.filter(
+    ({ dependsOnRelease, dependsOnMinor }) =>
+      (dependsOnRelease !== true || release.isExact) && (dependsOnMinor !== true || release.hasMinor),
+  );
+  for (const [source, { name, text, offsetOf }] of Object.entries(places)) {
+    const errorOf = (found: SettingProblem): FleetError => {
+      const start = offsetOf(found.at.index);
+      const offset = Math.max(start, text.indexOf(found.entry ?? '', start));
+      const keys = keysOf(found, host.vars.raw(name), offset);
+      const where =
+        positionInValue(host, name, text, offset) ?? entryPosition(host, name, { keys, text: found.entry });
+      const problem = settingInVariableInvalid({
+        ...settingDetails(found),
+        variable: variableName(host, name),
+      });
+      return variableProblem(host, name, { ...problem, where });
     };
-    findings.report(isFatal ? 'error' : 'warning', variableProblem(host, name, problem), `${setting} ${fix}`);
+    for (const severity of ['error', 'warning'] as const) {
+      const invalid = known.filter(
+        ({ at, isFatal }) => at.in === source && isFatal === (severity === 'error'),
+      );
+      for (const [index, error] of firstErrors(invalid, errorOf).entries())
+        findings.report(severity, error, `${invalid[index]?.setting} ${invalid[index]?.fix}`);
+    }
   }
+}
+
+/** The keys that lead to a setting in a variable that is a dict or a list. @param offset in the text that is made of the variable */
+function keysOf({ name, entry, at }: SettingProblem, written: unknown, offset: number): readonly PathKey[] {
+  if (at.in === 'config' && isDict(written)) {
+    const value = written[name];
+    return Array.isArray(value) ? [name, value.findIndex((item) => String(item) === entry)] : [name];
+  }
+  if (at.in !== 'args' || !Array.isArray(written) || hasTemplate(written)) return [];
+  let end = 0;
+  return [
+    written.findIndex((item) => {
+      end += String(item).length + 1;
+      return end > offset;
+    }),
+  ];
 }
 
 /** The version to validate against: `k3s_version`, or the newest that a channel or minor version can resolve to. */

@@ -6,27 +6,22 @@ import type { Secret } from '../../core/secret.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import { parseApiEndpoint } from '../rules/api-endpoint.ts';
-import { splitAssignment } from '../rules/env-file.ts';
 import type { NodeMarks } from '../rules/node-marks.ts';
 import type { Chart } from './charts/chart.ts';
+import { entryErrors } from './entry-check.ts';
 import {
   apiEndpointMalformed,
   apiPortsDiffer,
-  assignmentMalformed,
-  exemptWorkloadMalformed,
   kubeconfigServerMalformed,
-  maintenanceWindowMalformed,
-  pauseMalformed,
-  pauseWithoutCanary,
   uploadRateInvalid,
   versionMissingOnHost,
 } from './error-codes.ts';
 import { type MaintenanceWindow, parseMaintenanceWindow } from './maintenance-window.ts';
 import { nodeMarksOf } from './node-marks.ts';
-import { parsePause, pausePoints, type RolloutPauses } from './rollout-pauses.ts';
+import { parsePause, type RolloutPauses } from './rollout-pauses.ts';
 import { chartsOf } from './techno-tim/merged-charts.ts';
 import { hasTokenForNew, podNetworks, serverArguments } from './techno-tim/values.ts';
-import { variableName, variableProblem } from './variable-problem.ts';
+import { variableProblem } from './variable-problem.ts';
 import { variableInfo } from './variables.ts';
 
 /** The settings of one k3s node in the inventory, with defaults. Strings may contain secrets from a vault. */
@@ -198,16 +193,13 @@ function readSettings(values: SettingValues): NodeSettings {
   });
 }
 
-/** Validators for variables with a special syntax. */
+/** Validators for single values with a special syntax. They throw a FleetError. */
 const syntaxChecks: Readonly<Record<string, (values: SettingValues) => unknown>> = {
   api_endpoint: (values) => {
     // A wrong api_port is reported under its own name.
     if (ifReadable(() => [values.number('api_port')]) !== undefined) apiEndpointOf(values);
   },
-  extra_service_envs: assignmentsOf,
   kubeconfig_server: kubeconfigServerOf,
-  maintenance_window: maintenanceWindowsOf,
-  pause_after: pausesOf,
   upload_rate: rateOf,
 };
 
@@ -254,44 +246,26 @@ export function apiEndpointOf(values: SettingValues): {
   return { host, port: port ?? apiPort ?? (isUrl ? 443 : undefined) };
 }
 
-function assignmentsOf(values: SettingValues): readonly string[] {
-  const name = 'extra_service_envs';
-  const items = values.list(name) ?? [];
-  const wrong = items.findIndex((item) => splitAssignment(item) === undefined);
-  if (wrong < 0) return items;
-  return refuse(
-    values.host,
-    name,
-    assignmentMalformed({ variable: variableName(values.host, name), index: wrong }),
-  );
+/** @throws FleetError for the first invalid entry */
+function requireValidEntries({ host }: SettingValues, name: string): void {
+  const [error] = entryErrors(host, name);
+  if (error !== undefined) throw error;
 }
 
 function maintenanceWindowsOf(values: SettingValues): readonly MaintenanceWindow[] {
-  return (values.list('maintenance_window') ?? []).map(
-    (text) =>
-      parseMaintenanceWindow(text) ??
-      refuse(values.host, 'maintenance_window', maintenanceWindowMalformed({ value: text })),
-  );
+  requireValidEntries(values, 'maintenance_window');
+  return (values.list('maintenance_window') ?? []).flatMap((text) => parseMaintenanceWindow(text) ?? []);
 }
 
 function exemptWorkloadsOf(values: SettingValues): readonly string[] {
-  return (values.list('workload_exempt') ?? []).map((text) =>
-    /^[a-z0-9*-]+\/[a-z0-9*.-]+$/.test(text)
-      ? text
-      : refuse(values.host, 'workload_exempt', exemptWorkloadMalformed({ value: text })),
-  );
+  requireValidEntries(values, 'workload_exempt');
+  return values.list('workload_exempt') ?? [];
 }
 
 function pausesOf(values: SettingValues): RolloutPauses {
-  const wrong = (problem: DeclaredProblem): never => refuse(values.host, 'pause_after', problem);
-  const pauses = Object.entries(values.dict('pause_after') ?? {}).map(([name, text]) => {
-    const point = pausePoints.find((known) => known === name);
-    if (point === undefined) return wrong(pauseMalformed({ value: name, isKey: true }));
-    return [point, parsePause(text) ?? wrong(pauseMalformed({ value: text, isKey: false }))] as const;
-  });
-  if (pauses.some(([point]) => point === 'canary') && (values.list('canary') ?? []).length === 0)
-    return wrong(pauseWithoutCanary());
-  return Object.fromEntries(pauses);
+  requireValidEntries(values, 'pause_after');
+  const pauses = Object.entries(values.dict('pause_after') ?? {});
+  return Object.fromEntries(pauses.map(([point, text]) => [point, parsePause(text)]));
 }
 
 function kubeconfigServerOf(values: SettingValues): string | undefined {

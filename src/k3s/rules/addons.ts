@@ -108,16 +108,21 @@ export function manifestProblem(
   fileNames: readonly string[],
   disabled: ReadonlySet<string>,
 ): DeclaredProblem | undefined {
+  return manifestProblems(fileNames, disabled).find((problem) => problem !== undefined);
+}
+
+/** The result of `manifestProblem` for each file. Of two files that collide, the second has the problem. */
+export function manifestProblems(
+  fileNames: readonly string[],
+  disabled: ReadonlySet<string>,
+): readonly (DeclaredProblem | undefined)[] {
   const byAddon = new Map<string, string>();
-  for (const name of fileNames) {
+  return fileNames.map((name) => {
     const addon = isManifest(name) ? addonOf(name) : name;
     const other = byAddon.get(addon);
-    const problem =
-      (isManifest(name) ? nameProblem(name, disabled) : undefined) ?? collisionProblem(name, other);
-    if (problem !== undefined) return problem;
-    byAddon.set(addon, name);
-  }
-  return undefined;
+    byAddon.set(addon, other ?? name);
+    return (isManifest(name) ? nameProblem(name, disabled) : undefined) ?? collisionProblem(name, other);
+  });
 }
 
 function nameProblem(file: string, disabled: ReadonlySet<string>): DeclaredProblem | undefined {

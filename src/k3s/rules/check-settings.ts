@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { argumentProblems } from './argument-problems.ts';
 import { removedArguments } from './component-removals.ts';
 import { configProblems } from './config-problems.ts';
@@ -8,7 +9,7 @@ import type { Role } from './paths.ts';
 import { longName, readFlags } from './read-flags.ts';
 import { registriesProblems } from './registries-problems.ts';
 import type { SettingProblem } from './setting-problem.ts';
-import { invalidValue } from './setting-values.ts';
+import { entriesOf, invalidValue } from './setting-values.ts';
 import type { K3sVersion } from './version.ts';
 
 /** The settings of k3s on a node as the user wrote them. */
@@ -75,11 +76,18 @@ function invalidValues(written: WrittenForK3s, version: K3sVersion): readonly Se
       at: { in: 'config', index: at } as const,
     })),
   );
-  const all = [...entries, ...flags];
+  const all = [...entries, ...flags].flatMap((one) =>
+    entriesOf(one.name, one.value).map((value) => ({ ...one, value })),
+  );
   const removed = all.some(({ name }) => name.endsWith('-arg'))
     ? removedArguments(role, { args, env: new Map(), configs: [configOf(config)] }, version)
     : [];
-  return all.flatMap(({ name, value, setting, at }): SettingProblem[] => {
+  const isListed = (index: number): boolean =>
+    [all[index - 1], all[index + 1]].some(
+      (other) => other !== undefined && isDeepStrictEqual(other.at, all[index]?.at),
+    );
+  return all.flatMap(({ name, value, setting, at }, index): SettingProblem[] => {
+    const entry = isListed(index) ? { entry: value } : {};
     if (!isKnownSetting(role, version, name)) return [];
     const invalid = invalidValue(name, value, version);
     if (invalid === undefined)
@@ -93,10 +101,11 @@ function invalidValues(written: WrittenForK3s, version: K3sVersion): readonly Se
           fix,
           isFatal,
           at,
+          ...entry,
           dependsOnMinor: true,
         }));
     const shown =
       value === '' || secretKeys.has(name) ? setting : `${setting}${at.in === 'args' ? '=' : ': '}${value}`;
-    return [{ ...invalid, name, setting: shown, at }];
+    return [{ ...invalid, name, setting: shown, at, ...entry }];
   });
 }

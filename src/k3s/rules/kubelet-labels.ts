@@ -1,8 +1,6 @@
-import { nearest } from '../../core/nearest.ts';
+import { labelProblem, taintProblem } from './mark-problems.ts';
 import { parseLabel, parseTaint } from './node-marks.ts';
 import type { InvalidValue } from './setting-problem.ts';
-
-const effects = ['NoSchedule', 'PreferNoSchedule', 'NoExecute'];
 
 /** Labels of Kubernetes that a kubelet may give to its own Node. Source: `KubeletLabels` in k8s.io/kubelet/pkg/apis. */
 const kubeletLabels: ReadonlySet<string> = new Set([
@@ -21,13 +19,8 @@ const kubeletLabels: ReadonlySet<string> = new Set([
 export function invalidKubeletLabel(text: string): InvalidValue | undefined {
   const label = parseLabel(text.includes('=') ? text.replace(/\s*=\s*/, '=') : `${text}=`);
   if (label === undefined) {
-    return {
-      because: `is not a label: ${JSON.stringify(text)} must be key=value, each at most 63 letters, digits, "-", "_" and "."`,
-      fix: /^[^=]+:/.test(text)
-        ? `Write ${text.replace(/:\s*/, '=')}.`
-        : 'Write key=value, for example disk=ssd.',
-      isFatal: true,
-    };
+    const { reason, fix } = labelProblem(text.includes('=') || /[:\s]/.test(text) ? text : `${text}=`);
+    return { because: `is not a label: ${reason}`, fix, isFatal: true };
   }
   const [key] = label;
   const domain = key.includes('/') ? (key.split('/')[0] ?? '') : '';
@@ -44,14 +37,6 @@ export function invalidKubeletLabel(text: string): InvalidValue | undefined {
 /** Why the kubelet does not start with a taint in `node-taint`; `undefined` if it does. */
 export function invalidTaint(text: string): InvalidValue | undefined {
   if (parseTaint(text) !== undefined) return undefined;
-  const effect = /:([^:]*)$/.exec(text)?.[1];
-  const near = effect === undefined ? undefined : nearest(effect, effects);
-  return {
-    because: `is not a taint: ${JSON.stringify(text)} must be key=value:Effect, with one of ${effects.join(', ')}`,
-    fix:
-      effect === undefined || near === undefined
-        ? `Write for example ${/^[\w./-]+(?:=[\w.-]*)?$/.test(text) ? text : 'dedicated=db'}:NoSchedule.`
-        : `Did you mean ${text.replace(/[^:]*$/, near)}?`,
-    isFatal: true,
-  };
+  const { reason, fix } = taintProblem(text);
+  return { because: `is not a taint: ${reason}`, fix, isFatal: true };
 }

@@ -21,6 +21,8 @@ export interface SettingProblem {
   readonly isFatal: boolean;
   /** The index of an argument, or a zero-based character offset in a file. */
   readonly at: { readonly in: 'args' | 'config' | 'registries'; readonly index: number };
+  /** The invalid entry, if the setting at that position has several. Only for finding its position: it may be a secret. */
+  readonly entry?: string;
   /** The name is unknown in this release, but may be valid in another one that a channel can resolve to. */
   readonly dependsOnRelease?: boolean;
   /** Earlier minor versions accept the setting. */

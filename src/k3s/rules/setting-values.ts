@@ -49,6 +49,11 @@ const addresses = new Set(['node-ip', 'node-external-ip']);
 /** The values that Go's `strconv.ParseBool` accepts. */
 const truthValue = /^(?:[01tTfF]|true|True|TRUE|false|False|FALSE)$/;
 
+/** The entries of a value that `invalidValue` checks one by one. */
+export function entriesOf(setting: string, value: string): readonly string[] {
+  return ['node-label', 'node-taint', 'disable'].includes(setting) ? commaParts(value) : [value];
+}
+
 /**
  * The reason why k3s would reject or misread a value; `undefined` if it is valid.
  * The result contains no secret.
@@ -68,9 +73,9 @@ export function invalidValue(setting: string, value: string, version: K3sVersion
     return duration.test(value) ? undefined : needs('a duration with a unit, for example 10m');
   if (/-arg$/.test(setting)) return invalidArgument(value);
   if (value === '') return undefined;
-  if (setting === 'node-label') return first(commaParts(value), invalidKubeletLabel);
-  if (setting === 'node-taint') return first(commaParts(value), invalidTaint);
-  if (setting === 'disable') return first(commaParts(value), invalidComponent);
+  if (setting === 'node-label') return invalidKubeletLabel(value);
+  if (setting === 'node-taint') return invalidTaint(value);
+  if (setting === 'disable') return invalidComponent(value);
   if (addresses.has(setting))
     return value.split(',').every((one) => isIP(one) !== 0)
       ? undefined
@@ -87,13 +92,6 @@ const nodeId: InvalidValue = {
 
 function needs(what: string): InvalidValue {
   return { because: `must be ${what}`, fix: `Write ${what}.`, isFatal: true };
-}
-
-function first(
-  items: readonly string[],
-  whyNot: (item: string) => InvalidValue | undefined,
-): InvalidValue | undefined {
-  return items.map((item) => whyNot(item)).find((invalid) => invalid !== undefined);
 }
 
 function invalidChoice(

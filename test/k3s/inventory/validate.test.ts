@@ -50,7 +50,7 @@ describe('a cluster that is wrong', () => {
     ],
     ['a virtual address', `${GOOD}    api_vip: 10.0.0.10,fd00::10\n`, []],
     ['a virtual address with a typing error', `${GOOD}    api_vip: 10.0.0.1O\n`, ['API_VIP 7:5']],
-    ['two virtual addresses of one family', `${GOOD}    api_vip: [10.0.0.10, 10.0.0.11]\n`, ['API_VIP 7:5']],
+    ['two virtual addresses of one family', `${GOOD}    api_vip: [10.0.0.10, 10.0.0.11]\n`, ['API_VIP 7:26']],
     ['a virtual address that pods can get', `${GOOD}    api_vip: 10.42.0.10\n`, ['API_VIP 7:5']],
     [
       'a virtual address that a node has',
@@ -60,7 +60,7 @@ describe('a cluster that is wrong', () => {
     [
       'a manifest with the name of an add-on of k3s',
       `${GOOD}    extra_manifests: [manifests/app.yaml, manifests/traefik.yml]\n`,
-      ['MANIFEST_NAME 7:5'],
+      ['MANIFEST_NAME 7:43'],
     ],
     [
       'a manifest that replaces a disabled add-on, under another name',
@@ -84,11 +84,11 @@ describe('a cluster that is wrong', () => {
       GOOD.replace('s1: }', 's1: , s2: , s3: {extra_server_args: --flannel-backend=none}}'),
       ['SERVERS_DISAGREE'],
     ],
-    ['an invalid label', `${GOOD}    node_labels: [disk=ssd, disk]\n`, ['VARIABLE_TYPE 7:5']],
+    ['an invalid label', `${GOOD}    node_labels: [disk=ssd, disk]\n`, ['VARIABLE_TYPE 7:29']],
     [
       'an invalid taint of a group, on a host with its own taints',
       `${GOOD.replace('a2: ', 'a2: {node_taints: []}')}    node_taints: [a=b:Never]\n`,
-      ['VARIABLE_TYPE 7:5', 'VARIABLE_TYPE 4:32'],
+      ['VARIABLE_TYPE 7:19'],
     ],
     [
       'two servers and a database',

@@ -1,11 +1,12 @@
 import { parse } from 'yaml';
 import { isDict, mapLeaves } from '../../../core/dict.ts';
+import type { PathKey } from '../../../core/object-path.ts';
 import { Secret } from '../../../core/secret.ts';
 import { truthOf } from '../../../core/truth.ts';
 import type { Host } from '../../../engine/fleet.ts';
-import { variableProblem } from '../variable-problem.ts';
 import type { Chart } from './chart.ts';
 import { chartSettingInvalid } from './error-codes.ts';
+import { InvalidCharts, readEach } from './invalid-charts.ts';
 
 type Entry = Readonly<Record<string, unknown>>;
 
@@ -41,23 +42,23 @@ export class ChartEntry {
     if (!this.has(key)) return undefined;
     const plain = value instanceof Secret ? value.plain : value;
     if (['string', 'number', 'bigint', 'boolean'].includes(typeof plain)) return String(plain).trim();
-    throw this.error(`has ${key} that is not a string`);
+    throw this.error(`has ${key} that is not a string`, undefined, [key]);
   }
 
   flag(key: string): boolean | undefined {
     const text = this.text(key);
     const truth = truthOf(text);
     if (text === undefined || truth !== undefined) return truth;
-    throw this.error(`has ${key}: ${JSON.stringify(text)}`, 'Write true or false.');
+    throw this.error(`has ${key}: ${JSON.stringify(text)}`, 'Write true or false.', [key]);
   }
 
   texts(key: string): readonly string[] {
     const value = this.entry[key];
     if (!this.has(key)) return [];
     if (!Array.isArray(value)) return [this.text(key) ?? ''];
-    return value.map((item: unknown) => {
+    return readEach(value, (item: unknown, index) => {
       if (typeof item === 'string' || typeof item === 'number') return String(item);
-      throw this.error(`has ${key} that is not a list of strings`);
+      throw this.error(`has ${key} that is not a list of strings`, undefined, [key, index]);
     });
   }
 
@@ -66,7 +67,9 @@ export class ChartEntry {
     if (!this.has(key)) return {};
     const value = this.#parsed(key);
     if (isDict(value)) return value;
-    throw this.error(`has ${key} that are not a dict`, 'Write them as YAML, as in a Helm values.yaml.');
+    throw this.error(`has ${key} that are not a dict`, 'Give them the structure of a Helm values.yaml.', [
+      key,
+    ]);
   }
 
   /** Another entry of the same list. */
@@ -77,13 +80,13 @@ export class ChartEntry {
     return isDict(entry) ? new ChartEntry(this.host, entry, index) : undefined;
   }
 
-  /** @param reason follows the chart name in the error message */
-  error(reason: string, correction?: string): Error {
-    return variableProblem(
-      this.host,
-      'charts',
-      chartSettingInvalid({ chart: this.name, reason, correction }),
-    );
+  /**
+   * @param reason follows the chart name in the error message
+   * @param keys lead from the entry to the invalid value
+   */
+  error(reason: string, correction?: string, keys: readonly PathKey[] = []): Error {
+    const problem = chartSettingInvalid({ chart: this.name, reason, correction });
+    return new InvalidCharts([{ problem, keys: [this.index, ...keys] }]);
   }
 
   #parsed(key: string): unknown {
@@ -95,7 +98,7 @@ export class ChartEntry {
       // If the whole string is a secret, any value in it may be the sensitive one.
       return value instanceof Secret && isDict(parsed) ? mapLeaves(parsed, asSecret) : parsed;
     } catch {
-      throw this.error(`has ${key} that are not valid YAML`);
+      throw this.error(`has ${key} that are not valid YAML`, undefined, [key]);
     }
   }
 }

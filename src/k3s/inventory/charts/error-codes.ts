@@ -27,7 +27,7 @@ export const chartNameTwice = chartSettingInvalid.variant({
 
 export const chartNotDict = chartSettingInvalid.variant({
   message: ({ index }: { index: number }) => `charts[${index}] is not a dict`,
-  fix: 'Write for example - {name: podinfo, repository: https://charts.example.org}.',
+  fix: 'Write for example {name: "podinfo", repository: "https://charts.example.org"}.',
   example: { index: 0 },
 });
 

@@ -1,6 +1,7 @@
 import { FleetError } from '../../../../core/errors.ts';
 import { parseNetwork } from '../../../../core/ip.ts';
 import { ifReadable } from '../../../../core/or-else.ts';
+import type { Host } from '../../../../engine/fleet.ts';
 import { loginAndAddress } from '../../../../engine/hosts/connection-settings.ts';
 import { disabledComponents } from '../../../rules/addons.ts';
 import { effectiveSetting, settingValues } from '../../../rules/effective-setting.ts';
@@ -8,10 +9,11 @@ import { defaultNetworks } from '../../../rules/network-needs.ts';
 import { parseVersion } from '../../../rules/version.ts';
 import { type NodeSettings, settingsOf } from '../../settings.ts';
 import type { SharedFindings } from '../../shared-findings.ts';
+import { mergedCharts } from '../../techno-tim/merged-charts.ts';
 import { variableProblem } from '../../variable-problem.ts';
 import { nodeIpOf, sourcesOf, type WrittenNode } from '../../written-node.ts';
 import type { Chart } from '../chart.ts';
-import { chartConflict } from '../error-codes.ts';
+import { chartConflict, chartNotDict, chartsNotList } from '../error-codes.ts';
 import { bgpProblems, chartProblems, type TakenNetwork } from './problems.ts';
 
 /**
@@ -24,10 +26,10 @@ export function checkCharts(
   findings: SharedFindings,
   asksHosts = false,
 ): void {
-  const settings = server && ifReadable(() => settingsOf(server.host));
-  if (server === undefined || settings === undefined) return;
-  const charts = chartsIn(settings, findings);
-  if (charts.length === 0) return;
+  if (server === undefined) return;
+  const charts = chartsIn(server.host, findings);
+  const settings = ifReadable(() => settingsOf(server.host));
+  if (charts.length === 0 || settings === undefined) return;
   const release = parseVersion(ifReadable(() => server.values.text('k3s_version'))?.trim() ?? '');
   const problems = chartProblems(charts, {
     release,
@@ -48,13 +50,21 @@ export function checkCharts(
   }
 }
 
-function chartsIn(settings: NodeSettings, findings: SharedFindings): readonly Chart[] {
+function chartsIn(host: Host, findings: SharedFindings): readonly Chart[] {
   try {
-    return settings.charts;
+    const { charts, errors } = mergedCharts(host);
+    // The check of each variable has reported wrong types.
+    const isType = (error: FleetError): boolean =>
+      error.code === chartsNotList.code || chartNotDict.detailsOf(error) !== undefined;
+    findings.reportAll(
+      'error',
+      errors.filter((error) => !isType(error)),
+    );
+    return charts;
   } catch (error) {
     if (!(error instanceof FleetError)) throw error;
     // The per-variable check may already have reported this error.
-    findings.report('error', error, 'charts');
+    findings.report('error', error);
     return [];
   }
 }

@@ -1,5 +1,8 @@
 import { parseNetwork } from '../../../../core/ip.ts';
+import type { PathKey } from '../../../../core/object-path.ts';
+import { Secret } from '../../../../core/secret.ts';
 import type { ChartEntry, KnownChart } from '../chart-entry.ts';
+import { readAll, readEach } from '../invalid-charts.ts';
 import { addressRange, rangeText } from './address-range.ts';
 import { type KubernetesObject, withObjects } from './companion.ts';
 import { settingText, withDefaults } from './values.ts';
@@ -16,8 +19,10 @@ export const metallb: KnownChart = {
     const mode = entry.text('mode') ?? 'layer2';
     if (mode !== 'layer2' && mode !== 'bgp')
       throw entry.error(`has ${settingText(entry, 'mode')}`, 'Write layer2 or bgp.');
-    const routing = mode === 'bgp' ? bgpObjects(entry) : [metallbObject('L2Advertisement', 'default')];
-    const pool = metallbObject('IPAddressPool', 'default', { addresses: addressesOf(entry) });
+    const { routing, pool } = readAll({
+      routing: () => (mode === 'bgp' ? bgpObjects(entry) : [metallbObject('L2Advertisement', 'default')]),
+      pool: () => metallbObject('IPAddressPool', 'default', { addresses: addressesOf(entry) }),
+    });
     const tolerations = traefikTolerations(entry);
     const defaults =
       mode === 'bgp'
@@ -39,38 +44,44 @@ function traefikTolerations(entry: ChartEntry): readonly unknown[] {
 }
 
 function addressesOf(entry: ChartEntry): readonly string[] {
-  const entries = entry.texts('addresses').flatMap((text) => text.split(','));
+  const entries = entry
+    .texts('addresses')
+    .flatMap((item, index) => item.split(',').map((text) => ({ text, index })));
   if (entries.length === 0)
     throw entry.error(
       'has no addresses',
       'Give it free addresses in the network of the nodes: addresses: 192.168.1.80-192.168.1.99',
     );
-  return entries.map((text) => {
+  return readEach(entries, ({ text, index }) => {
     const range = addressRange(text);
     if (range !== undefined) return /\/\d+$/.test(text) ? text.trim() : rangeText(range);
     throw entry.error(
-      `has ${settingText(entry, 'addresses')}`,
+      `has ${entry.entry.addresses instanceof Secret ? settingText(entry, 'addresses') : `addresses: ${text.trim()}`}`,
       'Write a range (192.168.1.80-192.168.1.99), a network (192.168.1.64/27) or an address.',
+      ['addresses', index],
     );
   });
 }
 
 function bgpObjects(entry: ChartEntry): readonly KubernetesObject[] {
-  const asn = asNumber(entry, 'asn', entry.text('asn'));
+  const asn = asNumber(entry, 'asn', entry.text('asn'), ['asn']);
   const peers = entry.entry.peers;
   if (!Array.isArray(peers) || peers.length === 0) throw entry.error('has mode: bgp without peers', peersFix);
   return [
-    ...peers.map((peer: unknown, index) => {
+    ...readEach(peers, (peer: unknown, index) => {
       const { address, asn: peerAsn, ...others } = { ...(peer as Readonly<Record<string, unknown>>) };
       if (
         typeof address !== 'string' ||
         parseNetwork(address)?.sized !== false ||
         Object.keys(others).length > 0
       )
-        throw entry.error('has a peer without an address, or with unknown settings', peersFix);
+        throw entry.error('has a peer without an address, or with unknown settings', peersFix, [
+          'peers',
+          index,
+        ]);
       return metallbObject('BGPPeer', index === 0 ? 'default' : `peer-${index + 1}`, {
         myASN: asn,
-        peerASN: asNumber(entry, 'asn of a peer', peerAsn),
+        peerASN: asNumber(entry, 'asn of a peer', peerAsn, ['peers', index]),
         peerAddress: address,
       });
     }),
@@ -81,12 +92,13 @@ function bgpObjects(entry: ChartEntry): readonly KubernetesObject[] {
 const peersFix = 'Name the routers, for example peers: [{address: 192.168.1.1, asn: 64512}].';
 
 /** Reads an autonomous system number (ASN). */
-function asNumber(entry: ChartEntry, setting: string, value: unknown): number {
+function asNumber(entry: ChartEntry, setting: string, value: unknown, keys: readonly PathKey[]): number {
   const number = Number(value ?? Number.NaN);
   if (Number.isInteger(number) && number > 0 && number < 2 ** 32) return number;
   throw entry.error(
     `has mode: bgp, but ${setting} is ${value === undefined ? 'missing' : String(value)}`,
     `Write the number of the autonomous system, for example asn: 64513. ${peersFix}`,
+    keys,
   );
 }
 
