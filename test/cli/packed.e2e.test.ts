@@ -321,7 +321,14 @@ assert.equal(state(), before);
 
   test('checks two clusters with the same host name at once', async () => {
     const { k3s_cluster: group } = parse(readFileSync(lab.nodes.inventoryPath, 'utf8'));
-    const vars = { ...group.vars, ...group.children.server.hosts['server-1'] };
+    const server = group.children.server.hosts['server-1'];
+    // The example renders no templates.
+    const vars = {
+      ...group.vars,
+      ...server,
+      api_endpoint: server.ansible_host,
+      cluster_labels: { note: 'ab{#cd' },
+    };
     const sites = [
       { name: 'north', vars },
       { name: 'south', vars: { ...vars, ansible_host: '127.0.0.1', ansible_port: 1 } },
