@@ -7,7 +7,7 @@ import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
 import { dangersStarted } from './dangers.ts';
 import { dispatch, type EventHandlers, ignoredProgress, type StampedEventOf, taskKey } from './renderer.ts';
 import { imperativeOf } from './task-words.ts';
-import { progressText, TransferRate } from './transfer-text.ts';
+import { isComplete, progressText, TransferRate } from './transfer-text.ts';
 
 type TaskActivity = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
 
@@ -92,6 +92,8 @@ export class ClusterWork {
       this.#awaited = `${oneLine(event.host)}: waiting for ${oneLine(event.what)}: ${oneLine(event.reason)}`;
     },
     'task-started': (event) => {
+      // The tasks of one batch report their ends together, but run one after the other.
+      this.#endTasksOf(event.host);
       this.#taskOf(event);
     },
     'task-waiting': (event) => {
@@ -103,7 +105,7 @@ export class ClusterWork {
     'task-progress': (event) => {
       const task = this.#taskOf(event);
       task.wait = undefined;
-      task.progress = event;
+      task.progress = isComplete(event) ? undefined : event;
       task.rate.report(event.done ?? 0, Date.parse(event.at));
     },
     'task-finished': (event) => {
@@ -115,11 +117,13 @@ export class ClusterWork {
       const { code, message, fix, host, step, where } = event;
       kept(this.warnings, code, () => ({ code, message, fix, host, step, where }));
     },
-    'host-failed': (event) => {
-      for (const [key, { host }] of this.#tasks) if (host === event.host) this.#tasks.delete(key);
-    },
+    'host-failed': (event) => this.#endTasksOf(event.host),
     'run-finished': nothing,
   };
+
+  #endTasksOf(name: string): void {
+    for (const [key, { host }] of this.#tasks) if (host === name) this.#tasks.delete(key);
+  }
 
   #taskOf(event: TaskActivity): RunningTask {
     // A task runs only after the conditions for its wave are met.

@@ -30,6 +30,15 @@ export class GroupedLines {
     this.#release(incomplete < 0 ? this.#held.length : incomplete);
   }
 
+  /** Takes a host out of a held line that is no longer true of it. */
+  withdraw(host: string, key: string): void {
+    const line = this.#held.find((one) => one.key === key && one.hosts.has(host));
+    line?.hosts.delete(host);
+    if (line === undefined || line.hosts.size > 0) return;
+    clearTimeout(line.timer);
+    this.#held = this.#held.filter((one) => one !== line);
+  }
+
   flush(): void {
     this.#release(this.#held.length);
   }

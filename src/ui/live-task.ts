@@ -11,7 +11,7 @@ import {
 } from 'listr2';
 import type { Palette, Style } from './color.ts';
 import type { Frame, LiveContent, Summary } from './live-content.ts';
-import { rowLines, titleLine } from './live-layout.ts';
+import { cutAtWord, lastingLines, rowLines, titleLine } from './live-layout.ts';
 
 type Task = ListrTaskWrapper<unknown, typeof DefaultRenderer, typeof DefaultRenderer>;
 
@@ -80,6 +80,11 @@ export class LiveTask {
   async end(summary?: Summary): Promise<void> {
     this.#settle(summary);
     await this.#drawn;
+    if (summary === undefined) return;
+    // Not through listr2, which would cut long lines.
+    const { screen, palette } = this.terminal;
+    const lines = lastingLines(summary, { columns: screen.columns, lines: this.#lines }, palette);
+    if (lines.length > 0) screen.write(`${lines.join(EOL)}${EOL}`);
   }
 
   async #runStage(task: Task, ended: Promise<Summary | undefined>): Promise<void> {
@@ -87,7 +92,7 @@ export class LiveTask {
     this.#refresh();
     const summary = await ended;
     this.#stage = undefined;
-    this.#show(task, summary, Number.POSITIVE_INFINITY);
+    this.#show(task, summary && { ...summary, rows: [] });
     if (summary?.outcome === 'interrupted') task.skip();
     if (summary?.outcome === 'failed') throw new Error(summary.title);
   }
@@ -101,24 +106,28 @@ export class LiveTask {
   }
 
   #refresh(): void {
-    if (this.#stage !== undefined) this.#show(this.#stage, this.content.frame(), MOST_LIVE_LINES);
-    const notice = this.terminal.palette.yellow(this.notice());
+    if (this.#stage !== undefined) this.#show(this.#stage, this.content.frame());
+    const notice = this.terminal.palette.yellow(cutAtWord(this.notice(), this.#columns - TITLE_MARGIN));
     if (this.#notice !== undefined && this.#notice.title !== notice) this.#notice.title = notice;
   }
 
   /** listr2 redraws on every assignment. */
-  #show(task: Task, frame: Frame | undefined, mostLines: number): void {
-    const { screen, palette } = this.terminal;
-    // listr2 cuts lines to the width of stdout, or to 80 columns if it has none.
-    const columns = Math.min(screen.columns, process.stdout.columns ?? 80);
-    const area = {
-      columns: columns - OUTPUT_MARGIN,
-      lines: Math.max(1, Math.min(mostLines, screen.rows - RESERVED_ROWS)),
-    };
-    const title = frame === undefined ? '' : titleLine(frame, columns - TITLE_MARGIN, palette);
+  #show(task: Task, frame: Frame | undefined): void {
+    const { palette } = this.terminal;
+    const area = { columns: this.#columns - OUTPUT_MARGIN, lines: Math.min(MOST_LIVE_LINES, this.#lines) };
+    const title = frame === undefined ? '' : titleLine(frame, this.#columns - TITLE_MARGIN, palette);
     const output = frame === undefined ? '' : rowLines(frame, area, palette).join(EOL);
     if (task.title !== title) task.title = title;
     if (task.output !== output) task.output = output;
+  }
+
+  /** listr2 cuts lines to the width of stdout, or to 80 columns if it has none. */
+  get #columns(): number {
+    return Math.min(this.terminal.screen.columns, process.stdout.columns ?? 80);
+  }
+
+  get #lines(): number {
+    return Math.max(1, this.terminal.screen.rows - RESERVED_ROWS);
   }
 }
 

@@ -68,7 +68,13 @@ export class PlainRenderer implements Renderer {
   #silence: NodeJS.Timeout | undefined;
 
   constructor(private readonly options: PlainOptions) {
-    this.#work = new RunningWork((host, text) => this.#hostLine(host, text), options.verbose);
+    this.#work = new RunningWork(
+      {
+        print: (host, text) => this.#hostLine(host, text),
+        withdraw: (host, text) => this.#lines.withdraw(host, text),
+      },
+      options.verbose,
+    );
   }
 
   handle(event: StampedEvent): void {
@@ -109,6 +115,8 @@ export class PlainRenderer implements Renderer {
       this.#line(`fleet ${oneLine(event.command)}: ${count(event.hosts, 'host')} from ${sources}`);
     },
     'host-connected': (event) => {
+      // A held line may say that the host is being connected again.
+      this.#lines.flush();
       if (this.options.verbose) this.#hostLine(event.host, `connected (${formatDuration(event.durationMs)})`);
     },
     'host-lost': (event) => {
@@ -134,7 +142,10 @@ export class PlainRenderer implements Renderer {
     'waves-planned': (event) => this.#wavesPlanned(event),
     'wave-started': (event) => this.#waveStarted(event),
     'wave-waiting': (event) => this.#work.waiting(event),
-    'wave-paused': (event) => this.#line(pausedLine(event)),
+    'wave-paused': (event) => {
+      this.#work.clear();
+      this.#line(pausedLine(event));
+    },
     'task-started': (event) => {
       this.#work.started(event);
       if (!this.options.verbose) return;
@@ -152,6 +163,7 @@ export class PlainRenderer implements Renderer {
       this.#line(problemView(event, this.options.palette, 'warning'));
     },
     'host-failed': ({ host, error }) => {
+      this.#work.endAllOf(host);
       // The plan or the recap has the whole error.
       const hasLine = this.options.planOnly !== true && this.#errors.some((known) => known.host === host);
       if (!hasLine && error.code !== 'INTERRUPTED')
@@ -166,6 +178,7 @@ export class PlainRenderer implements Renderer {
       this.#line(this.options.palette.yellow(`interrupted: no new task is started, ${running}`));
     },
     'run-finished': (event) => {
+      this.#work.clear();
       this.#lines.flush();
       if (this.options.planOnly === true) return;
       this.#heading = undefined;
@@ -175,8 +188,8 @@ export class PlainRenderer implements Renderer {
   };
 
   #nextHosts(hosts: readonly string[]): void {
-    this.#lines.expect(this.options.verbose ? [] : hosts);
     this.#work.clear();
+    this.#lines.expect(this.options.verbose ? [] : hosts);
     this.#lastChange.clear();
     this.#installs = false;
   }

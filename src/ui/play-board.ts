@@ -1,14 +1,16 @@
 import { formatDeadline, formatDuration } from '../core/duration-text.ts';
-import { groupBy } from '../core/grouping.ts';
 import { hostsInWords } from '../core/host-names.ts';
 import { kept } from '../core/once-per.ts';
 import { count, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
+import { problemIn } from '../engine/events/event-error.ts';
 import type { Palette } from './color.ts';
 import type { Frame, LiveContent, Row, Summary } from './live-content.ts';
+import { isPassedOn } from './problem-view.ts';
 import { dispatch, type EventHandlers, ignoredProgress, type StampedEventOf, taskKey } from './renderer.ts';
+import { historyLines, type StageEntry } from './stage-history.ts';
 import { imperativeOf } from './task-words.ts';
-import { progressText, TransferRate } from './transfer-text.ts';
+import { isComplete, progressText, TransferRate } from './transfer-text.ts';
 
 type Finished = StampedEventOf<'task-finished'>;
 type TaskActivity = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
@@ -32,14 +34,23 @@ interface HostState {
   hasBegun: boolean;
   /** Why the connection broke, until the host reports again. */
   lost?: string | undefined;
-  failure?: { readonly task: string | undefined; readonly code: string | undefined; readonly reason: string };
-  /** The first failed task whose `rescue` ran. */
+  failure?: {
+    readonly cause: Finished | undefined;
+    readonly code: string | undefined;
+    readonly reason: string;
+  };
+  /** The last failed task whose `rescue` ran. */
   rescued?: Finished;
+}
+
+/** A task that has changed something or failed. A host that has failed outside of a task has no event. */
+interface Ended extends Omit<StageEntry, 'text'> {
+  readonly event: Finished | undefined;
 }
 
 /** More hosts are written as ranges. */
 const MOST_NAMES = 4;
-/** Longer lists of hosts are only counted, so that the sentence after them is not cut. */
+/** Longer lists of hosts are only counted, so that the sentence after them is easy to find. */
 const LONGEST_NAMES = 72;
 
 const nothing = (): void => {};
@@ -50,7 +61,7 @@ const nothing = (): void => {};
  */
 export class PlayBoard implements LiveContent {
   readonly #hosts = new Map<string, HostState>();
-  readonly #changes: Finished[] = [];
+  readonly #history: Ended[] = [];
   #isStage: boolean;
   #batch: string | undefined;
 
@@ -81,14 +92,14 @@ export class PlayBoard implements LiveContent {
     return { ...this.#heading([...batch, ...this.#failedCount(), clock]), rows: this.#rows(), noun: 'host' };
   }
 
-  /** What stays on the screen: the failures and the changes. `undefined` if the play was no stage. */
+  /** What stays on the screen: the changes and failures, in their order. `undefined` if the play was no stage. */
   summary(at: number, isInterrupted = false): Summary | undefined {
     if (!this.#isStage) return undefined;
     const failed = this.#failedCount();
     const interrupted = isInterrupted ? [this.palette.yellow('interrupted')] : [];
     return {
       ...this.#heading([...failed, ...interrupted, this.#clock(at)]),
-      rows: [...this.#failureRows(), ...this.#changeRows()],
+      rows: this.#historyRows(),
       noun: 'line',
       outcome: failed.length > 0 ? 'failed' : isInterrupted ? 'interrupted' : 'done',
     };
@@ -109,13 +120,15 @@ export class PlayBoard implements LiveContent {
     },
     'wave-waiting': (event) => this.#waits(this.#activity(event, 'next wave', ''), event),
     'task-started': (event) => {
+      // The tasks of one batch report their ends together, but run one after the other.
+      this.#host(event.host).activities.clear();
       if (event.summary?.minor !== true) this.#taskActivity(event);
     },
     'task-waiting': (event) => this.#waits(this.#taskActivity(event), event),
     'task-progress': (event) => {
       const activity = this.#taskActivity(event);
       activity.wait = undefined;
-      activity.progress = event;
+      activity.progress = isComplete(event) ? undefined : event;
       activity.rate.report(event.done ?? 0, Date.parse(event.at));
     },
     'task-finished': (event) => this.#finished(event),
@@ -135,28 +148,32 @@ export class PlayBoard implements LiveContent {
       if (event.summary?.minor === true) return;
       this.#isStage = true;
       host.changed += 1;
-      this.#changes.push(event);
+      this.#history.push({ host: event.host, isFailure: false, event });
     } else if (event.status === 'failed' && event.rescued === true) {
       this.#isStage = true;
-      host.rescued ??= event;
+      host.rescued = event;
+      this.#history.push({ host: event.host, isFailure: true, event });
     } else if (event.status === 'failed') {
-      const cause = host.rescued ?? event;
-      this.#failed(event.host, taskTitle(cause), event.error?.code, reasonOf(cause));
+      const problem = problemIn(event);
+      const cause = problem !== undefined && isPassedOn(problem) ? (host.rescued ?? event) : event;
+      this.#failed(event.host, cause, event.error?.code, reasonOf(cause));
     }
   }
 
-  #failed(name: string, task: string | undefined, code: string | undefined, reason: string): void {
+  #failed(name: string, cause: Finished | undefined, code: string | undefined, reason: string): void {
     const host = this.#host(name);
     host.activities.clear();
-    if (code === 'INTERRUPTED') return;
+    if (code === 'INTERRUPTED' || host.failure !== undefined) return;
     this.#isStage = true;
-    host.failure ??= { task, code, reason: firstLine(reason) };
+    host.failure = { cause, code, reason: firstLine(reason) };
+    if (cause?.rescued !== true) this.#history.push({ host: name, isFailure: true, event: cause });
   }
 
   #waits(activity: Activity, event: StampedEventOf<'task-waiting' | 'wave-waiting'>): void {
     // A deadline counts from the start of its wait, not of the task.
     if (activity.wait?.what !== event.what) activity.since = Date.parse(event.at);
     activity.wait = event;
+    activity.progress = undefined;
   }
 
   #taskActivity(event: TaskActivity): Activity {
@@ -210,7 +227,7 @@ export class PlayBoard implements LiveContent {
   #row({ failure, lost, activities, hasBegun, changed }: HostState): Row {
     const { dim, red } = this.palette;
     if (failure !== undefined) {
-      const task = failure.task === undefined ? '' : `${failure.task} `;
+      const task = failure.cause === undefined ? '' : `${taskTitle(failure.cause)} `;
       return { state: 'failed', text: red(`${task}failed: ${failure.reason}`) };
     }
     if (lost !== undefined)
@@ -236,30 +253,28 @@ export class PlayBoard implements LiveContent {
     return { state: 'running', text: `${dim(clock.padEnd(4))}  ${[...amounts, title].join(dim(' · '))}` };
   }
 
-  /** The recap gives the reason of a failed host, but not of a rescued one. */
-  #failureRows(): readonly Row[] {
-    const { red, yellow } = this.palette;
-    const hostsByText = new Map<string, string[]>();
-    for (const { name, failure, rescued } of this.#hosts.values()) {
-      if (failure !== undefined) {
-        const text = [failure.task, 'failed', failure.code && `(${oneLine(failure.code)})`];
-        kept(hostsByText, red(text.filter(Boolean).join(' ')), () => []).push(name);
-      } else if (rescued !== undefined) {
-        const text = `${taskTitle(rescued)} failed and was rescued: ${firstLine(reasonOf(rescued))}`;
-        kept(hostsByText, yellow(text), () => []).push(name);
-      }
-    }
-    return [...hostsByText].map(([text, hosts]) => this.#hostsRow('failed', hosts, text));
+  #historyRows(): readonly Row[] {
+    const entries = this.#history.map((ended) => ({ ...ended, text: this.#historyText(ended) }));
+    return historyLines(entries).map((alike) => {
+      const [{ text, isFailure, event }] = alike;
+      if (!isFailure && event?.summary?.hostless === true) return { state: 'done', text };
+      const named = new Set(alike.map(({ host }) => host));
+      const hosts = [...this.#hosts.keys()].filter((host) => named.has(host));
+      return this.#hostsRow(isFailure ? 'failed' : 'done', hosts, text);
+    });
   }
 
-  #changeRows(): readonly Row[] {
-    return groupBy(this.#changes, changeText).map((alike) => {
-      const [first] = alike;
-      if (first.summary?.hostless === true) return { state: 'done', text: changeText(first) };
-      const changed = new Set(alike.map(({ host }) => host));
-      const hosts = [...this.#hosts.keys()].filter((host) => changed.has(host));
-      return this.#hostsRow('done', hosts, changeText(first));
-    });
+  /** The recap gives the reason of a failed host, but not of a rescued task. */
+  #historyText({ host, isFailure, event }: Ended): string {
+    const { red, yellow } = this.palette;
+    const { failure } = this.#host(host);
+    if (event !== undefined && !isFailure) return changeText(event);
+    if (event !== undefined && event !== failure?.cause) {
+      const outcome = failure === undefined ? 'failed and was rescued' : 'failed';
+      return yellow(`${taskTitle(event)} ${outcome}: ${firstLine(reasonOf(event))}`);
+    }
+    const words = [event && taskTitle(event), 'failed', failure?.code && `(${oneLine(failure.code)})`];
+    return red(words.filter(Boolean).join(' '));
   }
 
   #hostsRow(state: Row['state'], hosts: readonly string[], text: string): Row {

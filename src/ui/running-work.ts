@@ -4,6 +4,7 @@ import { groupBy } from '../core/grouping.ts';
 import { formatBytes, oneLine } from '../core/wording.ts';
 import { type StampedEventOf, taskKey } from './renderer.ts';
 import { imperativeOf } from './task-words.ts';
+import { isComplete } from './transfer-text.ts';
 import { WaitReasons } from './wait-reasons.ts';
 
 type Waiting = StampedEventOf<'task-waiting' | 'wave-waiting'>;
@@ -16,6 +17,14 @@ interface Work {
   awaited?: string;
   progress?: string;
   reasons?: WaitReasons;
+  /** The lines of its present wait. */
+  readonly printed: string[];
+}
+
+interface WaitLines {
+  print(host: string, text: string): void;
+  /** Drops a line that is still held back. */
+  withdraw(host: string, text: string): void;
 }
 
 /** The tasks and waits of a run that have not ended, for the lines of a log between their start and their end. */
@@ -24,12 +33,13 @@ export class RunningWork {
 
   /** @param immediate prints every reason of a wait at once, also one that differs only in a counter */
   constructor(
-    private readonly print: (host: string, text: string) => void,
+    private readonly lines: WaitLines,
     private readonly immediate: boolean,
   ) {}
 
+  /** The tasks of one batch report their ends together, but run one after the other. */
   started(event: StampedEventOf<'task-started'>): void {
-    this.finished(event);
+    this.endAllOf(event.host);
     this.#workOf(event);
   }
 
@@ -37,34 +47,39 @@ export class RunningWork {
     const work = this.#workOf(event);
     const before = work.awaited;
     if (event.kind === 'task-waiting' && event.slow === true && !this.immediate) {
-      endWait(work);
+      this.#endWait(work);
       return;
     }
     // Without its name, hosts that wait for the same can share a line.
     const name = new RegExp(`(?<=^|\\s)${escapeRegExp(event.host)}(?=$|[\\s,;:])`, 'g');
     const what = event.what.replace(name, 'the node');
     work.awaited = oneLine(`waiting up to ${formatDeadline(event.deadlineMs)} for ${what}: ${event.reason}`);
-    work.reasons ??= new WaitReasons((text) => this.print(work.host, text));
+    work.reasons ??= new WaitReasons((text) => {
+      work.printed.push(text);
+      this.lines.print(work.host, text);
+    });
     if (!this.immediate) work.reasons.update(work.awaited);
-    else if (work.awaited !== before) this.print(work.host, work.awaited);
+    else if (work.awaited !== before) this.lines.print(work.host, work.awaited);
   }
 
   progressed(event: StampedEventOf<'task-progress'>): void {
     const work = this.#workOf(event);
     // A download that was retried waits no longer.
-    endWait(work);
-    work.progress = progressText(event);
+    this.#endWait(work);
+    work.progress = isComplete(event) ? undefined : progressText(event);
   }
 
   finished(event: Parameters<typeof taskKey>[0]): void {
-    this.#all.get(taskKey(event))?.reasons?.stop();
-    this.#all.delete(taskKey(event));
+    this.#end(taskKey(event));
+  }
+
+  endAllOf(host: string): void {
+    for (const [key, work] of this.#all) if (work.host === host) this.#end(key);
   }
 
   /** The waits after a wave have no event for their end. */
   clear(): void {
-    for (const { reasons } of this.#all.values()) reasons?.stop();
-    this.#all.clear();
+    for (const key of this.#all.keys()) this.#end(key);
   }
 
   /** What is running now: `still running: download k3s v1.34.1+k3s1 (45s, 12.0 MB of 68.0 MB)`; the figures are of the host that began first. */
@@ -79,12 +94,26 @@ export class RunningWork {
     });
   }
 
+  #end(key: string): void {
+    const work = this.#all.get(key);
+    if (work !== undefined) this.#endWait(work);
+    this.#all.delete(key);
+  }
+
+  #endWait(work: Work): void {
+    work.reasons?.stop();
+    work.reasons = undefined;
+    work.awaited = undefined;
+    for (const text of work.printed.splice(0)) this.lines.withdraw(work.host, text);
+  }
+
   #workOf(event: Waiting | StampedEventOf<'task-started' | 'task-progress'>): Work {
     const task = event.kind === 'wave-waiting' ? { host: event.host, task: event.what } : event;
     const work = this.#all.get(taskKey(task)) ?? {
       host: event.host,
       since: Date.now(),
       action: imperativeOf(task),
+      printed: [],
     };
     this.#all.set(taskKey(task), work);
     return work;
@@ -93,12 +122,6 @@ export class RunningWork {
 
 function activityOf({ action, awaited }: Work): string {
   return awaited ?? `running: ${action}`;
-}
-
-function endWait(work: Work): void {
-  work.reasons?.stop();
-  work.reasons = undefined;
-  work.awaited = undefined;
 }
 
 function progressText({ done, total, unit }: StampedEventOf<'task-progress'>): string | undefined {

@@ -32,6 +32,11 @@ export function transferText(done: number, total: number | undefined, bytesPerSe
   return `${formatBytes(done)}${of}${bytesPerSecond === undefined ? '' : `, ${formatBytes(bytesPerSecond)}/s`}`;
 }
 
+/** Whether a transfer has ended. Its task may go on for a long time. */
+export function isComplete({ done, total }: StampedEventOf<'task-progress'>): boolean {
+  return done !== undefined && done === total;
+}
+
 /** The amounts of a transfer, or the text of any other progress. */
 export function progressText(event: StampedEventOf<'task-progress'>, bytesPerSecond?: number): string {
   const { done, total, unit } = event;

@@ -182,6 +182,22 @@ describe('a wait', () => {
     ]);
   });
 
+  test.each([
+    ['its task has ended', did('a', 'started k3s'), 'a: started k3s\n'],
+    [
+      'the next task has begun',
+      { kind: 'task-started', ...task('a'), task: 'next', because: '' } as Event,
+      '',
+    ],
+  ])('does not print a held line when %s', (_, event, text) => {
+    begin(['a', 'b']);
+    send(waits('a', 'NotReady'));
+    vi.advanceTimersByTime(NEW_REASON_MS);
+    send(event);
+    vi.advanceTimersByTime(HOLD_MS);
+    expect(out.text).toBe(text);
+  });
+
   test('prints nothing after its end', () => {
     begin(['a']);
     send(waits('a', 'NotReady'), did('a', 'started k3s'));
@@ -213,6 +229,23 @@ describe('a silent log', () => {
     expect(out.text).toBe(
       'a, b: still running: download k3s v1 (30s, 1.0 MB of 68.0 MB)\na, b: still running: download k3s v1 (1m 00s, 1.0 MB of 68.0 MB)\n',
     );
+  });
+
+  test('names neither an earlier task of the batch nor a finished transfer', () => {
+    begin(['a']);
+    for (const name of ['write', 'install'])
+      send({ kind: 'task-started', ...task('a'), task: name, because: '' });
+    send({
+      kind: 'task-progress',
+      ...task('a'),
+      task: 'install',
+      text: '',
+      done: 941,
+      total: 941,
+      unit: 'bytes',
+    });
+    vi.advanceTimersByTime(MAX_SILENCE_MS);
+    expect(out.text).toBe('a: still running: install (30s)\n');
   });
 
   test('repeats the present reason of a wait', () => {

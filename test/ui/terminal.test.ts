@@ -43,7 +43,41 @@ function view({ columns = 80, rows = 24, color = false, planOnly = false } = {})
   return { terminal, renderer, at };
 }
 
+function taskFailed(host: string, task: string, code: string, rescued?: true): Event {
+  const error = { code: code as ErrorCode, message: 'it broke' };
+  return {
+    kind: 'task-finished',
+    ...taskOn(host, task),
+    status: 'failed',
+    because: '',
+    error,
+    rescued,
+    durationMs: 0,
+  };
+}
+
 describe('a running stage', () => {
+  test('shows the task, and not its finished transfer', async () => {
+    const { terminal, at } = view();
+    const task = taskOn('a', 'install the SELinux policy');
+    at(0, ...startOn(['a']), {
+      kind: 'task-progress',
+      ...task,
+      text: '',
+      done: 941,
+      total: 941,
+      unit: 'bytes',
+    });
+    expect((await terminal.showing(/SELinux/))[1]).toBe('    a  0.0s  install the SELinux policy');
+  });
+
+  test('breaks and cuts a reason only between words', async () => {
+    const { terminal, at } = view();
+    const word = '/var/lib/rancher/k3s/agent/containerd';
+    at(0, ...startOn(['a']), waiting('a', `${word} `.repeat(9)));
+    expect((await terminal.showing(/…/)).slice(2)).toEqual([`       ${word}`, `       ${word}…`]);
+  });
+
   test('shows waiting hosts first, with what they wait for and since when', async () => {
     const { terminal, at } = view();
     at(0, ...startOn(three), started('server-1'));
@@ -159,8 +193,8 @@ describe('what stays on the screen', () => {
       '✔ Servers and agents  wave 1 of 2: join · 1 host · 3.0s',
       '    server-1: started k3s',
       '✖ Servers and agents  wave 2 of 2: join · 2 hosts · 1 failed · 0.0s',
-      '    agent-2: failed (DISK_FULL)',
       '    agent-1: started k3s',
+      '    agent-2: failed (DISK_FULL)',
     ]);
   });
 
@@ -179,6 +213,52 @@ describe('what stays on the screen', () => {
       '    3 hosts: set the time zone',
       '    installed a chart',
     ]);
+  });
+
+  test('has changes before their failure, and the rollback after it', async () => {
+    const { terminal, renderer, at } = view();
+    const agents = ['agent-1', 'agent-2'];
+    at(0, ...startOn(agents));
+    for (const host of agents) {
+      at(0, changed(host, 'updated the k3s service'), taskFailed(host, 'Start k3s', 'WAIT_HOPELESS', true));
+      at(0, changed(host, 'rolled back'), changed(host, 'updated the k3s service'));
+      at(0, taskFailed(host, 'Report the failure', 'ROLLED_BACK'));
+    }
+    await renderer.end();
+    expect((await terminal.lines()).slice(1)).toEqual([
+      '    agent-1, agent-2: updated the k3s service',
+      '    agent-1, agent-2: Start k3s failed (ROLLED_BACK)',
+      '    agent-1, agent-2: rolled back',
+      '    agent-1, agent-2: updated the k3s service',
+    ]);
+  });
+
+  test('keeps the order of a host that has more changes than the others', async () => {
+    const { terminal, renderer, at } = view();
+    at(0, ...startOn(['a', 'b']), changed('a', 'last'), changed('b', 'first'), changed('b', 'last'));
+    await renderer.end();
+    expect((await terminal.lines()).slice(1)).toEqual(['    b: first', '    a, b: last']);
+  });
+
+  test('does not blame a rescued task for a later failure', async () => {
+    const { terminal, renderer, at } = view();
+    at(0, ...startOn(['a']), taskFailed('a', 'Try', 'X', true), taskFailed('a', 'Go on', 'Y'));
+    await renderer.end();
+    expect((await terminal.lines()).slice(1)).toEqual([
+      '    a: Try failed: it broke',
+      '    a: Go on failed (Y)',
+    ]);
+  });
+
+  test.each([60, 78, 200])('has a path of %i characters whole', async (length) => {
+    const { terminal, renderer, at } = view();
+    const [host, path] = [`${'worker-'.repeat(6)}1.example.com`, '/x'.repeat(length / 2)];
+    at(0, ...startOn([host]), changed(host, `wrote the file ${path} for k3s`));
+    await renderer.end();
+    expect(terminal.written).toContain(`${host}:`);
+    expect(terminal.written).toContain(path);
+    expect(await terminal.lines()).not.toContainEqual(expect.stringContaining('…'));
+    expect(terminal.hasOverflowed).toBe(length > 80);
   });
 
   test('has no stage for the bookkeeping of fleet', async () => {
