@@ -6,7 +6,7 @@ import { bundleListName } from '../k3s/facts/airgap-bundle.ts';
 import { manifestReplacesAddon } from '../k3s/rules/error-codes.ts';
 import { type SelinuxTarget, selinuxTargets } from '../k3s/rules/selinux-source.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
-import { intermediateVersionsNeeded } from '../k3s/upgrade/error-codes.ts';
+import { unsuitableIntermediateVersion } from '../k3s/upgrade/error-codes.ts';
 
 export const bundleListMissing = declareError('NO_BUNDLE', {
   explanation:
@@ -73,7 +73,7 @@ export const notAManifestName = manifestReplacesAddon.variant({
   example: { source: 'https://example.com/install' },
 });
 
-export const upgradePathNeedsTwoVersions = intermediateVersionsNeeded.variant({
+export const upgradePathNeedsTwoVersions = unsuitableIntermediateVersion.variant({
   message: 'an upgrade path needs a first and a last version',
   fix: 'Give both: --version OLDEST,NEWEST --upgrade-path',
 });

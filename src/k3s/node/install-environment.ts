@@ -6,6 +6,7 @@ import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/env-file.ts';
+import { inventoryTokenDiffers } from '../rules/error-codes.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { noTokenYet } from './error-codes.ts';
 import { agentJoinUrl } from './join-url.ts';
@@ -94,10 +95,7 @@ function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): st
   const { token, isTokenForNew } = node.settings;
   const given = isTokenForNew && live !== undefined ? undefined : token;
   if (live !== undefined && given !== undefined && passwordOf(live) !== passwordOf(given)) {
-    return refuse(
-      'the token in the inventory does not match the cluster token',
-      'Set token to the cluster token, or remove it: fleet reads the current one. To replace the cluster token, run fleet rotate token, which then shows how to update the inventory.',
-    );
+    return refuseWith(inventoryTokenDiffers());
   }
   const different = serversOfAnotherToken(observed.servers);
   if (different.length > 0) {

@@ -245,6 +245,18 @@ export const lastServerDemoted = declareError('LAST_SERVER', {
   example: { hosts: ['server1'] },
 });
 
+export const lastServerRemoved = lastServerDemoted.variant({
+  message: ({ node }: { node: string }) => `${node} is the last server of its cluster`,
+  fix: 'fleet reset removes a whole cluster.',
+  example: { node: 'server1' },
+});
+
+export const lastReadyServerRemoved = lastServerDemoted.variant({
+  message: ({ node }: { node: string }) => `no server except ${node} is ready`,
+  fix: 'Bring the other servers back first (fleet status shows them).',
+  example: { node: 'server1' },
+});
+
 export const clusterElsewhere = declareError('CLUSTER_ELSEWHERE', {
   explanation:
     'The cluster runs on a server that is unreachable or not in the inventory, so fleet does not bootstrap a second one.',

@@ -2,7 +2,7 @@ import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { quorumOf } from '../rules/quorum.ts';
-import { type QuorumRisk, quorumAtRisk } from './error-codes.ts';
+import { lastReadyServerRemoved, lastServerRemoved, type QuorumRisk, quorumAtRisk } from './error-codes.ts';
 
 /**
  * May this server stop? The planner checks this when it orders the servers, and each step checks again just before it stops one.
@@ -59,15 +59,15 @@ export function removalProblem(members: Members, name: string): DeclaredProblem 
 export function whyNotRemoveNode(
   nodes: readonly (MemberNode & Pick<K3sNode, 'controlPlane'>)[],
   name: string,
-): string | undefined {
+): DeclaredProblem | undefined {
   const leaving = nodes.find((node) => node.name === name);
   if (leaving === undefined) return undefined;
   const others = nodes.filter((node) => node.controlPlane && node !== leaving);
-  if (leaving.controlPlane && others.length === 0) return `${name} is the last server of its cluster`;
-  if (leaving.etcdVoter !== undefined) return removalProblem(membersAmong(nodes), name)?.message;
+  if (leaving.controlPlane && others.length === 0) return lastServerRemoved({ node: name });
+  if (leaving.etcdVoter !== undefined) return removalProblem(membersAmong(nodes), name);
   return !leaving.controlPlane || others.some((node) => node.ready)
     ? undefined
-    : `no server except ${name} is ready`;
+    : lastReadyServerRemoved({ node: name });
 }
 
 /** @param size the number of members afterwards, including stopped ones */

@@ -2,9 +2,10 @@ import { declareError, type ProblemTexts, type Subject } from '../../core/declar
 import { nameList } from '../../core/wording.ts';
 import { refused } from '../../engine/error-codes.ts';
 import { settingInvalid } from '../inventory/error-codes.ts';
+import { inventoryOverridden } from '../node/error-codes.ts';
 import { agentNewer, datastoreAdded } from '../planner/error-codes.ts';
 import { upgradeForEncryption } from '../rules/encryption-releases.ts';
-import { minorSkipped, versionTooNew } from '../rules/error-codes.ts';
+import { versionTooNew } from '../rules/error-codes.ts';
 import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 import { evidenceOf, type FindingTexts, fixesOf } from './finding.ts';
@@ -24,12 +25,10 @@ export const preflightWarnings = declareError('PREFLIGHT', {
   },
 });
 
-export const tokenDiffers = declareError('TOKEN_DIFFERS', {
-  explanation:
-    'The cluster exists, and would reject a node with this token. `fleet up` never replaces the token of a cluster.',
-  message: ({ source }: { source: string }) => `the token in ${source} is not the one that the cluster has`,
-  fix: 'Write the cluster’s token there, or remove it: fleet reads the current one. To replace the token of the cluster, run fleet rotate token, which prints the value for the inventory.',
-  example: { source: 'the inventory' },
+export const overrideBlocksChange = inventoryOverridden.variant({
+  message: ({ findings }: { findings: readonly FindingTexts[] }) => evidenceOf(findings),
+  fix: ({ findings }) => fixesOf(findings),
+  example: { findings: [{ evidence: inventoryOverridden.example().message, fix: 'Remove the file.' }] },
 });
 
 const whyFixed = {
@@ -64,6 +63,19 @@ export const dataDirChanged = networkSettingChanged.variant({
     `Change it back to ${current} (k3s_server_location). To use another disk, stop k3s, copy the data there, and mount that disk at ${current}.`,
   about: ({ desired }) => ({ settings: [desired] }),
   example: { setting: 'data-dir', current: '/var/lib/rancher/k3s', desired: '/srv/k3s' },
+});
+
+export const dataDirSetOnHost = networkSettingChanged.variant({
+  message: ({ directory, current, desired }: SettingChange<'data-dir'> & { directory: string }) =>
+    `a file in ${directory} on the host sets data-dir to ${current}, but the inventory has ${desired}`,
+  fix: ({ current }) =>
+    `Write it into the inventory (k3s_server_location: ${current}), or remove it from the file.`,
+  example: {
+    setting: 'data-dir',
+    directory: '/etc/rancher/k3s',
+    current: '/srv/k3s',
+    desired: '/var/lib/rancher/k3s',
+  },
 });
 
 interface EncryptionChange {
@@ -155,8 +167,7 @@ const repairNodes =
   'Repair them first (fleet status shows them). To upgrade without this check, set k3s_version and run fleet up.';
 
 export const nodesUnhealthy = declareError('NOT_UPGRADABLE', {
-  explanation:
-    'An upgrade needs a healthy cluster whose servers can go directly to the new version, so that later problems can be attributed to the upgrade.',
+  explanation: 'An upgrade needs a healthy cluster, so that later problems can be attributed to the upgrade.',
   message: ({ nodes }: { nodes: readonly { name: string; ready: boolean }[] }) =>
     notAllReady(
       nodes.map(({ name, ready }) =>
@@ -165,18 +176,6 @@ export const nodesUnhealthy = declareError('NOT_UPGRADABLE', {
     ),
   fix: repairNodes,
   example: { nodes: [{ name: 'node1', ready: false }] },
-});
-
-/** `problem` is the reason why the server cannot go to `version`. */
-export const serverNotUpgradable = nodesUnhealthy.variant({
-  message: ({ node, problem }: { node: string; version: string; problem: ProblemTexts }) =>
-    `${node}: ${problem.message}`,
-  fix: ({ problem }) => `${problem.fix} Or let fleet do this: fleet upgrade --upgrade-path auto.`,
-  library: {
-    fix: ({ problem }) => `${problem.fix} Or let fleet do this: set the option upgradePath to 'auto'.`,
-  },
-  about: ({ version }) => ({ version }),
-  example: { node: 'server1', version: 'v1.35.1+k3s1', problem: minorSkipped.example() },
 });
 
 export const clusterStateUnknown = nodesUnhealthy.variant({

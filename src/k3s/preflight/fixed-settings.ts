@@ -1,5 +1,5 @@
 import { ask } from '../../engine/fact.ts';
-import { type HostView, type Plan, type Refuse, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import { type HostView, type Plan, type Refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { Installation } from '../facts/installation.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
@@ -22,18 +22,19 @@ import { normalCidrs } from '../rules/cidr.ts';
 import { clusterDnsOf, serviceNetwork } from '../rules/cluster-dns.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { canEnableEncryptionLater } from '../rules/encryption-releases.ts';
+import { tokenDiffers } from '../rules/error-codes.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configFolder, defaultDataFolder } from '../rules/paths.ts';
 import {
   databaseOmitted,
   databaseReplaced,
   dataDirChanged,
+  dataDirSetOnHost,
   encryptionDisabled,
   encryptionEnabled,
   encryptionNeedsUpgrade,
   type FixedNetworkSetting,
   networkSettingChanged,
-  tokenDiffers,
 } from './error-codes.ts';
 import { datastoreEndpoint } from './rules/datastore-endpoint.ts';
 
@@ -174,10 +175,10 @@ function whyNotDataDir(node: K3sNodeView, before: SettingSources): Refuse | unde
  */
 function whyNotHostDataDir(node: K3sNodeView, after: SettingSources): Refuse | undefined {
   const effective = dataDirOf(after);
-  if (effective === node.settings.k3sServerLocation) return undefined;
-  return refuse(
-    `a file in ${configFolder} on the host sets data-dir to ${effective}, but the inventory has ${node.settings.k3sServerLocation}`,
-    `Write it into the inventory (k3s_server_location: ${effective}), or remove it from the file.`,
+  const desired = node.settings.k3sServerLocation;
+  if (effective === desired) return undefined;
+  return refuseWith(
+    dataDirSetOnHost({ setting: 'data-dir', directory: configFolder, current: effective, desired }),
   );
 }
 

@@ -1,14 +1,14 @@
 import { scaled } from '../../core/timeout-factor.ts';
 import { askControl, type EachQuery, type Queries } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { type HostView, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { type HostView, type Plan, refuse, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { askNodes, companions } from '../host/companions.ts';
 import { finalRelease } from '../node/coming-releases.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease } from '../node/queries.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { preflight } from './all-findings.ts';
-import { preflightWarnings } from './error-codes.ts';
+import { overrideBlocksChange, preflightWarnings } from './error-codes.ts';
 import type { SourceReached } from './facts/sources.ts';
 import { evidenceOf, type Finding, fixesOf } from './finding.ts';
 import {
@@ -59,6 +59,8 @@ export const k3sPreflightStep = nodeStep<Observed>({
     );
     const own = all.filter(({ isMended }) => isMended !== true);
     const errors = own.filter(({ severity }) => severity === 'error');
+    if (errors.length > 0 && errors.every(({ check }) => check === 'override'))
+      return refuseWith(overrideBlocksChange({ findings: errors }));
     if (errors.length > 0) return refuse(evidenceOf(errors), fixesOf(errors));
     if (own.length === 0) {
       const fixable = all.map(({ check }) => check).join(', ');

@@ -11,7 +11,7 @@ import { type K3sNodeView, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease, inDataFolder } from '../node/queries.ts';
 import { type K3sVersion, parseVersion, upgradeProblem } from '../rules/version.ts';
-import { clusterStateUnknown, nodesUnhealthy, serverNotUpgradable, servicesDown } from './error-codes.ts';
+import { clusterStateUnknown, nodesUnhealthy, servicesDown } from './error-codes.ts';
 import { isUnfinished, progressFacts } from './unfinished-upgrade.ts';
 
 /** How many nodes a message names. */
@@ -54,8 +54,7 @@ export const k3sUpgradableStep = nodeStep<Observed>({
     for (const node of nodes.filter((one) => one.controlPlane)) {
       const running = parseVersion(node.version);
       const problem = running === undefined ? undefined : upgradeProblem(running, observed.wanted);
-      if (problem !== undefined)
-        return refuseWith(serverNotUpgradable({ node: node.name, version: observed.wanted.text, problem }));
+      if (problem !== undefined) return refuseWith(problem);
     }
     const exempt = interrupted.map((name) =>
       observedNodeName(view.peer(name), observed.identities.get(name)),

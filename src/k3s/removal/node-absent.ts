@@ -9,7 +9,7 @@ import {
   type HostView,
   type Notice,
   type Plan,
-  refuse,
+  refuseWith,
   unchanged,
   viewOf,
 } from '../../engine/step.ts';
@@ -23,11 +23,12 @@ import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { askIdentity, askService } from '../node/queries.ts';
 import { stopAction } from '../node/start-stop-restart.ts';
 import { strandedVolumes } from '../node/stranded-volumes.ts';
+import { lastServerRemoved } from '../planner/error-codes.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { leavingDropIn, unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import { podsLost } from '../upgrade/drain.ts';
-import { removalDeletesPods } from './error-codes.ts';
+import { noRemainingServerAnswers, removalDeletesPods } from './error-codes.ts';
 
 const args = argumentsOf([], {
   node: text(
@@ -72,26 +73,14 @@ export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
     const name = args.node ?? own;
     const isOwn = name === own;
     const staying = node.servers.filter((server) => !(isOwn && server === host.name));
-    if (staying.length === 0) {
-      return refuse(`${name} is the last server of its cluster`, 'fleet reset removes a whole cluster.');
-    }
+    if (staying.length === 0) return refuseWith(lastServerRemoved({ node: name }));
     const answering = nodeListWithVotes(host, observed.nodes, staying);
-    if (answering === undefined) {
-      return refuse(
-        `none of the remaining servers answers, so ${name} cannot be removed from the cluster`,
-        'Start the servers first: fleet start.',
-      );
-    }
+    if (answering === undefined) return refuseWith(noRemainingServerAnswers({ unreachable: [] }));
     if (!answering.nodes.some((known) => known.name === name)) {
       return unchanged(`the cluster has no node ${name}`);
     }
     const obstacle = whyNotRemoveNode(answering.nodes, name);
-    if (obstacle !== undefined) {
-      return refuse(
-        obstacle,
-        'Bring the other servers back first (fleet status shows them); fleet reset removes a whole cluster.',
-      );
-    }
+    if (obstacle !== undefined) return refuseWith(obstacle);
     const [deletion, ...rest] = deleteNode(name, answering.server, sameNode(name, answering));
     const mayStop = whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
     const stopping = isOwn ? stopActions(host, observed.service, mayStop) : [];

@@ -1,7 +1,8 @@
+import { amended } from '../../core/declare-error.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askEach } from '../../engine/fact.ts';
-import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuseWith, unchanged } from '../../engine/step.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import { configPartsFolder } from '../facts/kept.ts';
@@ -21,6 +22,7 @@ import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-serve
 import { configPath, unitName } from '../rules/paths.ts';
 import { withReplicasMoved } from '../workloads/move-replicas.ts';
 import { absentActions, uninstallDanger } from './absent.ts';
+import { noRemainingServerAnswers } from './error-codes.ts';
 
 interface Observed extends ObservedNodes {
   readonly there: Installation;
@@ -60,16 +62,20 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
       node.servers.filter((server) => server !== host.name),
     );
     if (answering === undefined) {
-      return refuse(
-        `${host.name} is a k3s ${was} and must become ${becomes}, but no other server answers that could remove it from its cluster first`,
-        'Start another server of the inventory first (see fleet status), or move the host back to its old group.',
+      return refuseWith(
+        amended(noRemainingServerAnswers({ unreachable: [] }), ({ message }) => ({
+          message: `${host.name} is a k3s ${was} and must become ${becomes}, but ${message}`,
+          fix: 'Start another server of the inventory first (see fleet status), or move the host back to its old group.',
+        })),
       );
     }
     const obstacle = was === 'server' ? whyNotRemoveNode(answering.nodes, name) : undefined;
     if (obstacle !== undefined) {
-      return refuse(
-        `${host.name} is a server and must become an agent, but ${obstacle}`,
-        'Bring the other servers back first, or add a server. Until then move the host back to its old group.',
+      return refuseWith(
+        amended(obstacle, ({ message }) => ({
+          message: `${host.name} is a server and must become an agent, but ${message}`,
+          fix: 'Bring the other servers back first, or add a server. Until then move the host back to its old group.',
+        })),
       );
     }
     const registered = answering.nodes.find((one) => one.name === name);

@@ -7,7 +7,6 @@ import {
   defineStep,
   type HostView,
   type Plan,
-  refuse,
   refuseWith,
   unchanged,
   unchangedBut,
@@ -106,9 +105,7 @@ function removed(
   const actions: Action[] = [];
   for (const name of unmanaged.toSorted((a, b) => Number(isReady(a)) - Number(isReady(b)))) {
     const obstacle = whyNotRemoveNode(nodes, name);
-    if (obstacle !== undefined) {
-      return refuse(obstacle, 'Bring the other servers back first (fleet status shows them).');
-    }
+    if (obstacle !== undefined) return refuseWith(obstacle);
     actions.push(
       ...drainBefore(view, name, { server, nodes }),
       ...deleteNode(name, server, sameNode(name, answering)),

@@ -42,6 +42,7 @@ export const minorSkipped = declareError('MINOR_SKIPPED', {
     `${running} runs, and ${version} would skip a minor version of the control plane`,
   fix: ({ nextMinor }) =>
     `Set k3s_version to a ${nextMinor} release first and run fleet up, then continue with the next minor version.`,
+  about: ({ version }) => ({ version }),
   example: { running: 'v1.33.4+k3s1', version: 'v1.35.1+k3s1', nextMinor: 'v1.34' },
 });
 
@@ -51,6 +52,7 @@ export const minorDowngrade = declareError('MINOR_DOWNGRADE', {
   message: ({ running, version }: { running: string; version: string }) =>
     `${running} runs, and a control plane cannot go back to ${version}`,
   fix: 'Set k3s_version to the minor version that runs, or restore a snapshot that was taken with the older version.',
+  about: ({ version }) => ({ version }),
   example: { running: 'v1.34.1+k3s1', version: 'v1.33.4+k3s1' },
 });
 
@@ -140,6 +142,19 @@ export const manifestDisabled = manifestReplacesAddon.variant({
     `k3s would delete ${file} and its objects, because a disabled component has this name`,
   fix: ({ addon }) => `Give the file another name, such as ${addon}-own.yaml.`,
   example: { file: 'traefik.yaml', addon: 'traefik' },
+});
+
+export const tokenDiffers = declareError('TOKEN_DIFFERS', {
+  explanation:
+    'The cluster exists, and would reject a node with this token. `fleet up` never replaces the token of a cluster.',
+  message: ({ source }: { source: string }) => `the token in ${source} is not the one that the cluster has`,
+  fix: 'Write the cluster’s token there, or remove it: fleet reads the current one. To replace the token of the cluster, run fleet rotate token, which prints the value for the inventory.',
+  example: { source: 'the inventory' },
+});
+
+export const inventoryTokenDiffers = tokenDiffers.variant({
+  message: 'the token in the inventory does not match the cluster token',
+  fix: 'Set token to the cluster token, or remove it: fleet reads the current one. To replace the cluster token, run fleet rotate token, which then shows how to update the inventory.',
 });
 
 type Servers = readonly string[];

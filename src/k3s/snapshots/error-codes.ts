@@ -54,6 +54,12 @@ export const snapshotNotFound = declareError('SNAPSHOT_UNKNOWN', {
   example: { name: 'nightly' },
 });
 
+export const snapshotNotInDirectory = snapshotNotFound.variant({
+  message: ({ name, directory }: { name: string; directory: string }) => `${name} is not in ${directory}`,
+  fix: 'See fleet snapshot ls.',
+  example: { name: 'nightly', directory: '/var/lib/rancher/k3s/server/db/snapshots' },
+});
+
 export const snapshotToRestoreNotFound = snapshotNotFound.variant({
   message: ({ name }: { name: string; nearest: string | undefined }) =>
     `${JSON.stringify(name)} is not a local file, and no server has a snapshot of that name`,

@@ -4,7 +4,7 @@ import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askControl, type ControlFact } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, defineStep, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { localFile } from '../../engine/transfer/local-file.ts';
 import type { Installation } from '../facts/installation.ts';
 import {
@@ -19,6 +19,7 @@ import { k3sNode } from '../node/node.ts';
 import { askInstallation } from '../node/queries.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { fleetFolder } from '../rules/paths.ts';
+import { snapshotNotInDirectory } from './error-codes.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
 import { goneNodesDeleted } from './restore-end.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
@@ -80,7 +81,9 @@ export const k3sRestoreBeginStep = defineStep<typeof args, Observed>({
     const found = observed.snapshots.files.find(({ name }) => name === args.snapshot);
     const isThere = args.stored === true || isTheSame(found?.sizeBytes, observed.local);
     if (!isThere && args.file === undefined) {
-      return refuse(`${args.snapshot} is not in ${observed.snapshots.folder}`, 'See fleet snapshot ls.');
+      return refuseWith(
+        snapshotNotInDirectory({ name: args.snapshot, directory: observed.snapshots.folder }),
+      );
     }
     if (isThere && pending?.stamp === args.stamp && pending.snapshot === args.snapshot) {
       return unchanged(`the restore of ${args.snapshot} has begun`);

@@ -3,7 +3,7 @@ import type { Action } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
-import { change, defineStep, refuse, unchanged, viewOf } from '../../engine/step.ts';
+import { change, defineStep, refuse, refuseWith, unchanged, viewOf } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { restoreMarker, restoreState } from '../facts/restore-state.ts';
 import { isNodeOf } from '../node/cluster-nodes.ts';
@@ -12,6 +12,7 @@ import { deleteNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { inDataFolder } from '../node/queries.ts';
 import { strandedVolumes } from '../node/stranded-volumes.ts';
+import { noApiReady } from './error-codes.ts';
 
 const args = argumentsOf([], {
   gone: list(
@@ -33,7 +34,7 @@ export const k3sRestoreEndStep = defineStep({
   plan(observed, args, host) {
     const { settings, cluster } = k3sNode(host);
     if ('unavailable' in observed.nodes)
-      return refuse(`the API does not answer: ${observed.nodes.unavailable}`, 'See fleet status.');
+      return refuseWith(noApiReady({ reason: observed.nodes.unavailable }));
     const gone = cluster.nodes.filter(({ name }) => args.gone?.includes(name) === true);
     const stale = observed.nodes.nodes.filter((node) =>
       gone.some((one) => isNodeOf(viewOf(one, host.fleet), node)),

@@ -1,7 +1,7 @@
-import { declareError, type ProblemTexts } from '../../core/declare-error.ts';
+import { declareError } from '../../core/declare-error.ts';
 import { labelsNeedServer } from '../node/error-codes.ts';
-import { nodesUnhealthy } from '../preflight/error-codes.ts';
-import { minorDowngrade } from '../rules/error-codes.ts';
+import { etcdNeedsIntermediateVersion, nodesUnhealthy } from '../preflight/error-codes.ts';
+import { minorSkipped } from '../rules/error-codes.ts';
 import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
 
 interface NeededPath {
@@ -28,35 +28,41 @@ function exampleStop(path: NeededPath): string {
   return etcdUpgradesOn(path)[0]?.through ?? `${path.between[0]?.minor}.2+k3s1`;
 }
 
-export const intermediateVersionsNeeded = declareError('UPGRADE_PATH', {
-  explanation:
-    'The versions do not form a valid upgrade path. A control plane never goes back or skips a minor version, and embedded etcd must go through certain releases.',
+function etcdReasons(path: NeededPath): string {
+  return etcdUpgradesOn(path)
+    .map((etcd) => ` (${suitableReleases(etcd)}: ${etcdUpgradeReason(etcd)})`)
+    .join('');
+}
+
+const takeUpgradePath = {
+  fix: (path: NeededPath): string =>
+    `Let fleet do them one after the other with --upgrade-path auto, or specify the versions: --upgrade-path ${exampleStop(path)}.`,
+  library: {
+    fix: (path: NeededPath): string =>
+      `Let fleet do them one after the other with the option upgradePath: 'auto', or specify the versions: upgradePath: ['${exampleStop(path)}'].`,
+  },
+};
+
+export const upgradeSkipsMinor = minorSkipped.variant({
   message: (path: NeededPath) => {
     const { from, to, minorsAhead, between } = path;
     const releases = [...between.map(({ minor, release }) => release ?? minor), to].join(', ');
-    const why = etcdUpgradesOn(path)
-      .map((etcd) => ` (${suitableReleases(etcd)}: ${etcdUpgradeReason(etcd)})`)
-      .join('');
-    return minorsAhead > 1
-      ? `the servers run ${from}, and ${to} is ${minorsAhead} minor versions ahead; a control plane is upgraded one minor version at a time: ${releases}${why}`
-      : `the servers run ${from}, and the upgrade to ${to} needs an intermediate version${why}`;
+    return `the servers run ${from}, and ${to} is ${minorsAhead} minor versions ahead; a control plane is upgraded one minor version at a time: ${releases}${etcdReasons(path)}`;
   },
-  fix: (path) =>
-    `Let fleet do them one after the other with --upgrade-path auto, or specify the versions: --upgrade-path ${exampleStop(path)}.`,
-  library: {
-    fix: (path) =>
-      `Let fleet do them one after the other with the option upgradePath: 'auto', or specify the versions: upgradePath: ['${exampleStop(path)}'].`,
-  },
+  ...takeUpgradePath,
   example: { from: 'v1.34.1+k3s1', to: 'v1.36.4+k3s1', minorsAhead: 2, between: [{ minor: 'v1.35' }] },
 });
 
-export const downgradeRefused = intermediateVersionsNeeded.variant({
-  message: ({ problem }: { problem: ProblemTexts }) => problem.message,
-  fix: ({ problem }) => problem.fix,
-  example: { problem: minorDowngrade({ running: 'v1.36.4+k3s1', version: 'v1.35.6+k3s1' }) },
+export const upgradeSkipsEtcdVersion = etcdNeedsIntermediateVersion.variant({
+  message: (path: NeededPath) =>
+    `the servers run ${path.from}, and the upgrade to ${path.to} needs an intermediate version${etcdReasons(path)}`,
+  ...takeUpgradePath,
+  example: { from: 'v1.33.4+k3s1', to: 'v1.34.5+k3s1', minorsAhead: 1, between: [{ minor: 'v1.33' }] },
 });
 
-export const unsuitableIntermediateVersion = intermediateVersionsNeeded.variant({
+export const unsuitableIntermediateVersion = declareError('UPGRADE_PATH', {
+  explanation:
+    'The given versions do not form a valid upgrade path. It needs a first and a last version, and embedded etcd must go through certain releases.',
   message: ({ to, through, etcd }: { to: string; through: string; etcd: EtcdUpgrade }) =>
     `the upgrade to ${to} cannot go through ${through}: ${etcdUpgradeReason(etcd)}`,
   fix: ({ etcd }) => `Specify another version instead: ${suitableReleases(etcd)}.`,

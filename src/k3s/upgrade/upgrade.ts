@@ -27,10 +27,10 @@ import { isHealthy } from '../preflight/upgradable.ts';
 import { siteVars, type UpOptions } from '../up/up.ts';
 import { applyUntilUsable, type UpOutcome } from '../up/usable-cluster.ts';
 import {
-  downgradeRefused,
-  intermediateVersionsNeeded,
   runningVersionUnknown,
   unsuitableIntermediateVersion,
+  upgradeSkipsEtcdVersion,
+  upgradeSkipsMinor,
 } from './error-codes.ts';
 
 export interface UpgradeOptions extends UpOptions {
@@ -114,7 +114,7 @@ async function stagesOf(
   };
 }
 
-/** @throws FleetError UPGRADE_PATH for a downgrade, or if intermediate versions are needed without `upgradePath` */
+/** @throws FleetError MINOR_DOWNGRADE; MINOR_SKIPPED or ETCD_PATH without `upgradePath`; UPGRADE_PATH for an unsuitable one */
 async function versionsToInstall(
   loaded: LoadedCluster,
   { running, hasEtcd, unfinished }: ObservedCluster,
@@ -127,7 +127,7 @@ async function versionsToInstall(
   const backwards = running
     .map((from) => upgradeProblem(from, to))
     .find((problem) => problem?.code === 'MINOR_DOWNGRADE');
-  if (backwards !== undefined) throw new FleetError(downgradeRefused({ problem: backwards }));
+  if (backwards !== undefined) throw new FleetError(backwards);
   const requestedPath = options.upgradePath;
   // Only with a path or a channel can the same command have been installing another version than `to`.
   const first =
@@ -137,7 +137,8 @@ async function versionsToInstall(
   if (requestedPath === undefined) {
     const { from, between } = path;
     const minorsAhead = to.minor - from.minor;
-    throw new FleetError(intermediateVersionsNeeded({ from: from.text, to: to.text, minorsAhead, between }));
+    const pathNeeded = minorsAhead > 1 ? upgradeSkipsMinor : upgradeSkipsEtcdVersion;
+    throw new FleetError(pathNeeded({ from: from.text, to: to.text, minorsAhead, between }));
   }
   const named = requestedPath === 'auto' ? [] : requestedPath;
   const stops = path.between.map(async (stop) => {

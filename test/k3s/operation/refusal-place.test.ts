@@ -72,7 +72,7 @@ it.each<[string, AnyStep, object, { k3s_version: string; embedded_registry: true
     { wanted, installed: onServer(release.installed), data: onServer(member) },
   ],
   [
-    'NOT_UPGRADABLE',
+    'MINOR_SKIPPED',
     k3sUpgradableStep,
     {
       wanted,

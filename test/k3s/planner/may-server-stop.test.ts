@@ -77,3 +77,10 @@ test.each([
 ])('whether a restart interrupts the API of %s', (_, otherApiServers, etcdMembers, interrupts) => {
   expect(restartInterruptsApi(otherApiServers, etcdMembers)).toBe(interrupts);
 });
+
+test.each([
+  ['voter', 'LAST_SERVER'],
+  ['voter voter down', 'QUORUM_AT_RISK'],
+])('the removal of the first of the servers [%s] is refused with %s', (text, code) => {
+  expect(whyNotRemoveNode(servers(text), 's1')?.code).toBe(code);
+});

@@ -108,12 +108,17 @@ it.each<Case>([
     { s1: restarting, s2: starting, s3: untouched },
     /s2 is activating/,
   ],
-  ['a minor version to skip', [server('s1', { version: 'v1.32.1+k3s1' })], {}, /skip a minor/],
-  ['a newer minor version', [server('s1', { version: 'v1.35.1+k3s1' })], {}, /cannot go back/],
 ])('refuses a cluster with %s', async (_case, nodes, hosts, because) => {
   expect(await verdictOn(nodes, hosts)).toMatchObject({
     verdict: 'refuse',
     code: 'NOT_UPGRADABLE',
     because: expect.stringMatching(because),
   });
+});
+
+it.each([
+  ['v1.32.1+k3s1', 'MINOR_SKIPPED'],
+  ['v1.35.1+k3s1', 'MINOR_DOWNGRADE'],
+])('refuses a server that runs %s with %s', async (version, code) => {
+  expect(await verdictOn([server('s1', { version })], {})).toMatchObject({ verdict: 'refuse', code });
 });
