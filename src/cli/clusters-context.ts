@@ -15,6 +15,7 @@ import { comparisonText } from '../ui/comparison-text.ts';
 import { versionChanges } from '../ui/plan-summary.ts';
 import { briefPlanText, planText } from '../ui/plan-summary-text.ts';
 import { problemView } from '../ui/problem-view.ts';
+import { changeWatchOf } from './change-watch.ts';
 import type { Invocation } from './command.ts';
 import { writePlansComment } from './comment.ts';
 import { listenForInterrupts } from './interrupts.ts';
@@ -46,6 +47,9 @@ export function clustersContext(invocation: Invocation, comparison?: Comparison)
     const stopListening = listenForInterrupts(
       ...(pass.kind === 'change' ? [onFirstInterrupt, () => stopRunning.abort()] : []),
     );
+    const { onChange } = changeWatchOf(console);
+    // What workers change is not known here.
+    if (pass.kind === 'change' && settings.queue !== undefined) onChange();
     console.drawnBy(view);
     view?.begin(membersOf(pass).map(({ name }) => name));
     return {
@@ -54,6 +58,7 @@ export function clustersContext(invocation: Invocation, comparison?: Comparison)
         console.redactorsInWork.add(redactor);
         view?.working(name);
       },
+      onChange,
       event: (name, event) => view?.event(name, event),
       ended: ({ row }, { plan, notices, exception }) => {
         if (settings.debug && exception !== undefined) console.note(console.stack(exception));

@@ -21,6 +21,7 @@ import { dangerLines } from '../ui/dangers.ts';
 import { summarizePlan } from '../ui/plan-summary.ts';
 import { planText } from '../ui/plan-summary-text.ts';
 import type { Renderer } from '../ui/renderer.ts';
+import { changeWatchOf } from './change-watch.ts';
 import type { Invocation } from './command.ts';
 import { writeComment } from './comment.ts';
 import { type ExitCode, exitCodeOfRun } from './exit-codes.ts';
@@ -54,6 +55,7 @@ export async function operate<Result>(
   const { settings, flags, console } = invocation;
   const makeRenderer = await rendererFactory(settings, console);
   const notices = noticeContext(invocation);
+  const watch = changeWatchOf(console);
   const abort = new AbortController();
   let renderer: Renderer | undefined;
   // Dangers that no plan has shown are printed when they start. That includes the later runs of an upgrade.
@@ -70,7 +72,11 @@ export async function operate<Result>(
   };
   const show = async (event: OperationEvent): Promise<void> => {
     if (isNotice(event)) return notices.emit(event);
-    if (event.kind === 'plan-ready') return showPlan(invocation, event);
+    if (event.kind === 'plan-ready') {
+      announces = false;
+      if (event.purpose === 'confirm') watch.planShown(event.events);
+      return showPlan(invocation, event);
+    }
     if (event.kind === 'run-started') {
       stopListening ??= listenForInterrupts(onInterrupt);
       renderer =
@@ -118,6 +124,7 @@ export async function operate<Result>(
       emit: (event) => {
         shown = shown.then(() => show(event));
       },
+      onChange: watch.onChange,
       signal: abort.signal,
       confirm: canAsk() && (settings.output !== 'json' || presentation.asksForName) ? confirmPlan : undefined,
       confirmPause:
@@ -170,11 +177,13 @@ export function runChange<Outcome extends RunOutcome>(
   return oneOrAll(
     invocation,
     (inventory) => changeOne(invocation, inventory, request),
-    (all) =>
-      all.change(async ({ inventory, approval }, context) => {
+    (all) => {
+      changeWatchOf(invocation.console).begin(invocation);
+      return all.change(async ({ inventory, approval }, context) => {
         const loaded = await loadCluster(inventory, context, request.requirements);
         return request.operation(loaded, { ...runOptions(invocation), ...approval }, context);
-      }),
+      });
+    },
   );
 }
 
@@ -184,6 +193,7 @@ async function changeOne<Outcome extends RunOutcome>(
   request: ChangeCommand<Outcome>,
 ): Promise<ExitCode> {
   const loaded = await loadCluster(inventory, noticeContext(invocation), request.requirements);
+  changeWatchOf(invocation.console).begin(invocation);
   const outcome = await operate(
     invocation,
     (context) => request.operation(loaded, runOptions(invocation), context),

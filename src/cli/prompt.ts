@@ -6,6 +6,7 @@ import { Secret } from '../core/secret.ts';
 import { oneLine } from '../core/wording.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
 import { terminalColumns, wrapProse } from '../ui/wrap.ts';
+import { changeWatchOf } from './change-watch.ts';
 import { promptNeedsTerminal, stepFlagNeedsTerminal } from './error-codes.ts';
 
 /** Whether there is a terminal to prompt on. Prompts go to stderr, so stdout may be redirected. */
@@ -15,13 +16,16 @@ export function canAsk(): boolean {
 
 /** Reads one line; an empty one returns `preset`. @throws FleetError without a terminal, Interrupted on Ctrl-C */
 export async function ask(question: string, preset?: string): Promise<string> {
-  const answer = await readLine(`${question}${preset === undefined ? '' : ` [${preset}]`}: `, process.stderr);
+  const answer = await readLine(
+    promptOf(`${question}${preset === undefined ? '' : ` [${preset}]`}`),
+    process.stderr,
+  );
   return answer.trim() === '' && preset !== undefined ? preset : answer.trim();
 }
 
 /** Reads a line without echo. */
 export async function askSecret(question: string): Promise<string> {
-  process.stderr.write(wrapped(`${question}: `));
+  process.stderr.write(promptOf(question));
   // readline echoes to its output, so it gets one that discards everything.
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   try {
@@ -36,10 +40,8 @@ export async function confirm(question: string): Promise<boolean> {
   return /^y(es)?$/i.test(await ask(`${question} [y/N]`));
 }
 
-/** Wrapping drops the space before the cursor, so it is added again. */
-function wrapped(prompt: string): string {
-  const question = prompt.trimEnd();
-  return wrapProse(question, terminalColumns(process.stderr)) + prompt.slice(question.length);
+function promptOf(question: string): string {
+  return `${wrapProse(`${question}:`, terminalColumns(process.stderr))} `;
 }
 
 function readLine(prompt: string, output: NodeJS.WritableStream): Promise<string> {
@@ -53,7 +55,7 @@ function readLine(prompt: string, output: NodeJS.WritableStream): Promise<string
       reject(new Interrupted());
     });
     lines.on('close', () => reject(new Interrupted()));
-    lines.question(wrapped(prompt), (answer) => {
+    lines.question(prompt, (answer) => {
       resolve(answer);
       lines.close();
     });
@@ -106,6 +108,6 @@ export async function confirmChange(
   question: string,
 ): Promise<boolean> {
   if (await confirm(`\n${question}`)) return true;
-  console.note('Nothing was changed.');
+  changeWatchOf(console).declined();
   return false;
 }

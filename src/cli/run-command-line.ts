@@ -2,6 +2,7 @@ import { flagNeedsAll } from '../core/error-codes.ts';
 import { asFleetErrors, usageError } from '../core/errors.ts';
 import { Interrupted } from '../k3s/operation/context.ts';
 import type { SharedFlagName } from './catalogue/entries.ts';
+import { changeWatchOf } from './change-watch.ts';
 import type { Invocation } from './command.ts';
 import { findSubcommand } from './commands.ts';
 import { commentOnErrors, type ReportErrors, refuseLabel } from './comment.ts';
@@ -29,6 +30,10 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
   };
   let console = new Console(settings, process);
   let reportInComment: ReportErrors = async () => {};
+  const ended = (code: ExitCode): ExitCode => {
+    changeWatchOf(console).end(code);
+    return code;
+  };
   try {
     requireWorkingDirectory();
     const parsed = parseCommandLine(argv);
@@ -59,14 +64,14 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
       const { isTouched } = await import('./since.ts');
       if (!(await isTouched(invocation, all.since))) return exit.ok;
     }
-    return await run(invocation);
+    return ended(await run(invocation));
   } catch (thrown) {
-    if (thrown instanceof Interrupted) return exit.interrupted;
+    if (thrown instanceof Interrupted) return ended(exit.interrupted);
     const errors = asFleetErrors(thrown);
     console.errors(errors);
     await reportInComment(errors);
     if (settings.debug) process.stderr.write(`${console.stack(thrown)}\n`);
-    return exitCodeOf(errors);
+    return ended(exitCodeOf(errors));
   }
 }
 

@@ -18,6 +18,8 @@ export interface PassObserver {
   /** @param redactor knows the secrets of the cluster, which are not yet masked in its notices and its exception */
   started(name: string, redactor: Redactor): void;
   event(name: string, event: StampedEvent): void;
+  /** See `OperationContext`. Workers do not report it. */
+  readonly onChange?: () => void;
   ended(result: MemberResult<unknown>, details: MemberDetails): void;
   /** @param until absent if the pause waits for confirmation */
   paused(after: string, until?: Date): void;
@@ -42,7 +44,7 @@ export interface ClustersContext extends Pick<OperationContext, 'emit' | 'confir
 /** How an operation runs on one cluster. */
 export interface MemberRun {
   readonly pass: Pick<Pass, 'kind' | 'command' | 'inventory'>;
-  readonly observer: Pick<PassObserver, 'started' | 'event' | 'ended'>;
+  readonly observer: Pick<PassObserver, 'started' | 'event' | 'onChange' | 'ended'>;
   readonly signal: AbortSignal;
   readonly approval?: Approval;
   /** Default: one for each observer. */

@@ -63,6 +63,7 @@ export async function runOnMember<Report>(
   const target = { member, inventory, approval: { dryRun: isPlan, approved: approval ?? true } };
   const { status, report, summary } = await operation(target, {
     emit,
+    onChange: observer.onChange,
     signal,
     invocation,
   }).catch((error: unknown): MemberOutcome<Report> => {

@@ -5,6 +5,7 @@ import type { AnyStep } from '../../engine/step.ts';
 import { runStep } from '../../k3s/adhoc/step.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { AdhocRenderer } from '../../ui/adhoc.ts';
+import { changeWatchOf } from '../change-watch.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { commandAndStep } from '../error-codes.ts';
 import { exit, exitCodeOfRun } from '../exit-codes.ts';
@@ -32,6 +33,7 @@ export const run: RunCommand = async (invocation) => {
       ? undefined
       : new AdhocRenderer({ out, err, outPalette, errPalette, isOneHost });
   const options = { ...runOptions(invocation), step, args, pattern };
+  changeWatchOf(console).begin(invocation);
   const { status } = await operate(invocation, (context) => runStep(loaded, options, context), { renderer });
   return exitCodeOfRun(status);
 };

@@ -1,6 +1,7 @@
 import { readPlan } from '../../gitops/saved-plan/format.ts';
 import { applySavedPlan } from '../../gitops/saved-plan/one-cluster.ts';
 import { applyCluster } from '../../k3s/up/up.ts';
+import { changeWatchOf } from '../change-watch.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { type ExitCode, exitCodeOfRun } from '../exit-codes.ts';
 import { listSteps, wantsListing } from '../list-instead.ts';
@@ -32,7 +33,10 @@ async function upSaved(typed: Invocation, path: string): Promise<ExitCode> {
   const { applySavedPlans } = await import('../../gitops/saved-plan/several-clusters.ts');
   // The plan names its clusters.
   const unfiltered = { ...invocation, settings: { ...invocation.settings, cluster: undefined } };
-  return withAllClusters(unfiltered, async (all) =>
-    exitCodeOfRun(await applySavedPlans(all.set, { ...runOptions(invocation), plan, path }, all.context)),
-  );
+  return withAllClusters(unfiltered, async (all) => {
+    changeWatchOf(invocation.console).begin(invocation);
+    return exitCodeOfRun(
+      await applySavedPlans(all.set, { ...runOptions(invocation), plan, path }, all.context),
+    );
+  });
 }

@@ -28,7 +28,7 @@ export class RunAuthority {
   #begun: Promise<void> | undefined;
 
   constructor(
-    private readonly options: Pick<RunOptions, 'signal' | 'leaders' | 'recorder'>,
+    private readonly options: Pick<RunOptions, 'signal' | 'leaders' | 'recorder' | 'onChange'>,
     private readonly parts: RunParts,
   ) {
     const { leaders } = options;
@@ -65,13 +65,15 @@ export class RunAuthority {
       .catch((thrown) => this.#revocation.abort(asFleetErrors(thrown)[0]));
     await this.#begun;
     if (this.revoked !== undefined) throw interrupted();
+    this.options.onChange?.();
   }
 
   /** Records the outcome, and releases the locks. */
   async end(status: RunResult['status']): Promise<void> {
     try {
-      if (this.#begun !== undefined && this.revoked === undefined)
-        await this.options.recorder?.end(this.#hosts, status);
+      if (this.revoked !== undefined) return;
+      if (this.#begun !== undefined) await this.options.recorder?.end(this.#hosts, status);
+      this.options.recorder?.finished?.(this.#hosts, status);
     } finally {
       await this.locks.release();
     }

@@ -26,6 +26,8 @@ export interface RunOptions extends TaskOptions {
    */
   readonly leaders?: readonly string[];
   readonly recorder?: RunRecorder;
+  /** Called before each change to a host, once the locks and the recorder allow it. */
+  readonly onChange?: () => void;
   /** Decides which hosts are next in plays with `strategy: rolling`. */
   readonly waves?: WaveSource;
   /** Hosts without which the run continues if they cannot be reached: a warning instead of a failure. */

@@ -14,6 +14,8 @@ export interface RunRecorder {
   begin(run: RolloutRun, runId: string): Promise<void>;
   /** Names the first run that was recorded after this one began. Asked when reboots have cleared the locks of all leaders. */
   successor(run: RolloutRun): Promise<string | undefined>;
+  /** Called at the end of a plan and of an apply, unless the run has lost a lock or `begin` has refused it. */
+  finished?(run: RolloutRun, status: EventOf<'run-finished'>['status']): void;
   /** Called if `begin` has succeeded, before the locks are released. Not called in a run that has lost a lock. */
   end(run: RolloutRun, status: EventOf<'run-finished'>['status']): Promise<void>;
 }

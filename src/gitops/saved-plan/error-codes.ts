@@ -15,7 +15,7 @@ export const planStale = declareError('PLAN_STALE', {
     const shown = differences.slice(0, MOST_DIFFERENCES);
     const more = differences.length - shown.length;
     return [
-      'the saved plan is stale, and nothing was changed:',
+      'the saved plan is stale:',
       ...shown.map((one) => `- ${one}`),
       ...(more === 0 ? [] : [`- and ${more} more`]),
     ].join('\n');

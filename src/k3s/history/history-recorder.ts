@@ -7,6 +7,7 @@ import { originOf } from '../../engine/event.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { RunRecorder } from '../../engine/run/run-recorder.ts';
 import type { RunResult } from '../../engine/run/run-result.ts';
+import type { Notice } from '../../engine/step.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
 import type { Checkout } from '../checkout/checkout.ts';
 import { installedBinary } from '../facts/binary.ts';
@@ -43,12 +44,20 @@ export class HistoryRecorder implements RunRecorder {
   refusal: Problem | undefined;
   /** Of the plan that is applied. Absent with `--yes`. */
   approval: Approval | undefined;
+  #isApplyExpected = false;
+  /** The refusal as a warning. It is held back until it is known that no error repeats it. */
+  #heldWarning: Notice | undefined;
   #divergence: Divergence | undefined;
   #comparedAt: string | undefined;
   #begun: { readonly entry: StoredEntry; readonly hosts: readonly string[] } | undefined;
 
   constructor(private readonly options: RecorderOptions) {
     this.hosts = options.hosts;
+  }
+
+  /** The plan is made in order to apply it, so the refusal ends the run if anything would change. */
+  expectApply(): void {
+    this.#isApplyExpected = true;
   }
 
   async observed(run: RolloutRun): Promise<void> {
@@ -88,6 +97,11 @@ export class HistoryRecorder implements RunRecorder {
     requireLocks(errors);
     warnOfUnsaved(run, errors);
     this.#begun = { entry, hosts };
+  }
+
+  finished(run: RolloutRun, status: RunResult['status']): void {
+    const warning = this.#heldWarning;
+    if (warning !== undefined && (!run.isPlan || status === 'unchanged')) run.warn(warning, warning.message);
   }
 
   async successor(run: RolloutRun): Promise<string | undefined> {
@@ -131,11 +145,13 @@ export class HistoryRecorder implements RunRecorder {
   async #check(run: RolloutRun, copies: HistoryCopies): Promise<void> {
     this.entries = mergeCopies(copies);
     const problems = copyProblems(copies);
-    for (const problem of problems) run.warn(problem);
     const olderCommit = this.options.applies?.olderCommit;
+    const mayRefuse = olderCommit !== undefined && olderCommit !== 'allow';
+    const holdsRefusal = !run.isPlan || this.#isApplyExpected;
+    this.refusal = mayRefuse ? problems.find(({ code }) => code === 'HISTORY_FORMAT') : undefined;
+    this.#heldWarning = holdsRefusal ? this.refusal : undefined;
+    for (const problem of problems) if (problem !== this.#heldWarning) run.warn(problem);
     if (olderCommit === undefined) return;
-    this.refusal =
-      olderCommit === 'allow' ? undefined : problems.find(({ code }) => code === 'HISTORY_FORMAT');
     await this.#compare(run);
     const back = this.#goesBack;
     if (back === undefined) return;
@@ -147,7 +163,8 @@ export class HistoryRecorder implements RunRecorder {
       fix: olderCommit === 'allow' ? undefined : problem.fix,
       dangers: run.isPlan ? [goingBack(back)] : undefined,
     };
-    run.warn(warning, warning.message);
+    if (holdsRefusal && this.refusal === problem) this.#heldWarning = warning;
+    else run.warn(warning, warning.message);
   }
 
   /** Asks git again only if the history has changed. */

@@ -7,9 +7,10 @@ import { type FleetError, FleetErrors, usageError } from '../../core/errors.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { Checkout } from '../checkout/checkout.ts';
 import { type Head, headOf } from '../checkout/head.ts';
-import { clusterOf, wholeCluster } from '../inventory/cluster.ts';
+import { clusterName, clusterOf, defaultClusterName, wholeCluster } from '../inventory/cluster.ts';
 import { validateFleet } from '../inventory/validate.ts';
-import { type OperationContext, warnAll } from '../operation/context.ts';
+import { type OperationContext, warn, warnAll } from '../operation/context.ts';
+import { oldClusterName } from '../operation/error-codes.ts';
 import {
   type Decrypt,
   filesOfOptions,
@@ -49,11 +50,20 @@ export async function loadCluster(
   const decrypt = await vaultDecrypter(options);
   const limit = options.limit === undefined ? undefined : await withLimitFiles(options.limit);
   const { overrides } = requirements;
-  return validated(
+  const loaded = await validated(
     overrides === undefined ? fleet : fleet.withExtraVars(overrides),
     { options, requirements, decrypt, limit, head, reported: new Set() },
     context,
   );
+  if (requirements.needsCluster !== false) warnOfOldName(loaded, context);
+  return loaded;
+}
+
+function warnOfOldName({ options, fleet, cluster }: LoadedCluster, context: OperationContext): void {
+  const given = options.cluster;
+  if (given !== defaultClusterName || fleet.groups.has(given)) return;
+  const name = clusterName(fleet, cluster());
+  if (name !== given) warn(context, oldClusterName({ clusterName: name, given }));
 }
 
 interface Loading {

@@ -34,6 +34,8 @@ export interface OperationContext {
   readonly invocation?: string;
   readonly emit: (event: OperationEvent) => void;
   readonly confirm?: (request: ConfirmRequest) => Promise<boolean | string>;
+  /** Called before each action that may change something. */
+  readonly onChange?: () => void;
   /** On abort, running actions finish and no new one starts. */
   readonly signal: AbortSignal;
   /** Whether a rollout continues after `pause_after: ask`. */

@@ -25,9 +25,18 @@ export const clusterNameNeeded = nobodyToConfirm.variant({
 export const wrongCluster = declareError('WRONG_CLUSTER', {
   explanation: 'An operation that destroys data was confirmed with another name than that of the cluster.',
   message: ({ clusterName, answer }: { clusterName: string; answer: string | boolean }) =>
-    `the cluster is called ${JSON.stringify(clusterName)}, not ${JSON.stringify(answer)}; nothing was changed`,
+    `the cluster is called ${JSON.stringify(clusterName)}, not ${JSON.stringify(answer)}`,
   fix: 'Check that this is the right inventory.',
   example: { clusterName: 'shop', answer: 'staging' },
+});
+
+export const oldClusterName = declareError('OLD_CLUSTER_NAME', {
+  explanation:
+    'A cluster was named by k3s-ansible, the default of cluster_context, although it has a name of its own. Scripts may rely on that, so it is only a warning.',
+  message: ({ clusterName, given }: { clusterName: string; given: string }) =>
+    `the cluster is called ${JSON.stringify(clusterName)}; ${JSON.stringify(given)} is accepted too, but may fit other clusters as well`,
+  fix: ({ clusterName, given }) => `Write ${clusterName} instead of ${given}.`,
+  example: { clusterName: 'shop', given: 'k3s-ansible' },
 });
 
 /** An operation that cannot be limited to some hosts. */

@@ -16,7 +16,13 @@ import {
   unlessAborted,
   warn,
 } from './context.ts';
-import { clusterNameNeeded, journalIncomplete, nobodyToConfirm, wrongCluster } from './error-codes.ts';
+import {
+  clusterNameNeeded,
+  journalIncomplete,
+  nobodyToConfirm,
+  oldClusterName,
+  wrongCluster,
+} from './error-codes.ts';
 import { journalFolder } from './journals.ts';
 import { summarizeChange } from './summarize-change.ts';
 
@@ -87,7 +93,7 @@ export async function confirmAndApply(
 
 interface ClusterNames {
   readonly clusterName: string;
-  /** Accepted too, because scripts pass it. */
+  /** Accepted with a warning, because scripts pass it. */
   readonly clusterContext?: string;
 }
 
@@ -106,7 +112,7 @@ export async function confirmByNameAndApply(
   const { clusterName } = prepared;
   const { question } = texts;
   if (options.clusterName !== undefined) {
-    requireName(prepared, options.clusterName);
+    requireName(prepared, options.clusterName, context);
     return confirmAndApply(prepared, question, options, context);
   }
   const { confirm } = context;
@@ -114,14 +120,19 @@ export async function confirmByNameAndApply(
     throw usageError(clusterNameNeeded({ summary: texts.summary, clusterName }));
   }
   return applyIfConfirmed(prepared, context, async (request) => {
-    requireName(prepared, await confirm({ ...request, question, clusterName }));
+    requireName(prepared, await confirm({ ...request, question, clusterName }), context);
     return true;
   });
 }
 
-function requireName({ clusterName, clusterContext }: ClusterNames, answer: string | boolean): void {
-  if (answer === clusterName || answer === clusterContext) return;
-  throw usageError(wrongCluster({ clusterName, answer }));
+function requireName(
+  { clusterName, clusterContext }: ClusterNames,
+  answer: string | boolean,
+  context: OperationContext,
+): void {
+  if (answer === clusterName) return;
+  if (answer !== clusterContext) throw usageError(wrongCluster({ clusterName, answer }));
+  warn(context, oldClusterName({ clusterName, given: answer }));
 }
 
 /** Plans, and applies without confirmation unless `verify` throws because the plan is not the approved one. */
@@ -132,6 +143,7 @@ export function verifyAndApply(
   context: OperationContext,
 ): Promise<RunOutcome> {
   return withRun(prepared, context, async (run) => {
+    if (!dryRun) prepared.recorder?.expectApply();
     const planned = await run.plan();
     if (planned.status === 'interrupted') return planned;
     if (planned.status !== 'unchanged' && !dryRun) throwRefusal(prepared);
@@ -149,6 +161,7 @@ function applyIfConfirmed(
   isConfirmed: (request: Omit<ConfirmRequest, 'question'>) => Promise<boolean>,
 ): Promise<RunOutcome> {
   return withRun(prepared, context, async (run) => {
+    prepared.recorder?.expectApply();
     const planned = await run.plan();
     if (planned.status === 'interrupted') return planned;
     const { plan, errors } = planned;
@@ -189,8 +202,11 @@ async function withRun(
     ...prepared,
     summarize: summarizeChange,
     invocation: context.invocation,
+    onChange: context.onChange,
     signal: stop.signal,
     emit: (event) => {
+      // Also actions that need no lock, such as writing a file on the control node.
+      if (event.kind === 'task-started') context.onChange?.();
       record(event);
       context.emit(event);
     },

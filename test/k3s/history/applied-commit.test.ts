@@ -217,3 +217,29 @@ describe('accepted', () => {
     expect(servers.codes).toEqual(['CHECKOUT_UNKNOWN']);
   });
 });
+
+describe('a checkout that is behind is reported once', () => {
+  test('by the error, if an apply has something to change', async () => {
+    await applyNewer();
+    await expectRefused(servers.change(old));
+    expect(servers.codes).toEqual([]);
+  });
+
+  test.each([
+    { isPlan: false, expectsApply: false, status: 'unchanged', warnings: 1 },
+    { isPlan: true, expectsApply: false, status: 'would-change', warnings: 1 },
+    { isPlan: true, expectsApply: true, status: 'unchanged', warnings: 1 },
+    { isPlan: true, expectsApply: true, status: 'would-change', warnings: 0 },
+  ] as const)(
+    'by a warning, unless the error follows: %o',
+    async ({ isPlan, expectsApply, status, warnings }) => {
+      await applyNewer();
+      const recorder = await servers.recorder(old);
+      const run = { ...servers.run, isPlan };
+      if (expectsApply) recorder.expectApply();
+      await recorder.observed(run);
+      recorder.finished(run, status);
+      expect(servers.warnings).toHaveLength(warnings);
+    },
+  );
+});

@@ -3,17 +3,26 @@ import { confirmByNameAndApply, type PreparedRun } from '../../../src/k3s/operat
 
 // An accepted name leads to the question, which nobody can answer here.
 it.each([
-  ['shop', 'NOBODY_TO_ASK'],
-  ['k3s-ansible', 'NOBODY_TO_ASK'],
-  ['other', 'WRONG_CLUSTER'],
-])('the cluster shop with the default cluster_context, confirmed as %s', async (clusterName, code) => {
-  const run = {
-    ...({ command: 'reset' } as PreparedRun),
-    clusterName: 'shop',
-    clusterContext: 'k3s-ansible',
-  };
-  const context = { emit: () => {}, signal: new AbortController().signal };
-  await expect(
-    confirmByNameAndApply(run, { summary: '', question: '' }, { clusterName }, context),
-  ).rejects.toMatchObject({ code });
-});
+  ['shop', 'NOBODY_TO_ASK', []],
+  [
+    'k3s-ansible',
+    'NOBODY_TO_ASK',
+    [{ code: 'OLD_CLUSTER_NAME', message: expect.stringContaining('"shop"') }],
+  ],
+  ['other', 'WRONG_CLUSTER', []],
+])(
+  'the cluster shop with the default cluster_context, confirmed as %s',
+  async (clusterName, code, warnings) => {
+    const run = {
+      ...({ command: 'reset' } as PreparedRun),
+      clusterName: 'shop',
+      clusterContext: 'k3s-ansible',
+    };
+    const events: unknown[] = [];
+    const context = { emit: (event: unknown) => events.push(event), signal: new AbortController().signal };
+    await expect(
+      confirmByNameAndApply(run, { summary: '', question: '' }, { clusterName }, context),
+    ).rejects.toMatchObject({ code });
+    expect(events).toMatchObject(warnings.map((warning) => ({ warning })));
+  },
+);
