@@ -114,7 +114,8 @@ test('a saved plan names its deletion before it runs, and in the result', async 
   await lab.write({ node_labels: { rack: 'a' } });
   const planned = await lab.cli.run(['plan', '--out', 'removal.plan'], { expect: 2 });
   expect(dangers(planned.stdout).join('\n')).toMatch(/Delete .*two/);
-  const { stderr } = await lab.cli.run(['up', 'removal.plan'], { expect: 0 });
+  const { stderr } = await lab.cli.run(['up', 'removal.plan', '--yes'], { expect: 0 });
+  expect(dangers(stderr.slice(0, stderr.lastIndexOf('Recap')))).toEqual(dangers(planned.stdout));
   expect(dangers(stderr.slice(0, stderr.search(/^server-1: /m)))).toEqual(dangers(planned.stdout));
   expect(dangers(result(stderr)).sort()).toEqual(dangers(planned.stdout).sort());
 });
