@@ -117,7 +117,7 @@
         prune: "{{ prune_nodes | default(false) }}"
       run_once: true
 
-- name: Servers
+- name: Files of charts and manifests
   hosts: "{{ server_group | default('server') }}"
   gather_facts: false
   become: true
@@ -131,6 +131,13 @@
     - name: Objects of removed manifests
       k3s_removed_manifests:
       run_once: true
+
+- name: Servers
+  hosts: "{{ server_group | default('server') }}"
+  gather_facts: false
+  become: true
+  strategy: free
+  steps:
     - name: kubectl for the login user
       k3s_user_kubectl:
     # Again, because the server may have moved from SQLite to etcd.
@@ -162,6 +169,13 @@
       k3s_kubeconfig:
       run_once: true
       tags: kubeconfig
+
+- name: Charts and manifests
+  hosts: "{{ server_group | default('server') }}"
+  gather_facts: false
+  become: true
+  strategy: free
+  steps:
     - name: Charts
       k3s_helm_charts:
       run_once: true

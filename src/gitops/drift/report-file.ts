@@ -7,6 +7,7 @@ import { newSalt } from '../../core/keyed-digest.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { writeWhole } from '../../engine/actions/save.ts';
 import { schemaProblem } from '../../k3s/facts/schema-problem.ts';
+import { inCurrentPlay } from '../../k3s/operation/earlier-task-names.ts';
 import {
   driftReportInvalid,
   driftReportOfOtherClusters,
@@ -75,7 +76,7 @@ export async function readReport(path: string): Promise<DriftReport> {
   const problem = schemaProblem(reportSchema, found);
   if (problem !== undefined) throw unusableReport(path, driftReportInvalid({ path, reason: problem }));
   const { salt, clusters } = found as Static<typeof reportSchema>;
-  return { salt, clusters };
+  return { salt, clusters: clusters.map((one) => ({ ...one, drift: one.drift.map(inCurrentPlay) })) };
 }
 
 /** Replaces the file atomically. @throws FleetError FILE_UNWRITABLE */

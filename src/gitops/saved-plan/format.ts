@@ -9,6 +9,7 @@ import { jsonText } from '../../core/whole-number.ts';
 import { writeWhole } from '../../engine/actions/save.ts';
 import { eventSchemas, type StampedEvent } from '../../engine/event.ts';
 import { schemaProblem } from '../../k3s/facts/schema-problem.ts';
+import { inCurrentPlay } from '../../k3s/operation/earlier-task-names.ts';
 import { notASavedPlan, planDamaged, planOfOtherFormat, planTruncated } from './error-codes.ts';
 import { migrateEvents } from './format-1.ts';
 
@@ -115,8 +116,11 @@ export async function readPlan(path: string): Promise<SavedPlan> {
   if (problem !== undefined)
     throw usageError({ ...planDamaged({ path, reason: problem }), where: { file: path } });
   const plan = found as unknown as SavedPlan;
-  if (plan.format === FORMAT) return plan;
-  return { ...plan, clusters: plan.clusters.map((one) => ({ ...one, events: migrateEvents(one.events) })) };
+  const current = (events: readonly StampedEvent[]): readonly StampedEvent[] =>
+    (plan.format === FORMAT ? events : migrateEvents(events)).map((event) =>
+      event.kind === 'task-finished' ? inCurrentPlay(event) : event,
+    );
+  return { ...plan, clusters: plan.clusters.map((one) => ({ ...one, events: current(one.events) })) };
 }
 
 function isHeader(value: unknown): value is { readonly format: unknown; readonly fleet: unknown } {

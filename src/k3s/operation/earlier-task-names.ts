@@ -37,3 +37,21 @@ export const earlierTaskNames: ReadonlyMap<string, string> = new Map([
   ['No restore was broken off', 'Check for an unfinished restore'],
   ['Every node is a host of the inventory', 'Nodes that are missing from the inventory'],
 ]);
+
+/** Tasks of site.yml that have moved to another play, by their name. */
+const movedTasks = new Map<string, { readonly from: string; readonly to: string }>([
+  ...['Charts of the airgap folder', 'Own manifests', 'Objects of removed manifests'].map(
+    (task) => [task, { from: 'Servers', to: 'Files of charts and manifests' }] as const,
+  ),
+  ...['Charts', 'Objects of own manifests', "Check k3s' own add-ons"].map(
+    (task) => [task, { from: 'kubectl on this machine', to: 'Charts and manifests' }] as const,
+  ),
+]);
+
+/** Saved plans and drift reports identify a task by its name and its play, which may have been another one when they were written. */
+export function inCurrentPlay<Stored extends { readonly play: string; readonly task: string }>(
+  stored: Stored,
+): Stored {
+  const moved = movedTasks.get(stored.task);
+  return moved?.from === stored.play ? { ...stored, play: moved.to } : stored;
+}
