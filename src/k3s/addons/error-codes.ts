@@ -13,7 +13,7 @@ export const addonsNotRunning = declareError('ADDON_NOT_RUNNING', {
   fix: ({ pods, waitsForNetwork }) =>
     waitsForNetwork
       ? 'flannel-backend is none: install a network plugin, and they start.'
-      : `Look at the pods: kubectl describe pods -n kube-system ${pods.join(' ')}`.trim(),
+      : `Inspect the pods on a server: sudo k3s kubectl describe pods -n kube-system ${pods.join(' ')}`.trim(),
   example: {
     addons: [{ addon: 'coredns', because: 'pod coredns-ccb96694c-x7k2p is ImagePullBackOff' }],
     pods: ['coredns-ccb96694c-x7k2p'],
@@ -30,7 +30,7 @@ export const noNodeForCoreDns = addonsNotRunning.variant({
 export const dnsNotReady = declareError('DNS_NOT_READY', {
   explanation: 'CoreDNS had no available pod within node_ready_timeout, so pods cannot resolve names.',
   message: ({ reason }: { reason: string }) => `k3s runs, but CoreDNS does not: ${reason}`,
-  fix: 'For the cause, run kubectl describe pods -n kube-system -l k8s-app=kube-dns. Then run the same command again; to wait longer, raise node_ready_timeout.',
+  fix: 'For the cause, run on a server: sudo k3s kubectl describe pods -n kube-system -l k8s-app=kube-dns. Then run the same command again; to wait longer, raise node_ready_timeout.',
   example: { reason: 'pod coredns-ccb96694c-x7k2p is ImagePullBackOff' },
 });
 

@@ -4,7 +4,7 @@ export const vipManagedByKubeVip = declareError('API_VIP_KUBE_VIP', {
   explanation: 'kube-vip already manages an address of api_vip, and keepalived would compete with it.',
   message: ({ addresses }: { addresses: readonly string[] }) =>
     `kube-vip manages ${addresses.join(' and ')}, so fleet does not set up keepalived`,
-  fix: 'kube-vip needs a working API to move the virtual IP. To switch to keepalived: remove the kube-vip manifest from server/manifests on all servers, run kubectl delete daemonset -n kube-system kube-vip-ds, then fleet up.',
+  fix: 'kube-vip needs a working API to move the virtual IP. To switch to keepalived: remove the kube-vip manifest from server/manifests on all servers, then run on a server: sudo k3s kubectl delete daemonset -n kube-system kube-vip-ds. Then run fleet up.',
   example: { addresses: ['192.0.2.100'] },
 });
 

@@ -11,7 +11,7 @@ export const chartInstallFailed = declareError('CHART_FAILED', {
     const longer = hasTimedOut
       ? `If its pods only need longer, raise the timeout of the chart (now ${timeoutS} s). `
       : '';
-    return `${longer}Correct the chart in the inventory, or fix the reported cause, and run the same command again: Helm resumes from the last revision that worked, and nothing is uninstalled. To start over, which deletes its objects and their data: kubectl delete helmchart ${chart} -n kube-system`;
+    return `${longer}Correct the chart in the inventory, or fix the reported cause, and run the same command again: Helm resumes from the last revision that worked, and nothing is uninstalled. To start over, which deletes its objects and their data, run on a server: sudo k3s kubectl delete helmchart ${chart} -n kube-system`;
   },
   example: {
     chart: 'shop',
@@ -25,7 +25,7 @@ export const chartUninstallFailed = chartInstallFailed.variant({
   message: ({ chart, reason }: { chart: string; reason: string }) =>
     `Helm could not uninstall ${chart} within 10 minutes: ${reason}`,
   fix: ({ chart }) =>
-    `Check the job log: kubectl logs -n kube-system job/helm-delete-${chart}. Then run the same command again.`,
+    `Check the job log on a server: sudo k3s kubectl logs -n kube-system job/helm-delete-${chart}. Then run the same command again.`,
   example: { chart: 'shop', reason: 'context deadline exceeded' },
 });
 
@@ -42,7 +42,7 @@ export const chartNotRunning = declareError('CHART_NOT_RUNNING', {
     reason: string;
   }) => `Helm has installed ${chart}, but not all of its pods run after ${scaled(timeoutS)} s: ${reason}`,
   fix: ({ namespace }) =>
-    `Inspect the pods: kubectl describe pods -n ${namespace}. If they only need longer, raise the timeout of the chart. Then run the same command again to resume waiting.`,
+    `Inspect the pods on a server: sudo k3s kubectl describe pods -n ${namespace}. If they only need longer, raise the timeout of the chart. Then run the same command again to resume waiting.`,
   example: { chart: 'shop', namespace: 'shop', timeoutS: 300, reason: 'ImagePullBackOff' },
 });
 
@@ -162,7 +162,7 @@ export const chartNotManaged = declareError('CHART_TAKEN', {
   message: ({ chart }: { chart: string }) =>
     `the cluster has a HelmChart ${chart} that fleet has not written`,
   fix: ({ chart }) =>
-    `Give your chart another name; or hand it over to fleet, which then upgrades it to the settings of the inventory: kubectl annotate helmchart ${chart} -n kube-system fleet.k3s/chart=adopted`,
+    `Give your chart another name; or hand it over to fleet, which then upgrades it to the settings of the inventory. For that, run on a server: sudo k3s kubectl annotate helmchart ${chart} -n kube-system fleet.k3s/chart=adopted`,
   example: { chart: 'shop' },
 });
 

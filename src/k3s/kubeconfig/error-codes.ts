@@ -89,6 +89,7 @@ export const contextKept = declareError('CONTEXT_LEFT', {
   explanation: 'fleet deletes a context only if its CA shows that it belongs to the removed cluster.',
   message: ({ path, name }: { path: string; name: string }) =>
     `${path} still has a context ${name}. fleet kept it, because no server has a kubeconfig any more that shows whether it belongs to this cluster`,
-  fix: ({ name }) => `If it does: kubectl config delete-context ${name}`,
+  fix: ({ name, path }) =>
+    `If it does: kubectl config delete-context ${quote(name)} --kubeconfig ${quote(path)}`,
   example: { path: examplePath, name: 'production' },
 });

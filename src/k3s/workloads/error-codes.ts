@@ -62,7 +62,7 @@ export const lossAccepted = declareError('LOSS_ACCEPTED', {
 });
 
 const checkAfterwards =
-  'Check them afterwards: kubectl get deployments,statefulsets,daemonsets -A. workload_gate: false turns this warning off.';
+  'Check them afterwards on a server: sudo k3s kubectl get deployments,statefulsets,daemonsets -A. workload_gate: false turns this warning off.';
 
 export const workloadsUnchecked = declareError('WORKLOADS_UNCHECKED', {
   explanation:
