@@ -18,6 +18,15 @@ const diff = Type.Object({
   after: Type.Optional(Type.String({ description: 'Absent if the subject is removed.' })),
 });
 
+const shortDiff = Type.Object({
+  ...diff.properties,
+  syntax: Type.Optional(
+    Type.Union([Type.Literal('yaml'), Type.Literal('list'), Type.Literal('item')], {
+      description: 'The sides are YAML mappings, lists with one item per line, or one item.',
+    }),
+  ),
+});
+
 const task = {
   play: Type.String({ description: 'Name of the play.' }),
   host,
@@ -202,6 +211,18 @@ export const eventSchemas = [
     because: Type.String(),
     summary,
     diff: Type.Optional(Type.Array(diff)),
+    shortDiff: Type.Optional(
+      Type.Array(shortDiff, {
+        description:
+          'In a plan: the values that the short plan shows instead of `diff`. With `knownAfterApply` they are the expected ones.',
+      }),
+    ),
+    localFiles: Type.Optional(
+      Type.Array(Type.String(), {
+        description:
+          'In a plan: the files that it writes on the control node, or the directory of downloads.',
+      }),
+    ),
     actions: Type.Optional(Type.Array(Type.String(), { description: 'The actions, in order.' })),
     dangers,
     allDanger: flag('`dangers` covers all of the actions.'),
@@ -291,6 +312,7 @@ const origins: Readonly<Record<Exclude<Origin, 'name'>, readonly string[]>> = {
     'item',
     'actions',
     'writes',
+    'localFiles',
     'awaits',
     'running',
     'imperative',

@@ -5,13 +5,14 @@ import type { Secret } from '../core/secret.ts';
 import type { Answer } from '../ssh/connection.ts';
 import type { Action } from './action.ts';
 import type { Danger } from './danger.ts';
+import type { Diff, ShortDiff } from './diff.ts';
 import { refused } from './error-codes.ts';
 import type { Queries } from './fact.ts';
 import type { Fleet, Host, Variables } from './fleet.ts';
 import type { ImpactCheck, Notice } from './impact.ts';
 import type { Phrase } from './phrase.ts';
 
-export type { Notice };
+export type { Diff, Notice, ShortDiff };
 
 /** The inventory data of a host that a step can read without a query. */
 export interface HostView {
@@ -34,14 +35,6 @@ export function viewOf({ name, groups, vars }: Host, fleet: Fleet): HostView {
   return { name, groups, vars, fleet, searchPath: [] };
 }
 
-/** A difference to show. A side is `undefined` if there is nothing. Must not contain secrets. */
-export interface Diff {
-  /** A path, or `sysctl net.ipv4.ip_forward`. */
-  readonly subject: string;
-  readonly before: string | undefined;
-  readonly after: string | undefined;
-}
-
 /** A step's decision for one host. Check mode shows it, and a run does exactly this. */
 export type Plan<Observed> = Unchanged | Change<Observed> | Refuse;
 
@@ -61,6 +54,10 @@ export interface Change<Observed> {
   /** For built-in steps: what this change does, if the step's `does` is too vague: `install the chart traefik 34.2.0`. */
   readonly does?: readonly string[];
   readonly diff?: readonly Diff[];
+  /** For built-in steps: what the short plan shows instead of `diff`. Plans are not compared by it. */
+  readonly shortDiff?: readonly ShortDiff[];
+  /** For built-in steps: files on the control node that its actions write besides their own paths, such as a backup. */
+  readonly localFiles?: readonly string[];
   /** Checksums of the replaced files, to compare plans where the diff is hidden. */
   readonly replaces?: string;
   readonly actions: readonly [Action, ...Action[]];
@@ -77,7 +74,7 @@ export interface Change<Observed> {
   readonly warning?: Notice;
   /** Dangers to show before approval, besides those detected in the actions. */
   readonly dangers?: readonly Danger[];
-  /** For built-in steps: checks that can add dangers and warnings. */
+  /** For built-in steps: checks that can add dangers, warnings and values. */
   readonly impact?: readonly ImpactCheck[];
   /** True if the actions only read or wait (`uri`, `pause`): they do not count as a change. */
   readonly changesNothing?: true;

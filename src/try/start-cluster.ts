@@ -10,9 +10,9 @@ import { serverCountProblem } from '../k3s/inventory/first-inventory.ts';
 import { loadCluster } from '../k3s/load/load-cluster.ts';
 import { note, type OperationContext } from '../k3s/operation/context.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
-import type { RunOutcome } from '../k3s/operation/run.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
 import { applyCluster } from '../k3s/up/up.ts';
+import type { UpOutcome } from '../k3s/up/usable-cluster.ts';
 import { clusterFiles, ensureKeyPair } from './cluster-folder.ts';
 import {
   containerName,
@@ -50,7 +50,7 @@ export interface TryOptions {
   readonly view: StageView;
 }
 
-export interface TryOutcome extends RunOutcome {
+export interface TryOutcome extends UpOutcome {
   /** Relative to the working directory. */
   readonly inventoryPath: string;
   /** The machine whose failure does the least harm. */

@@ -1,6 +1,7 @@
 import { quote } from '../core/shell.ts';
 import { count, oneLine } from '../core/wording.ts';
 import { kubeconfigFiles } from '../k3s/kubeconfig/facts/local-kubeconfig.ts';
+import type { KubeconfigResult } from '../k3s/kubeconfig/kubeconfig.ts';
 import type { ClusterSummary } from '../k3s/up/usable-cluster.ts';
 import type { Palette } from './color.ts';
 
@@ -14,6 +15,25 @@ export function clusterSummaryView(
   readByKubectl: readonly string[] = kubeconfigFiles(undefined),
 ): string {
   return `${stateLine(cluster, palette)}\n${commandLine(cluster, readByKubectl)}`;
+}
+
+/**
+ * Says that kubectl addresses another cluster by default, and how to change that; `undefined` if it does not.
+ * @param readByKubectl the kubeconfig files that kubectl reads without a flag
+ */
+export function otherContextView(
+  { context, path, otherCurrent }: KubeconfigResult,
+  readByKubectl: readonly string[] = kubeconfigFiles(undefined),
+): string | undefined {
+  if (otherCurrent === undefined) return undefined;
+  return [
+    `The current context of kubectl is still ${oneLine(otherCurrent)}. To switch to this cluster:`,
+    `  ${oneLine(`kubectl config use-context ${quote(context)}${fileFlag(path, readByKubectl)}`)}`,
+  ].join('\n');
+}
+
+function fileFlag(path: string, readByKubectl: readonly string[]): string {
+  return readByKubectl.includes(path) ? '' : ` --kubeconfig ${quote(path)}`;
 }
 
 function stateLine({ name, versions, nodes, ready, dns, because }: ClusterSummary, palette: Palette): string {
@@ -30,6 +50,5 @@ function stateLine({ name, versions, nodes, ready, dns, because }: ClusterSummar
 function commandLine({ kubeconfig }: ClusterSummary, readByKubectl: readonly string[]): string {
   if (kubeconfig === undefined) return 'On a server of the cluster: sudo k3s kubectl get nodes';
   const { context, path } = kubeconfig;
-  const file = readByKubectl.includes(path) ? '' : ` --kubeconfig ${quote(path)}`;
-  return oneLine(`kubectl${file} --context ${quote(context)} get nodes`);
+  return oneLine(`kubectl${fileFlag(path, readByKubectl)} --context ${quote(context)} get nodes`);
 }

@@ -1,13 +1,13 @@
 import { formatPlace } from '../core/errors.ts';
 import { groupBy } from '../core/grouping.ts';
 import { allHosts } from '../core/host-names.ts';
-import { count, nameList } from '../core/wording.ts';
+import { count, indent, nameList } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { ShownProblem } from '../engine/events/event-error.ts';
 import { createPalette } from './color.ts';
 import { asAdvice, asHtml, asText, bytesOf, fenced, folded, MOST_BYTES, table } from './markdown.ts';
 import { type PlanSummary, summarizePlan } from './plan-summary.ts';
-import { changeCounts, detailViews } from './plan-view.ts';
+import { changeCounts, detailViews, valueText } from './plan-view.ts';
 import { sortProblems, withoutRepeats } from './problem-view.ts';
 
 /** The plan of one cluster. */
@@ -126,7 +126,11 @@ function problemLines(problems: readonly ShownProblem[], cluster?: string, mark 
 
 function workLines({ work, remarks }: PlanSummary): readonly string[] {
   return [
-    ...work.map(({ text, more }) => `- ${[text, ...more].map(asText).join(' ')}`),
+    ...work.map(({ text, more, values }) => {
+      const sentence = `- ${[text, ...more].map(asText).join(' ')}`;
+      const rows = colored(values.map((row) => valueText(row, plain)).join('\n'));
+      return rows === '' ? sentence : `${sentence}\n${indent(fenced(rows, 'diff'), '  ')}`;
+    }),
     ...remarks.map((remark) => `- ${asText(remark)}`),
   ];
 }

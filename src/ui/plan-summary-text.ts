@@ -2,7 +2,7 @@ import type { StampedEvent } from '../engine/event.ts';
 import type { Palette } from './color.ts';
 import { dangerLines } from './dangers.ts';
 import { type PlanSummary, summarizePlan, versionLines } from './plan-summary.ts';
-import { countsText, detailViews, problemsBesideDetails } from './plan-view.ts';
+import { countsText, detailViews, problemsBesideDetails, valueText } from './plan-view.ts';
 import { problemsView } from './problem-view.ts';
 
 /** The summary of a plan; with `diff`, preceded by every change with its diff. */
@@ -13,7 +13,8 @@ export function planText(
 ): string {
   const summary = summarizePlan(events);
   if (!diff) return summaryText(summary, palette, '--diff shows each.');
-  const short = summaryText({ ...summary, errors: problemsBesideDetails(events) }, palette);
+  const work = summary.work.map((line) => ({ ...line, values: [] }));
+  const short = summaryText({ ...summary, work, errors: problemsBesideDetails(events) }, palette);
   return [...detailViews(events, palette), short].join('\n\n');
 }
 
@@ -33,8 +34,15 @@ function summaryText(summary: PlanSummary, palette: Palette, hint = ''): string 
   const isEmpty = counts.toChange + counts.undecided === 0;
   const paragraphs = [
     dangerLines(dangers, palette),
-    [...work.flatMap(({ text, more }) => [text, ...more.map((one) => `  ${one}`)]), ...remarks].join('\n'),
+    [
+      ...work.flatMap(({ text, more, values }) => [
+        text,
+        ...[...more, ...values.map((row) => valueText(row, palette))].map((one) => `  ${one}`),
+      ]),
+      ...remarks,
+    ].join('\n'),
     errors.length === 0 ? '' : problemsView(errors, palette),
+    isEmpty || counts.failed === 0 ? '' : 'The plan is incomplete: it lacks the tasks that follow an error.',
     `${countsText(counts, palette)}${isEmpty || hint === '' ? '' : ` ${palette.dim(hint)}`}`,
   ];
   return paragraphs.filter((paragraph) => paragraph !== '').join('\n\n');

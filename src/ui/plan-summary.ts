@@ -12,8 +12,12 @@ import {
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
 import { countPlan, type PlanCounts } from '../engine/events/plan-counts.ts';
+import { journalFolder } from '../k3s/operation/journals.ts';
+import { lostSnapshotsSubject } from '../k3s/removal/lost-snapshots.ts';
 import type { StampedEventOf } from './renderer.ts';
 import { imperativeOf } from './task-words.ts';
+import { shownValues, type ValueRow, valueRows } from './value-groups.ts';
+import { valueLines } from './value-lines.ts';
 
 /** A short plan for the person who approves it, rendered as text or Markdown. All strings are plain single lines. */
 export interface PlanSummary {
@@ -21,7 +25,7 @@ export interface PlanSummary {
   readonly dangers: readonly ShownDanger[];
   /** The changes, grouped by similar hosts. */
   readonly work: readonly PlanLine[];
-  /** Tasks that are known only after apply, and unmanaged nodes. */
+  /** Tasks that are known only after apply, unmanaged nodes, and the files on the control node. */
   readonly remarks: readonly string[];
   readonly errors: readonly ShownProblem[];
   /** On a terminal, these were already printed during planning. */
@@ -33,6 +37,7 @@ export interface PlanLine {
   readonly text: string;
   /** Detail lines below `text`. */
   readonly more: readonly string[];
+  readonly values: readonly ValueRow[];
 }
 
 /** A line with the `sequence` of its event, which gives the order of the run. */
@@ -53,12 +58,13 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
   const rolled = new Set(waves.flatMap(({ hosts }) => hosts));
   const installed = new Set(waves.filter(({ installs }) => installs).flatMap(({ hosts }) => hosts));
   const changes = ends.filter(({ status }) => status === 'would-change' || status === 'changed');
-  const isCovered = ({ step, host, summary }: TaskEnd): boolean =>
-    summary?.minor === true ||
-    (partOfWave.has(step) && rolled.has(host)) ||
-    (partOfInstallation.has(step) && installed.has(host));
+  const isCovered = (end: TaskEnd): boolean =>
+    end.summary?.minor === true ||
+    (partOfWave.has(end.step) && rolled.has(end.host)) ||
+    (partOfInstallation.has(end.step) && installed.has(end.host) && !hasValues(end));
   const reported = changes.filter((end) => !isCovered(end) && end.allDanger !== true);
-  const undecided = reported.filter(({ knownAfterApply }) => knownAfterApply === true);
+  const expected = reported.filter((end) => end.knownAfterApply === true && hasValues(end));
+  const undecided = reported.filter((end) => end.knownAfterApply === true && !hasValues(end));
   const decided = reported.filter(({ knownAfterApply }) => knownAfterApply !== true);
   // The files of a node are written before its wave restarts k3s.
   const endOf = ({ play, sequence }: Waves): number =>
@@ -76,13 +82,14 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
     ],
     work: [
       ...sentences(decided.filter(({ summary }) => summary !== undefined)),
+      ...sentences(expected, ' (known after apply)'),
       ...changeLines(decided.filter(({ summary }) => summary === undefined)),
       ...rollouts.flatMap((rollout) =>
         rolloutLines(rollout).map((line) => ({ ...line, at: endOf(rollout) })),
       ),
     ]
       .sort((a, b) => a.at - b.at)
-      .map(({ text, more }) => ({ text, more })),
+      .map(({ at: _at, ...line }) => line),
     remarks: [
       ...rollouts.flatMap(interruptionLines),
       ...(unmentioned.length === 0
@@ -93,11 +100,44 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
           ? []
           : [`Not in the inventory, and left alone: ${allHosts(strangers)}.`],
       ),
+      ...(changes.some(losesSnapshots)
+        ? ['To keep a snapshot, download it first: fleet snapshot get NAME']
+        : []),
+      ...localFileLines(
+        changes,
+        events.some(({ kind }) => kind === 'run-started'),
+      ),
     ],
     errors: events.flatMap((event) => problemIn(event) ?? []),
     warnings: events.filter((event) => event.kind === 'warning'),
     counts: countPlan(events),
   };
+}
+
+function hasValues(end: TaskEnd): boolean {
+  return shownValues(end).some((diff) => valueLines(diff).length > 0);
+}
+
+function losesSnapshots({ dangers = [] }: TaskEnd): boolean {
+  return dangers.some(({ subject }) => subject?.type === lostSnapshotsSubject);
+}
+
+/** Longer lists end with the number of the other files. */
+const MAX_LOCAL_FILES = 12;
+
+/** @param isRun whether the events are those of a run, whose apply writes a journal */
+function localFileLines(changes: readonly TaskEnd[], isRun: boolean): readonly string[] {
+  const filesOf = (ends: readonly TaskEnd[]): readonly string[] => [
+    ...new Set(ends.flatMap(({ localFiles = [] }) => localFiles.map(oneLine))),
+  ];
+  const certain = filesOf(changes.filter(({ knownAfterApply }) => knownAfterApply !== true));
+  const possible = filesOf(changes).filter((path) => !certain.includes(path));
+  const parts = [
+    ...(certain.length === 0 ? [] : [nameList(certain, MAX_LOCAL_FILES)]),
+    ...(isRun && changes.length > 0 ? [`a journal in ${journalFolder}`] : []),
+    ...(possible.length === 0 ? [] : [`if needed, ${nameList(possible, MAX_LOCAL_FILES)}`]),
+  ];
+  return parts.length === 0 ? [] : [`Write on the control node: ${parts.join('; ')}.`];
 }
 
 function interruptionLines({ interrupted = [] }: Waves): readonly string[] {
@@ -162,6 +202,7 @@ function rolloutLines({ play, waves }: Waves): readonly PlanLine[] {
     return {
       text: `${capitalized(oneLine(what))} on ${parts.join(', then on ')}.`,
       more: [...notices].map((notice) => `${capitalized(oneLine(notice))}.`),
+      values: [],
     };
   });
 }
@@ -177,10 +218,11 @@ function wavesInWords(waves: readonly [PlannedWave, ...PlannedWave[]]): string {
 }
 
 /** One sentence for each change of a built-in task, with all its hosts: `Enable IP forwarding on server-1 and agent-1.` */
-function sentences(ends: readonly TaskEnd[]): readonly PlacedLine[] {
+function sentences(ends: readonly TaskEnd[], remark = ''): readonly PlacedLine[] {
   return groupBy(ends, imperativeOf).map((same) => ({
-    text: `${capitalized(withHosts(imperativeOf(same[0]), same))}.`,
+    text: `${capitalized(withHosts(imperativeOf(same[0]), same))}${remark}.`,
     more: [],
+    values: valueRows(same),
     at: same[0].sequence,
   }));
 }
@@ -196,6 +238,8 @@ function withHosts(phrase: string, ends: readonly [TaskEnd, ...TaskEnd[]]): stri
 
 /** With more changes than this, only the task names are shown. */
 const MOST_REASONS = 6;
+/** Further tasks are only named, also if they have values. */
+const MAX_TASKS_WITH_VALUES = 12;
 /** The limit for distinct reasons shown for one task, across its hosts and loop items. */
 const MAX_REASONS_PER_TASK = 2;
 /** In characters. A longer reason is a list, such as that of all paths of k3s. */
@@ -208,13 +252,15 @@ function changeLines(ends: readonly TaskEnd[]): readonly PlacedLine[] {
     at: same[0].sequence,
     hosts: [...new Set(same.map(({ host }) => host))],
     isCommand: commands.has(same[0].step),
+    values: valueRows(same),
     reasons: [...new Set(same.map((end) => shortened(oneLine(reasonOf(end)))))],
   }));
-  const showsReason = ({ isCommand }: (typeof tasks)[number]): boolean =>
-    isCommand || tasks.length <= MOST_REASONS;
-  const detailed = tasks.filter(showsReason).map(({ title, hosts, reasons, at }) => {
+  const withValues = tasks.filter(({ values }) => values.length > 0).slice(0, MAX_TASKS_WITH_VALUES);
+  const showsReason = (task: (typeof tasks)[number]): boolean =>
+    task.isCommand || tasks.length <= MOST_REASONS || withValues.includes(task);
+  const detailed = tasks.filter(showsReason).map(({ title, hosts, reasons, values, at }) => {
     const reason = reasons.length <= MAX_REASONS_PER_TASK ? `: ${reasons.join('; ')}` : '.';
-    return { text: `${title} on ${hostsInWords(hosts)}${reason}`, more: [], at };
+    return { text: `${title} on ${hostsInWords(hosts)}${reason}`, more: [], values, at };
   });
   const named = groupBy(
     tasks.filter((task) => !showsReason(task)),
@@ -222,6 +268,7 @@ function changeLines(ends: readonly TaskEnd[]): readonly PlacedLine[] {
   ).map((alike) => ({
     text: `Change ${hostsInWords(alike[0].hosts)}: ${listed(alike.map(({ title }) => title))}.`,
     more: [],
+    values: [],
     at: alike[0].at,
   }));
   return [...named, ...detailed];

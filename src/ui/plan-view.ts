@@ -1,4 +1,5 @@
 import { groupBy } from '../core/grouping.ts';
+import { hostsInWords } from '../core/host-names.ts';
 import { capitalized, count, indent, nameList, oneLine, taskTitle } from '../core/wording.ts';
 import { refused } from '../engine/error-codes.ts';
 import type { StampedEvent } from '../engine/event.ts';
@@ -8,6 +9,8 @@ import type { Palette } from './color.ts';
 import { type DiffMark, diffMark, diffView } from './diff-view.ts';
 import { problemView } from './problem-view.ts';
 import type { StampedEventOf } from './renderer.ts';
+import type { ValueRow } from './value-groups.ts';
+import { valueLines } from './value-lines.ts';
 import { wavesView } from './waves-view.ts';
 
 type TaskEnd = StampedEventOf<'task-finished'>;
@@ -36,9 +39,16 @@ export function detailViews(events: readonly StampedEvent[], palette: Palette): 
 
 /** `Plan: 9 to change on 3 hosts (2 known after apply), 45 unchanged.` The first number is the one that the run reports. */
 export function countsText(counts: PlanCounts, palette: Palette): string {
-  return counts.toChange === 0 && counts.undecided === 0 && counts.failed === 0
+  if (counts.toChange + counts.undecided > 0)
+    return `${palette.bold('Plan:')} ${changeCounts(counts, palette)}.`;
+  return counts.failed === 0
     ? `${palette.green(palette.bold('Nothing to change.'))} ${palette.dim(`${counts.unchanged} checked.`)}`
-    : `${palette.bold('Plan:')} ${changeCounts(counts, palette)}.`;
+    : `${palette.red(palette.bold('Planning failed:'))} there is no plan, and nothing was changed.`;
+}
+
+/** `+ disable: traefik`, indented by its depth. */
+export function valueText({ depth, mark, text }: ValueRow, palette: Palette): string {
+  return `${'  '.repeat(depth)}${mark === undefined ? text : `${paintMark(mark, palette)} ${text}`}`.trimEnd();
 }
 
 export function changeCounts(counts: PlanCounts, palette: Palette): string {
@@ -66,22 +76,30 @@ function playView(ends: readonly [TaskEnd, ...TaskEnd[]], palette: Palette): str
   const hosts = [...new Set(ends.map(({ host }) => host))].map(oneLine);
   return [
     `${palette.bold(oneLine(ends[0].play))} ${palette.dim(`(${nameList(hosts)})`)}`,
-    ...groups.map((group) => changeView(group, hosts.length, palette)),
+    ...groups.map((group) => changeView(group, palette)),
   ].join('\n\n');
 }
 
 /** Hosts with an equal key are shown as one group. */
 function changeKey(end: TaskEnd): string {
-  const { task, item, because, diff, actions, knownAfterApply, status } = end;
-  return JSON.stringify([task, item, because, diff, actions, knownAfterApply, status, end.error?.message]);
+  const { task, item, because, diff, actions, knownAfterApply, status, error } = end;
+  const values = [diff, valuesBesideDiff(end).map(({ subject: _subject, ...sides }) => sides)];
+  return JSON.stringify([task, item, because, values, actions, knownAfterApply, status, error?.message]);
 }
 
-function changeView(group: readonly [TaskEnd, ...TaskEnd[]], hostsInPlay: number, palette: Palette): string {
+/** The values of the short plan that the task's diff does not have. */
+function valuesBesideDiff({ shortDiff = [], diff = [] }: TaskEnd): NonNullable<TaskEnd['shortDiff']> {
+  return shortDiff.filter(({ subject }) => !diff.some((one) => one.subject === subject));
+}
+
+/** With more hosts, a change names them as ranges. */
+const MAX_HOST_NAMES = 6;
+
+function changeView(group: readonly [TaskEnd, ...TaskEnd[]], palette: Palette): string {
   const [first] = group;
   const mark = markOf(first);
   const names = group.map(({ host }) => oneLine(host));
-  const where =
-    names.length === hostsInPlay && hostsInPlay > 1 ? `all ${hostsInPlay} hosts` : nameList(names);
+  const where = names.length <= MAX_HOST_NAMES ? names.join(', ') : hostsInWords(names);
   const head = `${paintMark(mark, palette)} ${palette.bold(headingOf(first))}  ${palette.cyan(where)}`;
   if (first.status === 'failed') {
     const problem = first.error ?? { code: refused.code, message: first.because };
@@ -95,6 +113,12 @@ function changeView(group: readonly [TaskEnd, ...TaskEnd[]], hostsInPlay: number
       head,
       `    ${oneLine(first.because)}${first.knownAfterApply === true ? palette.dim(' (known after apply)') : ''}`,
       ...(first.diff ?? []).map((diff) => indent(diffView(diff, palette), '    ')),
+      ...valuesBesideDiff(first)
+        .flatMap(valueLines)
+        .map((line) => valueText({ ...line, depth: 2 }, palette)),
+      ...(first.localFiles === undefined
+        ? []
+        : [palette.dim(`    on the control node: ${first.localFiles.map(oneLine).join(', ')}`)]),
       ...(steps.length === 0 ? [] : [palette.dim(`    does: ${steps.map(oneLine).join('; ')}`)]),
     ].join('\n'),
     '  ',

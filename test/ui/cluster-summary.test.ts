@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ClusterSummary } from '../../src/k3s/up/usable-cluster.ts';
-import { clusterSummaryView } from '../../src/ui/cluster-summary.ts';
+import { clusterSummaryView, otherContextView } from '../../src/ui/cluster-summary.ts';
 import { createPalette } from '../../src/ui/color.ts';
 
 const healthy: ClusterSummary = {
@@ -35,4 +35,14 @@ it.each<[Partial<ClusterSummary>, string, string]>([
   expect(clusterSummaryView({ ...healthy, ...more }, createPalette(false), ['/me/.kube/config'])).toBe(
     `Cluster shop ${state}\n${next}`,
   );
+});
+
+it.each([
+  ['/me/.kube/config', 'kubectl config use-context lab'],
+  ['/me/lab.yml', 'kubectl config use-context lab --kubeconfig /me/lab.yml'],
+])('names another current context in %s', (path, command) => {
+  expect(otherContextView({ context: 'lab', path, otherCurrent: 'work' }, ['/me/.kube/config'])).toBe(
+    `The current context of kubectl is still work. To switch to this cluster:\n  ${command}`,
+  );
+  expect(otherContextView({ context: 'lab', path }, [])).toBeUndefined();
 });

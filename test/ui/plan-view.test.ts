@@ -110,7 +110,7 @@ describe('a plan', () => {
     };
     const text = inFull(stamp([lost]));
     expect(text).toContain('error[HOST_UNREACHABLE] agent7: no answer from 10.0.0.7:22');
-    expect(text).toContain('1 failed');
+    expect(text).toContain('there is no plan, and nothing was changed.');
   });
 
   test('shows a failure once if its rescue fails in the same way, and counts its host', () => {

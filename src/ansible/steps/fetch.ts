@@ -2,6 +2,7 @@ import { posix, resolve } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { expandPath } from '../../core/local-system.ts';
 import { ask, askControl } from '../../engine/fact.ts';
+import { impactCheck } from '../../engine/impact.ts';
 import { change, defineStep, type HostView, refuse, unchanged } from '../../engine/step.ts';
 import { checksumOf } from '../facts/checksum.ts';
 import { controlFile } from '../facts/control-file.ts';
@@ -28,6 +29,7 @@ export const fetchStep = defineStep({
   examples: [`- fetch: src=/etc/rancher/k3s/k3s.yaml dest=kubeconfigs/`],
   alters: [],
   lacksCheckMode: true,
+  mayImpact: (args, host) => [impactCheck({}, () => ({ localFiles: [targetOf(args, host)] }))],
   look: (args, host) => ({
     source: ask(fileAt(args.src)),
     isOutOfReach: ask(isOutOfReach(args.src)),

@@ -5,10 +5,12 @@ import { exit } from '../exit-codes.ts';
 import { onlyOne } from '../one-or-all.ts';
 import { runChange } from '../operate.ts';
 import { noticeContext } from '../options.ts';
+import { showCluster } from '../show-cluster.ts';
 
 /** Merges the cluster's kubeconfig into the user's, or prints it. */
 export const kubeconfig: RunCommand = (invocation) => {
-  if (!invocation.flags.has('print')) return runChange(invocation, { operation: installKubeconfig });
+  if (!invocation.flags.has('print'))
+    return runChange(invocation, { operation: installKubeconfig, onSuccess: showCluster(invocation) });
   return onlyOne(invocation, async (inventory) => {
     const context = noticeContext(invocation);
     invocation.console.revealed(await fetchKubeconfig(await loadCluster(inventory, context), context));

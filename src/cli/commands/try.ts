@@ -12,6 +12,7 @@ import type { OwnFlags } from '../flag-values.ts';
 import { operate } from '../operate.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
 import { stageViewFor } from '../renderer-for.ts';
+import { showCluster } from '../show-cluster.ts';
 import { trySubcommandUnknown } from './error-codes.ts';
 
 const defaultName = 'fleet-try';
@@ -41,8 +42,10 @@ async function bringUp(invocation: Invocation, name: string): Promise<ExitCode> 
   };
   const approved = { ...invocation, settings: { ...settings, yes: true } };
   const outcome = await operate(approved, (context) => startTryCluster(options, context));
-  if (succeeded(outcome))
+  if (succeeded(outcome)) {
+    showCluster(invocation)({ kubeconfig: outcome.kubeconfig });
     console.note(nextSteps(name, outcome.inventoryPath, outcome.lastMachine, console.errPalette));
+  }
   return exitCodeOfRun(outcome.status);
 }
 

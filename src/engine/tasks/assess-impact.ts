@@ -1,5 +1,4 @@
-import type { Danger } from '../danger.ts';
-import type { Impact, ImpactCheck } from '../impact.ts';
+import type { AssessedImpact, Impact, ImpactCheck } from '../impact.ts';
 import type { AnyPlan } from '../step.ts';
 import type { Decider } from './decide.ts';
 import type { ReadyTask } from './prepare.ts';
@@ -12,19 +11,29 @@ export class ImpactAssessor {
     private readonly report: TaskReport,
   ) {}
 
-  /** Reports the warnings of a plan's checks, and adds their dangers to the plan. */
+  /** Reports the warnings of a plan's checks, and adds their other findings to the plan. */
   async assessed<Verdict extends AnyPlan>(ready: ReadyTask, plan: Verdict): Promise<Verdict> {
     if (plan.verdict === 'refuse' || plan.impact === undefined) return plan;
-    const dangers = await this.assess(ready, plan.impact);
-    return plan.verdict === 'change' ? { ...plan, dangers: [...(plan.dangers ?? []), ...dangers] } : plan;
+    const { dangers, shortDiff, localFiles } = await this.assess(ready, plan.impact);
+    if (plan.verdict !== 'change') return plan;
+    return {
+      ...plan,
+      dangers: [...(plan.dangers ?? []), ...dangers],
+      shortDiff: shortDiff.length === 0 ? plan.shortDiff : [...(plan.shortDiff ?? []), ...shortDiff],
+      localFiles: [...(plan.localFiles ?? []), ...localFiles],
+    };
   }
 
-  /** Reports the warnings of the checks, and returns their dangers. */
-  async assess(ready: ReadyTask, checks: readonly ImpactCheck[]): Promise<readonly Danger[]> {
+  /** Reports the warnings of the checks, and returns their other findings. */
+  async assess(ready: ReadyTask, checks: readonly ImpactCheck[]): Promise<AssessedImpact> {
     const impacts = await this.#run(ready, checks);
     for (const warning of impacts.flatMap(({ warnings = [] }) => warnings))
       this.report.warning(ready, warning);
-    return impacts.flatMap(({ dangers = [] }) => dangers);
+    return {
+      dangers: impacts.flatMap(({ dangers = [] }) => dangers),
+      shortDiff: impacts.flatMap(({ shortDiff = [] }) => shortDiff),
+      localFiles: impacts.flatMap(({ localFiles = [] }) => localFiles),
+    };
   }
 
   /** The checks of one list share a round trip. */

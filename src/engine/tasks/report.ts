@@ -8,8 +8,10 @@ import type { ChangeSummary } from '../change-summary.ts';
 import type { Danger } from '../danger.ts';
 import type { TaskStatus } from '../event.ts';
 import { textOf } from '../event-parts.ts';
+import type { AssessedImpact } from '../impact.ts';
 import type { DynamicInclude, Play } from '../play.ts';
-import type { AnyChange, Diff, Notice } from '../step.ts';
+import type { AnyChange, Diff, Notice, ShortDiff } from '../step.ts';
+import { localFilesOf } from './local-files.ts';
 import type { NamedTask } from './prepare.ts';
 import type { HostState, RunContext } from './run-context.ts';
 
@@ -17,8 +19,7 @@ import type { HostState, RunContext } from './run-context.ts';
 export interface Presumption {
   /** The change that the task would make on the current facts. */
   readonly change: AnyChange | undefined;
-  /** The dangers that its impact checks have found. */
-  readonly impact: readonly Danger[];
+  readonly impact: AssessedImpact;
 }
 
 /** The fields of a `task-finished` event besides its status. */
@@ -40,6 +41,9 @@ const counters = {
   failed: 'failed',
   'failed-ignored': 'ignored',
 } as const;
+
+/** The names of Ansible's implicit localhost. */
+const localNames: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '::1']);
 
 /** Placeholder for text that `no_log` hides. */
 export const hiddenText = 'hidden by no_log';
@@ -151,14 +155,21 @@ export class TaskReport {
           output: output && hide(output, 'outside'),
           error: error && { ...error.toFault(), message: hide(error.message, 'error') },
         };
+    const summary =
+      change || knownAfterApply || error
+        ? this.#summary(named, change ?? ending.presumed?.change)
+        : undefined;
+    const isPlanned = status === 'would-change';
+    const values = isPlanned && !task.noLog && task.diff !== false ? shortDiffOf(ending, summary) : undefined;
+    const files = isPlanned ? this.#localFiles(named, ending) : [];
     this.context.emit({
       kind: 'task-finished',
       ...this.#names(named),
       ...shown,
-      summary:
-        change || knownAfterApply || error
-          ? this.#summary(named, change ?? ending.presumed?.change)
-          : undefined,
+      summary,
+      shortDiff: values?.map((diff) => ({ ...shownDiff(diff, hide), syntax: diff.syntax })),
+      localFiles:
+        files.length === 0 ? undefined : files.map((path) => (task.noLog ? hiddenText : hide(path, 'own'))),
       status,
       durationMs: startedAt === undefined ? 0 : Date.now() - startedAt,
       knownAfterApply,
@@ -167,6 +178,30 @@ export class TaskReport {
       rescued,
     });
   }
+
+  #localFiles({ task }: NamedTask, { presumed, change = presumed?.change }: Ending): readonly string[] {
+    const isLocal = task.isLocalConnection === true || localNames.has(task.delegateTo ?? this.host);
+    return [
+      ...new Set([
+        ...localFilesOf(change?.actions ?? [], isLocal),
+        ...(change?.localFiles ?? []),
+        ...(presumed?.impact.localFiles ?? []),
+      ]),
+    ];
+  }
+}
+
+/**
+ * The values of a change, or those that an undecided task is expected to set. A user's task has no expected values, because the
+ * earlier change may create the file that it edits.
+ */
+function shortDiffOf(
+  { change, presumed }: Ending,
+  summary: ChangeSummary | undefined,
+): readonly ShortDiff[] | undefined {
+  if (change !== undefined || presumed === undefined || summary === undefined) return change?.shortDiff;
+  const expected = [...(presumed.change?.shortDiff ?? []), ...presumed.impact.shortDiff];
+  return expected.length === 0 ? undefined : expected;
 }
 
 /** Includes tasks that count as unchanged, because `changed_when: false` may be set on a command that deletes. */
@@ -179,7 +214,7 @@ function shownDangers(
     change !== undefined
       ? dangersOf(change)
       : inDoubt
-        ? [...(presumed?.impact ?? []), ...possibleDangers(name, args ?? task.args, presumed?.change)]
+        ? [...(presumed?.impact.dangers ?? []), ...possibleDangers(name, args ?? task.args, presumed?.change)]
         : [];
   const hide = (text: string): string => maskSecretArguments(text, secrets, 'own');
   return dangers.length === 0

@@ -38,6 +38,12 @@ export const k3sChartsStep = nodeStep({
       `${wrong.map(baseName).join(', ')} missing or changed`,
       [makeFolder(place), ...wrong.map((file) => uploadAction(file, place, node, host))],
       {
+        shortDiff: wrong.map(baseName).map((name) => ({
+          subject: place,
+          syntax: 'item',
+          before: observed.there.has(name) ? name : undefined,
+          after: name,
+        })),
         after: {
           there: new Map([...observed.there, ...wrong.map((file) => [baseName(file), file.sha256] as const)]),
         },

@@ -107,6 +107,10 @@ export const k3sApiVipStep = defineStep<typeof args, Observed>({
   },
 });
 
+function addressesDiff(addresses: readonly string[]): readonly Diff[] {
+  return [{ subject: 'virtual IP', before: undefined, after: addresses.join(', ') }];
+}
+
 function desiredOf(
   { role, settings }: K3sNodeView,
   state: 'present' | 'absent' | undefined,
@@ -192,6 +196,7 @@ function planPresent(
     ],
     {
       does: isSame ? [repairPhrase(own)] : undefined,
+      shortDiff: own.config === '' ? addressesDiff(addresses) : undefined,
       diff: files.map(
         ({ path, before, after }): Diff => ({ subject: path, before: before || undefined, after }),
       ),

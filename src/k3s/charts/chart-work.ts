@@ -1,8 +1,9 @@
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
-import type { Diff, Refuse } from '../../engine/step.ts';
+import type { Diff, Refuse, ShortDiff } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
-import { chosenVersion } from '../rules/chart-version.ts';
+import { changedSecret } from '../node/shown-settings.ts';
+import { versionStep } from '../rules/chart-version.ts';
 import { chartActions, installWaits, loginAction, runningWaits } from './chart-actions.ts';
 import { chartMovedRefusal, chartTakenRefusal } from './chart-refusals.ts';
 import { goneWait, removalActions, removalDanger } from './chart-removal.ts';
@@ -23,6 +24,7 @@ export class ChartWork {
   /** In the imperative, for plans and logs. */
   readonly phrases: string[] = [];
   readonly diffs: Diff[] = [];
+  readonly shortDiffs: ShortDiff[] = [];
   readonly dangers: KnownDanger[] = [];
   /** The charts of the cluster after the actions. */
   after: readonly HelmChart[];
@@ -64,7 +66,11 @@ export class ChartWork {
     if (there === undefined || !isSameSpec(next.spec, there)) {
       const because = there === undefined ? 'not installed' : 'differs';
       this.#change(desired, next, there, chartActions(desired, next, there, false), because);
-      this.diffs.push(specDiff(desired, next, there));
+      const diff = specDiff(desired, next, there);
+      this.diffs.push(diff);
+      this.shortDiffs.push({ ...diff, syntax: 'yaml' });
+      if (there !== undefined && next.newSecret !== undefined)
+        this.shortDiffs.push(changedSecret(diff.subject, `secret values of ${chart.name}`));
       this.phrases.push(chartPhrase(chart.name, there, next.spec.version));
       this.#warn(chart, there, next);
     } else if (there.state === 'failed') {
@@ -140,7 +146,7 @@ export class ChartWork {
   #warn({ name, namespace }: Chart, there: HelmChart | undefined, { spec }: NextSpec): void {
     const before = there?.version;
     const after = String(spec.version ?? '');
-    if (before !== undefined && isDowngrade(before, after))
+    if (before !== undefined && versionStep(before, after) < 0)
       this.dangers.push({
         kind: 'downgrades',
         subject: dangerSubject('chart-downgrade', name, before, after),
@@ -157,15 +163,12 @@ export class ChartWork {
   }
 }
 
-function isDowngrade(before: string, after: string): boolean {
-  return before !== after && chosenVersion([before, after], '*') === before;
-}
-
 function chartPhrase(name: string, there: HelmChart | undefined, version: unknown): string {
   const after = String(version ?? '');
   const chart = `the chart ${name} ${after}`.trimEnd();
   if (there === undefined) return `install ${chart}`;
   const before = there.version ?? '';
   if (before === '' || after === '' || before === after) return `update ${chart}`;
-  return `${isDowngrade(before, after) ? 'downgrade' : 'upgrade'} the chart ${name} from ${before} to ${after}`;
+  const step = versionStep(before, after);
+  return `${step === 0 ? 'update' : step < 0 ? 'downgrade' : 'upgrade'} the chart ${name} from ${before} to ${after}`;
 }

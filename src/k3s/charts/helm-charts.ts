@@ -138,6 +138,7 @@ function planned(
   return change(work.reasons.join('; '), [first, ...rest], {
     does: work.isOnlyWaiting ? ['wait for the Helm charts'] : work.phrases,
     diff: work.diffs,
+    shortDiff: work.shortDiffs,
     dangers: work.dangers,
     touches: ['kubernetes:*'],
     ...(warning === undefined ? {} : { warning }),

@@ -111,6 +111,7 @@ systemctl restart ${routeService} || { journalctl --no-pager -o cat -n 8 -u ${ro
         service === routes.service
           ? []
           : [{ subject: file, before: routes.service || undefined, after: service }],
+      shortDiff: missing.map((after) => ({ subject: 'route', before: undefined, after })),
       after: { routes: withService(routes, service) },
       touches: touchesOf(routes),
     },

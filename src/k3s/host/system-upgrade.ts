@@ -101,6 +101,12 @@ ${upgradeAllScripts[manager]}`,
       diff: [
         { subject: 'packages to upgrade', before: packages.map((name) => `${name}\n`).join(''), after: '' },
       ],
+      shortDiff: packages.map((name) => ({
+        subject: 'packages to upgrade',
+        syntax: 'item',
+        before: name,
+        after: name,
+      })),
       touches: 'everything',
       after: { upgrades: { manager, packages: [] }, reboot: reboots ? [] : ['upgraded'] },
     });

@@ -9,15 +9,20 @@ import { applyRun, type RunOutcome } from '../operation/run.ts';
 import { prepareStep } from '../operation/single-step.ts';
 import { kubeconfigWithoutCluster, noKubeconfigYet } from './error-codes.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
-import { k3sKubeconfigStep } from './kubeconfig.ts';
+import { type KubeconfigResult, k3sKubeconfigStep, kubeconfigIn } from './kubeconfig.ts';
 import { entryFromK3s, mergeKubeconfig } from './rules/kubeconfig.ts';
+
+export interface KubeconfigOutcome extends RunOutcome {
+  /** Absent if the run has not merged the kubeconfig. */
+  readonly kubeconfig?: KubeconfigResult;
+}
 
 /** Merges the kubeconfig of the cluster into the user's. */
 export async function installKubeconfig(
   loaded: LoadedCluster,
   options: PlaybookOptions,
   context: OperationContext,
-): Promise<RunOutcome> {
+): Promise<KubeconfigOutcome> {
   const cluster = loaded.cluster();
   requireServer(cluster, 'fleet kubeconfig');
   const task = {
@@ -30,7 +35,13 @@ export async function installKubeconfig(
     become: { enabled: true },
     cluster,
   };
-  return applyRun(await prepareStep(loaded, task, options, context), options, context);
+  const run = await prepareStep(loaded, task, options, context);
+  let kubeconfig: KubeconfigResult | undefined;
+  const onResult = (_step: string, result: unknown): void => {
+    kubeconfig = kubeconfigIn(result);
+  };
+  const plays = run.plays.map((play) => ({ ...play, onResult }));
+  return { ...(await applyRun({ ...run, plays }, options, context)), kubeconfig };
 }
 
 /** The kubeconfig of the first server that has one, with the name and address of the inventory. */

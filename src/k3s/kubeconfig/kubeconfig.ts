@@ -3,7 +3,8 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { Save } from '../../engine/action.ts';
-import { askControl, askEach } from '../../engine/fact.ts';
+import { askControl, askEach, type Queries } from '../../engine/fact.ts';
+import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import {
   change,
@@ -34,6 +35,7 @@ import {
 } from './error-codes.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
 import {
+  currentContextOf,
   kubeconfigFiles,
   type LocalKubeconfig,
   localKubeconfig,
@@ -55,7 +57,19 @@ interface Observed {
 }
 
 /** The result of the step, if the kubeconfig contains the cluster. */
-export type KubeconfigResult = { readonly context: string; readonly path: string };
+export type KubeconfigResult = {
+  readonly context: string;
+  readonly path: string;
+  /** The current context, if it is not the one of this cluster. */
+  readonly otherCurrent?: string;
+};
+
+/** `undefined` for a result of the step that has only checked the name, and without one. */
+export function kubeconfigIn(result: unknown): KubeconfigResult | undefined {
+  const { context, path, otherCurrent } = (result ?? {}) as Partial<KubeconfigResult>;
+  if (context === undefined || path === undefined) return undefined;
+  return { context, path, ...(otherCurrent === undefined ? {} : { otherCurrent }) };
+}
 
 const args = argumentsOf([], {
   state: choice(
@@ -82,15 +96,17 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
     ),
   args,
   examples: ['- k3s_kubeconfig:\n  run_once: true\n'],
-  look(_args, host) {
-    const node = k3sNode(host);
-    return {
-      remote: askEach(node.servers, serverKubeconfig),
-      local: askControl(
-        localKubeconfig(kubeconfigFiles(node.settings.kubeconfig), node.settings.clusterContext),
-      ),
-    };
+  mayImpact({ state = 'present' }, host) {
+    if (state !== 'present') return [];
+    return [
+      impactCheck(queriesFor(host), ({ remote, local }) => {
+        const identity = identityOf(k3sNode(host), host, authoritiesIn([...remote.values()]));
+        const chosen = chooseContext(local, identity);
+        return { localFiles: writtenFiles([chosen.local, ...[chosen.withDefaultName ?? []].flat()]) };
+      }),
+    ];
   },
+  look: (_args, host) => queriesFor(host),
   plan(observed, args, host): Plan<Observed> {
     if (args.state === 'absent') return withoutContext(observed, host, args.authority ?? '');
     const node = k3sNode(host);
@@ -112,13 +128,15 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
     }
     const { name, taken, withDefaultName } = chosen;
     const { path, text, currentElsewhere } = chosen.local;
-    const result: KubeconfigResult = { context: name, path };
     const contexts = [
       { name, file: chosen.local, mayBeCurrent: currentElsewhere !== true },
       ...(withDefaultName === undefined
         ? []
         : [{ name: defaultClusterName, file: withDefaultName, mayBeCurrent: false }]),
     ];
+    const current = currentContextOf(observed.local);
+    const isOther = current !== undefined && !contexts.some((one) => one.name === current);
+    const result: KubeconfigResult = { context: name, path, ...(isOther ? { otherCurrent: current } : {}) };
     const outdated = contexts.filter(
       (one) => !describes(one.file.text?.reveal(), { ...entry, name: one.name }, one.mayBeCurrent),
     );
@@ -165,6 +183,8 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
             before: undefined,
             after: `context ${one.name} at ${url}\n`,
           })),
+          shortDiff: [],
+          localFiles: writtenFiles([first.file, ...otherFiles]),
           after: {
             local: [first.file, ...otherFiles].reduce(
               (local, file) => withSaved(local, file.path, merged(file.path, file.text)),
@@ -183,6 +203,19 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
     }
   },
 });
+
+function queriesFor(host: HostView): Queries<Observed> {
+  const { servers, settings } = k3sNode(host);
+  return {
+    remote: askEach(servers, serverKubeconfig),
+    local: askControl(localKubeconfig(kubeconfigFiles(settings.kubeconfig), settings.clusterContext)),
+  };
+}
+
+/** These files, and the backups of those that exist. */
+function writtenFiles(files: readonly LocalKubeconfig[]): readonly string[] {
+  return files.flatMap(({ path, text }) => (text === undefined ? [path] : [path, `${path}.bak`]));
+}
 
 function changeReason({ path, text }: LocalKubeconfig, name: string, authorities: readonly string[]): string {
   if (text === undefined) return `${path} does not exist`;
@@ -240,6 +273,8 @@ function withoutContext(observed: Observed, host: HostView, knownAuthority: stri
       before: `context ${name}\n`,
       after: undefined,
     })),
+    shortDiff: [],
+    localFiles: writtenFiles([own, ...more].map(({ name }) => localOf(name, observed.local))),
     after: {
       local: [own, ...more].reduce((local, { name, path }) => {
         const text = localOf(name, local).text?.reveal() ?? '';

@@ -6,7 +6,8 @@ import { sh } from '../../core/shell.ts';
 import { changedMeanwhile } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import { impactCheck } from '../../engine/impact.ts';
+import { change, defineStep, type Plan, type ShortDiff, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { k3sNode, loginName } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
@@ -41,6 +42,17 @@ export const k3sUserKubectlStep = defineStep<typeof args, Observed>({
   args,
   examples: ['- k3s_user_kubectl:\n', '- k3s_user_kubectl: {state: absent}\n'],
   alters: ['user'],
+  mayImpact({ state }, host) {
+    const { role, settings } = k3sNode(host);
+    const name = loginName(host);
+    if (state === 'absent' || role !== 'server' || !settings.userKubectl || name === 'root') return [];
+    // The copy follows the server's kubeconfig, which k3s may write anew when it starts.
+    return [
+      impactCheck({ user: ask(userKubectl(name)) }, ({ user }) =>
+        user === undefined ? {} : { shortDiff: filesDiff(user, false) },
+      ),
+    ];
+  },
   look(_args, host) {
     const node = k3sNode(host);
     const needsCopy = node.settings.userKubectl && loginName(host) !== 'root';
@@ -64,7 +76,7 @@ export const k3sUserKubectlStep = defineStep<typeof args, Observed>({
     const config = posix.join(user.home, '.kube', 'config');
     const profile = posix.join(user.home, '.bashrc');
     const rightConfig = user.configSha256 === desired;
-    const rightProfile = user.profile.split('\n').includes(exportLine);
+    const rightProfile = hasExportLine(user);
     if (rightConfig && rightProfile) return unchanged(`${name} can use kubectl`);
     const owned = { owner: name, group: user.group } as const;
     const text = `${user.profile === '' || user.profile.endsWith('\n') ? user.profile : `${user.profile}\n`}${exportLine}\n`;
@@ -94,12 +106,29 @@ export const k3sUserKubectlStep = defineStep<typeof args, Observed>({
           : [{ kind: 'write' as const, path: profile, content: text, mode: '0644', ...owned }]),
       ],
       {
+        shortDiff: filesDiff(user, rightConfig),
         touches: [...touchesOfPath(config), ...touchesOfPath(profile)],
         after: { user: { group: user.group, home: user.home, configSha256: desired, profile: text } },
       },
     );
   },
 });
+
+function hasExportLine({ profile }: UserKubectl): boolean {
+  return profile.split('\n').includes(exportLine);
+}
+
+/** The files of the user that are written. */
+function filesDiff(user: UserKubectl, hasRightConfig: boolean): readonly ShortDiff[] {
+  const file = (name: string, exists: boolean): ShortDiff => {
+    const path = posix.join(user.home, name);
+    return { subject: path, syntax: 'item', before: exists ? path : undefined, after: path };
+  };
+  return [
+    ...(hasRightConfig ? [] : [file('.kube/config', user.configSha256 !== '')]),
+    ...(hasExportLine(user) ? [] : [file('.bashrc', user.profile !== '')]),
+  ];
+}
 
 /**
  * Removes only the copy of the server's kubeconfig and the line in .bashrc. This must happen before k3s is removed,

@@ -1,11 +1,13 @@
 import { relative } from 'node:path/posix';
+import { isDeepStrictEqual } from 'node:util';
 import { type DesiredFile, type FileTarget, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { reveal } from '../../core/secret.ts';
-import type { Diff, Plan } from '../../engine/step.ts';
+import type { Diff, Plan, ShortDiff } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { withNewer } from '../facts/in-use.ts';
-import { withoutSecrets } from '../rules/config-text.ts';
+import { configOf, maskedConfig, secretKeys, withoutSecrets } from '../rules/config-text.ts';
 import { configFolder } from '../rules/paths.ts';
+import { changedSecret } from './shown-settings.ts';
 
 /** A config file, and the service that reads it when it starts. */
 export interface ConfigFileObserved extends FileTarget {
@@ -50,6 +52,25 @@ export function landConfigFile<Observed extends ConfigFileObserved>(
   return {
     ...landed,
     diff: diff.before === diff.after ? (landed.diff ?? []) : [diff],
+    shortDiff: configKeysDiff(desired.path, observed.content.text, after),
     after: { ...landed.after, inUse: withNewer(observed.inUse, desired.path) } as Partial<Observed>,
   };
+}
+
+/** The keys of a config file that change. A secret that is replaced by another is named. */
+export function configKeysDiff(
+  path: string,
+  before: string | undefined,
+  after: string | undefined,
+): readonly ShortDiff[] {
+  const [old, desired] = [before, after].map((text) => (text === undefined ? undefined : maskedConfig(text)));
+  if (typeof old === 'object' || typeof desired === 'object') return [changedSecret(path, configName(path))];
+  const [was, is] = [configOf(before), configOf(after)];
+  const replaced = [...secretKeys].filter(
+    (key) => key in was && key in is && !isDeepStrictEqual(was[key], is[key]),
+  );
+  return [
+    { subject: path, syntax: 'yaml', before: old, after: desired },
+    ...replaced.map((key) => changedSecret(key)),
+  ];
 }

@@ -6,6 +6,7 @@ import { settingDetails } from '../rules/setting-problem.ts';
 import { nodeStep } from './node-step.ts';
 import { ownedFileQueries, planManagedFile } from './owned-file.ts';
 import { askRelease } from './queries.ts';
+import { withoutSecretsOf } from './shown-settings.ts';
 import { writtenForK3s } from './written-settings.ts';
 
 /** config.yaml belongs to the user: fleet writes the inventory's content verbatim, and removes the file only if fleet wrote it. */
@@ -19,10 +20,13 @@ export const k3sConfigStep = nodeStep({
     ...ownedFileQueries(configPath, node),
     wanted: askRelease(node),
   }),
-  plan(observed, node) {
+  plan(observed, node, host) {
     const { role, configText } = node;
     const problem = settingProblems(writtenForK3s(node), observed.wanted).find(({ isFatal }) => isFatal);
     if (problem !== undefined) return refuseWith(settingInvalid(settingDetails(problem)));
-    return planManagedFile(observed, { path: configPath, text: configText, variable: `${role}_config_yaml` });
+    const variable = `${role}_config_yaml`;
+    const plan = planManagedFile(observed, { path: configPath, text: configText, variable });
+    if (plan.verdict !== 'change') return plan;
+    return { ...plan, shortDiff: plan.shortDiff?.map((diff) => withoutSecretsOf(host, variable, diff)) };
   },
 });

@@ -14,7 +14,7 @@ import { fleetConfigPath } from '../rules/paths.ts';
 import { askKeptPorts, keptPort } from './api-address.ts';
 import { certificateNames } from './certificate-names.ts';
 import { needsIpv6 } from './cluster-networks.ts';
-import { type ConfigFileObserved, landConfigFile } from './config-file.ts';
+import { type ConfigFileObserved, configKeysDiff, landConfigFile } from './config-file.ts';
 import { membershipRefused } from './error-codes.ts';
 import { nodeRoutes } from './facts/node-routes.ts';
 import { serverJoinUrl } from './join-url.ts';
@@ -80,8 +80,21 @@ export const k3sMembershipStep = nodeStep<Observed>({
       path: fleetConfigPath,
       content: `${banner}${stringify(desired)}`,
     });
-    if (plan.verdict !== 'change' || !('because' in membership)) return plan;
-    return { ...plan, because: `${plan.because}; ${membership.because}` };
+    if (plan.verdict !== 'change') return plan;
+    // The other keys of a new node follow from its place in the cluster, which the line of its wave gives.
+    const chosen = Object.fromEntries(Object.entries(desired).filter(([key]) => key in node.own));
+    return {
+      ...plan,
+      because: 'because' in membership ? `${plan.because}; ${membership.because}` : plan.because,
+      shortDiff:
+        observed.inUse.state === 'absent'
+          ? configKeysDiff(
+              fleetConfigPath,
+              undefined,
+              Object.keys(chosen).length === 0 ? undefined : stringify(chosen),
+            )
+          : plan.shortDiff,
+    };
   },
 });
 

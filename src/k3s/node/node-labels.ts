@@ -1,11 +1,21 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { change, type Diff, type Plan, type Unchanged, unchanged, unchangedBut } from '../../engine/step.ts';
+import { impactCheck } from '../../engine/impact.ts';
+import {
+  change,
+  type Diff,
+  type Plan,
+  type ShortDiff,
+  type Unchanged,
+  unchanged,
+  unchangedBut,
+} from '../../engine/step.ts';
 import { type K3sNode, type LabelsAndTaints, marksAnnotation } from '../facts/nodes.ts';
 import { type NodeMarks, taintIdentity, taintText } from '../rules/node-marks.ts';
 import { kubectl } from '../rules/paths.ts';
 import { withNode } from './cluster-nodes.ts';
 import { labelsNeedServer } from './error-codes.ts';
+import { k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { type ObservedNodes, ownNode } from './own-node.ts';
 import { askNodes } from './queries.ts';
@@ -22,6 +32,18 @@ export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
     'The node has the labels and taints of node_labels and node_taints. Those that fleet set earlier and that are no longer in the inventory are removed.',
   does: 'update labels and taints',
   alters: ['nodes'],
+  mayImpact(_args, host) {
+    const node = k3sNode(host);
+    const work = node.servers.length === 0 ? undefined : workFor(none, node.settings.nodeMarks);
+    if (work === undefined) return [];
+    // A Node that does not exist yet gets all of them.
+    return [
+      impactCheck<ObservedNodes>(askNodes(node), (observed) => {
+        const { name, own } = ownNode(node, host, observed);
+        return own === undefined ? { shortDiff: asLists(diffOf(name, none, work)) } : {};
+      }),
+    ];
+  },
   look: (node) => askNodes(node),
   plan(observed, node, host): Plan<ObservedNodes> {
     const { name, server, own } = ownNode(node, host, observed);
@@ -30,6 +52,7 @@ export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
     const work = workFor(own.marks ?? none, desired);
     if (work === undefined) return unchanged(`${name} has the desired labels and taints`);
     if (node.servers.length === 0) return withoutServer(name, work);
+    const diff = diffOf(name, own.marks ?? none, work);
     return change(
       `${name} ${becauseOf(work)}`,
       [
@@ -51,7 +74,8 @@ export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
       ],
       {
         does: isOnlyRecord(work) ? ['record the labels and taints as managed'] : undefined,
-        diff: diffOf(name, own.marks ?? none, work),
+        diff,
+        shortDiff: asLists(diff),
         after: { nodes: withNode(observed.nodes, marked(own, work)) },
       },
     );
@@ -172,6 +196,10 @@ function diffOf(name: string, before: LabelsAndTaints, { labels, outcome }: Work
     compared(`labels of ${name}`, labelsOf(before), labelsOf(outcome)),
     compared(`taints of ${name}`, taintsOf(before), taintsOf(outcome)),
   ].filter(({ before: was, after: is }) => was !== is);
+}
+
+function asLists(diffs: readonly Diff[]): readonly ShortDiff[] {
+  return diffs.map((diff) => ({ ...diff, syntax: 'list' }));
 }
 
 function compared(subject: string, before: readonly string[], after: readonly string[]): Diff {

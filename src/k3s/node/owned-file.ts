@@ -8,7 +8,7 @@ import { withNewer } from '../facts/in-use.ts';
 import { configPartsFolder } from '../facts/kept.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
 import { meansTheSame, withoutSecrets } from '../rules/config-text.ts';
-import { type ConfigFileObserved, configName, landConfigFile } from './config-file.ts';
+import { type ConfigFileObserved, configKeysDiff, configName, landConfigFile } from './config-file.ts';
 import type { K3sNodeView } from './node.ts';
 import { askService } from './queries.ts';
 import { recordWritten } from './written-record.ts';
@@ -122,6 +122,7 @@ function withoutText<Observed extends OwnedFileObserved>(
           after: undefined,
         },
       ],
+      shortDiff: configKeysDiff(path, content.text, undefined),
       touches: touchesOfPath(path),
       after: { file: noFile, content: noContent, inUse: withNewer(inUse, path) } as Partial<Observed>,
     },

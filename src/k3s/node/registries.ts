@@ -1,7 +1,13 @@
+import type { HostView, ShortDiff } from '../../engine/step.ts';
+import { meansTheSame } from '../rules/config-text.ts';
 import { withMirrors } from '../rules/embedded-registry.ts';
 import { registriesPath } from '../rules/paths.ts';
+import { publicRegistries } from '../rules/registries-summary.ts';
 import { nodeStep } from './node-step.ts';
 import { type OwnedFileObserved, ownedFileQueries, planManagedFile } from './owned-file.ts';
+import { changedSecret, withoutSecretsOf } from './shown-settings.ts';
+
+const variable = 'registries_config_yaml';
 
 /** @see https://docs.k3s.io/installation/private-registry */
 export const k3sRegistriesStep = nodeStep<OwnedFileObserved>({
@@ -11,20 +17,17 @@ export const k3sRegistriesStep = nodeStep<OwnedFileObserved>({
     '/etc/rancher/k3s/registries.yaml contains registries_config_yaml and, with embedded_registry, a mirror entry for all registries if there is none. Only root can read it. If neither is set, a file that fleet wrote earlier is removed, and any other one stays.',
   does: 'write registries.yaml',
   look: (node) => ownedFileQueries(registriesPath, node),
-  plan(observed, node) {
+  plan(observed, node, host) {
     const { registriesConfigYaml, embeddedRegistry } = node.settings;
     const text = embeddedRegistry ? withMirrors(registriesConfigYaml) : registriesConfigYaml;
-    const plan = planManagedFile(observed, {
-      path: registriesPath,
-      text,
-      variable: 'registries_config_yaml',
-    });
+    const plan = planManagedFile(observed, { path: registriesPath, text, variable });
     // The file may contain passwords under any key, so there is no diff.
     if (plan.verdict !== 'change' || plan.diff === undefined) return plan;
     const hidden = '(hidden: it may contain passwords)\n';
     const isRemoved = plan.diff.some(({ after }) => after === undefined);
     return {
       ...plan,
+      shortDiff: isRemoved ? [] : registriesDiff(host, observed.content.text, text ?? ''),
       diff: [
         isRemoved
           ? { subject: registriesPath, before: hidden, after: undefined }
@@ -33,3 +36,18 @@ export const k3sRegistriesStep = nodeStep<OwnedFileObserved>({
     };
   },
 });
+
+/** The mirrors and TLS settings that change. Credentials are only named. */
+function registriesDiff(host: HostView, before: string | undefined, after: string): readonly ShortDiff[] {
+  if (before !== undefined && meansTheSame(before, after)) return [];
+  const diff: ShortDiff = {
+    subject: 'registries',
+    syntax: 'yaml',
+    before: before && publicRegistries(before),
+    after: publicRegistries(after),
+  };
+  if (diff.before === diff.after) return [changedSecret(diff.subject, 'credentials')];
+  // If a mirror is a secret, so is the one that it replaces.
+  const isPublic = withoutSecretsOf(host, variable, diff).after === diff.after;
+  return [isPublic ? diff : changedSecret(diff.subject, variable)];
+}

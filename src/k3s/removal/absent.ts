@@ -16,6 +16,7 @@ import {
   stopWithoutKillall,
 } from '../node/uninstall.ts';
 import { defaultDataFolder, uninstallPath } from '../rules/paths.ts';
+import { lostSnapshots } from './lost-snapshots.ts';
 
 export const k3sAbsentStep = nodeStep({
   name: 'k3s_absent',
@@ -29,6 +30,7 @@ export const k3sAbsentStep = nodeStep({
     if (first === undefined) return unchanged('k3s is not installed here');
     return change(`k3s has files in ${traces.paths.join(', ')}`, [first, ...rest], {
       dangers: [uninstallDanger(traces, places.dataFolder)],
+      impact: lostSnapshots(node, traces.kept),
       touches: 'everything',
       after: { traces: { ...noTraces, kept: traces.kept } },
     });

@@ -3,6 +3,7 @@ import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { ask, askControl } from '../../engine/fact.ts';
+import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
@@ -110,6 +111,7 @@ export const k3sTokenNotedStep = defineStep({
   does: ({ path }) => hostless(path ? `save the token to ${path}` : 'save the token'),
   args: notedArgs,
   examples: ['- k3s_token_noted: {path: .fleet/lab.token}\n'],
+  mayImpact: ({ path }) => (path === '' ? [] : [impactCheck({}, () => ({ localFiles: [path] }))]),
   look: (args, host) => ({
     data: ask(serverData(k3sNode(host).settings.k3sServerLocation)),
     noted: askControl(localSecretText(args.path)),

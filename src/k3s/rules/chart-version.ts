@@ -22,3 +22,15 @@ export function chosenVersion(versions: readonly string[], desired: string | und
     ) ?? undefined
   );
 }
+
+/**
+ * The order of two versions of a chart, each of which may be a range: negative if `after` is certainly older, positive if it is certainly
+ * newer. 0 if they overlap, or one is not pinned or cannot be read.
+ */
+export function versionStep(before: string, after: string): -1 | 0 | 1 {
+  const [old, desired] = [before, after].map((text) => semver.validRange(text.replaceAll(',', ' '), loose));
+  if (!old || !desired) return 0;
+  if (semver.intersects(old, desired, { ...loose, includePrerelease: true })) return 0;
+  const [from, to] = [semver.minVersion(old, loose), semver.minVersion(desired, loose)];
+  return from === null || to === null ? 0 : semver.compare(to, from);
+}

@@ -18,11 +18,18 @@ export const secretKeys: ReadonlySet<string> = new Set([
  * mapping, or refers to a secret in another place (`token: *anchor`).
  */
 export function withoutSecrets(text: string): string {
+  const masked = maskedConfig(text);
+  return typeof masked === 'string' ? masked : `(hidden: ${masked.hiddenBecause})\n`;
+}
+
+/** Like `withoutSecrets`, but returns the reason instead of a placeholder for a hidden text. */
+export function maskedConfig(text: string): string | { readonly hiddenBecause: string } {
   const document = parseDocument(text);
   if (document.errors.length > 0 || (document.contents !== null && !isMap(document.contents)))
-    return '(hidden: not a YAML mapping)\n';
+    return { hiddenBecause: 'not a YAML mapping' };
   const pairs = (document.contents?.items ?? []).filter(({ key }) => isSecretKey(String(key)));
-  if (pairs.some(({ value }) => isAlias(value))) return '(hidden: it refers to a secret by a YAML alias)\n';
+  if (pairs.some(({ value }) => isAlias(value)))
+    return { hiddenBecause: 'it refers to a secret by a YAML alias' };
   const ranges = pairs.flatMap(({ value }) => {
     const { range } = (value ?? {}) as { range?: [number, number, number] };
     return range === undefined ? [] : [range];

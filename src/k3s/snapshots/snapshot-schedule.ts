@@ -100,7 +100,18 @@ export const k3sSnapshotScheduleStep = defineStep<typeof args, Observed>({
     return change(
       `a snapshot is saved at ${JSON.stringify(cron)}, and the last ${keep} are kept`,
       [makeFolder(fleetFolder), ...actionsFor(desired, node)],
-      { after: { schedule: desired }, ...(warning === undefined ? {} : { warning }) },
+      {
+        shortDiff: [
+          {
+            subject: 'snapshots',
+            syntax: 'item',
+            before: observed.schedule.script ? 'schedule' : undefined,
+            after: `schedule: ${cron}, retention: ${keep}`,
+          },
+        ],
+        after: { schedule: desired },
+        ...(warning === undefined ? {} : { warning }),
+      },
     );
   },
 });

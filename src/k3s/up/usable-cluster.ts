@@ -1,7 +1,8 @@
 import type { CompiledPlay } from '../../ansible/playbook/compile-play.ts';
 import { hasStep } from '../../engine/tasks/entries.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
-import { type KubeconfigResult, k3sKubeconfigStep } from '../kubeconfig/kubeconfig.ts';
+import type { KubeconfigOutcome } from '../kubeconfig/fetch-kubeconfig.ts';
+import { type KubeconfigResult, k3sKubeconfigStep, kubeconfigIn } from '../kubeconfig/kubeconfig.ts';
 import type { ClusterRun } from '../operation/cluster-run.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type ApprovalOptions, applyRun, type RunOutcome, succeeded } from '../operation/run.ts';
@@ -13,7 +14,7 @@ export interface ClusterSummary extends ClusterState {
   readonly kubeconfig?: KubeconfigResult;
 }
 
-export interface UpOutcome extends RunOutcome {
+export interface UpOutcome extends KubeconfigOutcome {
   /** Absent after a failure or a dry run, and if tags left out the check of cluster DNS. */
   readonly cluster?: ClusterSummary;
 }
@@ -52,9 +53,8 @@ export async function applyUntilUsable(
     };
   }
   const state = stateNow();
-  if (!succeeded(outcome) || state === undefined) return outcome;
-  const kubeconfig = results.get(k3sKubeconfigStep.name) as Partial<KubeconfigResult> | undefined;
-  const { context: name, path } = kubeconfig ?? {};
-  const merged = name === undefined || path === undefined ? {} : { kubeconfig: { context: name, path } };
-  return { ...outcome, cluster: { ...state, name: run.clusterName, ...merged } };
+  const kubeconfig = kubeconfigIn(results.get(k3sKubeconfigStep.name));
+  const merged = kubeconfig === undefined ? {} : { kubeconfig };
+  if (!succeeded(outcome) || state === undefined) return { ...outcome, ...merged };
+  return { ...outcome, ...merged, cluster: { ...state, name: run.clusterName, ...merged } };
 }

@@ -251,3 +251,24 @@ describe('a cluster that has the name of its inventory', () => {
     });
   });
 });
+
+describe('a kubeconfig whose current context is another one', () => {
+  const work = kubeconfigOf(['work', '10.9.9.9', 'VEhFSVJT']);
+
+  it('is reported by the first and by every later run, and the plan names its backup', async () => {
+    const host = await hostWith({ cluster_context: 'lab' });
+    const result = { context: 'lab', path, otherCurrent: 'work' };
+    const first = decided(k3sKubeconfigStep, { remote: ours, local: localOf(work) }, host);
+    expect(first.verdict === 'change' && [first.result?.([]), first.localFiles]).toEqual([
+      result,
+      [path, `${path}.bak`],
+    ]);
+    const later = decided(k3sKubeconfigStep, { remote: ours, local: localOf(saved(first, work)) }, host);
+    expect(later).toMatchObject({ verdict: 'unchanged', result });
+  });
+
+  it('is named by a plan that cannot decide the step yet', async () => {
+    const [check] = k3sKubeconfigStep.mayImpact?.({}, await hostWith()) ?? [];
+    expect(check?.assess({ remote: new Map(), local: localOf() }).localFiles).toContain(path);
+  });
+});

@@ -7,7 +7,7 @@ import { whyFailed } from '../../../core/system-failure.ts';
 import { decodeWhole, NotText } from '../../../core/user-text.ts';
 import type { ControlFact } from '../../../engine/fact.ts';
 import { kubeconfigNotText, kubeconfigUnreadable } from '../error-codes.ts';
-import { hasEntry } from '../rules/kubeconfig.ts';
+import { hasEntry, isYamlNull } from '../rules/kubeconfig.ts';
 import { wholeKubeconfig } from '../rules/whole-kubeconfig.ts';
 
 interface KubeconfigFile {
@@ -73,6 +73,13 @@ function fileOf(context: string, files: readonly KubeconfigFile[]): LocalKubecon
   if (chosen === undefined) throw new Error('no file was named');
   const currentElsewhere = files.some((one) => one !== chosen && hasCurrent(one.text));
   return { ...chosen, ...(currentElsewhere ? { currentElsewhere } : {}), files };
+}
+
+/** The current context, as kubectl finds it: that of the first file that has one. */
+export function currentContextOf(local: LocalKubeconfig): string | undefined {
+  return (local.files ?? [local])
+    .map(({ text }) => (text === undefined ? '' : wholeKubeconfig(text.reveal()).current))
+    .find((name) => !isYamlNull(name));
 }
 
 function hasCurrent(text: Secret | undefined): boolean {

@@ -235,7 +235,7 @@ function isText(node: unknown): boolean {
 }
 
 /** `current-context:` without a value, or with one of the values that mean none. */
-function isYamlNull(text: string): boolean {
+export function isYamlNull(text: string): boolean {
   return ['', '~', 'null'].includes(text);
 }
 
