@@ -136,14 +136,14 @@ describe('three servers and two agents', () => {
     [
       'a skipped minor version',
       { k3s_version: 'v1.35.1+k3s1', ...online },
-      'REFUSED',
+      'MINOR_SKIPPED',
       /would skip a minor version/,
       /v1\.34 release first/,
     ],
     [
       'an older minor version',
       { k3s_version: 'v1.32.9+k3s1', ...online },
-      'REFUSED',
+      'MINOR_DOWNGRADE',
       /cannot go back to v1\.32\.9\+k3s1/,
       /minor version that runs/,
     ],

@@ -32,6 +32,7 @@ import {
   contextTaken,
   contextTakenMeanwhile,
   kubeconfigInvalid,
+  noKubeconfigYet,
 } from './error-codes.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
 import {
@@ -117,7 +118,7 @@ export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
     if (args.state === 'free') return unchanged(`no other cluster has the context ${chosen.name}`);
     const remote = [...observed.remote.values()].find((one) => one !== undefined);
     if (remote === undefined) {
-      return refuse('no server has a kubeconfig yet', 'Install the servers first: fleet up.');
+      return refuseWith(noKubeconfigYet());
     }
     const entry = entryFromK3s(remote.reveal(), node.settings.clusterContext, url);
     if (entry === undefined) {

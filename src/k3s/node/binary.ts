@@ -24,7 +24,6 @@ import {
   upgradeProblem,
 } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
-import { versionRefused } from './error-codes.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { askAirgapFolder, askRelease, askServerData, askService } from './queries.ts';
@@ -125,7 +124,7 @@ export function whyNotRelease(
   const isMember = k3sNode(host).role === 'server' && data.datastore !== 'none';
   const problem =
     isMember && installed.version !== undefined ? upgradeProblem(installed.version, wanted) : undefined;
-  return problem && refuseWith(versionRefused({ problem, version: wanted.text }));
+  return problem && refuseWith(problem);
 }
 
 /** How the desired binary gets to the host. */

@@ -9,7 +9,6 @@ import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
 import { type FailedWait, refused, waitHopeless, waitTimedOut } from '../../engine/error-codes.ts';
 import { argsQuoteUnclosed } from '../inventory/error-codes.ts';
-import { minorSkipped, twoClusters } from '../rules/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 import { causeText } from '../rules/log-causes.ts';
 import { configPath } from '../rules/paths.ts';
@@ -202,34 +201,10 @@ export const extraArgsUnclosedQuote = argsQuoteUnclosed.variant({
   fix: 'Close the quote in extra_server_args or extra_agent_args.',
 });
 
-export const versionRefused = refused.variant({
-  message: ({ problem }: { version: string; problem: ProblemTexts }) => problem.message,
-  fix: ({ problem }) => problem.fix,
-  about: ({ version }) => ({ version }),
-  example: {
-    version: 'v1.36.4+k3s1',
-    problem: minorSkipped({ running: 'v1.34.1+k3s1', version: 'v1.36.4+k3s1', nextMinor: 'v1.35' }),
-  },
-});
-
-export const membershipRefused = refused.variant({
-  message: ({ problem }: { problem: ProblemTexts }, context) => wordedFor(problem, context).message,
-  fix: ({ problem }, context) => wordedFor(problem, context).fix,
-  example: { problem: twoClusters.example() },
-});
-
 export const noTokenYet = refused.variant({
   message: 'no server of the cluster has a token yet',
   fix: 'Install the servers first: run fleet up without --limit, or with the servers in it.',
   library: {
     fix: 'Install the servers first: call apply without the option limit of loadCluster, or with the servers in it.',
   },
-});
-
-export const stopLosesQuorum = refused.variant({
-  /** @param because from `whyNotStop` */
-  message: ({ because }: { because: string }) => because,
-  fix: 'Stop all servers (fleet stop without --limit), or fewer of them.',
-  library: { fix: 'Stop all servers, or fewer of them.' },
-  example: { because: 'etcd would lose its quorum without server1 and server2' },
 });

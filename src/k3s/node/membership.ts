@@ -15,7 +15,6 @@ import { askKeptPorts, keptPort } from './api-address.ts';
 import { certificateNames } from './certificate-names.ts';
 import { needsIpv6 } from './cluster-networks.ts';
 import { type ConfigFileObserved, configKeysDiff, landConfigFile } from './config-file.ts';
-import { membershipRefused } from './error-codes.ts';
 import { nodeRoutes } from './facts/node-routes.ts';
 import { serverJoinUrl } from './join-url.ts';
 import { kubeletSwapConfig } from './kubelet-swap.ts';
@@ -64,8 +63,7 @@ export const k3sMembershipStep = nodeStep<Observed>({
             node.externalDatastore,
             node.settings.forceBootstrap,
           );
-    if (membership.kind === 'refused')
-      return refuseWith(membershipRefused({ problem: problemOf(membership) }));
+    if (membership.kind === 'refused') return refuseWith(problemOf(membership));
     const onDisk = configOf(observed.content.text);
     const address = addressing(node, observed, onDisk, needsIpv6(host));
     if ('unclear' in address) return refuse(address.unclear, address.fix);

@@ -10,6 +10,7 @@ import {
   type Plan,
   type Refuse,
   refuse,
+  refuseWith,
   unchanged,
   unchangedBut,
 } from '../../engine/step.ts';
@@ -21,7 +22,7 @@ import type { K3sNode } from '../facts/nodes.ts';
 import { k3sDomain, type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { type StartState, startState } from '../facts/start.ts';
-import { membersAmong, whyNotRestart } from '../planner/may-server-stop.ts';
+import { membersAmong, restartProblem } from '../planner/may-server-stop.ts';
 import { binaryPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
 import { inputsChange } from '../rules/startup-inputs.ts';
 import { nodeListWithVotes } from './cluster-nodes.ts';
@@ -276,7 +277,6 @@ export function restartRefusal(
 ): Refuse | undefined {
   if (nodes === undefined || !holdsEtcd(node)) return undefined;
   // Its etcd member may outlive its Node.
-  const reason = whyNotRestart(new Map(membersAmong(nodes)).set(name, true), name);
-  if (reason === undefined) return undefined;
-  return refuse(reason, 'Bring the other servers back first; fleet restarts one server at a time.');
+  const problem = restartProblem(new Map(membersAmong(nodes)).set(name, true), name);
+  return problem && refuseWith(problem);
 }

@@ -1,6 +1,7 @@
 import type { Static } from '@sinclair/typebox';
 import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { argumentsOf, choice, flag } from '../../ansible/steps/arguments.ts';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { sh } from '../../core/shell.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
@@ -23,7 +24,6 @@ import {
   whyNotStop,
 } from '../planner/may-server-stop.ts';
 import { killallPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
-import { stopLosesQuorum } from './error-codes.ts';
 import { placesOf, uninstallExclusionsOf } from './k3s-places.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { askIdentity, askService } from './queries.ts';
@@ -107,9 +107,7 @@ function stopped(
   const { service } = observed;
   if (isStopped(service)) return unchanged(`${unit} is ${service.state}`);
   const refusal = stopRefusal(observed, host);
-  if (refusal !== undefined) {
-    return refuseWith(stopLosesQuorum({ because: refusal }));
-  }
+  if (refusal !== undefined) return refuseWith(refusal);
   return change(
     `${unit} is ${service.state}`,
     [
@@ -140,7 +138,7 @@ function stopped(
 }
 
 /** Stopping only some servers must not break the cluster. Stopping all of them is allowed. */
-function stopRefusal(observed: Observed, host: HostView): string | undefined {
+function stopRefusal(observed: Observed, host: HostView): DeclaredProblem | undefined {
   const node = k3sNode(host);
   const stopping = stoppedWith(host);
   if (node.role !== 'server' || stopping.length === node.servers.length) return undefined;

@@ -108,10 +108,13 @@ export interface QuorumRisk {
 
 export const quorumAtRisk = declareError('QUORUM_AT_RISK', {
   explanation:
-    'Restarting or removing this server would lose the etcd quorum, because another member is not healthy.',
+    'Stopping, restarting or removing these servers would lose the etcd quorum, because too few healthy members remain.',
   message: ({ action, leaving, votes, size, unhealthy }: QuorumRisk) =>
     `${action} ${leaving.join(', ')} would leave ${votes} of ${size} etcd members, and the quorum is ${quorumOf(size)}${unhealthy.length === 0 ? '' : ` (unhealthy: ${listed(unhealthy)})`}`,
-  fix: 'Bring the unhealthy members back, or remove those that are gone for good (fleet remove HOST); then run again.',
+  fix: ({ action }) =>
+    action === 'stopping'
+      ? 'Stop all servers (fleet stop without --limit), or fewer of them.'
+      : 'Bring the unhealthy members back, or remove those that are gone for good (fleet remove HOST); then run again.',
   example: { action: 'restarting', leaving: ['server1'], votes: 1, size: 3, unhealthy: ['server3'] },
 });
 

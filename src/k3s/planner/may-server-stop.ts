@@ -33,18 +33,13 @@ export function spareVotes(members: Members): number {
 }
 
 /** Why these servers must not stop and stay stopped: the other members must keep the quorum. */
-export function whyNotStop(members: Members, names: readonly string[]): string | undefined {
-  return quorumProblem('stopping', members, names, members.size)?.message;
+export function whyNotStop(members: Members, names: readonly string[]): DeclaredProblem | undefined {
+  return quorumProblem('stopping', members, names, members.size);
 }
 
 /** Why a server must not restart now. One or two members lose the quorum at every restart, so it is allowed for them. */
 export function restartProblem(members: Members, name: string): DeclaredProblem | undefined {
   return members.size < 3 ? undefined : quorumProblem('restarting', members, [name], members.size);
-}
-
-/** The message of `restartProblem`, for the refusal of a step. */
-export function whyNotRestart(members: Members, name: string): string | undefined {
-  return restartProblem(members, name)?.message;
 }
 
 /**

@@ -1,9 +1,9 @@
 import { declareError } from '../../core/declare-error.ts';
 import { count, nameList } from '../../core/wording.ts';
-import { refused } from '../../engine/error-codes.ts';
 import { hostUnknown } from '../../engine/hosts/error-codes.ts';
 import { notAK3sNode } from '../node/error-codes.ts';
-import { lastServerDemoted } from '../planner/error-codes.ts';
+import { limitMeaningless } from '../operation/error-codes.ts';
+import { hostsUnavailable, lastServerDemoted } from '../planner/error-codes.ts';
 import { goneHostReachable, noApiReady } from '../snapshots/error-codes.ts';
 
 export const hostOutsideCluster = notAK3sNode.variant({
@@ -94,13 +94,13 @@ export const nodesNotInInventory = declareError('NODE_NOT_IN_INVENTORY', {
   example: { nodes: ['node1'] },
 });
 
-export const pruneLimited = refused.variant({
+export const pruneLimited = limitMeaningless.variant({
   message: 'only part of the cluster is selected',
   fix: 'Leave out --limit.',
   library: { fix: 'Load the cluster without the option limit.' },
 });
 
-export const pruneWithUnreachableHosts = refused.variant({
+export const pruneWithUnreachableHosts = hostsUnavailable.variant({
   message: ({ hosts }: { hosts: readonly string[] }) =>
     `${hosts.join(', ')} did not answer, so their node names are unknown`,
   fix: 'Bring them back, or remove the nodes by name: fleet remove --gone NODE',

@@ -58,7 +58,8 @@ const release = {
 const old = 'v1.29.2+k3s1';
 
 it.each<[string, AnyStep, object, { k3s_version: string; embedded_registry: true }?]>([
-  ['REFUSED', k3sReleaseStep, { ...release, installed: binary('v1.32.1+k3s1') }],
+  ['MINOR_SKIPPED', k3sReleaseStep, { ...release, installed: binary('v1.32.1+k3s1') }],
+  ['MINOR_DOWNGRADE', k3sReleaseStep, { ...release, installed: binary('v1.35.1+k3s1') }],
   [
     'REFUSED',
     k3sReleaseStep,
@@ -145,12 +146,12 @@ it.each<[string, string, AnyStep, object, object?]>([
   expect([error.code, text?.slice(0, setting.length)]).toEqual([code, setting]);
 });
 
-it('a server that cannot join is REFUSED, with advice for the command line or the library', async () => {
+it('a server that cannot join is refused by its code, with advice for the command line or the library', async () => {
   const servers = new Map([
     ['s1', { ...member, datastore: 'sqlite' }],
     ['s2', member],
   ]);
   const [error] = await refusal(k3sMembershipStep, { servers }, {});
-  expect(error).toMatchObject({ code: 'REFUSED', fix: expect.stringContaining('fleet reset --limit s1') });
+  expect(error).toMatchObject({ code: 'OWN_DATA', fix: expect.stringContaining('fleet reset --limit s1') });
   expect(wordedForLibrary(error.toFault()).fix).toContain('the option limit set to s1');
 });

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import {
   membersAmong,
   restartInterruptsApi,
+  restartProblem,
   spareVotes,
   whyNotRemoveNode,
-  whyNotRestart,
   whyNotStop,
 } from '../../../src/k3s/planner/may-server-stop.ts';
 
@@ -50,7 +50,7 @@ test.each([
   const nodes = servers(text);
   const members = membersAmong(nodes);
   const reasons = {
-    restart: whyNotRestart(members, 's1'),
+    restart: restartProblem(members, 's1'),
     stop: whyNotStop(members, ['s1']),
     remove: whyNotRemoveNode(nodes, 's1'),
   };
@@ -64,7 +64,7 @@ test.each([
 test('servers that stop together are counted together', () => {
   const members = membersAmong(servers('voter voter voter voter down'));
   expect(spareVotes(members)).toBe(1);
-  expect(whyNotStop(members, ['s1', 's2'])).toBe(
+  expect(whyNotStop(members, ['s1', 's2'])?.message).toBe(
     'stopping s1, s2 would leave 2 of 5 etcd members, and the quorum is 3 (unhealthy: s5)',
   );
 });
