@@ -198,6 +198,18 @@ export const eventSchemas = [
     deadlineMs: Type.Number({ description: 'Timeout, counted from the start of the wait.' }),
     slow: flag('It waits only for its own script, which is slow.'),
   }),
+  event(
+    'wait-ended',
+    'The wait that `task-waiting` or `wave-waiting` has reported is over, with any result.',
+    {
+      play: task.play,
+      host,
+      task: Type.Optional(task.task),
+      step: Type.Optional(task.step),
+      item: task.item,
+      what: Type.Optional(Type.String({ description: 'Without `task`: the condition for the next wave.' })),
+    },
+  ),
   event('task-progress', 'Progress of a long task.', {
     ...task,
     text: Type.String(),

@@ -5,7 +5,14 @@ import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
 import { dangersStarted } from './dangers.ts';
-import { dispatch, type EventHandlers, ignoredProgress, type StampedEventOf, taskKey } from './renderer.ts';
+import {
+  dispatch,
+  type EventHandlers,
+  ignoredProgress,
+  type StampedEventOf,
+  taskKey,
+  waitKey,
+} from './renderer.ts';
 import { imperativeOf } from './task-words.ts';
 import { isComplete, progressText, TransferRate } from './transfer-text.ts';
 
@@ -34,8 +41,8 @@ export class ClusterWork {
   #changed = 0;
   /** The current batch or wave. */
   #part: string | undefined;
-  /** The condition that the next wave waits for. */
-  #awaited: string | undefined;
+  /** The conditions that the next wave waits for. */
+  readonly #awaited = new Map<string, string>();
 
   constructor(readonly since: number) {}
 
@@ -48,7 +55,10 @@ export class ClusterWork {
 
   /** What a host or the next wave waits for. */
   get wait(): string | undefined {
-    return [...this.#tasks.values()].find(({ wait }) => wait !== undefined)?.wait ?? this.#awaited;
+    return (
+      [...this.#tasks.values()].find(({ wait }) => wait !== undefined)?.wait ??
+      [...this.#awaited.values()].at(-1)
+    );
   }
 
   /** Short strings for the progress, and for a wait or else the latest task. */
@@ -79,17 +89,18 @@ export class ClusterWork {
     },
     'play-started': () => {
       this.#part = '';
-      this.#awaited = undefined;
+      this.#awaited.clear();
     },
     'batch-started': (event) => {
       this.#part = event.of === 1 ? '' : `batch ${event.number} of ${event.of}`;
     },
     'wave-started': (event) => {
       this.#part = `wave ${event.number} of ${event.of}`;
-      this.#awaited = undefined;
+      this.#awaited.clear();
     },
     'wave-waiting': (event) => {
-      this.#awaited = `${oneLine(event.host)}: waiting for ${oneLine(event.what)}: ${oneLine(event.reason)}`;
+      const text = `${oneLine(event.host)}: waiting for ${oneLine(event.what)}: ${oneLine(event.reason)}`;
+      this.#awaited.set(waitKey(event), text);
     },
     'task-started': (event) => {
       // The tasks of one batch report their ends together, but run one after the other.
@@ -101,6 +112,11 @@ export class ClusterWork {
       const awaited = `${oneLine(what)}: ${oneLine(reason)}`;
       this.#taskOf(event).wait =
         `${oneLine(event.host)}: waiting up to ${formatDeadline(deadlineMs)} for ${awaited}`;
+    },
+    'wait-ended': (event) => {
+      const task = this.#tasks.get(waitKey(event));
+      if (task !== undefined) task.wait = undefined;
+      this.#awaited.delete(waitKey(event));
     },
     'task-progress': (event) => {
       const task = this.#taskOf(event);
@@ -127,7 +143,7 @@ export class ClusterWork {
 
   #taskOf(event: TaskActivity): RunningTask {
     // A task runs only after the conditions for its wave are met.
-    this.#awaited = undefined;
+    this.#awaited.clear();
     return kept(this.#tasks, taskKey(event), () => ({
       host: event.host,
       title: imperativeOf(event),

@@ -153,6 +153,7 @@ export class PlainRenderer implements Renderer {
       this.#hostLine(event.host, `${taskTitle(event)}: ${oneLine(event.because)}`);
     },
     'task-waiting': (event) => this.#work.waiting(event),
+    'wait-ended': (event) => this.#work.waitEnded(event),
     'task-progress': (event) => this.#work.progressed(event),
     'task-finished': (event) => this.#taskFinished(event),
     message: (event) => {

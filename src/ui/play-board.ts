@@ -7,7 +7,14 @@ import { problemIn } from '../engine/events/event-error.ts';
 import type { Palette } from './color.ts';
 import type { Frame, LiveContent, Row, Summary } from './live-content.ts';
 import { isPassedOn } from './problem-view.ts';
-import { dispatch, type EventHandlers, ignoredProgress, type StampedEventOf, taskKey } from './renderer.ts';
+import {
+  dispatch,
+  type EventHandlers,
+  ignoredProgress,
+  type StampedEventOf,
+  taskKey,
+  waitKey,
+} from './renderer.ts';
 import { historyLines, type StageEntry } from './stage-history.ts';
 import { imperativeOf } from './task-words.ts';
 import { isComplete, progressText, TransferRate } from './transfer-text.ts';
@@ -118,13 +125,19 @@ export class PlayBoard implements LiveContent {
     'batch-started': (event) => {
       this.#batch = event.of === 1 ? undefined : `batch ${event.number} of ${event.of}`;
     },
-    'wave-waiting': (event) => this.#waits(this.#activity(event, 'next wave', ''), event),
+    'wave-waiting': (event) => this.#waits(this.#activity(event, waitKey(event), ''), event),
     'task-started': (event) => {
       // The tasks of one batch report their ends together, but run one after the other.
       this.#host(event.host).activities.clear();
       if (event.summary?.minor !== true) this.#taskActivity(event);
     },
     'task-waiting': (event) => this.#waits(this.#taskActivity(event), event),
+    'wait-ended': (event) => {
+      const { activities } = this.#host(event.host);
+      const activity = activities.get(waitKey(event));
+      if (event.task === undefined) activities.delete(waitKey(event));
+      else if (activity !== undefined) activity.wait = undefined;
+    },
     'task-progress': (event) => {
       const activity = this.#taskActivity(event);
       activity.wait = undefined;

@@ -23,6 +23,7 @@ export const ignoredProgress = {
   'wave-paused': nothing,
   'task-started': nothing,
   'task-waiting': nothing,
+  'wait-ended': nothing,
   'task-progress': nothing,
   interrupted: nothing,
   'host-failed': nothing,
@@ -63,4 +64,19 @@ export function dispatch<Result>(handlers: EventHandlers<Result>, event: Stamped
 
 export function taskKey(event: { host: string; task: string; item?: string }): string {
   return JSON.stringify([event.host, event.task, event.item]);
+}
+
+/** The key of a wait: that of its task, or of the condition for the next wave. */
+export function waitKey({
+  host,
+  task,
+  item,
+  what = '',
+}: {
+  host: string;
+  task?: string;
+  item?: string;
+  what?: string;
+}): string {
+  return taskKey({ host, task: task ?? what, item });
 }

@@ -2,7 +2,7 @@ import { formatDeadline, formatDuration } from '../core/duration-text.ts';
 import { escapeRegExp } from '../core/glob.ts';
 import { groupBy } from '../core/grouping.ts';
 import { formatBytes, oneLine } from '../core/wording.ts';
-import { type StampedEventOf, taskKey } from './renderer.ts';
+import { type StampedEventOf, taskKey, waitKey } from './renderer.ts';
 import { imperativeOf } from './task-words.ts';
 import { isComplete } from './transfer-text.ts';
 import { WaitReasons } from './wait-reasons.ts';
@@ -62,6 +62,12 @@ export class RunningWork {
     else if (work.awaited !== before) this.lines.print(work.host, work.awaited);
   }
 
+  waitEnded(event: StampedEventOf<'wait-ended'>): void {
+    const work = this.#all.get(waitKey(event));
+    if (event.task === undefined) this.#end(waitKey(event));
+    else if (work !== undefined) this.#endWait(work);
+  }
+
   progressed(event: StampedEventOf<'task-progress'>): void {
     const work = this.#workOf(event);
     // A download that was retried waits no longer.
@@ -77,7 +83,6 @@ export class RunningWork {
     for (const [key, work] of this.#all) if (work.host === host) this.#end(key);
   }
 
-  /** The waits after a wave have no event for their end. */
   clear(): void {
     for (const key of this.#all.keys()) this.#end(key);
   }

@@ -71,6 +71,16 @@ describe('a running stage', () => {
     expect((await terminal.showing(/SELinux/))[1]).toBe('    a  0.0s  install the SELinux policy');
   });
 
+  test('shows no wait that has ended', async () => {
+    const { terminal, at } = view();
+    const gate = { play: largePlay, host: 'b', what: 'etcd to be healthy' };
+    at(0, ...startOn(['a', 'b']), waiting('a'), changed('b'));
+    at(0, { kind: 'wave-waiting', ...gate, number: 1, reason: 'no leader', deadlineMs: 1000 });
+    await terminal.showing(/a .*waiting for a.*\n.*b .*waiting for etcd/);
+    at(0, { kind: 'wait-ended', ...taskOn('a') }, { kind: 'wait-ended', ...gate });
+    await terminal.showing(/a {2}0.0s {2}Node is ready\n {4}b {2}1 change$/);
+  });
+
   test('breaks and cuts a reason only between words', async () => {
     const { terminal, at } = view();
     const word = '/var/lib/rancher/k3s/agent/containerd';

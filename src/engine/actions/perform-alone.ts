@@ -38,7 +38,10 @@ export async function performAlone(
     host === undefined ? session : task.sessionOf(host);
   /** A failed action may have changed something too. */
   const acting = <Result>(work: Promise<Result>, ...more: readonly string[]): Promise<Result> =>
-    work.finally(() => session.clock.acted([...hosts, ...more], action.kind === 'upload' && task.onlyFiles));
+    work.finally(() => {
+      session.clock.acted([...hosts, ...more], action.kind === 'upload' && task.onlyFiles);
+      report.actionEnded();
+    });
   switch (action.kind) {
     case 'upload': {
       const file = await sourceFile(
@@ -117,7 +120,7 @@ export function withoutShortcuts(action: Exclude<Action, ScriptedAction>): Exclu
 
 async function sourceFile(
   { source }: Upload,
-  onProgress: (text: string, done: number, total: number) => void,
+  onProgress: (text: string, done: number, total: number | undefined) => void,
   onRetry: (reason: string) => void,
 ): Promise<LocalFile> {
   if (source.from === 'release') {
@@ -127,7 +130,7 @@ async function sourceFile(
       await fetchVerified(
         source.url,
         sha256,
-        (done, total) => onProgress(`fetching ${source.url}`, done, total ?? done),
+        (done, total) => onProgress(`fetching ${source.url}`, done, total),
         onRetry,
       ),
     );
@@ -158,5 +161,8 @@ const slowAfterMs = 5_000;
 /** Reports a script as a wait if it has not ended after some seconds. @returns a function to call when the script has ended */
 export function reportIfSlow(report: ActionReport, run: Run, deadlineMs: number): () => void {
   const timer = setTimeout(() => report.slow(run.what, scaled(deadlineMs)), slowAfterMs);
-  return () => clearTimeout(timer);
+  return () => {
+    clearTimeout(timer);
+    report.actionEnded();
+  };
 }

@@ -42,6 +42,8 @@ export interface ActionReport {
   waiting(what: string, reason: string, deadlineMs: number): void;
   /** A script that has not ended yet. */
   slow(script: string, deadlineMs: number): void;
-  progress(text: string, doneBytes: number, totalBytes: number): void;
+  /** Called after an action that may have reported `waiting` or `slow`. */
+  actionEnded(): void;
+  progress(text: string, doneBytes: number, totalBytes: number | undefined): void;
   warning(notice: Notice): void;
 }

@@ -95,9 +95,13 @@ export class BetweenWaves implements RolloutRun {
     const { what } = wait;
     const deadlineMs = scaled(wait.deadlineMs);
     const session = this.context.sessionOf(askedOn, asRoot);
+    let isReported = false;
     const opened = await waitUntilHolds(wait, session, this.context.signal, (reason) => {
+      isReported = true;
       onClosed?.();
       this.context.emit({ kind: 'wave-waiting', ...this.wave, host, what, reason, deadlineMs });
+    }).finally(() => {
+      if (isReported) this.context.emit({ kind: 'wait-ended', play: this.wave.play, host, what });
     });
     storeWaitResult(wait, opened, session);
   }

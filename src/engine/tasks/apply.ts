@@ -102,6 +102,7 @@ export class Applier {
   #acting(ready: ReadyTask, change: AnyChange): ActingTask {
     const { context, decider, report } = this;
     const { task, view } = ready;
+    let isWaiting = false;
     return {
       deadlineMs: task.deadlineMs ?? defaultDeadlineMs,
       onlyFiles: task.step.onlyFiles === true,
@@ -114,8 +115,18 @@ export class Applier {
           ready.startedAt = Date.now();
           report.started(ready, change);
         },
-        waiting: (what, reason, deadlineMs) => report.waiting(ready, what, reason, deadlineMs),
-        slow: (script, deadlineMs) => report.slow(ready, script, deadlineMs),
+        waiting: (what, reason, deadlineMs) => {
+          isWaiting = true;
+          report.waiting(ready, what, reason, deadlineMs);
+        },
+        slow: (script, deadlineMs) => {
+          isWaiting = true;
+          report.slow(ready, script, deadlineMs);
+        },
+        actionEnded: () => {
+          if (isWaiting) report.waitEnded(ready);
+          isWaiting = false;
+        },
         progress: (text, done, total) => report.progress(ready, text, done, total),
         warning: (notice) => report.warning(ready, notice),
       },

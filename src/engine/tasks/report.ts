@@ -106,7 +106,11 @@ export class TaskReport {
     this.waiting(named, `"${script}" to end`, 'it is still running', deadlineMs, true);
   }
 
-  progress(named: NamedTask, text: string, done: number, total: number): void {
+  waitEnded(named: NamedTask): void {
+    this.context.emit({ kind: 'wait-ended', ...this.#names(named) });
+  }
+
+  progress(named: NamedTask, text: string, done: number, total: number | undefined): void {
     this.context.emit({ kind: 'task-progress', ...this.#names(named), text, done, total, unit: 'bytes' });
   }
 

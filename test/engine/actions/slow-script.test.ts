@@ -12,6 +12,7 @@ it('a warning about a slow script names it and its deadline', async () => {
     },
   });
   expect(result.status).toBe('changed');
+  expect(events.map(({ kind }) => kind).join(' ')).toContain('task-waiting wait-ended task-finished');
   expect(only(events, 'task-waiting')).toMatchObject([
     {
       host: 'a',

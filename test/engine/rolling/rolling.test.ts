@@ -262,6 +262,10 @@ describe('a rolling play', () => {
       },
     });
     // On a busy machine the other wait may end before it has reported anything.
+    expect(only(events, 'wait-ended')[0]).toMatchObject({
+      host: 'a',
+      what: only(events, 'wave-waiting')[0]?.what,
+    });
     expect(only(events, 'wave-waiting')[0]).toMatchObject({
       host: 'a',
       what: 'a to be marked',
