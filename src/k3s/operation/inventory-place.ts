@@ -57,7 +57,7 @@ export function withInventoryPlace(
   const cause = isStart || isRollback ? causeOfStart(error, host, role) : causeOfRefusal(error, host, role);
   const place = cause && (cause.where ?? host.vars.where(cause.variable));
   // A flag such as --to has no line.
-  const where = place?.line === undefined ? undefined : place;
+  const where = place?.line === undefined && place?.path === undefined ? undefined : place;
   // Without a line, these two may not be set by the user at all.
   const isSet = where !== undefined || !['k3s_version', 'token'].includes(cause?.variable ?? '');
   const worded = wordedFor(error.toFault(), {
