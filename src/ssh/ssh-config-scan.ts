@@ -43,6 +43,8 @@ export class ConfigScan {
   readonly hostNames = new Set<string>();
   /** The paths and texts of the files. */
   readonly #sources: string[] = [];
+  /** A second scan of a file tells no more hosts apart, and files that include each other would multiply. */
+  readonly #scanned = new Set<string>();
   #dependsOnName = false;
   #hasMatch = false;
   /** The numbers of the lines that name a host, by its name. */
@@ -76,6 +78,8 @@ export class ConfigScan {
   }
 
   #scan(file: string, depth: number): void {
+    if (this.#scanned.has(file)) return;
+    this.#scanned.add(file);
     let text: string;
     try {
       text = readFileSync(file, 'utf8');

@@ -4,9 +4,12 @@ import { globMatcher } from '../../core/glob.ts';
 import { homeFolder, portablePath } from '../../core/local-system.ts';
 import { orElse } from '../../core/or-else.ts';
 import type { ControlMachine, PathState } from '../jinja/control-machine.ts';
+import { TemplateError } from '../jinja/error.ts';
 
 /** A pattern that matches more files is a mistake. */
 const MAX_MATCHES = 100_000;
+/** With symlinks that form a loop, each wildcard of a pattern multiplies the directories. */
+const MAX_DIRECTORIES = 10_000;
 
 /** The control node, for template tests and filters that check its files. */
 export function localControlMachine(environment: NodeJS.ProcessEnv, cwd: string): ControlMachine {
@@ -89,11 +92,14 @@ export function realPath(path: string): string {
   }
 }
 
-/** Sorted paths that match a shell pattern. */
+/** Sorted paths that match a shell pattern. @throws TemplateError `limit` */
 export function matching(pattern: string): readonly string[] {
   accesses += 1;
   const { root } = parse(pattern);
   let found: readonly string[] = [root];
+  let directories = 0;
+  const tooMany = (what: string): TemplateError =>
+    new TemplateError('limit', `the pattern ${pattern} matches more than ${what}`);
   for (const part of portablePath(pattern.slice(root.length)).split('/')) {
     if (part === '') continue;
     if (!/[*?[]/.test(part)) {
@@ -101,11 +107,18 @@ export function matching(pattern: string): readonly string[] {
       continue;
     }
     const matches = globMatcher(part);
-    found = found
-      .flatMap((folder) => entriesOf(folder).map((entry) => [folder, entry] as const))
-      .filter(([, entry]) => matches(entry) && (part.startsWith('.') || !entry.startsWith('.')))
-      .map(([folder, entry]) => join(folder, entry))
-      .slice(0, MAX_MATCHES);
+    let count = 0;
+    found = found.flatMap((folder) => {
+      const entries = entriesOf(folder);
+      if (entries.length > 0) directories += 1;
+      if (directories > MAX_DIRECTORIES) throw tooMany(`${MAX_DIRECTORIES} directories`);
+      const names = entries.filter(
+        (name) => matches(name) && (part.startsWith('.') || !name.startsWith('.')),
+      );
+      count += names.length;
+      if (count > MAX_MATCHES) throw tooMany(`${MAX_MATCHES} paths`);
+      return names.map((name) => join(folder, name));
+    });
   }
   return found
     .filter((path) => stateOf(path).kind !== 'missing')

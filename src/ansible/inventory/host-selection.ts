@@ -1,7 +1,9 @@
 import { type FleetError, usageError } from '../../core/errors.ts';
 import { globMatcher } from '../../core/glob.ts';
+import { mayBeSlow, timedSearch } from '../../core/slow-regex.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
+import { regexTooSlow } from '../steps/error-codes.ts';
 import { hostIndexOutOfRange, hostPatternTooLong, hostRegexInvalid, hostsUnknown } from './error-codes.ts';
 import { splitPort } from './host-pattern.ts';
 
@@ -181,7 +183,11 @@ function matcherOf(name: string): (candidate: string) => boolean {
   const source = name.slice(1);
   try {
     const regex = new RegExp(`^(?:${source.replaceAll('(?P<', '(?<')})`, 'u');
-    return (candidate) => regex.test(candidate);
+    const timedOut = (): FleetError => usageError(regexTooSlow({ source }));
+    return (candidate) =>
+      mayBeSlow(regex, candidate)
+        ? timedSearch(() => regex.test(candidate), timedOut)
+        : regex.test(candidate);
   } catch (error) {
     throw usageError(hostRegexInvalid({ source, reason: whyFailed(error) }));
   }

@@ -13,9 +13,15 @@ import {
   typeName,
   Undefined,
 } from './value.ts';
+import { limitItems } from './value-limit.ts';
 
 /** Python's `a == b`: numbers by value, booleans are numbers, lists and dicts by content. */
-export function equals(a: unknown, b: unknown, depth = 0): boolean {
+export function equals(a: unknown, b: unknown): boolean {
+  return equalsWithin(a, b, 0, { items: 0 });
+}
+
+function equalsWithin(a: unknown, b: unknown, depth: number, compared: { items: number }): boolean {
+  limitItems(compared.items++);
   if (depth > 60) throw new TemplateError('limit', 'values are nested too deeply to compare');
   if (a instanceof Undefined || b instanceof Undefined)
     return a instanceof Undefined && b instanceof Undefined;
@@ -27,14 +33,17 @@ export function equals(a: unknown, b: unknown, depth = 0): boolean {
     return (
       left instanceof Tuple === right instanceof Tuple &&
       left.length === right.length &&
-      left.every((item, index) => equals(item, right[index], depth + 1))
+      left.every((item, index) => equalsWithin(item, right[index], depth + 1, compared))
     );
   }
   if (isMapping(left) && isMapping(right)) {
     const keys = dictKeys(left);
     return (
       keys.length === dictKeys(right).length &&
-      keys.every((key) => dictHas(right, key) && equals(dictGet(left, key), dictGet(right, key), depth + 1))
+      keys.every(
+        (key) =>
+          dictHas(right, key) && equalsWithin(dictGet(left, key), dictGet(right, key), depth + 1, compared),
+      )
     );
   }
   return false;

@@ -10,7 +10,7 @@ import { holds, operate, signed, slice } from './operators.ts';
 import { toText } from './python-text.ts';
 import { checkCall } from './signatures.ts';
 import type { Arguments, Block, Expression } from './syntax.ts';
-import { limitText } from './text-limit.ts';
+import { limitLength, limitText } from './text-limit.ts';
 import {
   type Callable,
   defined,
@@ -90,7 +90,18 @@ export class Evaluator {
       checkCall(kind, name, args, named);
       return found.apply(value, args, named, this);
     });
+    this.#count(result, [value, ...args], at);
     if (kind === 'filter' && STRING_FILTERS.test(name)) this.context.texts.add(result);
+    return result;
+  }
+
+  /** Counts the result of a filter, method or slice against the limits, unless it is one of the inputs. */
+  #count<Result>(result: Result, inputs: readonly unknown[], at: number | undefined): Result {
+    if ((typeof result !== 'string' && !Array.isArray(result)) || inputs.includes(result)) return result;
+    const [input] = inputs;
+    if (typeof result === 'string' && (typeof input !== 'string' || result.length > input.length))
+      locate(at, () => limitLength(result.length));
+    this.context.budget.created(result, at);
     return result;
   }
 
@@ -148,7 +159,7 @@ export class Evaluator {
       case 'compare':
         return this.#compare(expression, frame);
       case 'concat':
-        return limitText(expression.parts.map((part) => toText(this.value(part, frame))).join(''));
+        return expression.parts.reduce((text, part) => limitText(text + toText(this.value(part, frame))), '');
       case 'choice': {
         if (isTrue(this.value(expression.condition, frame))) return this.value(expression.yes, frame);
         if (expression.no !== undefined) return this.value(expression.no, frame);
@@ -200,7 +211,8 @@ export class Evaluator {
     if (method === undefined) return this.attribute(value, name, at);
     return (args: readonly unknown[], named: NamedArguments) => {
       this.context.budget.spend(1, at);
-      return method(args, named);
+      // `get` returns a value that exists already.
+      return name === 'get' ? method(args, named) : this.#count(method(args, named), [value], at);
     };
   }
 
@@ -242,7 +254,7 @@ export class Evaluator {
       throw new TemplateError('failed', 'a slice needs whole numbers', expression.at);
     };
     const [from, to, step] = [bound(expression.from), bound(expression.to), bound(expression.step) ?? 1];
-    return slice(value, from, to, step, expression.at);
+    return this.#count(slice(value, from, to, step, expression.at), [value], expression.at);
   }
 
   #arguments(given: Arguments, frame: Frame): { args: unknown[]; named: Map<string, unknown> } {

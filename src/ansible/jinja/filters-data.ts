@@ -21,6 +21,7 @@ import {
   typeName,
   Undefined,
 } from './value.ts';
+import { limitItems, limitValue } from './value-limit.ts';
 
 function needDict(value: unknown): Dict {
   if (isMapping(value)) return value;
@@ -50,6 +51,7 @@ function mergeDicts(
 }
 
 function mergeLists(low: readonly unknown[], high: readonly unknown[], how: string): unknown[] {
+  limitItems(low.length + high.length);
   const without = (items: readonly unknown[], others: readonly unknown[]): unknown[] =>
     items.filter((item) => !contains(others, item));
   if (how === 'keep') return [...low];
@@ -103,6 +105,7 @@ export const DATA_FILTERS: Readonly<Record<string, Filter>> = {
     const recursive = named.has('recursive') && isTrue(named.get('recursive'));
     const lists = toText(named.get('list_merge') ?? 'replace');
     const [first = new Map(), ...rest] = flatten([value, ...positional], 1, true).map(needDict);
+    if (recursive) limitValue(rest);
     return rest.reduce<Dict>((low, high) => mergeDicts(low, high, recursive, lists), first);
   }),
   dict2items: onValue((value, args) => {

@@ -7,10 +7,11 @@ import { operate } from './operators.ts';
 import { repr, toText } from './python-text.ts';
 import { PythonRandom } from './random.ts';
 import { withoutCollection } from './signatures.ts';
-import { limitText } from './text-limit.ts';
+import { joinText } from './text-limit.ts';
 import { unrepeatable } from './unrepeatable.ts';
 import {
   Group,
+  hasSingleUnits,
   isMapping,
   isNumber,
   isTrue,
@@ -22,6 +23,7 @@ import {
   typeName,
   Undefined,
 } from './value.ts';
+import { limitItems } from './value-limit.ts';
 
 /** A filter over the items of a list, of a dict's keys or of a string's characters. */
 export function onItems(
@@ -126,12 +128,15 @@ function batch(items: readonly unknown[], size: number, fill: unknown): unknown[
   const rows: unknown[][] = [];
   for (let at = 0; at < items.length; at += size) rows.push(items.slice(at, at + size));
   const last = rows.at(-1);
-  if (fill !== undefined && fill !== null && last !== undefined) while (last.length < size) last.push(fill);
+  if (fill === undefined || fill === null || last === undefined) return rows;
+  limitItems(size);
+  while (last.length < size) last.push(fill);
   return rows;
 }
 
 function slice(items: readonly unknown[], count: number, fill: unknown): unknown[] {
-  if (!(count >= 1) || count > 100_000) throw new TemplateError('failed', 'slice needs a number above 0');
+  if (!(count >= 1)) throw new TemplateError('failed', 'slice needs a number above 0');
+  limitItems(count);
   const size = Math.floor(items.length / count);
   const more = items.length % count;
   return Array.from({ length: count }, (_row, index) => {
@@ -146,7 +151,8 @@ function slice(items: readonly unknown[], count: number, fill: unknown): unknown
 export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
   list: onItems((items) => [...items]),
   'length count': onValue((value) => {
-    if (typeof value === 'string' || Array.isArray(value) || isMapping(value)) return iterate(value).length;
+    if (typeof value === 'string') return hasSingleUnits(value) ? value.length : [...value].length;
+    if (Array.isArray(value) || isMapping(value)) return iterate(value).length;
     throw new TemplateError('failed', `a ${typeName(value)} has no length`);
   }),
   first: onItems((items) =>
@@ -157,7 +163,7 @@ export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
   ),
   join: onItems((items, args, evaluator) => {
     const values = items.map(readerOf(args.get(1, 'attribute'), evaluator));
-    return limitText(values.map(toText).join(toText(args.get(0, 'd') ?? '')));
+    return joinText(values.map(toText), toText(args.get(0, 'd') ?? ''));
   }),
   map: onValue((value, { positional, named }, evaluator) => {
     const [name, ...rest] = positional;
@@ -206,7 +212,7 @@ export const LIST_FILTERS: Readonly<Record<string, Filter>> = {
   sum: onItems((items, args, evaluator) => {
     const values = items.map(readerOf(args.get(0, 'attribute'), evaluator));
     const start = args.get(1, 'start') ?? 0;
-    if (Array.isArray(start)) return [...start, ...values.flatMap((item) => [...iterate(item)])];
+    if (Array.isArray(start)) return flatten([start, ...values.map(iterate)], 1);
     const { budget } = evaluator.context;
     return values.reduce(
       (sum, item) => {

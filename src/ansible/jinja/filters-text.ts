@@ -15,7 +15,7 @@ import {
   matchAll,
   regexFlags,
 } from './regex.ts';
-import { limitText } from './text-limit.ts';
+import { joinText, limitText } from './text-limit.ts';
 import { iterate, plainNumber, tupleOf, typeName } from './value.ts';
 import { wordWrap } from './word-wrap.ts';
 
@@ -83,7 +83,7 @@ function comment(value: string, args: FilterArguments): string {
   const head =
     (beginning === '' ? '' : beginning + newline) +
     (prefix === '' ? '' : times(prefix === newline ? prefix : prefix + newline, 'prefix_count'));
-  const body = (decoration + value.replaceAll(newline, newline + decoration)).replaceAll(
+  const body = (decoration + replaceText(value, newline, newline + decoration, -1)).replaceAll(
     decoration + newline,
     decoration.trimEnd() + newline,
   );
@@ -124,7 +124,10 @@ export const TEXT_FILTERS: Readonly<Record<string, Filter>> = {
     const rows = value.split('\n');
     const isKept = (row: string, index: number): boolean =>
       (index === 0 && !first) || (row === '' && !blank && rows.length > 1);
-    return limitText(rows.map((row, index) => (isKept(row, index) ? row : pad + row)).join('\n'));
+    return joinText(
+      rows.map((row, index) => (isKept(row, index) ? row : pad + row)),
+      '\n',
+    );
   }),
   truncate: onText((value, args) => {
     const length = args.number(0, 'length', 255);
@@ -137,11 +140,14 @@ export const TEXT_FILTERS: Readonly<Record<string, Filter>> = {
   }),
   wordcount: onText((value) => (value.match(/[\p{L}\p{N}_]+/gu) ?? []).length),
   wordwrap: onText((value, args) =>
-    wordWrap(value, {
-      width: args.number(0, 'width', 79),
-      breaksWords: args.flag(1, 'break_long_words', true),
-      breaksAtHyphens: args.flag(3, 'break_on_hyphens', true),
-    }).join(args.maybeText(2, 'wrapstring') ?? '\n'),
+    joinText(
+      wordWrap(value, {
+        width: args.number(0, 'width', 79),
+        breaksWords: args.flag(1, 'break_long_words', true),
+        breaksAtHyphens: args.flag(3, 'break_on_hyphens', true),
+      }),
+      args.maybeText(2, 'wrapstring') ?? '\n',
+    ),
   ),
   format: onValue((value, { positional, named }) =>
     formatPercent(toText(value), named.size > 0 ? new Map(named) : tupleOf(...positional)),

@@ -1,10 +1,16 @@
 import type { WholeNumber } from '../../core/whole-number.ts';
 import { TemplateError } from './error.ts';
 import { exponential, repr, toText } from './python-text.ts';
+import { lengthCounter } from './text-limit.ts';
 import { dictGet, isFloat, isMapping, isNumber, needNumber, plainNumber, Tuple, typeName } from './value.ts';
 
 const PERCENT = /%(?:\(([^)]*)\))?([-+ 0#]*)(\*|\d+)?(?:\.(\*|\d+))?[hlL]?([diouxXeEfFgGcrsa%])/g;
-const MAX_WIDTH = 10_000;
+const MAX_WIDTH = 100_000;
+
+/** For the width and the precision of a padded field. @throws TemplateError `limit` */
+export function limitWidth(width: number): void {
+  if (width > MAX_WIDTH) throw new TemplateError('limit', `a field is wider than ${MAX_WIDTH} characters`);
+}
 
 /** Python's `template % values`. @throws TemplateError for values that do not fit */
 export function formatPercent(template: string, values: unknown): string {
@@ -16,6 +22,7 @@ export function formatPercent(template: string, values: unknown): string {
     return list[next - 1];
   };
   let byName = false;
+  const counted = lengthCounter();
   const text = template.replace(
     PERCENT,
     (
@@ -39,11 +46,13 @@ export function formatPercent(template: string, values: unknown): string {
         if (value === undefined) throw new TemplateError('failed', `the format needs a key '${name}'`);
       }
       const body = type === 'r' || type === 'a' ? repr(value) : type === 's' ? toText(value) : undefined;
-      return pad(
-        body === undefined ? formatNumber(value, type, digits, flags) : body.slice(0, digits),
-        size,
-        flags.includes('-') ? '<' : '>',
-        flags.includes('0') && !flags.includes('-') && body === undefined ? '0' : ' ',
+      return counted(
+        pad(
+          body === undefined ? formatNumber(value, type, digits, flags) : body.slice(0, digits),
+          size,
+          flags.includes('-') ? '<' : '>',
+          flags.includes('0') && !flags.includes('-') && body === undefined ? '0' : ' ',
+        ),
       );
     },
   );
@@ -72,6 +81,7 @@ function digitsOf(number: WholeNumber, type: string, digits: number | undefined,
     if (!Number.isFinite(Number(number)))
       throw new TemplateError('failed', 'the format needs a whole number');
     const whole = typeof number === 'number' ? BigInt(Math.trunc(number)) : number;
+    limitWidth(digits ?? 0);
     const prefix = alternate && radix !== 10 ? `0${type}` : '';
     return prefix + whole.toString(radix).padStart(digits ?? 0, '0');
   }
@@ -95,8 +105,8 @@ function maybeNumber(text: string | undefined): number | undefined {
 }
 
 function pad(text: string, width: number, align: string, fill: string): string {
-  if (width > MAX_WIDTH) throw new TemplateError('limit', 'the field width in the format is too large');
-  const missing = width - [...text].length;
+  limitWidth(width);
+  const missing = width === 0 ? 0 : width - [...text].length;
   if (missing <= 0) return text;
   if (align === '<') return text + fill.repeat(missing);
   if (align === '^') return fill.repeat(Math.floor(missing / 2)) + text + fill.repeat(Math.ceil(missing / 2));
@@ -114,6 +124,7 @@ export function formatBraces(
   named: ReadonlyMap<string, unknown>,
 ): string {
   let next = 0;
+  const counted = lengthCounter();
   return template.replace(
     FIELD,
     (whole, path: string | undefined, conversion: string | undefined, spec: string | undefined) => {
@@ -132,7 +143,7 @@ export function formatBraces(
         else value = isMapping(value) ? dictGet(value, key) : undefined;
       }
       if (value === undefined) throw new TemplateError('failed', `format() was not given "${path ?? ''}"`);
-      return applySpec(conversion === 'r' || conversion === 'a' ? repr(value) : value, spec ?? '');
+      return counted(applySpec(conversion === 'r' || conversion === 'a' ? repr(value) : value, spec ?? ''));
     },
   );
 }

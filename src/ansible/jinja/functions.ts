@@ -15,8 +15,7 @@ import {
   numberOf,
   Undefined,
 } from './value.ts';
-
-const MAX_RANGE_LENGTH = 1_000_000;
+import { limitItems } from './value-limit.ts';
 
 /** The functions of templates, besides those for lookups. */
 export const FUNCTIONS: Readonly<Record<string, (budget: Budget) => Callable>> = {
@@ -72,7 +71,7 @@ function rangeOf(args: readonly unknown[], budget: Budget): readonly unknown[] {
   const [from = 0, to = 0, step = 1] = numbers.length === 1 ? [0, numbers[0]] : numbers;
   if (step === 0) throw new TemplateError('failed', 'the step of range cannot be zero');
   const length = Math.max(0, Math.ceil((to - from) / step));
-  if (length > MAX_RANGE_LENGTH) throw new TemplateError('limit', 'the range is too long');
+  limitItems(length);
   budget.spend(length);
   return Array.from({ length }, (_item, index) => from + index * step);
 }

@@ -1,3 +1,4 @@
+import { MAX_LOOP_ITEMS } from '../../engine/tasks/loop.ts';
 import { combinations, flatten, subelementsOf } from './combinations.ts';
 import { TemplateError } from './error.ts';
 import { formatPercent } from './format.ts';
@@ -5,9 +6,6 @@ import { parseFreeForm } from './free-form.ts';
 import { toText } from './python-text.ts';
 import { unrepeatable } from './unrepeatable.ts';
 import { dictEntries, dictGet, isMapping, typeName } from './value.ts';
-
-/** More items indicate a mistake, and would exhaust memory. */
-export const MAX_LOOP_ITEMS = 100_000;
 
 type ItemLookup = (terms: readonly unknown[]) => readonly unknown[];
 

@@ -1,7 +1,9 @@
 import { compareText } from './compare.ts';
 import { TemplateError } from './error.ts';
 import { repr, toText } from './python-text.ts';
+import { joinText, limitLength } from './text-limit.ts';
 import { dictEntries, isMapping, isNumber, typeName, Undefined } from './value.ts';
+import { limitValue } from './value-limit.ts';
 
 export interface JsonStyle {
   readonly indent?: number;
@@ -13,6 +15,7 @@ export interface JsonStyle {
 /** JSON as Python's `json.dumps` writes it, separators, escapes and order of keys included. */
 export function dumpJson(value: unknown, style: JsonStyle = {}, depth = 0): string {
   if (depth > 60) throw new TemplateError('limit', 'the value is nested too deeply for JSON');
+  if (depth === 0) limitValue(value);
   const { indent, ensureAscii = true } = style;
   const [comma, colon] = style.separators ?? (indent === undefined ? [', ', ': '] : [',', ': ']);
   if (value instanceof Undefined) throw value.error();
@@ -22,9 +25,10 @@ export function dumpJson(value: unknown, style: JsonStyle = {}, depth = 0): stri
   if (typeof value === 'string') return dumpText(value, ensureAscii);
   const wrap = (open: string, items: readonly string[], close: string): string => {
     if (items.length === 0) return open + close;
-    if (indent === undefined) return open + items.join(comma) + close;
+    if (indent === undefined) return open + joinText(items, comma) + close;
+    limitLength(indent * (depth + 1) * items.length);
     const inner = `\n${' '.repeat(indent * (depth + 1))}`;
-    return `${open}${inner}${items.join(`${comma}${inner}`)}\n${' '.repeat(indent * depth)}${close}`;
+    return `${open}${inner}${joinText(items, `${comma}${inner}`)}\n${' '.repeat(indent * depth)}${close}`;
   };
   if (Array.isArray(value)) {
     return wrap(

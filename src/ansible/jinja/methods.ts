@@ -2,10 +2,10 @@ import { equals } from './compare.ts';
 import { DateTime, TimeDelta } from './date-time.ts';
 import { encodeText } from './encodings.ts';
 import { TemplateError } from './error.ts';
-import { formatBraces } from './format.ts';
+import { formatBraces, limitWidth } from './format.ts';
 import { toText } from './python-text.ts';
 import { checkCall } from './signatures.ts';
-import { limitLength, limitText } from './text-limit.ts';
+import { joinText, limitLength, limitText } from './text-limit.ts';
 import { formatDateTime } from './time-format.ts';
 import {
   type Callable,
@@ -26,6 +26,7 @@ import {
   typeName,
   type WholeFloat,
 } from './value.ts';
+import { limitItems } from './value-limit.ts';
 
 type Methods<T> = Readonly<
   Record<string, (value: T, args: readonly unknown[], named: ReadonlyMap<string, unknown>) => unknown>
@@ -73,9 +74,10 @@ function whole(value: unknown, fallback: number): number {
 
 /** Python's strip: white space by default, otherwise any of the given characters. */
 export function stripText(value: string, characters: unknown, side: 'both' | 'left' | 'right'): string {
-  const set = new Set(text(characters ?? ''));
-  const drop = (letter = ''): boolean =>
-    characters === undefined || characters === null ? /\s/.test(letter) : set.has(letter);
+  if (characters === undefined || characters === null)
+    return { both: value.trim(), left: value.trimStart(), right: value.trimEnd() }[side];
+  const set = new Set(text(characters));
+  const drop = (letter: string): boolean => set.has(letter);
   const letters = [...value];
   const start = side === 'right' ? 0 : letters.findIndex((letter) => !drop(letter));
   const end = side === 'left' ? letters.length : letters.findLastIndex((letter) => !drop(letter)) + 1;
@@ -103,8 +105,7 @@ export function splitText(value: string, separator: unknown, limit: number, from
 /** Python's replace; `limit` caps the number of replacements, unless it is negative. */
 export function replaceText(value: string, from: string, to: string, limit: number): string {
   const pieces = limit < 0 && from === '' ? ['', ...value, ''] : splitText(value, from, limit);
-  limitLength(pieces.length * to.length);
-  return limitText(pieces.join(to));
+  return joinText(pieces, to);
 }
 
 export function capitalizeText(value: string): string {
@@ -140,8 +141,9 @@ function indexWithin<Items extends string | readonly unknown[]>(
 
 /** Pads a text to a width. With `left` the padding is on the left. */
 export function fillTo(value: string, width: number, fill: string, side: 'left' | 'right' | 'both'): string {
-  if (width > 100_000) throw new TemplateError('limit', 'the field is too wide');
+  limitWidth(width);
   const missing = Math.max(0, width - [...value].length);
+  limitLength(missing * fill.length);
   if (side === 'right') return value + fill.repeat(missing);
   if (side === 'left') return fill.repeat(missing) + value;
   const left = Math.floor(missing / 2) + (missing & width & 1);
@@ -177,7 +179,7 @@ const TEXT: Methods<string> = {
   },
   join: (value, [items]) => {
     const parts = iterate(items).map((item) => text(item));
-    return limitText(parts.join(value));
+    return joinText(parts, value);
   },
   replace: (value, [from, to, limit]) => replaceText(value, text(from), text(to), whole(limit, -1)),
   startswith: (value, args) => anyAffix(value, args, (part, affix) => part.startsWith(affix)),
@@ -204,7 +206,8 @@ const TEXT: Methods<string> = {
   },
   zfill: (value, [width]) => {
     const sign = /^[-+]/.exec(value)?.[0] ?? '';
-    const size = Math.min(whole(width, 0), 100_000);
+    const size = whole(width, 0);
+    limitWidth(size);
     return sign + value.slice(sign.length).padStart(size - sign.length, '0');
   },
   ljust: (value, [width, fill]) => fillTo(value, whole(width, 0), text(fill, ' '), 'right'),
@@ -231,6 +234,7 @@ const TEXT: Methods<string> = {
   },
   expandtabs: (value, [size], named) => {
     const width = Math.min(whole(size ?? named.get('tabsize'), 8), 1000);
+    limitLength((value.split('\t').length - 1) * width);
     const expanded = (_all: string, before: string): string =>
       before + (width > 0 ? ' '.repeat(width - (before.length % width)) : '');
     return limitText(value.replace(/(?<![^\t\n\r])([^\t\n\r]*)\t/g, expanded));
@@ -267,9 +271,8 @@ const LIST: Methods<readonly unknown[]> = {
 /** Changes a list. Lists of the inventory are frozen and cannot be changed. */
 function changed(list: readonly unknown[], change: (list: unknown[]) => void): null {
   if (Object.isFrozen(list)) throw unchangeable();
-  if (list.length > 1_000_000)
-    throw new TemplateError('limit', 'the template creates a list that is too long');
   change(list as unknown[]);
+  limitItems(list.length);
   return null;
 }
 

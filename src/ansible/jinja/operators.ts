@@ -9,6 +9,7 @@ import { limitLength, limitText } from './text-limit.ts';
 import {
   defined,
   dictHas,
+  hasSingleUnits,
   isFloat,
   isMapping,
   isNumber,
@@ -19,8 +20,8 @@ import {
   typeName,
   WholeFloat,
 } from './value.ts';
+import { limitItems } from './value-limit.ts';
 
-const MAX_LIST_LENGTH = 1_000_000;
 /** Python refuses to print integers of more than 4300 digits. */
 const MAX_BITS = 14_000;
 
@@ -74,13 +75,17 @@ export function operate(operator: BinaryOperator, left: unknown, right: unknown,
     return limitText(left + right);
   const areLists = Array.isArray(left) && Array.isArray(right);
   if (operator === '+' && areLists && left instanceof Tuple === right instanceof Tuple) {
+    limitItems(left.length + right.length);
     budget.spend(left.length + right.length);
     return likeList(left, [...left, ...right]);
   }
   if (operator === '%' && typeof left === 'string') return limitText(formatPercent(left, right));
   if (operator === '*') {
     const repeated = repeat(left, right) ?? repeat(right, left);
-    if (repeated !== undefined) return repeated;
+    if (repeated !== undefined) {
+      budget.created(repeated);
+      return repeated;
+    }
   }
   const time = timeArithmetic(operator, left, right);
   if (time !== undefined) return time;
@@ -96,7 +101,7 @@ export function operate(operator: BinaryOperator, left: unknown, right: unknown,
   );
 }
 
-function repeat(value: unknown, times: unknown): unknown {
+function repeat(value: unknown, times: unknown): string | readonly unknown[] | undefined {
   if (typeof times !== 'number' && typeof times !== 'boolean') return undefined;
   const count = Math.max(0, Number(times));
   if (typeof value === 'string') {
@@ -104,9 +109,12 @@ function repeat(value: unknown, times: unknown): unknown {
     return value.repeat(count);
   }
   if (!Array.isArray(value)) return undefined;
-  if (value.length * count > MAX_LIST_LENGTH)
-    throw new TemplateError('limit', 'the template creates a list that is too long');
-  return likeList(value, Array.from({ length: count }, () => [...value]).flat());
+  const length = value.length * Math.trunc(count);
+  limitItems(length);
+  return likeList(
+    value,
+    Array.from({ length }, (_item, index): unknown => value[index % value.length]),
+  );
 }
 
 /** Computes with bigint where a float would lose precision; `undefined` otherwise, and for fractions. */
@@ -124,10 +132,12 @@ function wholeArithmetic(
   const [left, right] = [BigInt(a), BigInt(b)];
   if (operator === '+') return wholeNumber(left + right);
   if (operator === '-') return wholeNumber(left - right);
-  if (operator === '*') return wholeNumber(left * right);
+  if (operator === '*') {
+    limitBits(bitsOf(left) + bitsOf(right));
+    return wholeNumber(left * right);
+  }
   if (operator === '**' && right >= 0n) {
-    if (Math.log2(Math.abs(Number(left))) * Number(right) > MAX_BITS)
-      throw new TemplateError('limit', 'the template creates a number that is too large');
+    limitBits(Math.log2(Math.abs(Number(left))) * Number(right));
     return wholeNumber(left ** right);
   }
   if (right === 0n || (operator !== '//' && operator !== '%')) return undefined;
@@ -136,6 +146,15 @@ function wholeArithmetic(
   const isBelow = rest !== 0n && rest < 0n !== right < 0n;
   if (operator === '//') return wholeNumber(left / right - (isBelow ? 1n : 0n));
   return wholeNumber(isBelow ? rest + right : rest);
+}
+
+function bitsOf(number: bigint): number {
+  return number.toString(2).length;
+}
+
+function limitBits(bits: number): void {
+  if (bits > MAX_BITS)
+    throw new TemplateError('limit', `the template creates a number of more than ${MAX_BITS} bits`);
 }
 
 function arithmetic(operator: string, a: number, b: number, float: boolean): unknown {
@@ -158,6 +177,7 @@ export function slice(
   step: number,
   at: number,
 ): unknown {
+  if (typeof value === 'string' && step === 1 && hasSingleUnits(value)) return value.slice(from, to);
   if (typeof value === 'string') return sliceItems([...value], from, to, step).join('');
   if (Array.isArray(value)) {
     return likeList(value, sliceItems(value, from, to, step));

@@ -2,16 +2,19 @@ import { isTime } from './date-time.ts';
 import { TemplateError } from './error.ts';
 import { toText } from './python-text.ts';
 import { defined, dictEntries, isCallable, isMapping, Namespace, numberOf, WholeFloat } from './value.ts';
+import { limitValue } from './value-limit.ts';
 import { setPlain } from './written-floats.ts';
 
 /** A copy of a value as plain data, for use outside of templates. */
 export function toPlain(value: unknown, depth = 0): unknown {
   if (depth > 60) throw new TemplateError('limit', 'a value is nested too deeply');
+  if (depth === 0) limitValue(value);
   if (defined(value) instanceof WholeFloat) return numberOf(value as WholeFloat);
   // As in Ansible, dates become text outside of a template.
   if (isTime(value)) return String(value);
   if (Array.isArray(value)) {
-    const items: unknown[] = [];
+    // A list that grows reserves room for 16 more items.
+    const items = new Array<unknown>(value.length);
     for (const [index, item] of value.entries()) setPlain(items, index, plainItem(item, depth));
     return items;
   }

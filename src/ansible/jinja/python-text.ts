@@ -1,8 +1,9 @@
 import { Secret } from '../../core/secret.ts';
 import { isTime } from './date-time.ts';
 import { TemplateError } from './error.ts';
-import { limitText } from './text-limit.ts';
+import { joinText, limitLength } from './text-limit.ts';
 import { defined, dictEntries, isMapping, Tuple, typeName, Undefined, WholeFloat } from './value.ts';
+import { limitValue } from './value-limit.ts';
 
 /** How Python prints a value in text: `True`, `None`, `1.0`, `['a', 1]`. */
 export function toText(value: unknown): string {
@@ -19,6 +20,7 @@ export function printedText(value: unknown): string {
 /** Python's `repr(value)`. @throws TemplateError for undefined or deeply nested values */
 export function repr(value: unknown, depth = 0): string {
   if (depth > 60) throw new TemplateError('limit', 'a value is nested too deeply to print');
+  if (depth === 0) limitValue(value);
   if (defined(value) === null || value === undefined) return 'None';
   if (value === true) return 'True';
   if (value === false) return 'False';
@@ -27,13 +29,16 @@ export function repr(value: unknown, depth = 0): string {
   if (typeof value === 'bigint') return String(value);
   if (typeof value === 'number') return Number.isInteger(value) ? integerText(value) : floatText(value);
   if (Array.isArray(value)) {
-    const items = limitText(value.map((item) => repr(item, depth + 1)).join(', '));
+    const items = joinText(
+      value.map((item) => repr(item, depth + 1)),
+      ', ',
+    );
     if (value instanceof Tuple) return value.length === 1 ? `(${items},)` : `(${items})`;
     return `[${items}]`;
   }
   if (isMapping(value)) {
     const entries = dictEntries(value).map(([key, item]) => `${repr(key)}: ${repr(item, depth + 1)}`);
-    return `{${limitText(entries.join(', '))}}`;
+    return `{${joinText(entries, ', ')}}`;
   }
   if (value instanceof Secret || isTime(value)) return String(value);
   return `<${typeName(value)}>`;
@@ -59,17 +64,22 @@ export function exponential(value: number, digits?: number): string {
   return value.toExponential(digits).replace(/e([+-])(\d)$/, 'e$10$2');
 }
 
+/** The kind of quotes that does not enclose a text needs no backslash. */
+const ESCAPES: Readonly<Record<string, string>> = {
+  '\\': '\\\\',
+  '\n': '\\n',
+  '\r': '\\r',
+  '\t': '\\t',
+  "'": "'",
+  '"': '"',
+};
+
 function reprText(value: string): string {
   const quote = value.includes("'") && !value.includes('"') ? '"' : "'";
-  let text = quote;
-  for (const character of value) {
-    const code = character.codePointAt(0) ?? 0;
-    if (character === quote || character === '\\') text += `\\${character}`;
-    else if (character === '\n') text += '\\n';
-    else if (character === '\r') text += '\\r';
-    else if (character === '\t') text += '\\t';
-    else if (code < 0x20 || (code >= 0x7f && code < 0xa1)) text += `\\x${code.toString(16).padStart(2, '0')}`;
-    else text += character;
-  }
-  return text + quote;
+  limitLength(value.length);
+  const escaped = value.replace(/[\x00-\x1f\x7f-\xa0\\'"]/g, (character) => {
+    if (character === quote) return `\\${character}`;
+    return ESCAPES[character] ?? `\\x${character.charCodeAt(0).toString(16).padStart(2, '0')}`;
+  });
+  return quote + escaped + quote;
 }

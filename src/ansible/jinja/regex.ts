@@ -1,12 +1,8 @@
-import { createContext, Script } from 'node:vm';
+import { mayBeSlow, takesTooLong, timedSearch } from '../../core/slow-regex.ts';
 import { whyFailed } from '../../core/system-failure.ts';
-import { raisedByFactor, scaled } from '../../core/timeout-factor.ts';
 import type { FilterArguments } from './arguments.ts';
 import { TemplateError } from './error.ts';
-
-/** A pattern with at most one unbounded repetition cannot backtrack for long. */
-const UNBOUNDED = /[*+]|\{\d*,\}/g;
-const REGEX_TIMEOUT_MS = 1000;
+import { limitItems } from './value-limit.ts';
 
 /** The flags for `ignorecase` and `multiline`, which filters and tests have at different positions or only by name. */
 export function regexFlags(args: FilterArguments, ignoreCaseAt: number, multilineAt: number): string {
@@ -26,15 +22,6 @@ export function compileRegex(pattern: string, flags = ''): RegExp {
   } catch (error) {
     const why = whyFailed(error);
     throw new TemplateError('failed', `cannot use the regular expression ${JSON.stringify(pattern)}: ${why}`);
-  }
-}
-
-/** Like `compileRegex`, for step arguments. Returns the error message for an invalid pattern. */
-export function pythonPattern(pattern: string, flags = ''): RegExp | string {
-  try {
-    return compileRegex(pattern, flags);
-  } catch (error) {
-    return whyFailed(error);
   }
 }
 
@@ -72,29 +59,27 @@ function translate(source: string, flags: string): string {
   );
 }
 
+function searched<Result>(regex: RegExp, text: string, search: () => Result): Result {
+  if (!mayBeSlow(regex, text)) return search();
+  return timedSearch(
+    search,
+    () => new TemplateError('limit', `the regular expression ${String(regex)} ${takesTooLong}`),
+  );
+}
+
 /** All matches of a global pattern. @throws TemplateError (`limit`) if it takes longer than a second */
 export function matchAll(regex: RegExp, text: string): RegExpExecArray[] {
-  const risky = (regex.source.match(UNBOUNDED) ?? []).length > 1 && text.length > 20;
-  if (!risky) return [...text.matchAll(regex)] as RegExpExecArray[];
-  const context = createContext({ regex, text, result: [] });
-  try {
-    new Script('result = Array.from(text.matchAll(regex))').runInContext(context, {
-      timeout: scaled(REGEX_TIMEOUT_MS),
-    });
-  } catch {
-    throw new TemplateError(
-      'limit',
-      `the regular expression ${String(regex)} takes too long ${raisedByFactor}`,
-    );
-  }
-  return context.result as RegExpExecArray[];
+  return searched(regex, text, () => {
+    const matches: RegExpExecArray[] = [];
+    for (const match of text.matchAll(regex)) limitItems(matches.push(match) * (match.length + 1));
+    return matches;
+  });
 }
 
 /** The first match, or null. `anchored` is Python's `match`, which must start at the beginning. */
 export function firstMatch(regex: RegExp, text: string, anchored = false): RegExpExecArray | null {
-  const flags = regex.flags.includes('g') ? regex.flags : `${regex.flags}g`;
   const source = anchored ? `(?<![\\s\\S])(?:${regex.source})` : regex.source;
-  return matchAll(new RegExp(source, flags), text)[0] ?? null;
+  return searched(regex, text, () => new RegExp(source, regex.flags).exec(text));
 }
 
 /** The text of a group by number or name; `undefined` if it did not match. @throws TemplateError for a group that does not exist */

@@ -5,8 +5,9 @@ import { Frame } from './frame.ts';
 import { type LoopState, loopVariables, RecursiveLoop } from './loop.ts';
 import { printedText, toText } from './python-text.ts';
 import { type Block, nodesIn, type Parameter, type Statement, type Target } from './syntax.ts';
-import { limitLength, limitText } from './text-limit.ts';
+import { joinText, limitLength } from './text-limit.ts';
 import { type Callable, defined, isTrue, iterate, Namespace, tupleOf, Undefined } from './value.ts';
+import { ValueSize } from './value-limit.ts';
 
 const MAX_CALL_DEPTH = 60;
 
@@ -14,6 +15,7 @@ const MAX_CALL_DEPTH = 60;
 export class Renderer {
   #calls = 0;
   #written = 0;
+  readonly #printedValues = new ValueSize();
   readonly #evaluator: Evaluator;
   readonly #budget: Budget;
 
@@ -39,7 +41,7 @@ export class Renderer {
   #text(block: Block, frame: Frame): string {
     const parts: unknown[] = [];
     this.#block(block, frame, parts);
-    return limitText(parts.map(printedText).join(''));
+    return joinText(parts.map(printedText), '');
   }
 
   #print(value: unknown, out: unknown[]): void {
@@ -49,6 +51,7 @@ export class Renderer {
       return;
     }
     if (typeof value === 'string') this.#written += value.length;
+    else this.#printedValues.add(value);
     limitLength(this.#written);
     out.push(value);
   }
@@ -147,7 +150,7 @@ export class Renderer {
     }
     this.#calls += 1;
     if (this.#calls > MAX_CALL_DEPTH)
-      throw new TemplateError('limit', `${file.path} includes itself too deeply`, at);
+      throw new TemplateError('limit', `${file.path} includes itself more than ${MAX_CALL_DEPTH} deep`, at);
     const inner = statement.hasContext ? new Frame(frame) : new Frame(undefined, false);
     this.#block(file.block, inner, out);
     this.#calls -= 1;
@@ -170,7 +173,7 @@ export class Renderer {
     depth: number,
   ): void {
     if (depth > MAX_CALL_DEPTH)
-      throw new TemplateError('limit', 'the loop recurses too deeply', statement.at);
+      throw new TemplateError('limit', `the loop recurses more than ${MAX_CALL_DEPTH} deep`, statement.at);
     const { filter } = statement;
     const items =
       filter === undefined
@@ -209,7 +212,7 @@ export class Renderer {
     return (args, named) => {
       this.#calls += 1;
       if (this.#calls > MAX_CALL_DEPTH)
-        throw new TemplateError('limit', `macro "${name}" calls itself too deeply`);
+        throw new TemplateError('limit', `macro "${name}" calls itself more than ${MAX_CALL_DEPTH} deep`);
       const inner = new Frame(frame);
       const argumentFor = (parameter: Parameter, index: number): unknown => {
         if (index < args.length) return args[index];

@@ -3,6 +3,7 @@ import { WholeFloat } from '../../core/whole-float.ts';
 import { type WholeNumber, wholeNumber } from '../../core/whole-number.ts';
 import { DateTime, isTime } from './date-time.ts';
 import { TemplateError } from './error.ts';
+import { limitItems } from './value-limit.ts';
 
 /**
  * A name or key that does not exist. Attributes of it are undefined too (so `a.b.c | default(x)` works), any other use
@@ -183,10 +184,18 @@ export function typeName(value: unknown): string {
   return 'object';
 }
 
+/** Whether each character of a text is one UTF-16 unit, so that JavaScript counts as Python does. */
+export function hasSingleUnits(text: string): boolean {
+  return !/[\ud800-\udbff]/.test(text);
+}
+
 /** The items for a `for` loop: of a list, the keys of a dict, or the characters of a text. @throws TemplateError */
 export function iterate(value: unknown): readonly unknown[] {
   if (Array.isArray(value)) return value;
-  if (typeof value === 'string') return [...value];
+  if (typeof value === 'string') {
+    limitItems(value.length);
+    return [...value];
+  }
   if (isMapping(value)) return dictKeys(value);
   if (value instanceof Undefined) {
     if (value.lenient) return [];

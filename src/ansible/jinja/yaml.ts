@@ -2,6 +2,7 @@ import { compareText } from './compare.ts';
 import { TemplateError } from './error.ts';
 import { repr, toText } from './python-text.ts';
 import { dictEntries, isMapping, isNumber, typeName, Undefined } from './value.ts';
+import { limitValue } from './value-limit.ts';
 import { resolvePlain } from './yaml-scalar.ts';
 
 export interface YamlStyle {
@@ -18,6 +19,7 @@ export interface YamlStyle {
 /** YAML as PyYAML's `dump` writes it: sorted keys, lists not indented below their key, long texts folded. */
 export function dumpYaml(value: unknown, given: Partial<YamlStyle>): string {
   const style: YamlStyle = { indent: 2, width: 80, flow: 'auto', sortKeys: true, hasStart: false, ...given };
+  limitValue(value);
   const start = style.hasStart ? '--- ' : '';
   const text = inline(value, style, start.length, style.indent);
   if (text !== undefined) return `${start}${text}\n`;

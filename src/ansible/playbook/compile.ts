@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { withFixLine } from '../../core/declare-error.ts';
 import type { Dict } from '../../core/dict.ts';
-import { type FleetError, FleetErrors, type Place, type Problem } from '../../core/errors.ts';
+import { type FleetError, FleetErrors, type Place, type Problem, usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
 import type { Secret } from '../../core/secret.ts';
 import type { Fleet, Variables } from '../../engine/fleet.ts';
@@ -14,12 +14,13 @@ import {
   type Compilation,
   type Context,
   type Inherited,
-  maxIncludeDepth,
-  maxTasks,
+  isTooDeep,
+  newBudget,
   newPlay,
   nothingInherited,
   refuse,
   report,
+  requireWithinBudget,
   type Settings,
 } from './context.ts';
 import {
@@ -28,6 +29,7 @@ import {
   playbookNotList,
   playHostsMissing,
   playNotMapping,
+  tooManyPlays,
 } from './error-codes.ts';
 import { locate, PlaybookFiles } from './files.ts';
 import { importKeywords } from './keywords.ts';
@@ -108,6 +110,15 @@ function asPossibleError(error: FleetError): Problem {
   return { ...error.toFault(), ...withFixLine(error, 'A host fails if it selects this file.') };
 }
 
+/** Plays and imports of playbooks together. */
+const MAX_PLAYS = 10_000;
+
+/** A play that is found, but not compiled yet. */
+interface FoundPlay {
+  readonly context: Context;
+  readonly node: Located;
+}
+
 class Compiler {
   readonly questions: PromptQuestion[] = [];
   /** Directories of imported playbooks whose variables were not read yet. */
@@ -116,6 +127,7 @@ class Compiler {
   readonly #compilation: Compilation;
   readonly #scope: Variables;
   readonly #warnings: Problem[] = [];
+  #playsLeft = MAX_PLAYS;
 
   constructor(
     private readonly options: CompileOptions,
@@ -134,17 +146,17 @@ class Compiler {
       errors: [],
       possibleErrors: [],
       warn: (warning) => this.#warnings.push(warning),
-      budget: { left: maxTasks },
+      budget: newBudget(),
       earlier: { writesControlNode: false, variables: new Set() },
     };
     this.#scope = (options.scope ?? options.fleet.vars).with(options.extraVars ?? {});
   }
 
+  /** @throws FleetError PLAYBOOK_TOO_LARGE */
   compile(file: string): void {
-    this.plays = this.#playbook(file, { file }, [], {
-      ...nothingInherited,
-      settings: this.#settings(),
-    });
+    // All plays are counted first, because each one costs time and memory for each of its hosts.
+    const found = this.#playbook(file, { file }, [], { ...nothingInherited, settings: this.#settings() });
+    this.plays = found.map((play) => this.#play(play));
   }
 
   /** Whether only the facts of the hosts can decide if the playbook has an error. */
@@ -180,6 +192,8 @@ class Compiler {
       scope: this.#scope,
       file,
       chain,
+      imports: chain,
+      depth: chain.length - 1,
       inherited: { ...inherited, collections: playbookCollection(dirname(file)) },
       handlers: false,
       isPrecheck: false,
@@ -191,7 +205,7 @@ class Compiler {
     namedAt: Place,
     above: readonly string[],
     inherited: Inherited,
-  ): readonly CompiledPlay[] {
+  ): readonly FoundPlay[] {
     const chain = [...above, file];
     const context = this.#context(file, chain, inherited);
     const node = attempt(context, undefined, () =>
@@ -209,7 +223,9 @@ class Compiler {
     return items.flatMap((item) => this.#item(context, item));
   }
 
-  #item(context: Context, node: Located): readonly CompiledPlay[] {
+  #item(context: Context, node: Located): readonly FoundPlay[] {
+    this.#playsLeft -= 1;
+    if (this.#playsLeft < 0) throw usageError({ ...tooManyPlays({ limit: MAX_PLAYS }), where: node.place });
     if (node.entries === undefined) {
       return refuse(context, { ...playNotMapping({ value: node.value }), where: node.place });
     }
@@ -231,15 +247,19 @@ class Compiler {
         where: close?.keyPlace ?? node.place,
       });
     }
-    return [
-      compilePlay(context, node, {
-        ...this.options,
-        fleet: this.#fleetFor(dirname(context.file)),
-        scope: this.#scope,
-        answers: this.answers,
-        questions: this.willAsk ? this.questions : undefined,
-      }),
-    ];
+    return [{ context, node }];
+  }
+
+  #play({ context, node }: FoundPlay): CompiledPlay {
+    const play = compilePlay(context, node, {
+      ...this.options,
+      fleet: this.#fleetFor(dirname(context.file)),
+      scope: this.#scope,
+      answers: this.answers,
+      questions: this.willAsk ? this.questions : undefined,
+    });
+    requireWithinBudget(this.#compilation.budget);
+    return play;
   }
 
   /** As in Ansible, the group_vars and host_vars of a play are those beside its own playbook. */
@@ -249,7 +269,7 @@ class Compiler {
     return fleet ?? this.options.fleet;
   }
 
-  #import(context: Context, node: Located, key: string, target: Located): readonly CompiledPlay[] {
+  #import(context: Context, node: Located, key: string, target: Located): readonly FoundPlay[] {
     const words = readKeywords(context, node, importKeywords, 'playbook import', (other) => other === key);
     if (typeof target.value !== 'string' || target.value.trim() === '') {
       return refuse(context, { ...importNotFileName({ key, value: target.value }), where: target.place });
@@ -266,10 +286,11 @@ class Compiler {
         locate(String(name), [folder], target.place),
     );
     if (file === undefined) return [];
-    if (context.chain.includes(file) || context.chain.length >= maxIncludeDepth) {
-      const chain = [...context.chain.slice(Math.max(0, context.chain.indexOf(file))), file];
+    if (context.chain.includes(file)) {
+      const chain = [...context.chain.slice(context.chain.indexOf(file)), file];
       return refuse(context, { ...playbookImportLoop({ chain }), where: target.place });
     }
+    if (isTooDeep(context, target.place)) return [];
     return this.#playbook(file, target.place, context.chain, inherited);
   }
 }

@@ -7,7 +7,7 @@ import { mergedRoleVariables } from '../../engine/tasks/play-roles.ts';
 import type { SearchPaths } from '../config/search-paths.ts';
 import { searchFolders } from '../inventory/search-path.ts';
 import { isBundledFolder } from './bundled.ts';
-import { fileMissing, fileNotCreatedYet, includesTooDeep, tooManyTasks } from './error-codes.ts';
+import { fileMissing, fileNotCreatedYet, nestedTooDeep, tooManyTasks } from './error-codes.ts';
 import type { PlaybookFiles } from './files.ts';
 import type { StepLibrary } from './step-library.ts';
 import type { TagSelection } from './tags.ts';
@@ -166,6 +166,13 @@ export function newPlay(folder: string): PlayState {
   };
 }
 
+/** The tasks and roles that may still be compiled. */
+export interface TaskBudget {
+  left: number;
+  /** The first task or role beyond the limit. */
+  exceededAt?: Place;
+}
+
 /** State shared by all plays of a compilation. */
 export interface Compilation {
   /** Compiles a file of tasks. A callback, because tasks, roles and includes are mutually recursive. */
@@ -183,7 +190,7 @@ export interface Compilation {
   readonly possibleErrors: FleetError[];
   readonly warn: (warning: Problem) => void;
   /** Limits the number of tasks, so that nested includes cannot fill the memory. */
-  readonly budget: { left: number };
+  readonly budget: TaskBudget;
   /** Possible effects of the tasks compiled so far. */
   readonly earlier: { writesControlNode: boolean; readonly variables: Set<string> };
 }
@@ -197,6 +204,10 @@ export interface Context {
   readonly file: string;
   /** The include chain down to this file, the playbook first. */
   readonly chain: readonly string[];
+  /** The end of `chain` after its last dynamic include. Only here is a repetition a loop: a `when` can end any other. */
+  readonly imports: readonly string[];
+  /** The number of blocks, files and roles around the node, since the last include that a host has loaded. */
+  readonly depth: number;
   readonly role?: UsedRole;
   readonly inherited: Inherited;
   /** Whether handlers are compiled: they are chosen by name, not by tags. */
@@ -205,9 +216,19 @@ export interface Context {
   readonly isPrecheck: boolean;
 }
 
-/** Deeper includes are a mistake, or a loop that depends on variables. */
-export const maxIncludeDepth = 40;
-export const maxTasks = 50_000;
+/** Each level takes about 20 frames of the call stack. */
+const MAX_DEPTH = 200;
+const MAX_TASKS = 50_000;
+
+export function newBudget(): TaskBudget {
+  return { left: MAX_TASKS };
+}
+
+/** The context inside a file or role. @param link its entry in the include chain */
+export function inside(context: Context, link: string): Context {
+  const { chain, imports, depth } = context;
+  return { ...context, chain: [...chain, link], imports: [...imports, link], depth: depth + 1 };
+}
 
 /** Records a playbook error; compilation continues without the invalid part. */
 export function report(context: Context, problem: Omit<Problem, 'blame'>): undefined {
@@ -225,23 +246,26 @@ export function warn(context: Context, problem: Omit<Problem, 'blame'>): void {
   context.compilation.warn({ ...problem, blame: 'usage' });
 }
 
-/** Counts a task or a role. Reports the first that is too many. */
-export function exceedsBudget(context: Context, where: Place): boolean {
-  const { budget } = context.compilation;
+/** Counts a task or a role. */
+export function exceedsBudget({ compilation: { budget } }: Context, where: Place): boolean {
   budget.left -= 1;
-  if (budget.left === 0) {
-    report(context, { ...tooManyTasks({ limit: maxTasks }), where });
-  }
-  return budget.left <= 0;
+  if (budget.left < 0) budget.exceededAt ??= where;
+  return budget.left < 0;
 }
 
-/** Reports includes that are nested too deeply. */
-export function isTooDeep(context: Context, path: string, where: Place): boolean {
-  if (context.chain.length < maxIncludeDepth) return false;
-  report(context, {
-    ...includesTooDeep({ limit: maxIncludeDepth, innermost: [...context.chain.slice(-3), path] }),
-    where,
-  });
+/**
+ * Not one of the compilation's `errors`: those of a file that no host selects become warnings, but all later tasks are missing.
+ * @throws FleetError PLAYBOOK_TOO_LARGE
+ */
+export function requireWithinBudget({ exceededAt }: TaskBudget): void {
+  if (exceededAt !== undefined)
+    throw usageError({ ...tooManyTasks({ limit: MAX_TASKS }), where: exceededAt });
+}
+
+/** Reports a block, file or role that is nested too deeply. */
+export function isTooDeep(context: Context, where: Place): boolean {
+  if (context.depth < MAX_DEPTH) return false;
+  report(context, { ...nestedTooDeep({ limit: MAX_DEPTH }), where });
   return true;
 }
 

@@ -13,8 +13,9 @@ import {
   emptyPlay,
   type Inherited,
   isTooDeep,
-  maxTasks,
+  newBudget,
   report,
+  requireWithinBudget,
   taskFolders,
   taskVars,
 } from './context.ts';
@@ -56,6 +57,7 @@ export function compileDynamic(
   // As in Ansible, tags, conditions and settings of the include do not apply to its tasks, but its variables do.
   const inner: Context = {
     ...context,
+    imports: [],
     inherited: withIncludeParams(
       { ...applied, vars: { ...inherited.vars, ...applied.vars } },
       { ...varsOf(context, words), ...inlineVars },
@@ -119,7 +121,7 @@ function entriesOf(
   const path = (context.isPrecheck ? attemptUnlessCreated : attempt)(context, where, () =>
     locate(name, taskFolders(context, 'include'), where),
   );
-  if (path === undefined || isTooDeep(context, path, where)) return [];
+  if (path === undefined || isTooDeep(context, where)) return [];
   // Here includes are loaded without the variables of a host, so a file that includes itself would never end.
   if (context.isPrecheck && context.chain.includes(path)) return [];
   return context.compilation.compileFile(context, path, where);
@@ -170,15 +172,29 @@ function compiled(
 ): Loaded {
   const errors: FleetError[] = [];
   const play = { ...context.play, ...emptyPlay(context.play), notified: [], used: new Map() };
-  const compilation = { ...context.compilation, errors, budget: { left: maxTasks } };
+  const compilation = { ...context.compilation, errors, budget: newBudget() };
   const entries = entriesOf(
-    { ...context, scope, play, isPrecheck: false, compilation },
+    { ...withoutRepetitions(context), depth: 0, scope, play, isPrecheck: false, compilation },
     inclusion,
     target,
     item,
   );
+  requireWithinBudget(compilation.budget);
   FleetErrors.throwIfAny(errors);
   return { entries, additions: { roles: play.roles, handlers: play.handlers } };
+}
+
+/** Each round of a recursion inherits the keywords of the same blocks again, and would take longer than the round before. */
+function withoutRepetitions(context: Context): Context {
+  const { chain, inherited } = context;
+  const when = new Map(inherited.when.map((condition) => [jsonText(condition), condition]));
+  // The last occurrence decides which variables override the others.
+  const environment = [...new Set(inherited.environment.toReversed())].reverse();
+  return {
+    ...context,
+    chain: [...new Set(chain)],
+    inherited: { ...inherited, when: [...when.values()], environment },
+  };
 }
 
 /** The tags of `apply:` if they have a template, which is rendered for each host and item. */

@@ -1,7 +1,14 @@
 import { declareError } from '../../core/declare-error.ts';
 import { meant } from '../../core/nearest.ts';
 import { quote } from '../../core/shell.ts';
-import { flushInHandler, handlerUnknown, keywordNotANumber } from '../../engine/tasks/error-codes.ts';
+import { nameList } from '../../core/wording.ts';
+import {
+  flushInHandler,
+  handlerUnknown,
+  includesTooDeep,
+  keywordNotANumber,
+  loopTooLong,
+} from '../../engine/tasks/error-codes.ts';
 import { ENCODING_NAMES } from '../jinja/encodings.ts';
 import {
   type Diagnosis,
@@ -47,7 +54,7 @@ export const fileNotCreatedYet = fileMissing.variant({
 export const roleFileMissing = fileMissing.variant({
   message: ({ role, part, name }: { role: string; part: string; name: string; known: readonly string[] }) =>
     `role '${role}' has no ${part} '${name}'`,
-  fix: ({ part, name, known }) => meant(name, known, `It has ${known.join(', ') || `no ${part} at all`}.`),
+  fix: ({ part, name, known }) => meant(name, known, `It has ${nameList(known, 20) || `no ${part} at all`}.`),
   example: { role: 'storage', part: 'tasks', name: 'install', known: ['main.yml'] },
 });
 
@@ -125,10 +132,16 @@ export const playbookNotText = playbookUnreadable.variant({
 
 export const tooManyTasks = declareError('PLAYBOOK_TOO_LARGE', {
   explanation:
-    'A playbook exceeds a limit on its tasks, on the size of a file, or on the values that YAML aliases expand to.',
+    'A playbook exceeds a limit on its plays or tasks, on the size of a file, or on the values that YAML aliases expand to.',
   message: ({ limit }: { limit: number }) => `the playbook has more than ${limit} tasks with its includes`,
   fix: 'Look for files that include each other many times.',
   example: { limit: 50_000 },
+});
+
+export const tooManyPlays = tooManyTasks.variant({
+  message: ({ limit }: { limit: number }) => `the playbook has more than ${limit} plays and playbook imports`,
+  fix: 'Look for playbooks that import each other many times.',
+  example: { limit: 10_000 },
 });
 
 export const playbookFileTooLarge = tooManyTasks.variant({
@@ -585,9 +598,7 @@ export const endRoleOutsideRole = flushInHandler.variant({
 
 const correctLoop = "Correct the loop's value; docs/compatibility.md#playbooks lists the loops.";
 
-export const loopNotList = declareError('PLAYBOOK_LOOP', {
-  explanation:
-    'The loop of a task is unknown, has a value that it cannot loop over, or is not allowed on this task.',
+export const loopNotList = loopTooLong.variant({
   message: ({ form, value }: { form: string; value: unknown }) => `${form} wants a list, not ${shown(value)}`,
   fix: correctLoop,
   example: { form: 'with_list', value: 'curl' },
@@ -624,20 +635,17 @@ export const twoLoops = loopNotList.variant({
   fix: 'Keep one; nest loops with include_tasks.',
 });
 
-export const loopTooLong = loopNotList.variant({
-  message: ({ form, count, limit }: { form: string; count: number; limit: number }) =>
-    `${form} has ${count} items; the limit is ${limit}`,
-  fix: correctLoop,
-  example: { form: 'with_items', count: 250_000, limit: 100_000 },
-});
-
 // Handlers
 
 export const notifiedHandlerUnknown = handlerUnknown.variant({
   message: ({ name }: { name: string; known: readonly string[] }) =>
     `no handler is called '${name}', and none listens to it`,
   fix: ({ name, known }) =>
-    meant(name, known, known.length === 0 ? "Write it under 'handlers:'." : `There are ${known.join(', ')}.`),
+    meant(
+      name,
+      known,
+      known.length === 0 ? "Write it under 'handlers:'." : `There are ${nameList(known, 20)}.`,
+    ),
   example: { name: 'Restart ssh', known: ['Restart sshd'] },
 });
 
@@ -693,12 +701,11 @@ export const playbookImportLoop = taskImportLoop.variant({
   example: { chain: ['site.yml', 'storage.yml', 'site.yml'] },
 });
 
-export const includesTooDeep = declareError('PLAYBOOK_INCLUDE_TOO_DEEP', {
-  explanation: 'Includes exceed the limit of nesting, usually because a file includes itself without end.',
-  message: ({ limit, innermost }: { limit: number; innermost: readonly string[] }) =>
-    `includes are nested more than ${limit} deep: … → ${innermost.join(' → ')}`,
-  fix: "A recursive include needs a 'when' that ends the recursion.",
-  example: { limit: 40, innermost: ['retry.yml', 'retry.yml', 'retry.yml', 'retry.yml'] },
+export const nestedTooDeep = includesTooDeep.variant({
+  message: ({ limit }: { limit: number }) =>
+    `blocks, imports, includes and roles are nested more than ${limit} deep`,
+  fix: 'List the files or roles one after the other, instead of naming each one in the one before.',
+  example: { limit: 200 },
 });
 
 export const roleEntryInvalid = declareError('PLAYBOOK_ROLE', {
@@ -734,7 +741,7 @@ export const roleMissing = declareError('PLAYBOOK_ROLE_MISSING', {
     'A role is neither beside the playbook, nor in the roles path, nor in an installed collection. Check its name, or install it.',
   message: ({ name }: RoleSearch) => `no role '${name}'`,
   fix: (search) =>
-    meant(search.name, search.known, `Looked in ${search.folders.join(', ')}.${installHint(search)}`),
+    meant(search.name, search.known, `Looked in ${nameList(search.folders, 10)}.${installHint(search)}`),
   example: { name: 'example.ntp', folders: ['/srv/cluster/roles', '/srv/cluster'], known: ['common'] },
 });
 

@@ -110,11 +110,11 @@ function inclusionOf(context: Context, words: Words, found: FoundStep): Inclusio
 function importedFile(context: Context, name: string, where: Place): readonly Entry[] {
   const path = attempt(context, where, () => locate(name, taskFolders(context), where));
   if (path === undefined) return [];
-  if (context.chain.includes(path)) {
+  if (context.imports.includes(path)) {
     return refuse(context, {
-      ...taskImportLoop({ chain: [...context.chain.slice(context.chain.indexOf(path)), path] }),
+      ...taskImportLoop({ chain: [...context.imports.slice(context.imports.indexOf(path)), path] }),
       where,
     });
   }
-  return isTooDeep(context, path, where) ? [] : context.compilation.compileFile(context, path, where);
+  return isTooDeep(context, where) ? [] : context.compilation.compileFile(context, path, where);
 }

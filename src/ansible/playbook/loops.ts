@@ -2,8 +2,8 @@ import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { type FleetError, type Place, usageError } from '../../core/errors.ts';
 import { filesMatching, firstFound } from '../inventory/lookups.ts';
 import { TemplateError } from '../jinja/error.ts';
-import { ITEM_LOOKUPS, MAX_LOOP_ITEMS } from '../jinja/item-lookups.ts';
-import { loopLookupFailed, loopNotList, loopTooLong } from './error-codes.ts';
+import { ITEM_LOOKUPS } from '../jinja/item-lookups.ts';
+import { loopLookupFailed, loopNotList } from './error-codes.ts';
 
 export type Expand = (templated: unknown) => readonly unknown[];
 
@@ -31,10 +31,7 @@ export function expansionOf(
     const isNothing = value === null || value === undefined || value === '';
     const terms: readonly unknown[] = Array.isArray(value) ? value : isNothing ? [] : [value];
     try {
-      const items = lookup(terms);
-      if (items.length > MAX_LOOP_ITEMS)
-        throw wrong(loopTooLong({ form, count: items.length, limit: MAX_LOOP_ITEMS }));
-      return items;
+      return lookup(terms);
     } catch (error) {
       throw error instanceof TemplateError ? wrong(loopLookupFailed({ form, reason: error.message })) : error;
     }

@@ -168,7 +168,8 @@ function pathsLike(parts: readonly Part[], folders: readonly string[]): readonly
   const patterns = isAbsolute(glob)
     ? [glob]
     : folders.map((folder) => join(folder.replace(/[*[]/g, '?'), glob));
-  return [...new Set(patterns)].flatMap(matching);
+  // The files of a pattern with too many matches are checked when a host selects one.
+  return [...new Set(patterns)].flatMap((pattern) => orElse(() => matching(pattern), []));
 }
 
 function selectedBy(parts: readonly Part[], folders: readonly string[]): readonly string[] {

@@ -8,6 +8,7 @@ import {
   type Context,
   exceedsBudget,
   type Inherited,
+  inside,
   isTooDeep,
   type RoleScope,
   report,
@@ -115,7 +116,7 @@ export function compileRole(context: Context, request: RoleRequest): CompiledRol
     return undefined;
   }
   const marker = `role ${found.path} ${from.tasks}`;
-  if (isTooDeep(context, found.path, where) || isLoop(context, marker, request)) return undefined;
+  if (isTooDeep(context, where) || isLoop(context, marker, request)) return undefined;
   if (exceedsBudget(context, where)) return undefined;
   checkRoleFiles(context, found, from, where);
   const meta = metaOf(context, found);
@@ -126,8 +127,7 @@ export function compileRole(context: Context, request: RoleRequest): CompiledRol
   const role = usedRole(context, found, request, own, request.allowsDuplicates ?? meta.allowDuplicates);
   const magic = magicVariables(context, role, request);
   const inRole = (file: string, { vars, defaults }: RoleVariables): Context => ({
-    ...context,
-    chain: [...context.chain, marker],
+    ...inside(context, marker),
     role,
     file: `${role.path}/${file}.yml`,
     inherited: {
@@ -157,8 +157,8 @@ export function compileRole(context: Context, request: RoleRequest): CompiledRol
 
 /** Whether a role is inside itself. Only a dynamic include may be, because its `when` can end that. */
 function isLoop(context: Context, marker: string, { by, where }: RoleRequest): boolean {
-  if (!context.chain.includes(marker)) return false;
-  if (by === 'include') return context.isPrecheck;
+  if (by === 'include') return context.isPrecheck && context.chain.includes(marker);
+  if (!context.imports.includes(marker)) return false;
   report(context, { ...roleLoop({ chain: roleChain(context, marker) }), where });
   return true;
 }
@@ -217,8 +217,8 @@ function magicVariables(
 }
 
 function roleChain(context: Context, marker: string): readonly string[] {
-  const from = context.chain.indexOf(marker);
-  return [...context.chain.slice(from), marker]
+  const from = context.imports.indexOf(marker);
+  return [...context.imports.slice(from), marker]
     .filter((part) => part.startsWith('role '))
     .map((part) => basename(part.split(' ')[1] ?? part));
 }

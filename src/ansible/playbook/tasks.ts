@@ -13,7 +13,17 @@ import { hasTemplate } from '../jinja/template-text.ts';
 import { type ArgumentSchema, argumentsOf, choice, isIgnored } from '../steps/arguments.ts';
 import { argumentIgnored } from '../steps/error-codes.ts';
 import { canonicalName, checkArguments } from '../steps/read-arguments.ts';
-import { attempt, type Context, exceedsBudget, type Inherited, refuse, report, warn } from './context.ts';
+import {
+  attempt,
+  type Context,
+  exceedsBudget,
+  type Inherited,
+  inside,
+  isTooDeep,
+  refuse,
+  report,
+  warn,
+} from './context.ts';
 import {
   clearHostErrorsIgnored,
   endRoleOutsideRole,
@@ -68,7 +78,7 @@ export function compileFile(context: Context, path: string, namedAt: Place | und
   if (node.items?.some((item) => entryOf(item, 'hosts') !== undefined) === true) {
     return refuse(context, { ...playbookAsTasks({ path }), where: namedAt ?? node.place });
   }
-  return compileEntries({ ...context, file: path, chain: [...context.chain, path] }, node);
+  return compileEntries({ ...inside(context, path), file: path }, node);
 }
 
 function compileEntry(context: Context, node: Located): readonly Entry[] {
@@ -86,7 +96,8 @@ function compileBlock(context: Context, node: Located): readonly Entry[] {
   if (entryOf(node, 'block') === undefined) {
     return refuse(context, { ...rescueWithoutBlock(), where: node.place });
   }
-  const inner: Context = { ...context, inherited: inherit(context, words) };
+  if (isTooDeep(context, node.place)) return [];
+  const inner: Context = { ...context, inherited: inherit(context, words), depth: context.depth + 1 };
   const tasks = compileEntries(inner, words.get('block')?.node);
   if (context.handlers) {
     // As in Ansible, the tasks of the block are handlers that inherit its keywords, and the block itself is none.

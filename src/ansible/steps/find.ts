@@ -4,10 +4,10 @@ import { globMatcher } from '../../core/glob.ts';
 import { ask } from '../../engine/fact.ts';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
 import { type FoundFile, type FoundFiles, foundFiles } from '../facts/found-files.ts';
-import { pythonPattern } from '../jinja/regex.ts';
 import { argumentsOf, choice, flag, list, notSupported, text, whole } from './arguments.ts';
 import { pathSkipped } from './error-codes.ts';
 import { fileResult } from './stat.ts';
+import { pythonPattern } from './step-pattern.ts';
 
 const args = argumentsOf(
   ['paths'],

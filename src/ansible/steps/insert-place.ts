@@ -1,5 +1,5 @@
-import { pythonPattern } from '../jinja/regex.ts';
 import { flag, text } from './arguments.ts';
+import { pythonPattern } from './step-pattern.ts';
 
 /** The insert position arguments of `lineinfile` and `blockinfile`. */
 export const insertArguments = {

@@ -1,12 +1,13 @@
 import type { Static } from '@sinclair/typebox';
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
-import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
+import { expandReplacement } from '../jinja/regex.ts';
 import { argumentsOf, choice, flag, text } from './arguments.ts';
 import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts';
 import { patternEmpty } from './error-codes.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { fileTargetQueries } from './file-write.ts';
 import { insertArguments, type Placement, placement } from './insert-place.ts';
+import { pythonPattern } from './step-pattern.ts';
 
 const args = argumentsOf(
   ['path'],

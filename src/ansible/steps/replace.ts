@@ -1,10 +1,11 @@
 import { defineStep, refuse, unchanged } from '../../engine/step.ts';
-import { expandReplacement, pythonPattern } from '../jinja/regex.ts';
+import { expandReplacement } from '../jinja/regex.ts';
 import { argumentsOf, text } from './arguments.ts';
 import { type Edit, editArguments, editedPath, planEdit } from './edited-file.ts';
 import { encodingIgnored } from './error-codes.ts';
 import { missingAttributes } from './file-attributes.ts';
 import { fileTargetQueries } from './file-write.ts';
+import { pythonPattern, StepPattern } from './step-pattern.ts';
 
 const args = argumentsOf(
   ['path', 'regexp'],
@@ -38,7 +39,7 @@ export const replaceStep = defineStep({
     if (typeof section === 'string') return refuse(section, 'Correct after or before.');
     const withIndices = new RegExp(section, `${section.flags}d${after === '' ? 'y' : ''}`);
     const rangeIn = (text: string): readonly [number, number] | undefined =>
-      new RegExp(withIndices).exec(text)?.indices?.groups?.subsection;
+      new StepPattern(withIndices).exec(text)?.indices?.groups?.subsection;
     if (observed.content.text !== undefined && rangeIn(observed.content.text) === undefined) {
       const msg = `Pattern for before/after params did not match the given file: ${bounds}`;
       return unchanged(`after or before does not match in ${args.path}`, { msg, rc: 0 });

@@ -6,10 +6,10 @@ import { ask } from '../../engine/fact.ts';
 import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { endOf, type FileEnd, type FileState, fileAt } from '../facts/file.ts';
 import { bannerOf, connectionsOn, type PortState, tcpPort } from '../facts/port.ts';
-import { pythonPattern } from '../jinja/regex.ts';
 import { anything, argumentsOf, choice, ignored, path, text, whole } from './arguments.ts';
 import { pathInfo } from './file-result.ts';
 import { run } from './run-action.ts';
+import { pythonPattern } from './step-pattern.ts';
 import { waits } from './waiting.ts';
 
 const args = argumentsOf([], {

@@ -3,6 +3,7 @@ import { kept, oncePer } from '../../core/once-per.ts';
 import { secretsIn } from '../../core/secret.ts';
 import type { Approval } from '../approval/approval.ts';
 import { type EmitEvent, type Event, originOf, type StampedEvent } from '../event.ts';
+import { shortenedEvent } from '../events/shortened-event.ts';
 import { newRunId } from '../events/run-id.ts';
 import { ControlFacts } from '../facts/control-facts.ts';
 import { Predictions } from '../facts/predicted-facts.ts';
@@ -65,7 +66,7 @@ export class Run {
     this.#emit = (event: Event) => {
       this.#sequence += 1;
       const stamped = { at: new Date().toISOString(), sequence: this.#sequence, ...event };
-      options.emit(options.redactor.maskDeep(stamped, originOf) as StampedEvent);
+      options.emit(shortenedEvent(options.redactor.maskDeep(stamped, originOf) as StampedEvent));
     };
     const onAbort = (): void => this.#emit({ kind: 'interrupted', running: [...this.#running] });
     options.signal.addEventListener('abort', onAbort, { once: true });

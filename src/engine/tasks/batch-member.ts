@@ -141,7 +141,11 @@ export class BatchMember {
         position,
         task: entry.kind === 'task' ? (entry.origin ?? entry) : undefined,
         outlook: batch.isLinear
-          ? this.tasks.outlook(entry, position.following, (later) => this.scopeOf(later))
+          ? this.tasks.outlook(
+              entry,
+              () => position.following(),
+              (later) => this.scopeOf(later),
+            )
           : undefined,
       });
     }

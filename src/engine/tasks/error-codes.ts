@@ -27,6 +27,39 @@ export const loopNotAList = declareError('LOOP_NOT_A_LIST', {
   example: { value: { http: 80 } },
 });
 
+export const loopTooLong = declareError('PLAYBOOK_LOOP', {
+  explanation:
+    'The loop of a task is unknown, has too many items or a value that it cannot loop over, or is not allowed on this task.',
+  message: ({ count, limit }: { count: number; limit: number }) =>
+    `the loop has ${count} items; the limit is ${limit}`,
+  fix: 'Pass the whole list to one task, or split the loop.',
+  example: { count: 250_000, limit: 100_000 },
+});
+
+interface Runaway {
+  readonly limit: number;
+  /** The `when` conditions of the includes that repeat. */
+  readonly conditions: readonly string[];
+}
+
+function recursionAdvice({ conditions }: Runaway): string {
+  if (conditions.length === 0) return "A recursive include needs a 'when' that ends the recursion.";
+  return `The condition is still true: ${conditions.join(' and ')}. Check that each round changes its variables. For more attempts of one task, use 'until' with 'retries'.`;
+}
+
+export const includesTooDeep = declareError('PLAYBOOK_INCLUDE_TOO_DEEP', {
+  explanation: 'Includes exceed the limit of nesting, usually because a file includes itself without end.',
+  message: ({ limit }: Runaway) => `includes are nested more than ${limit} deep`,
+  fix: recursionAdvice,
+  example: { limit: 1000, conditions: ['attempt | int < 60'] },
+});
+
+export const tooManyRounds = includesTooDeep.variant({
+  message: ({ limit }: Runaway) => `a recursive include has more than ${limit} rounds in all its branches`,
+  fix: recursionAdvice,
+  example: { limit: 5000, conditions: ['level < 30'] },
+});
+
 export const batchSizeInvalid = declareError('BATCH_SIZE', {
   explanation: 'The keyword `serial` of a play does not give a number of hosts.',
   message: ({ size }: { size: number | string }) =>

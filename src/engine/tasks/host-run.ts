@@ -8,6 +8,7 @@ import { BatchMember, HostDone } from './batch-member.ts';
 import { Blocks } from './blocks.ts';
 import { withLoopVars } from './entries.ts';
 import { flushInHandler } from './error-codes.ts';
+import { isTurnDue, turnEventLoop } from './event-loop.ts';
 import { TaskFailed } from './failed-task.ts';
 import { Handlers } from './handlers.ts';
 import { HostTasks, pending } from './host-tasks.ts';
@@ -15,6 +16,7 @@ import type { ScopeOf } from './look-ahead.ts';
 import { includedPasses } from './loop.ts';
 import { after, Position } from './position.ts';
 import { templatedName } from './prepare.ts';
+import { Recursion } from './recursion.ts';
 import { Registered } from './register.ts';
 import { RoleProgress } from './role-progress.ts';
 import { type HostState, type RunContext, variablesChanged } from './run-context.ts';
@@ -40,6 +42,7 @@ export class HostRun {
   readonly #tasks: HostTasks;
   readonly #handlers: Handlers;
   readonly #roles = new RoleProgress();
+  readonly #recursion = new Recursion();
 
   constructor(
     private readonly context: RunContext,
@@ -161,6 +164,7 @@ export class HostRun {
   async #entry(entry: Entry, at: Position): Promise<void> {
     if (entry.kind === 'block') return this.#blocks.run(entry, at);
     if (this.#roles.omits(entry)) return;
+    if (isTurnDue()) await turnEventLoop();
     try {
       await (entry.kind === 'task' ? this.#task(entry, at) : this.#include(entry, at));
     } catch (thrown) {
@@ -174,6 +178,7 @@ export class HostRun {
     await this.#tasks.flush();
     const turn = await this.member.turnAt(include, at);
     const scope = this.#scopeOf(include);
+    if (this.context.signal.aborted) throw interrupted(include.name);
     const isOnce = runsOnce(include, scope);
     if (turn?.isLeftToAnother(isOnce) === true) return;
     if (!this.#tasks.checkMode.begin(include, scope)) {
@@ -186,12 +191,12 @@ export class HostRun {
     try {
       loaded = this.#load(include, scope);
     } catch (thrown) {
-      // An include that cannot be read fails as a task does, so that a block can rescue it.
-      const error = asHostError(thrown, this.host.name).within({ where: include.where });
-      this.#tasks.report.included(include, 'failed', error.message, error);
-      const failure = new TaskFailed(error, include, { changed: false, failed: true, msg: error.message });
-      throw this.member.failedIn(turn, failure, isOnce);
+      throw this.member.failedIn(turn, this.#includeFailed(include, thrown), isOnce);
     }
+    const recursion = this.#recursion;
+    const repeats = recursion.repeats(include);
+    const excess = recursion.count(include, loaded.length);
+    if (excess !== undefined) throw this.member.failedIn(turn, this.#includeFailed(include, excess), isOnce);
     const passes = turn?.ranked(loaded) ?? loaded.map((pass, rank) => ({ ...pass, rank }));
     if (passes.length > 0) this.#roles.ran(include);
     const loopVarsOf = ({ variables }: IncludedPass): Task['vars'] => ({ ...include.loopVars, ...variables });
@@ -200,13 +205,21 @@ export class HostRun {
     for (const pass of passes)
       if (pass.additions !== undefined) this.batch.add(pass.additions, at.inner(pass.rank), loopVarsOf(pass));
     for (const [index, pass] of passes.entries()) {
-      await this.#entries(
-        entriesOf(pass),
-        at.inner(pass.rank, function* () {
-          for (const later of after(passes, index)) yield* entriesOf(later);
-        }),
-      );
+      // Looking ahead through all the rounds around this one would take quadratic time.
+      const position = repeats
+        ? at.isolated(pass.rank)
+        : at.inner(pass.rank, function* () {
+            for (const later of after(passes, index)) yield* entriesOf(later);
+          });
+      await recursion.within(include, () => this.#entries(entriesOf(pass), position));
     }
+  }
+
+  /** An include fails as a task does, so that a block can rescue it. */
+  #includeFailed(include: DynamicInclude, thrown: unknown): TaskFailed {
+    const error = asHostError(thrown, this.host.name).within({ where: include.where });
+    this.#tasks.report.included(include, 'failed', error.message, error);
+    return new TaskFailed(error, include, { changed: false, failed: true, msg: error.message });
   }
 
   /** As in Ansible, the files of all items are read before the first task. */

@@ -5,7 +5,7 @@ import type { Host, Variables } from '../fleet.ts';
 import type { Known } from '../hosts/fact-store.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
-import { pause } from '../hosts/interruption.ts';
+import { interrupted, pause } from '../hosts/interruption.ts';
 import type { Entry, Loop, Play, Task } from '../play.ts';
 import { problemOf } from '../step.ts';
 import { Applier } from './apply.ts';
@@ -14,6 +14,7 @@ import { CheckMode } from './check-mode.ts';
 import { again, Conclusions, type PlayCallbacks, resultInCheckMode, withWarning } from './conclude.ts';
 import { Decider, isOnlyShown } from './decide.ts';
 import { delegationOf } from './delegation.ts';
+import { isTurnDue, turnEventLoop } from './event-loop.ts';
 import { TaskFailed } from './failed-task.ts';
 import { lastsForLogin, type PathFact, withAbsolutePaths } from './host-paths.ts';
 import { expectedEntries, foreseenTasks, type ScopeOf } from './look-ahead.ts';
@@ -155,6 +156,10 @@ export class HostTasks {
     const isChained = this.context.oneByOne || needsItemResults(task, scope);
     let latest = scope;
     for (const [index, value] of items.entries()) {
+      if (isTurnDue()) {
+        await turnEventLoop();
+        if (this.context.signal.aborted) throw interrupted(templatedName(task, scope));
+      }
       if (index > 0 && loop.pauseMs > 0 && this.context.mode === 'apply') {
         await this.flush();
         await pause(loop.pauseMs, this.context.signal);

@@ -9,6 +9,7 @@ import type { DynamicInclude, Entry, Play, Task, TaskBecome } from '../play.ts';
 import type { WaveSource } from '../waves.ts';
 import { passesOf } from './loop.ts';
 import { prepare, type ReadyTask } from './prepare.ts';
+import { isRecursive } from './recursion.ts';
 import type { RunContext } from './run-context.ts';
 import { playVariables, TaskScopes, taskScope } from './scope.ts';
 import { firstUnmet, provisionalTask } from './task-keywords.ts';
@@ -114,9 +115,13 @@ export function* expectedEntries(entry: Entry): Iterable<Task | DynamicInclude> 
   else for (const inner of [...entry.tasks, ...entry.always]) yield* expectedEntries(inner);
 }
 
+/** Loops in includes in loops multiply. The tasks beyond this number of passes query when their turn comes. */
+const MAX_INCLUDED_PASSES = 10_000;
+
 /**
  * Prepares the tasks of an entry with the present variables: each item of a loop, and the tasks of includes. `undefined` stands for one
- * that fails or needs an earlier result, and for a delegated one.
+ * that fails or needs an earlier result, for a delegated one, and for the rounds of a recursion.
+ * @param around the includes that have led to the entry
  */
 export function* foreseenTasks(
   entry: Entry,
@@ -124,13 +129,18 @@ export function* foreseenTasks(
   host: Host,
   context: RunContext,
   scopeOf: ScopeOf,
+  around: readonly DynamicInclude[] = [],
+  budget = { left: MAX_INCLUDED_PASSES },
 ): Iterable<ReadyTask | undefined> {
   for (const one of expectedEntries(entry)) {
+    if (budget.left <= 0) return yield undefined;
     // The first host runs it for all; if that one fails, the next host queries when its turn comes.
     if (one.runOnce && play.hosts[0]?.name !== host.name) continue;
     const passes = unlessFailing(() => passesOf(one, scopeOf(one)));
     if (passes === undefined) yield undefined;
+    if (around.length > 0) budget.left -= passes?.length ?? 0;
     for (const pass of passes ?? []) {
+      if (one.kind === 'include' && budget.left <= 0) return yield undefined;
       const isSkipped = unlessFailing(() => firstUnmet(one.when, pass) !== undefined);
       if (isSkipped === true) continue;
       if (isSkipped === undefined || (one.kind === 'task' && one.delegateTo !== undefined)) yield undefined;
@@ -140,10 +150,11 @@ export function* foreseenTasks(
           return prepare({ task, name: task.name }, host, context, pass);
         });
       } else {
-        const entries = unlessFailing(() => one.load(pass));
+        const entries = isRecursive(one, around) ? undefined : unlessFailing(() => one.load(pass));
         if (entries === undefined) yield undefined;
         const inside: ScopeOf = (inner) => taskScope(context, pass, play.defaults, host, inner);
-        for (const inner of entries ?? []) yield* foreseenTasks(inner, play, host, context, inside);
+        for (const inner of entries ?? [])
+          yield* foreseenTasks(inner, play, host, context, inside, [...around, one], budget);
       }
     }
   }

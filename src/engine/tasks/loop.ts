@@ -1,5 +1,6 @@
 import { isDict } from '../../core/dict.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
+import { oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
 import { withFloats } from '../../core/whole-float.ts';
 import { textOf } from '../event-parts.ts';
@@ -7,18 +8,25 @@ import type { Variables } from '../fleet.ts';
 import { isUnreachable } from '../hosts/host-error.ts';
 import type { DynamicInclude, Loop, Task } from '../play.ts';
 import { asData } from './as-data.ts';
-import { loopNotAList } from './error-codes.ts';
+import { loopNotAList, loopTooLong } from './error-codes.ts';
 import { isOutOfReach, TaskFailed } from './failed-task.ts';
 import type { TaskResult } from './run-context.ts';
 import { firstUnmet, renderedLoop } from './task-keywords.ts';
 import { conditionReads, readsAny } from './task-reads.ts';
 
-/** The items of a loop, templated. @throws FleetError LOOP_NOT_A_LIST, or the error of its `with_…` form */
+/** More items indicate a mistake, and would exhaust memory. */
+export const MAX_LOOP_ITEMS = 100_000;
+
+/** The items of a loop, templated. @throws FleetError LOOP_NOT_A_LIST, PLAYBOOK_LOOP, or the error of its `with_…` form */
 export function itemsOf(loop: Loop, scope: Variables): readonly unknown[] {
-  const items = scope.template(loop.skipsUndefined ? withoutUndefined(loop.over, scope) : loop.over);
-  if (loop.expand !== undefined) return loop.expand(withFloats(items));
-  if (Array.isArray(items)) return withFloats(items) as readonly unknown[];
-  throw usageError(loopNotAList({ value: items }));
+  const value = withFloats(
+    scope.template(loop.skipsUndefined ? withoutUndefined(loop.over, scope) : loop.over),
+  );
+  const items = loop.expand === undefined ? value : loop.expand(value);
+  if (!Array.isArray(items)) throw usageError(loopNotAList({ value }));
+  if (items.length > MAX_LOOP_ITEMS)
+    throw usageError(loopTooLong({ count: items.length, limit: MAX_LOOP_ITEMS }));
+  return items;
 }
 
 function withoutUndefined(terms: unknown, scope: Variables): unknown {
@@ -86,6 +94,8 @@ function itemVariables(loop: Loop, items: readonly unknown[], index: number): Ta
   };
 }
 
+const allItemsOf = oncePer((items: readonly unknown[]) => asData(items));
+
 function position({ omitsAllItems }: Loop, items: readonly unknown[], index: number): object {
   const last = items.length - 1;
   return {
@@ -96,7 +106,7 @@ function position({ omitsAllItems }: Loop, items: readonly unknown[], index: num
     length: items.length,
     revindex: items.length - index,
     revindex0: last - index,
-    ...(omitsAllItems === true ? {} : { allitems: asData(items) }),
+    ...(omitsAllItems === true ? {} : { allitems: allItemsOf(items) }),
     ...(index > 0 ? { previtem: asData(items[index - 1]) } : {}),
     ...(index < last ? { nextitem: asData(items[index + 1]) } : {}),
   };

@@ -2,27 +2,44 @@ import type { Entry } from '../play.ts';
 
 type Following = () => Iterable<Entry>;
 
-const nothing: Following = () => [];
-
-/** How far a host is in a play. */
+/** How far a host is in a play. Positions share their outer parts, because a recursive include nests thousands of them. */
 export class Position {
-  static readonly start = new Position([], nothing);
+  static readonly start = new Position(undefined, 0, undefined, undefined);
+
+  readonly #depth: number;
 
   private constructor(
-    /** Of the nested blocks, includes and tasks, the outermost first. */
-    readonly indexes: readonly number[],
-    /** The entries that come next, if nothing fails. */
-    readonly following: Following,
-  ) {}
+    private readonly outer: Position | undefined,
+    private readonly index: number,
+    /** What comes between this position and the end of the outer one. */
+    private readonly later: Following | undefined,
+    /** The position whose following entries come after `later`. */
+    private readonly continuation: Position | undefined,
+  ) {
+    this.#depth = outer === undefined ? 0 : outer.#depth + 1;
+  }
+
+  /** Of the nested blocks, includes and tasks, the outermost first. */
+  get indexes(): readonly number[] {
+    const indexes: number[] = [];
+    for (let at: Position = this; at.outer !== undefined; at = at.outer) indexes.push(at.index);
+    return indexes.reverse();
+  }
+
+  /** The entries that come next, if nothing fails. */
+  *following(): Iterable<Entry> {
+    for (let at: Position | undefined = this; at !== undefined; at = at.continuation)
+      yield* at.later?.() ?? [];
+  }
 
   /** A position inside this one. @param later what comes between it and the end of this one */
   inner(index: number, later?: Following): Position {
-    const outer = this.following;
-    function* following(): Iterable<Entry> {
-      yield* (later as Following)();
-      yield* outer();
-    }
-    return new Position([...this.indexes, index], later === undefined ? outer : following);
+    return new Position(this, index, later, this);
+  }
+
+  /** Like `inner`, but `following` ends with it. */
+  isolated(index: number): Position {
+    return new Position(this, index, undefined, undefined);
   }
 
   /** After all positions inside this one. */
@@ -31,10 +48,16 @@ export class Position {
   }
 
   /** Negative if this position comes first. */
-  compare({ indexes: other }: Position): number {
-    const { indexes } = this;
-    const depth = indexes.findIndex((index, at) => index !== other[at]);
-    return depth < 0 ? indexes.length - other.length : (indexes[depth] ?? 0) - (other[depth] ?? -1);
+  compare(other: Position): number {
+    let order = this.#depth - other.#depth;
+    let mine: Position = this;
+    let theirs = other;
+    while (mine.#depth > theirs.#depth) mine = mine.outer as Position;
+    while (theirs.#depth > mine.#depth) theirs = theirs.outer as Position;
+    // The outermost difference decides.
+    for (; mine !== theirs; mine = mine.outer as Position, theirs = theirs.outer as Position)
+      order = mine.index - theirs.index || order;
+    return order;
   }
 }
 

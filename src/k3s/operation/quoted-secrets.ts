@@ -4,6 +4,7 @@ import type { Problem } from '../../core/errors.ts';
 import { orElse } from '../../core/or-else.ts';
 import type { Redactor } from '../../core/secret.ts';
 import { isSecretName, MASK, secretSpans } from '../../core/secret-places.ts';
+import { shortenedProblem } from '../../core/shortened.ts';
 import { originOf } from '../../engine/event.ts';
 
 /** Syntax errors, which quote the file. All others come later, and quote variables without their secrets. */
@@ -74,10 +75,12 @@ function secretIn(file: string, line: number): readonly [before: string, secret:
   return secret === '' ? [] : [row.slice(0, at), secret];
 }
 
-/** An error or warning with all secrets masked that these redactors know, or that it quotes from a file. */
+/** An error or warning with all secrets masked that these redactors know, or that it quotes from a file; then shortened. */
 export function maskProblem(problem: Problem, ...redactors: readonly Redactor[]): Problem {
-  return redactors.reduce(
-    (masked, redactor) => redactor.maskDeep(masked, originOf),
-    withoutQuotedSecrets(problem),
+  return shortenedProblem(
+    redactors.reduce(
+      (masked, redactor) => redactor.maskDeep(masked, originOf),
+      withoutQuotedSecrets(problem),
+    ),
   );
 }

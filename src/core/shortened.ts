@@ -1,0 +1,26 @@
+const LONGEST_LINE = 2000;
+const MOST_LINES = 200;
+
+/** A text without the middle of its very long lines, and of its very many. Mask secrets first: a part of one is not recognized. */
+export function shortened(text: string): string {
+  const lines = text.split('\n');
+  if (lines.length <= MOST_LINES) return lines.map(shortenedLine).join('\n');
+  const kept = MOST_LINES / 2 - 1;
+  const omitted = `[… ${lines.length - 2 * kept} lines omitted …]`;
+  return [...lines.slice(0, kept), omitted, ...lines.slice(-kept)].map(shortenedLine).join('\n');
+}
+
+function shortenedLine(line: string): string {
+  if (line.length <= LONGEST_LINE) return line;
+  const kept = LONGEST_LINE / 5;
+  const omitted = `[… ${line.length - 2 * kept} characters omitted …]`;
+  return `${line.slice(0, kept)} ${omitted} ${line.slice(-kept)}`;
+}
+
+/** An error or a warning whose message and fix stay short, whatever list or value they quote. */
+export function shortenedProblem<Shown extends { readonly message: string; readonly fix?: string }>(
+  problem: Shown,
+): Shown {
+  const { message, fix } = problem;
+  return { ...problem, message: shortened(message), ...(fix === undefined ? {} : { fix: shortened(fix) }) };
+}
