@@ -46,8 +46,9 @@ export function fileAccesses(): number {
 
 export function stateOf(path: string): PathState {
   accesses += 1;
-  const entryStats = orElse(() => lstatSync(path), undefined);
-  const target = orElse(() => statSync(path), undefined);
+  // Most searched paths are missing, and an exception costs more than the system call.
+  const entryStats = orElse(() => lstatSync(path, { throwIfNoEntry: false }), undefined);
+  const target = entryStats?.isSymbolicLink() === true ? orElse(() => statSync(path), undefined) : entryStats;
   return {
     kind:
       target === undefined ? 'missing' : target.isFile() ? 'file' : target.isDirectory() ? 'folder' : 'other',

@@ -23,7 +23,7 @@ function templatedPart(value: unknown, scope: TemplateScope, depth: number, size
   if (typeof value === 'string') {
     if (!isTemplate(value)) return value;
     const result = renderValue(value, scope);
-    if (depth > 0) size.add(result);
+    if (depth > 0) size.addResult(result);
     return result;
   }
   if (value === null || typeof value !== 'object') return value;

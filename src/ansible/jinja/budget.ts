@@ -1,10 +1,13 @@
 import { raisedByFactor } from '../../core/timeout-factor.ts';
 import { TemplateError } from './error.ts';
+import { Tuple } from './value.ts';
 
 const MAX_STEPS = 20_000_000;
 /** For all strings and lists that a template creates, whether or not it keeps them. */
 const MAX_CREATED_MB = 160;
 const BYTES_PER_ITEM = 8;
+/** The rows of `zip`, `product` and `items` are new objects. */
+const BYTES_PER_TUPLE = 160;
 const STEPS_PER_CLOCK_CHECK = 256;
 
 /** The limits on steps, memory and time, shared by a template and the variables that it references. @throws TemplateError `limit` */
@@ -32,7 +35,9 @@ export class Budget {
 
   /** Counts a new string or list. */
   created(value: string | readonly unknown[], at?: number): void {
-    this.#createdBytes += value.length * (typeof value === 'string' ? 1 : BYTES_PER_ITEM);
+    const bytesEach =
+      typeof value === 'string' ? 1 : value[0] instanceof Tuple ? BYTES_PER_TUPLE : BYTES_PER_ITEM;
+    this.#createdBytes += value.length * bytesEach;
     if (this.#createdBytes > MAX_CREATED_MB * 1e6)
       throw new TemplateError('limit', `the template creates more than ${MAX_CREATED_MB} MB of values`, at);
   }

@@ -66,6 +66,9 @@ export interface EvaluationContext {
   readonly control?: ControlMachine;
 }
 
+/** A filter reads this much text in the time of one evaluation step. */
+const CHARACTERS_PER_STEP = 32;
+
 /** Ansible's STRING_TYPE_FILTERS. */
 const STRING_FILTERS = /^(?:string|to_json|to_nice_json|to_yaml|to_nice_yaml|tojson|ppretty)$/;
 
@@ -95,10 +98,13 @@ export class Evaluator {
     return result;
   }
 
-  /** Counts the result of a filter, method or slice against the limits, unless it is one of the inputs. */
+  /** Counts the result of a filter, test or method against the limits, unless it is one of the inputs. */
   #count<Result>(result: Result, inputs: readonly unknown[], at: number | undefined): Result {
-    if ((typeof result !== 'string' && !Array.isArray(result)) || inputs.includes(result)) return result;
+    if (inputs.includes(result)) return result;
     const [input] = inputs;
+    if (typeof input === 'string')
+      this.context.budget.spend(Math.trunc(input.length / CHARACTERS_PER_STEP), at);
+    if (typeof result !== 'string' && !Array.isArray(result)) return result;
     if (typeof result === 'string' && (typeof input !== 'string' || result.length > input.length))
       locate(at, () => limitLength(result.length));
     this.context.budget.created(result, at);
@@ -254,7 +260,9 @@ export class Evaluator {
       throw new TemplateError('failed', 'a slice needs whole numbers', expression.at);
     };
     const [from, to, step] = [bound(expression.from), bound(expression.to), bound(expression.step) ?? 1];
-    return this.#count(slice(value, from, to, step, expression.at), [value], expression.at);
+    const part = slice(value, from, to, step, expression.at);
+    if (Array.isArray(part)) this.context.budget.created(part, expression.at);
+    return part;
   }
 
   #arguments(given: Arguments, frame: Frame): { args: unknown[]; named: Map<string, unknown> } {

@@ -26,7 +26,7 @@ import {
   typeName,
   type WholeFloat,
 } from './value.ts';
-import { limitItems } from './value-limit.ts';
+import { limitItems, MAX_ITEMS } from './value-limit.ts';
 
 type Methods<T> = Readonly<
   Record<string, (value: T, args: readonly unknown[], named: ReadonlyMap<string, unknown>) => unknown>
@@ -89,7 +89,13 @@ export function splitText(value: string, separator: unknown, limit: number, from
   const delimiter = separator === undefined || separator === null ? undefined : text(separator);
   if (delimiter === '') throw new TemplateError('failed', 'cannot split at an empty separator');
   const parts =
-    delimiter === undefined ? value.split(/\s+/).filter((word) => word !== '') : value.split(delimiter);
+    delimiter === undefined
+      ? value
+          .trim()
+          .split(/\s+/, MAX_ITEMS + 1)
+          .filter((word) => word !== '')
+      : value.split(delimiter, MAX_ITEMS + 1);
+  limitItems(parts.length);
   if (limit < 0 || parts.length <= limit + 1) return parts;
   if (fromRight) {
     const end = parts.length - limit;
@@ -104,7 +110,8 @@ export function splitText(value: string, separator: unknown, limit: number, from
 
 /** Python's replace; `limit` caps the number of replacements, unless it is negative. */
 export function replaceText(value: string, from: string, to: string, limit: number): string {
-  const pieces = limit < 0 && from === '' ? ['', ...value, ''] : splitText(value, from, limit);
+  const pieces =
+    limit < 0 && from === '' ? ['', ...iterate(value).map(String), ''] : splitText(value, from, limit);
   return joinText(pieces, to);
 }
 

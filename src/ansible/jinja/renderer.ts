@@ -10,6 +10,9 @@ import { type Callable, defined, isTrue, iterate, Namespace, tupleOf, Undefined 
 import { ValueSize } from './value-limit.ts';
 
 const MAX_CALL_DEPTH = 60;
+/** In evaluation steps, by the time that they take. */
+const ITERATION_COST = 4;
+const CALL_COST = 40;
 
 /** Runs the statements of one rendering: text, loops, assignments, macros. */
 export class Renderer {
@@ -51,7 +54,7 @@ export class Renderer {
       return;
     }
     if (typeof value === 'string') this.#written += value.length;
-    else this.#printedValues.add(value);
+    else if (typeof value === 'object') this.#printedValues.add(value);
     limitLength(this.#written);
     out.push(value);
   }
@@ -138,6 +141,7 @@ export class Renderer {
     out: unknown[],
   ): Map<unknown, unknown> {
     const { at } = statement;
+    this.#budget.spend(CALL_COST, at);
     const names = [defined(this.#evaluator.value(statement.file, frame))].flat().map(toText);
     const file = locate(at, () => this.#evaluator.context.included(names));
     if (file === undefined) {
@@ -190,7 +194,7 @@ export class Renderer {
     }
     const state: LoopState = {};
     items.forEach((item, index) => {
-      this.#budget.spend(1, statement.at);
+      this.#budget.spend(ITERATION_COST, statement.at);
       const inner = new Frame(frame);
       this.#assign(statement.target, item, inner);
       const loop = loopVariables(items, index, depth, state);
@@ -210,6 +214,7 @@ export class Renderer {
     frame: Frame,
   ): Callable {
     return (args, named) => {
+      this.#budget.spend(CALL_COST);
       this.#calls += 1;
       if (this.#calls > MAX_CALL_DEPTH)
         throw new TemplateError('limit', `macro "${name}" calls itself more than ${MAX_CALL_DEPTH} deep`);

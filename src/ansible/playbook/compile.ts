@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { withFixLine } from '../../core/declare-error.ts';
 import type { Dict } from '../../core/dict.ts';
-import { type FleetError, FleetErrors, type Place, type Problem, usageError } from '../../core/errors.ts';
+import { type FleetError, FleetErrors, type Place, type Problem } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
 import type { Secret } from '../../core/secret.ts';
 import type { Fleet, Variables } from '../../engine/fleet.ts';
@@ -15,12 +15,10 @@ import {
   type Context,
   type Inherited,
   isTooDeep,
-  newBudget,
   newPlay,
   nothingInherited,
   refuse,
   report,
-  requireWithinBudget,
   type Settings,
 } from './context.ts';
 import {
@@ -29,11 +27,11 @@ import {
   playbookNotList,
   playHostsMissing,
   playNotMapping,
-  tooManyPlays,
 } from './error-codes.ts';
 import { locate, PlaybookFiles } from './files.ts';
 import { importKeywords } from './keywords.ts';
 import { entryOf, type Located } from './located.ts';
+import { PlaybookSize } from './playbook-size.ts';
 import { searchPathsIn } from './role-search.ts';
 import { inherit, readKeywords, templateNow } from './settings.ts';
 import { startingAt } from './start-at.ts';
@@ -110,9 +108,6 @@ function asPossibleError(error: FleetError): Problem {
   return { ...error.toFault(), ...withFixLine(error, 'A host fails if it selects this file.') };
 }
 
-/** Plays and imports of playbooks together. */
-const MAX_PLAYS = 10_000;
-
 /** A play that is found, but not compiled yet. */
 interface FoundPlay {
   readonly context: Context;
@@ -127,7 +122,6 @@ class Compiler {
   readonly #compilation: Compilation;
   readonly #scope: Variables;
   readonly #warnings: Problem[] = [];
-  #playsLeft = MAX_PLAYS;
 
   constructor(
     private readonly options: CompileOptions,
@@ -146,7 +140,7 @@ class Compiler {
       errors: [],
       possibleErrors: [],
       warn: (warning) => this.#warnings.push(warning),
-      budget: newBudget(),
+      size: new PlaybookSize(),
       earlier: { writesControlNode: false, variables: new Set() },
     };
     this.#scope = (options.scope ?? options.fleet.vars).with(options.extraVars ?? {});
@@ -156,6 +150,7 @@ class Compiler {
   compile(file: string): void {
     // All plays are counted first, because each one costs time and memory for each of its hosts.
     const found = this.#playbook(file, { file }, [], { ...nothingInherited, settings: this.#settings() });
+    this.#compilation.size.check();
     this.plays = found.map((play) => this.#play(play));
   }
 
@@ -224,8 +219,7 @@ class Compiler {
   }
 
   #item(context: Context, node: Located): readonly FoundPlay[] {
-    this.#playsLeft -= 1;
-    if (this.#playsLeft < 0) throw usageError({ ...tooManyPlays({ limit: MAX_PLAYS }), where: node.place });
+    if (!this.#compilation.size.add('plays', node.place)) return [];
     if (node.entries === undefined) {
       return refuse(context, { ...playNotMapping({ value: node.value }), where: node.place });
     }
@@ -258,7 +252,7 @@ class Compiler {
       answers: this.answers,
       questions: this.willAsk ? this.questions : undefined,
     });
-    requireWithinBudget(this.#compilation.budget);
+    this.#compilation.size.check();
     return play;
   }
 

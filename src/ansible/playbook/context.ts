@@ -7,8 +7,9 @@ import { mergedRoleVariables } from '../../engine/tasks/play-roles.ts';
 import type { SearchPaths } from '../config/search-paths.ts';
 import { searchFolders } from '../inventory/search-path.ts';
 import { isBundledFolder } from './bundled.ts';
-import { fileMissing, fileNotCreatedYet, nestedTooDeep, tooManyTasks } from './error-codes.ts';
+import { fileMissing, fileNotCreatedYet, nestedTooDeep } from './error-codes.ts';
 import type { PlaybookFiles } from './files.ts';
+import type { PlaybookSize } from './playbook-size.ts';
 import type { StepLibrary } from './step-library.ts';
 import type { TagSelection } from './tags.ts';
 
@@ -166,13 +167,6 @@ export function newPlay(folder: string): PlayState {
   };
 }
 
-/** The tasks and roles that may still be compiled. */
-export interface TaskBudget {
-  left: number;
-  /** The first task or role beyond the limit. */
-  exceededAt?: Place;
-}
-
 /** State shared by all plays of a compilation. */
 export interface Compilation {
   /** Compiles a file of tasks. A callback, because tasks, roles and includes are mutually recursive. */
@@ -189,8 +183,8 @@ export interface Compilation {
   /** Errors in files that a host may select by its facts or results. Only a syntax check counts them as `errors`. */
   readonly possibleErrors: FleetError[];
   readonly warn: (warning: Problem) => void;
-  /** Limits the number of tasks, so that nested includes cannot fill the memory. */
-  readonly budget: TaskBudget;
+  /** Limits the playbook's size, so that nested includes cannot fill the memory. */
+  readonly size: PlaybookSize;
   /** Possible effects of the tasks compiled so far. */
   readonly earlier: { writesControlNode: boolean; readonly variables: Set<string> };
 }
@@ -218,11 +212,6 @@ export interface Context {
 
 /** Each level takes about 20 frames of the call stack. */
 const MAX_DEPTH = 200;
-const MAX_TASKS = 50_000;
-
-export function newBudget(): TaskBudget {
-  return { left: MAX_TASKS };
-}
 
 /** The context inside a file or role. @param link its entry in the include chain */
 export function inside(context: Context, link: string): Context {
@@ -244,22 +233,6 @@ export function refuse(context: Context, problem: Omit<Problem, 'blame'>): never
 /** Warns of a mistake in a playbook that does not prevent the run. */
 export function warn(context: Context, problem: Omit<Problem, 'blame'>): void {
   context.compilation.warn({ ...problem, blame: 'usage' });
-}
-
-/** Counts a task or a role. */
-export function exceedsBudget({ compilation: { budget } }: Context, where: Place): boolean {
-  budget.left -= 1;
-  if (budget.left < 0) budget.exceededAt ??= where;
-  return budget.left < 0;
-}
-
-/**
- * Not one of the compilation's `errors`: those of a file that no host selects become warnings, but all later tasks are missing.
- * @throws FleetError PLAYBOOK_TOO_LARGE
- */
-export function requireWithinBudget({ exceededAt }: TaskBudget): void {
-  if (exceededAt !== undefined)
-    throw usageError({ ...tooManyTasks({ limit: MAX_TASKS }), where: exceededAt });
 }
 
 /** Reports a block, file or role that is nested too deeply. */

@@ -13,9 +13,7 @@ import {
   emptyPlay,
   type Inherited,
   isTooDeep,
-  newBudget,
   report,
-  requireWithinBudget,
   taskFolders,
   taskVars,
 } from './context.ts';
@@ -23,6 +21,7 @@ import { applyNotMapping } from './error-codes.ts';
 import { locate } from './files.ts';
 import { handlersIn } from './handlers.ts';
 import { inheritedKeywords } from './keywords.ts';
+import { PlaybookSize } from './playbook-size.ts';
 import { checkUnselected, precheckRoles, precheckTasks } from './precheck.ts';
 import { findRole } from './role-search.ts';
 import { compileRoleTask, roleOptionsIn, withIncludeParams } from './role-tasks.ts';
@@ -172,14 +171,14 @@ function compiled(
 ): Loaded {
   const errors: FleetError[] = [];
   const play = { ...context.play, ...emptyPlay(context.play), notified: [], used: new Map() };
-  const compilation = { ...context.compilation, errors, budget: newBudget() };
+  const compilation = { ...context.compilation, errors, size: new PlaybookSize() };
   const entries = entriesOf(
     { ...withoutRepetitions(context), depth: 0, scope, play, isPrecheck: false, compilation },
     inclusion,
     target,
     item,
   );
-  requireWithinBudget(compilation.budget);
+  compilation.size.check();
   FleetErrors.throwIfAny(errors);
   return { entries, additions: { roles: play.roles, handlers: play.handlers } };
 }

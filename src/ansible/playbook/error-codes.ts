@@ -130,18 +130,22 @@ export const playbookNotText = playbookUnreadable.variant({
   example: { path: 'site.yml', notText: { message: 'a PDF document', fix: 'Save it as plain text.' } },
 });
 
+const partNouns = {
+  plays: 'plays and playbook imports',
+  tasks: 'tasks with its includes',
+  files: 'uses of task files',
+  roles: 'uses of roles',
+};
+
+export type PlaybookPart = keyof typeof partNouns;
+
 export const tooManyTasks = declareError('PLAYBOOK_TOO_LARGE', {
   explanation:
-    'A playbook exceeds a limit on its plays or tasks, on the size of a file, or on the values that YAML aliases expand to.',
-  message: ({ limit }: { limit: number }) => `the playbook has more than ${limit} tasks with its includes`,
-  fix: 'Look for files that include each other many times.',
-  example: { limit: 50_000 },
-});
-
-export const tooManyPlays = tooManyTasks.variant({
-  message: ({ limit }: { limit: number }) => `the playbook has more than ${limit} plays and playbook imports`,
-  fix: 'Look for playbooks that import each other many times.',
-  example: { limit: 10_000 },
+    'A playbook exceeds a limit on its plays, tasks or roles, on the size of a file, or on the values that YAML aliases expand to.',
+  message: ({ part, limit }: { part: PlaybookPart; limit: number }) =>
+    `the playbook has more than ${limit} ${partNouns[part]}`,
+  fix: 'Look for playbooks, task files or roles that import or include each other many times.',
+  example: { part: 'tasks', limit: 50_000 },
 });
 
 export const playbookFileTooLarge = tooManyTasks.variant({

@@ -6,7 +6,6 @@ import { mergedRoleVariables } from '../../engine/tasks/play-roles.ts';
 import { playbookCollection } from './collections.ts';
 import {
   type Context,
-  exceedsBudget,
   type Inherited,
   inside,
   isTooDeep,
@@ -109,6 +108,7 @@ function compileRoleEntry(context: Context, node: Located): CompiledRole | undef
 /** Compiles a role with its dependencies. Whether a repeated use runs is decided for each host during the run. */
 export function compileRole(context: Context, request: RoleRequest): CompiledRole | undefined {
   const { where, from } = request;
+  if (!context.compilation.size.add('roles', where)) return undefined;
   const found = findRole(context, request.name, where);
   if (found === undefined) {
     // Its handlers must not be reported as unknown too.
@@ -117,7 +117,6 @@ export function compileRole(context: Context, request: RoleRequest): CompiledRol
   }
   const marker = `role ${found.path} ${from.tasks}`;
   if (isTooDeep(context, where) || isLoop(context, marker, request)) return undefined;
-  if (exceedsBudget(context, where)) return undefined;
   checkRoleFiles(context, found, from, where);
   const meta = metaOf(context, found);
   const own: RoleVariables = {

@@ -13,17 +13,7 @@ import { hasTemplate } from '../jinja/template-text.ts';
 import { type ArgumentSchema, argumentsOf, choice, isIgnored } from '../steps/arguments.ts';
 import { argumentIgnored } from '../steps/error-codes.ts';
 import { canonicalName, checkArguments } from '../steps/read-arguments.ts';
-import {
-  attempt,
-  type Context,
-  exceedsBudget,
-  type Inherited,
-  inside,
-  isTooDeep,
-  refuse,
-  report,
-  warn,
-} from './context.ts';
+import { attempt, type Context, type Inherited, inside, isTooDeep, refuse, report, warn } from './context.ts';
 import {
   clearHostErrorsIgnored,
   endRoleOutsideRole,
@@ -71,6 +61,7 @@ export function compileEntries(context: Context, node: Located | undefined): rea
 }
 
 export function compileFile(context: Context, path: string, namedAt: Place | undefined): readonly Entry[] {
+  if (!context.compilation.size.add('files', namedAt)) return [];
   const node = attempt(context, undefined, () =>
     context.compilation.files.yaml(path, namedAt, context.compilation.errors),
   );
@@ -82,7 +73,7 @@ export function compileFile(context: Context, path: string, namedAt: Place | und
 }
 
 function compileEntry(context: Context, node: Located): readonly Entry[] {
-  if (exceedsBudget(context, node.place)) return [];
+  if (!context.compilation.size.add('tasks', node.place)) return [];
   if (node.entries === undefined) {
     return refuse(context, { ...taskNotMapping({ value: node.value }), where: node.place });
   }

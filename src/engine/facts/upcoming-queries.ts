@@ -1,3 +1,4 @@
+import { isTurnDue, turnEventLoop } from '../../core/event-loop.ts';
 import type { Fact } from '../fact.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 
@@ -46,6 +47,7 @@ export class UpcomingQueries {
     /** @returns whether the facts of later tasks would be outdated before their turn */
     const add = async (items: Iterable<ForeseenTask | undefined>): Promise<boolean> => {
       for (const task of items) {
+        if (isTurnDue()) await turnEventLoop();
         // After a change such a task mostly reads its result, and acts on it. Looking past it each time would take quadratic time.
         if (task === undefined && beside === 'change') return true;
         if (task === undefined) continue;

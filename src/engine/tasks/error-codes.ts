@@ -57,7 +57,7 @@ export const includesTooDeep = declareError('PLAYBOOK_INCLUDE_TOO_DEEP', {
 export const tooManyRounds = includesTooDeep.variant({
   message: ({ limit }: Runaway) => `a recursive include has more than ${limit} rounds in all its branches`,
   fix: recursionAdvice,
-  example: { limit: 5000, conditions: ['level < 30'] },
+  example: { limit: 2000, conditions: ['level < 30'] },
 });
 
 export const batchSizeInvalid = declareError('BATCH_SIZE', {

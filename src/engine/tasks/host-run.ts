@@ -8,7 +8,7 @@ import { BatchMember, HostDone } from './batch-member.ts';
 import { Blocks } from './blocks.ts';
 import { withLoopVars } from './entries.ts';
 import { flushInHandler } from './error-codes.ts';
-import { isTurnDue, turnEventLoop } from './event-loop.ts';
+import { isTurnDue, turnEventLoop } from '../../core/event-loop.ts';
 import { TaskFailed } from './failed-task.ts';
 import { Handlers } from './handlers.ts';
 import { HostTasks, pending } from './host-tasks.ts';

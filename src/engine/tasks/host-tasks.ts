@@ -14,7 +14,7 @@ import { CheckMode } from './check-mode.ts';
 import { again, Conclusions, type PlayCallbacks, resultInCheckMode, withWarning } from './conclude.ts';
 import { Decider, isOnlyShown } from './decide.ts';
 import { delegationOf } from './delegation.ts';
-import { isTurnDue, turnEventLoop } from './event-loop.ts';
+import { isTurnDue, turnEventLoop } from '../../core/event-loop.ts';
 import { TaskFailed } from './failed-task.ts';
 import { lastsForLogin, type PathFact, withAbsolutePaths } from './host-paths.ts';
 import { expectedEntries, foreseenTasks, type ScopeOf } from './look-ahead.ts';

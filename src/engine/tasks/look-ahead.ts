@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { isTurnDue, turnEventLoop } from '../../core/event-loop.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
 import { type ControlFact, type EachQuery, type Fact, factAsked, hostsAsked } from '../fact.ts';
@@ -92,8 +93,10 @@ export async function* lookAhead(
       if (!names.has(host.name)) continue;
       const scopeOf: ScopeOf = (task) => scopesOf(alike).of(task, variablesOf(alike));
       for (const entry of play.tasks)
-        for (const ready of foreseenTasks(entry, play, host, context, scopeOf))
+        for (const ready of foreseenTasks(entry, play, host, context, scopeOf)) {
           if (ready !== undefined) unlessFailing(() => want(ready, host));
+          if (isTurnDue()) await turnEventLoop();
+        }
     }
     if (!isLeader(host)) {
       for (const [session, facts] of waiting) {
@@ -140,6 +143,7 @@ export function* foreseenTasks(
     if (passes === undefined) yield undefined;
     if (around.length > 0) budget.left -= passes?.length ?? 0;
     for (const pass of passes ?? []) {
+      if (context.signal.aborted) return yield undefined;
       if (one.kind === 'include' && budget.left <= 0) return yield undefined;
       const isSkipped = unlessFailing(() => firstUnmet(one.when, pass) !== undefined);
       if (isSkipped === true) continue;

@@ -4,7 +4,7 @@ import { includesTooDeep, tooManyRounds } from './error-codes.ts';
 
 const MAX_DEPTH = 1000;
 /** A file that includes itself twice doubles its rounds at each level. */
-const MAX_ROUNDS = 5000;
+const MAX_ROUNDS = 2000;
 
 /** Whether an include is in a file that has led to it. @param around the includes that enclose it */
 export function isRecursive({ where }: DynamicInclude, around: readonly DynamicInclude[]): boolean {

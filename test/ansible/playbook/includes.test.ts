@@ -129,18 +129,6 @@ describe('include_tasks', () => {
     expect((await compiled(files, { tags: ['b'] }))[0]?.tasks).toEqual([]);
   });
 
-  test('may include itself, up to a limit', async () => {
-    const [site] = await compiled({
-      'site.yml': play('- include_tasks: a.yml'),
-      'a.yml': '- include_tasks: a.yml\n  when: more\n',
-    });
-    let include = dynamic(site?.tasks[0]);
-    const follow = () => {
-      for (let depth = 0; depth < 100; depth += 1) include = dynamic(include.load(fakeVariables({}))[0]);
-    };
-    expect(follow).toThrow('includes are nested more than 40 deep');
-  });
-
   test('accepts variables in the old inline form', async () => {
     const [site] = await compiled({ 'site.yml': play('- include: a.yml port=80'), 'a.yml': '- ping:\n' });
     expect(dynamic(site?.tasks[0]).load(fakeVariables({}))).toMatchObject([{ vars: { port: '80' } }]);
