@@ -1,4 +1,4 @@
-import { lstatSync, readdirSync, realpathSync, type Stats, statSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { dirname, join, parse } from 'node:path';
 import { globMatcher } from '../../core/glob.ts';
 import { homeFolder, portablePath } from '../../core/local-system.ts';
@@ -129,5 +129,5 @@ export function matching(pattern: string): readonly string[] {
 
 /** Empty for an unreadable directory. */
 export function entriesOf(folder: string): readonly string[] {
-  return orElse(() => readdirSync(folder), []);
+  return existsSync(folder) ? orElse(() => readdirSync(folder), []) : [];
 }

@@ -6,7 +6,7 @@ const LIMITS: Readonly<Record<PlaybookPart, number>> = {
   plays: 10_000,
   tasks: 50_000,
   files: 10_000,
-  roles: 5000,
+  roles: 3000,
 };
 
 /** The size of a playbook with its imports and includes, or of an include that a host loads. */

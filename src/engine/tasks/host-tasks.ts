@@ -178,6 +178,7 @@ export class HostTasks {
       } catch (thrown) {
         pass.failed(item, thrown);
       }
+      if (pass.hasExceededLimit) break;
       if (!isChained) continue;
       await this.flush();
       const result = pass.resultOf(index);

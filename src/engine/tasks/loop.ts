@@ -227,6 +227,12 @@ export class LoopPass {
       : [];
   }
 
+  /** Each further item would take as long to fail at the same limit. */
+  get hasExceededLimit(): boolean {
+    const code = this.#failures.at(-1)?.error.code;
+    return code === 'TEMPLATE_LIMIT' || code === 'REGEX_TOO_SLOW';
+  }
+
   get hasFailed(): boolean {
     return this.#failures.length > 0;
   }

@@ -92,6 +92,12 @@ test('variables that double by referring to each other are refused', async () =>
   expect(errorOf(told)).toMatchObject({ code: 'TEMPLATE_LIMIT', message: expect.stringContaining('copies') });
 });
 
+test('a loop ends at the first item that exceeds a limit', async () => {
+  const { tasks } = await applied(await here(), play('- debug: msg={{ range(item) }}\n  loop: [1, 2000000, 3]'));
+  expect(tasks.join()).toContain('[2000000] failed');
+  expect(tasks.join()).not.toContain('[3]');
+});
+
 test('an error does not quote a long value whole', async () => {
   const told = await applied(await here(), play(`- debug:\n  loop: "{{ 'x ' * 500000 }}"`));
   expect(errorOf(told)).toMatchObject({ message: expect.stringContaining('characters omitted') });
@@ -100,8 +106,8 @@ test('an error does not quote a long value whole', async () => {
 
 test('a signal reaches tasks that never wait for a host', async () => {
   const stop = new AbortController();
-  const tasks = '- set_fact: {n: "{{ n + (range(100000) | sum) }}"}\n  loop: "{{ range(10000) | list }}"';
-  const told = await applied(await here(), play(`- set_fact: {n: 0}\n${tasks}`), {
+  const tasks = '- set_fact: {sum: "{{ range(n) | sum }}"}\n  loop: "{{ range(10000) | list }}"';
+  const told = await applied(await here(), play(`- set_fact: {n: 100000}\n${tasks}`), {
     signal: stop.signal,
     onEvent: (event) => {
       // Like the handler of a signal, this runs only in a turn of the event loop.
