@@ -3,7 +3,7 @@ import { globMatcher } from '../../core/glob.ts';
 import { mayBeSlow, timedSearch } from '../../core/slow-regex.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
-import { regexTooSlow } from '../steps/error-codes.ts';
+import { regexTooSlow } from '../../engine/tasks/error-codes.ts';
 import { hostIndexOutOfRange, hostPatternTooLong, hostRegexInvalid, hostsUnknown } from './error-codes.ts';
 import { splitPort } from './host-pattern.ts';
 

@@ -1,7 +1,6 @@
 import type { ErrorObject } from 'ajv';
 import { declareError } from '../../core/declare-error.ts';
 import { Secret } from '../../core/secret.ts';
-import { takesTooLong } from '../../core/slow-regex.ts';
 import { jsonText } from '../../core/whole-number.ts';
 
 function shownValue(value: unknown): string {
@@ -256,11 +255,4 @@ export const downloadUnverified = declareError('DOWNLOAD_UNVERIFIED', {
     `${url} is unpacked without verification: 'unarchive' has no checksum`,
   fix: "Add 'checksum: sha256:HEX', or 'checksum: sha256:URL' with the URL of a checksum file.",
   example: { url: 'https://example.com/tool.tar.gz' },
-});
-
-export const regexTooSlow = declareError('REGEX_TOO_SLOW', {
-  explanation: 'A regular expression in a step or in a host pattern exceeds the time limit of one search.',
-  message: ({ source }: { source: string }) => `the regular expression /${source}/ ${takesTooLong}`,
-  fix: 'Remove repetitions that can match the same text, such as the two in (a+)+.',
-  example: { source: '^(a+)+$' },
 });

@@ -1,8 +1,8 @@
 import { usageError } from '../../core/errors.ts';
 import { mayBeSlow, timedSearch } from '../../core/slow-regex.ts';
 import { whyFailed } from '../../core/system-failure.ts';
+import { regexTooSlow } from '../../engine/tasks/error-codes.ts';
 import { compileRegex } from '../jinja/regex.ts';
-import { regexTooSlow } from './error-codes.ts';
 
 /** A regular expression of a step. All its searches have a time limit, because they all call `exec`. */
 export class StepPattern extends RegExp {

@@ -1,6 +1,7 @@
 import { declareError } from '../../core/declare-error.ts';
 import { internal } from '../../core/error-codes.ts';
 import { meant } from '../../core/nearest.ts';
+import { takesTooLong } from '../../core/slow-regex.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { nameList } from '../../core/wording.ts';
 
@@ -113,4 +114,11 @@ export const notConverged = declareError('NOT_CONVERGED', {
 export const performedInCheckMode = internal.variant({
   message: ({ task }: { task: string }) => `check mode was about to perform the task '${task}'`,
   example: { task: 'Restart nginx' },
+});
+
+export const regexTooSlow = declareError('REGEX_TOO_SLOW', {
+  explanation: 'A regular expression in a step or in a host pattern exceeds the time limit of one search.',
+  message: ({ source }: { source: string }) => `the regular expression /${source}/ ${takesTooLong}`,
+  fix: 'Remove repetitions that can match the same text, such as the two in (a+)+.',
+  example: { source: '^(a+)+$' },
 });

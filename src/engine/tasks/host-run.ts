@@ -1,4 +1,5 @@
 import { type FleetError, usageError } from '../../core/errors.ts';
+import { isTurnDue, turnEventLoop } from '../../core/event-loop.ts';
 import type { Host, Variables } from '../fleet.ts';
 import { asHostError, isUnreachable } from '../hosts/host-error.ts';
 import { interrupted } from '../hosts/interruption.ts';
@@ -8,7 +9,6 @@ import { BatchMember, HostDone } from './batch-member.ts';
 import { Blocks } from './blocks.ts';
 import { withLoopVars } from './entries.ts';
 import { flushInHandler } from './error-codes.ts';
-import { isTurnDue, turnEventLoop } from '../../core/event-loop.ts';
 import { TaskFailed } from './failed-task.ts';
 import { Handlers } from './handlers.ts';
 import { HostTasks, pending } from './host-tasks.ts';

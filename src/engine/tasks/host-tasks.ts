@@ -1,4 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
+import { isTurnDue, turnEventLoop } from '../../core/event-loop.ts';
 import { orElse } from '../../core/or-else.ts';
 import type { ForeseenTask, Outlook, UpcomingQueries } from '../facts/upcoming-queries.ts';
 import type { Host, Variables } from '../fleet.ts';
@@ -14,7 +15,6 @@ import { CheckMode } from './check-mode.ts';
 import { again, Conclusions, type PlayCallbacks, resultInCheckMode, withWarning } from './conclude.ts';
 import { Decider, isOnlyShown } from './decide.ts';
 import { delegationOf } from './delegation.ts';
-import { isTurnDue, turnEventLoop } from '../../core/event-loop.ts';
 import { TaskFailed } from './failed-task.ts';
 import { lastsForLogin, type PathFact, withAbsolutePaths } from './host-paths.ts';
 import { expectedEntries, foreseenTasks, type ScopeOf } from './look-ahead.ts';

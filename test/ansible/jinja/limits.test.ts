@@ -7,9 +7,9 @@ const repeated = (start: string, step: string): string =>
   `{% set n = namespace(x=${start}, y=${start}) %}{% for _ in range(50) %}{% set n.x = ${step} %}{% set n.y = ${step.replaceAll('n.x', 'n.y')} %}{% endfor %}`;
 const doubled = repeated('[1]', '[n.x, n.x]');
 
-test.each([
+test.each<readonly [string, string | RegExp]>([
   ...['n.x', 'n.x | to_json', 'n.x | to_yaml', 'n.x | flatten', 'n.x | string', 'n.x | json_query("@")'].map(
-    (expression) => [`${doubled}{{ ${expression} }}`, '100000 copies'],
+    (expression) => [`${doubled}{{ ${expression} }}`, '100000 copies'] as const,
   ),
   [`${doubled}{{ n.x == n.y }}`, '1000000 items'],
   [`${repeated('{}', '{"a": n.x, "b": n.x}')}{{ n.x | combine(n.y, recursive=true) }}`, '100000 copies'],

@@ -93,7 +93,10 @@ test('variables that double by referring to each other are refused', async () =>
 });
 
 test('a loop ends at the first item that exceeds a limit', async () => {
-  const { tasks } = await applied(await here(), play('- debug: msg={{ range(item) }}\n  loop: [1, 2000000, 3]'));
+  const { tasks } = await applied(
+    await here(),
+    play('- debug: msg={{ range(item) }}\n  loop: [1, 2000000, 3]'),
+  );
   expect(tasks.join()).toContain('[2000000] failed');
   expect(tasks.join()).not.toContain('[3]');
 });
@@ -107,11 +110,11 @@ test('an error does not quote a long value whole', async () => {
 test('a signal reaches tasks that never wait for a host', async () => {
   const stop = new AbortController();
   const tasks = '- set_fact: {sum: "{{ range(n) | sum }}"}\n  loop: "{{ range(10000) | list }}"';
-  const told = await applied(await here(), play(`- set_fact: {n: 100000}\n${tasks}`), {
+  const told = await applied(await here(), play(`- set_fact: {n: 100000}\n- debug:\n${tasks}`), {
     signal: stop.signal,
-    onEvent: (event) => {
+    onEvent: ({ kind }) => {
       // Like the handler of a signal, this runs only in a turn of the event loop.
-      if (event.kind === 'task-finished' && event.item !== undefined) setImmediate(() => stop.abort());
+      if (kind === 'message') setImmediate(() => stop.abort());
     },
   });
   expect(errorOf(told)).toMatchObject({ code: 'INTERRUPTED' });
