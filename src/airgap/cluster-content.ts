@@ -71,7 +71,7 @@ export async function imagesOfClusters(
         charts,
         manifests: [
           ...(await localManifests(manifests, host).read()),
-          ...(await airgapManifests(folder).read()),
+          ...(await airgapManifests(folder, host).read()),
         ],
         files: bundleFiles,
         release,

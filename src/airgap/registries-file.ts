@@ -1,10 +1,15 @@
 import { existsSync } from 'node:fs';
 import { type Static, Type } from '@sinclair/typebox';
 import { parse } from 'yaml';
+import { refuseEncrypted } from '../ansible/inventory/encrypted-file.ts';
+import { withKnownCause } from '../ansible/jinja/yaml-finding.ts';
+import { readYaml } from '../ansible/jinja/yaml-read.ts';
 import { type FleetError, type Place, usageError } from '../core/errors.ts';
-import { readNamedFile } from '../core/readable.ts';
+import { readNamedFile, userFile } from '../core/readable.ts';
+import { SourceText } from '../core/source-text.ts';
 import { schemaProblem } from '../k3s/facts/schema-problem.ts';
 import type { ImageName } from '../k3s/rules/image-name.ts';
+import { wellFormedYaml } from '../k3s/rules/local-text.ts';
 import { invalidMirrorEndpoint, invalidRegistriesFile } from './error-codes.ts';
 import { type Credentials, credentialsOf } from './registry-access.ts';
 
@@ -46,8 +51,14 @@ export interface Endpoint {
 
 /** @throws FleetError REGISTRIES_FILE with the first problem, FILE_UNREADABLE */
 export async function readRegistriesFile(path: string): Promise<RegistriesFile> {
-  const text = await readNamedFile(path, "Specify a file in the format of k3s' registries.yaml.");
-  return registriesIn(text, path, { file: path });
+  const text = await readNamedFile(
+    path,
+    "Specify a file in the format of k3s' registries.yaml.",
+    userFile.maxBytes,
+  );
+  const source = new SourceText(path, text);
+  refuseEncrypted(source);
+  return registriesIn(wellFormedYaml(source), path, { file: path });
 }
 
 /**
@@ -57,6 +68,12 @@ export async function readRegistriesFile(path: string): Promise<RegistriesFile> 
 export function registriesIn(text: string, name: string, where?: Place): RegistriesFile {
   const invalid = (reason?: string): FleetError =>
     usageError({ ...invalidRegistriesFile({ source: name, reason }), where });
+  const finding = readYaml(text).findings.find(({ fix }) => fix !== undefined);
+  if (finding !== undefined) {
+    const isFile = where !== undefined && where.line === undefined && where.file === name;
+    const place = isFile ? new SourceText(name, text).place(finding.offset) : where;
+    throw usageError({ ...withKnownCause(invalid(), finding), where: place });
+  }
   let value: unknown;
   try {
     value = parse(text) ?? {};

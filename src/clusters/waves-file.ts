@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type TSchema, Type } from '@sinclair/typebox';
 import { isFolder } from '../ansible/inventory/control-machine.ts';
+import { refuseEncrypted } from '../ansible/inventory/encrypted-file.ts';
 import { wavesFileNames } from '../ansible/inventory/folder-entries.ts';
 import type { InventoryFiles } from '../ansible/inventory/inventory-files.ts';
 import { readYamlDocument } from '../ansible/jinja/yaml-document.ts';
@@ -11,7 +12,7 @@ import type { DeclaredProblem } from '../core/declare-error.ts';
 import { type FleetError, FleetErrors, type Place, usageError } from '../core/errors.ts';
 import { expandHome } from '../core/local-system.ts';
 import { nearest } from '../core/nearest.ts';
-import { readNamedFile } from '../core/readable.ts';
+import { readNamedFile, userFile } from '../core/readable.ts';
 import { SourceText } from '../core/source-text.ts';
 import { parsePause, type RolloutPause } from '../k3s/inventory/rollout-pauses.ts';
 import { wavesDictExpected, wavesKeyUnknown, wavesValueInvalid, waveWithoutClusters } from './error-codes.ts';
@@ -149,16 +150,19 @@ export function wavesFileOf(named: string | undefined, inventories: readonly str
  */
 export async function readWaves(path: string, confined?: InventoryFiles): Promise<Waves> {
   await confined?.read(path);
-  return parseWaves(await readNamedFile(path), path);
+  return parseWaves(await readNamedFile(path, undefined, userFile.maxBytes), path);
 }
 
 const problemsBy = builtinSchemaValidator();
 
 /** @throws FleetErrors */
 export function parseWaves(text: string, file: string): Waves {
-  const { root, errors: unread, warnings } = readYamlDocument(new SourceText(file, text));
+  const source = new SourceText(file, text);
+  refuseEncrypted(source);
+  const { root, errors: unread, warnings } = readYamlDocument(source);
+  FleetErrors.throwIfAny(unread.map((problem) => usageError(problem)));
   // The warnings are about duplicate keys, of which only one would take effect.
-  FleetErrors.throwIfAny([...unread, ...warnings].map((problem) => usageError(problem)));
+  FleetErrors.throwIfAny(warnings.map((problem) => usageError(problem)));
   const errors: FleetError[] = [];
   const read = root === undefined || root.value === null ? {} : valuesIn(root, fileKeywords, errors);
   const waves = read.waves?.items?.map((node) => waveIn(node, errors));

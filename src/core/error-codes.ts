@@ -33,6 +33,26 @@ export const fileNotText = fileUnreadable.variant({
   example: { path: 'images.txt', cause: { message: 'a PDF document', fix: 'Save it as plain text.' } },
 });
 
+export const fileTooLarge = fileUnreadable.variant({
+  message: ({ path, limit }: { path: string; limit: number }) =>
+    `${path} is larger than ${limit / 2 ** 20} MiB`,
+  fix: 'Check that this is the right file, or split it.',
+  example: { path: 'manifests/crds.yaml', limit: 67_108_864 },
+});
+
+export const fileNotRegular = fileUnreadable.variant({
+  message: ({ path }: { path: string }) => `${path} is not a regular file`,
+  fix: 'Save the content in a file: a pipe or a device cannot be read here.',
+  example: { path: '/dev/stdin' },
+});
+
+export const directoryLinkedTooOften = fileUnreadable.variant({
+  message: ({ path, root, limit }: { path: string; root: string; limit: number }) =>
+    `symlinks below ${root} lead to the directory ${path} on more than ${limit} paths`,
+  fix: 'Remove the symlinks that lead to other directories with symlinks.',
+  example: { path: '/srv/chart/shared', root: '/srv/chart', limit: 100 },
+});
+
 export const directoryNotCreated = declareError('FOLDER_UNMAKABLE', {
   explanation: 'fleet needs a directory on the control node, and the file system does not allow creating it.',
   message: ({ path, reason }: { path: string; reason: string }) =>

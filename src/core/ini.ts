@@ -28,6 +28,8 @@ export class IniError extends Error {
   }
 }
 
+const maxInheritedKeys = 100_000;
+
 /**
  * The sections by name. Indented lines continue a value, and each section includes the keys of `DEFAULT`.
  * @throws IniError
@@ -64,7 +66,10 @@ export function parseIni(text: string, options: IniOptions = {}): ReadonlyMap<st
     }
     blankLines = 0;
   }
-  const defaults = sections.get('DEFAULT') ?? [];
+  const defaults = sections.get('DEFAULT') ?? new Map<string, IniValue>();
+  const [first] = defaults.values();
+  if (first !== undefined && defaults.size * sections.size > maxInheritedKeys)
+    throw new IniError(`the sections inherit more than ${maxInheritedKeys} keys from [DEFAULT]`, first.line);
   return new Map([...sections].map(([name, values]) => [name, new Map([...defaults, ...values])]));
 }
 

@@ -34,6 +34,8 @@ export interface ProgramResult {
   readonly failure?: ProgramFailure;
 }
 
+const defaultMaxOutputBytes = 64 * 1024 * 1024;
+
 const notFound: ProgramFailure = { kind: 'not-found', reason: 'no such file or directory' };
 
 /** Runs a program on the control node, without a shell. A failure is returned, not thrown. */
@@ -43,6 +45,33 @@ export async function runProgram(
   options: ProgramOptions,
 ): Promise<ProgramResult> {
   return (await start(file, args, options, false)).result;
+}
+
+/** Like `runProgram`, for callers that cannot wait for a promise. Nothing else runs in this process meanwhile. */
+export function runProgramSync(
+  file: string,
+  args: readonly string[],
+  { timeoutMs }: Pick<ProgramOptions, 'timeoutMs'>,
+): ProgramResult {
+  const { spawnSync } = process.getBuiltinModule('node:child_process');
+  const { stdout, stderr, status, signal, error } = spawnSync(file, args, {
+    input: '',
+    encoding: 'utf8',
+    timeout: scaled(timeoutMs),
+    killSignal: 'SIGKILL',
+    maxBuffer: defaultMaxOutputBytes,
+  });
+  const code = (error as NodeJS.ErrnoException | undefined)?.code;
+  const ended = { isMaxBuffer: code === 'ENOBUFS', code, cause: error, signal: signal ?? undefined };
+  const failure =
+    code === 'ETIMEDOUT'
+      ? timedOut(timeoutMs)
+      : failureOf({ ...ended, exitCode: status ?? undefined }, defaultMaxOutputBytes);
+  return { stdout: stdout ?? '', stderr: stderr ?? '', failure };
+}
+
+function timedOut(timeoutMs: number): ProgramFailure {
+  return { kind: 'timeout', reason: `took longer than ${scaled(timeoutMs) / 1000} s` };
 }
 
 /** Starts this Node again, with a channel for messages. Signals to the process group, such as Ctrl-C, do not reach it. */
@@ -79,7 +108,7 @@ export async function* streamProgram(
 async function start(
   file: string,
   args: readonly string[],
-  { timeoutMs, env = process.env, input = '', maxOutputBytes = 64 * 1024 * 1024 }: ProgramOptions,
+  { timeoutMs, env = process.env, input = '', maxOutputBytes = defaultMaxOutputBytes }: ProgramOptions,
   isStreamed: boolean,
 ): Promise<{ readonly child?: ResultPromise; readonly result: Promise<ProgramResult> }> {
   // On Windows execa passes an unknown program to cmd.exe, whose exit code 1 looks like a failure of the program.
@@ -112,7 +141,7 @@ async function start(
   let timeout: ProgramFailure | undefined;
   // After its own `timeout` execa still waits for the pipes, which children of the program may keep open.
   const cancelDeadline = startDeadline(scaled(timeoutMs), () => {
-    timeout = { kind: 'timeout', reason: `took longer than ${scaled(timeoutMs) / 1000} s` };
+    timeout = timedOut(timeoutMs);
     child.kill();
     child.stdout?.destroy();
     child.stderr?.destroy();
@@ -132,7 +161,13 @@ function resultOf(ended: Result, maxOutputBytes: number): ProgramResult {
 }
 
 function failureOf(
-  { isMaxBuffer, code, cause, signal, exitCode }: Result,
+  {
+    isMaxBuffer,
+    code,
+    cause,
+    signal,
+    exitCode,
+  }: Pick<Result, 'isMaxBuffer' | 'code' | 'cause' | 'signal' | 'exitCode'>,
   maxOutputBytes: number,
 ): ProgramFailure | undefined {
   if (isMaxBuffer)

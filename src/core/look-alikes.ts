@@ -20,7 +20,8 @@ const NAMES: Readonly<Record<string, string>> = {
 };
 
 /** Spaces that YAML and INI do not treat as whitespace, and zero-width characters. */
-const INVISIBLE = /[\u00a0\u00ad\u1680\u2000-\u200f\u2028-\u202f\u205f-\u2064\u2066-\u206f\u3000\ufeff]/;
+export const INVISIBLE =
+  /[\u00a0\u00ad\u1680\u2000-\u200f\u2028-\u202f\u205f-\u2064\u2066-\u206f\u3000\ufeff]/;
 
 /** Typographic and full-width characters from word processors and some keyboards, in positions where the ASCII ones are syntax. */
 const SYNTAX: readonly (readonly [pattern: RegExp, kind: string, plain: string])[] = [
@@ -77,30 +78,48 @@ function named(kind: string, character: string): string {
   return `${kind} (U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')})`;
 }
 
+/**
+ * A look-alike character that may be the cause of an error in a line.
+ * @param row counts from 1, also in the result
+ */
+export function lookAlikeNear(
+  text: string,
+  row: number,
+  isYamlSyntax: boolean,
+): { readonly lookAlike: LookAlike; readonly row: number } | undefined {
+  if (!hasNonAscii(text)) return undefined;
+  const all = text.split('\n');
+  const [line = '', ...rest] = all.slice(row - 1);
+  // The error points at the key, but its value begins in the next line that is not a comment.
+  const lines = /:\s*(?:#.*)?$/.test(line) ? rest.findIndex((one) => !isBlankOrComment(one)) : -1;
+  const below = lines < 0 ? undefined : lookAlikeIn(syntaxOf(rest[lines] ?? ''));
+  // `key:` followed by a non-ASCII space is a scalar for YAML, which then does not expect the next key.
+  const before = all.slice(0, row - 1).findLastIndex((one) => !isBlankOrComment(one));
+  const earlier = syntaxOf(all[before] ?? '');
+  const above = isYamlSyntax && !/:(?:[ \t]|$)/.test(earlier) ? lookAlikeIn(earlier) : undefined;
+  const lookAlike = lookAlikeIn(syntaxOf(line)) ?? below ?? above;
+  if (lookAlike === undefined) return undefined;
+  return { lookAlike, row: lookAlike === below ? row + lines + 1 : lookAlike === above ? before + 1 : row };
+}
+
+export function hasNonAscii(text: string): boolean {
+  return /[\u0080-\uffff]/.test(text);
+}
+
 /** If the line of an error has a look-alike character, reports that character as the cause. */
 export function explainedError(error: FleetError, source: SourceText): FleetError {
   const { where } = error;
   if (where?.file !== source.file || where.line === undefined) return error;
-  const row = where.line - source.linesBefore;
-  const all = source.text.split('\n');
-  const [line = '', ...rest] = all.slice(row - 1);
-  // The error points at the key, but its value begins in the next line that is not a comment.
-  const lines = /:\s*(?:#.*)?$/.test(line) ? rest.findIndex((text) => !isBlankOrComment(text)) : -1;
-  const below = lines < 0 ? undefined : lookAlikeIn(syntaxOf(rest[lines] ?? ''));
-  // `key:` followed by a non-ASCII space is a scalar for YAML, which then does not expect the next key.
-  const before = all.slice(0, row - 1).findLastIndex((text) => !isBlankOrComment(text));
-  const text = syntaxOf(all[before] ?? '');
-  const above = error.code === 'YAML_SYNTAX' && !/:(?:[ \t]|$)/.test(text) ? lookAlikeIn(text) : undefined;
-  const lookAlike = lookAlikeIn(syntaxOf(line)) ?? below ?? above;
-  if (lookAlike === undefined) return error;
-  const rows = lookAlike === below ? lines + 1 : lookAlike === above ? before + 1 - row : 0;
+  const near = lookAlikeNear(source.text, where.line - source.linesBefore, false);
+  if (near === undefined) return error;
+  const { lookAlike, row } = near;
   return new FleetError({
     ...error.toFault(),
     ...amended(error, ({ message }) => ({
       message: `there is ${lookAlike.what} in this line, so ${message}`,
       fix: lookAlike.fix,
     })),
-    where: { ...where, line: where.line + rows, column: lookAlike.at + 1 },
+    where: { ...where, line: source.linesBefore + row, column: lookAlike.at + 1 },
     cause: error.cause,
   });
 }

@@ -1,3 +1,5 @@
+import { isUtf8 } from 'node:buffer';
+
 /** A file that is not plain text. The message completes "it is …". */
 export class NotText extends Error {
   constructor(
@@ -18,7 +20,11 @@ const OTHER_FORMATS: readonly (readonly [begin: string, what: string, fix: strin
   ],
   ['%PDF-', 'a PDF document', 'Save it as plain text.'],
   ['\x1f\x8b', 'compressed by gzip', 'Unpack it with gunzip.'],
+  ['\0GITCRYP', 'encrypted by git-crypt', 'Run git-crypt unlock.'],
 ];
+
+/** Far more than comments in another encoding have. Each such byte is slow to decode. */
+const maxNonUtf8Bytes = 100_000;
 
 /**
  * The text of a file as editors of all systems save it: UTF-8 with or without a byte order mark, UTF-16, any line ends, a Ctrl-Z at
@@ -55,7 +61,8 @@ function decode(bytes: Uint8Array): string {
     : /^(?:\xfe\xff|\0[^\0]\0[^\0])/.test(begin)
       ? 'utf-16be'
       : undefined;
-  const text = wide === undefined ? decodeUtf8(bytes) : decodeUtf16(bytes, wide);
+  const text =
+    wide === undefined ? decodeUtf8(upToZeroByte(bytes), maxNonUtf8Bytes) : decodeUtf16(bytes, wide);
   const nul = text.indexOf('\0');
   if (nul >= 0)
     throw new NotText(
@@ -63,6 +70,11 @@ function decode(bytes: Uint8Array): string {
       'Specify another file, or save this one as UTF-8 text.',
     );
   return text;
+}
+
+function upToZeroByte(bytes: Uint8Array): Uint8Array {
+  const at = bytes.indexOf(0);
+  return at < 0 ? bytes : bytes.subarray(0, at + 1);
 }
 
 function decodeUtf16(bytes: Uint8Array, encoding: 'utf-16le' | 'utf-16be'): string {
@@ -81,8 +93,11 @@ export function tidyText(text: string): string {
 
 const LONE_SURROGATE = /(?<![\ud800-\udbff])[\udc80-\udcff]/;
 
-/** UTF-8, in which any other byte becomes the surrogate U+DC00 + byte. `bytesOf` gives the same bytes back. */
-export function decodeUtf8(bytes: Uint8Array): string {
+/**
+ * UTF-8, in which any other byte becomes the surrogate U+DC00 + byte. `bytesOf` gives the same bytes back.
+ * @throws NotText for more than `maxOthers` such bytes
+ */
+export function decodeUtf8(bytes: Uint8Array, maxOthers = Number.POSITIVE_INFINITY): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
@@ -91,6 +106,7 @@ export function decodeUtf8(bytes: Uint8Array): string {
     for (let at = 0; at < bytes.length; ) {
       const length = utf8SequenceLength(bytes, at);
       if (length === 0) {
+        if (parts.length / 2 >= maxOthers) throw new NotText('not saved as UTF-8', 'Save it as UTF-8 text.');
         parts.push(
           Buffer.from(bytes.subarray(from, at)).toString('utf8'),
           String.fromCharCode(0xdc00 + (bytes[at] ?? 0)),
@@ -108,13 +124,7 @@ function utf8SequenceLength(bytes: Uint8Array, at: number): number {
   const first = bytes[at] ?? 0;
   if (first < 0x80) return 1;
   const length = first < 0xc2 || first > 0xf4 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-  if (length === 0) return 0;
-  try {
-    new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes.subarray(at, at + length));
-    return length;
-  } catch {
-    return 0;
-  }
+  return length > 0 && isUtf8(bytes.subarray(at, at + length)) ? length : 0;
 }
 
 /** The bytes that `decodeUtf8` read. */
@@ -146,4 +156,9 @@ export function firstNonUtf8Byte(
 /** Replaces comment lines with empty lines. */
 export function withoutComments(text: string): string {
   return text.replace(/^[ \t]*#.*/gm, '');
+}
+
+/** Blanks out possible comments of YAML, which may be in any encoding. Offsets are preserved. */
+export function withBlankComments(text: string): string {
+  return text.replace(/(?<=^|\s)#.*/gm, (comment) => ' '.repeat(comment.length));
 }

@@ -1,5 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
+import { isVaultText } from '../ansible/inventory/vault.ts';
 import { isBundledFolder } from '../ansible/playbook/bundled.ts';
 import { compilePlaybook } from '../ansible/playbook/compile.ts';
 import { STAND_IN_HOST } from '../ansible/playbook/play-hosts.ts';
@@ -90,13 +91,23 @@ export async function checkPlaybook(playbook: string, options: CheckOptions): Pr
   };
 }
 
-/** Without a vault password, encrypted values and files count as empty, with one warning for each file. */
+/** Without a vault password or a key of sops, encrypted values and files count as empty, with one warning for each file. */
 function decrypterFor({ vault }: LoadedFleet, { redactor }: InventoryOptions, warnings: Problem[]): Decrypt {
-  if (vault.passwords.length > 0) return decrypterOf(vault, redactor);
+  const decrypt = decrypterOf(vault, redactor);
   const files = new Set<string | undefined>();
-  return (_ciphertext, where) => {
-    if (!files.has(where?.file)) warnings.push({ ...encryptedContentNotChecked(), where, blame: 'usage' });
-    files.add(where?.file);
+  const skipped = (warning: Problem): Secret => {
+    if (!files.has(warning.where?.file)) warnings.push(warning);
+    files.add(warning.where?.file);
     return new Secret('');
+  };
+  return (ciphertext, where) => {
+    if (vault.passwords.length === 0 && isVaultText(ciphertext.trimStart()))
+      return skipped({ ...encryptedContentNotChecked(), where, blame: 'usage' });
+    try {
+      return decrypt(ciphertext, where);
+    } catch (error) {
+      if (error instanceof FleetError && error.code === 'SOPS_FAILED') return skipped(error.toFault());
+      throw error;
+    }
   };
 }

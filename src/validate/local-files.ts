@@ -2,7 +2,9 @@ import { existsSync } from 'node:fs';
 import { isAbsolute, join, resolve, sep } from 'node:path';
 import { candidatesFor } from '../ansible/facts/control-file.ts';
 import type { Confinement } from '../ansible/inventory/confinement.ts';
+import { sopsNotRun } from '../ansible/inventory/error-codes.ts';
 import type { LoadedFleet } from '../ansible/inventory/loaded-fleet.ts';
+import { isVaultText } from '../ansible/inventory/vault.ts';
 import { FleetError, usageError } from '../core/errors.ts';
 import { expandHome } from '../core/local-system.ts';
 import { ifReadable } from '../core/or-else.ts';
@@ -54,11 +56,12 @@ export async function checkLocalFiles(
   const findings = new SharedFindings();
   const checked = new Set<string>();
   const searchPath = [join(fleet.playbookFolder, 'files'), fleet.playbookFolder];
+  const decryptFile = confinement === undefined ? decrypt : withoutSops(decrypt);
   for (const { nodes, servers } of clusters) {
     for (const host of nodes) {
-      const view = { ...viewOf(host, fleet), searchPath, decrypt };
+      const view = { ...viewOf(host, fleet), searchPath, decrypt: decryptFile };
       const files = [
-        ...filesOfNode(host, confinement !== undefined),
+        ...filesOfNode(host, view, confinement !== undefined),
         ...(servers.includes(host) ? filesOfServer(host, view, confinement !== undefined) : []),
         ...(host === servers[0] ? filesOfCharts(host, view) : []),
       ];
@@ -76,6 +79,13 @@ export async function checkLocalFiles(
     }
   }
   return findings;
+}
+
+function withoutSops(decrypt: Decrypt): Decrypt {
+  return (ciphertext, where) => {
+    if (where === undefined || isVaultText(ciphertext)) return decrypt(ciphertext, where);
+    throw usageError({ ...sopsNotRun({ path: where.file }), where });
+  };
 }
 
 async function errorsOf(
@@ -100,7 +110,7 @@ function textOf(host: Host, variable: string): string | undefined {
   return host.vars.has(variable) ? ifReadable(() => new SettingValues(host).text(variable)) : undefined;
 }
 
-function filesOfNode(host: Host, isConfined: boolean): readonly LocalFile[] {
+function filesOfNode(host: Host, view: HostView, isConfined: boolean): readonly LocalFile[] {
   const files: LocalFile[] = [];
   const script = textOf(host, 'k3s_install_script');
   if (script !== undefined && !/^https?:/.test(script)) {
@@ -122,7 +132,7 @@ function filesOfNode(host: Host, isConfined: boolean): readonly LocalFile[] {
       named: airgap,
       candidates: [resolve(airgap)],
       check: async () => [
-        ...(await airgapManifests(airgap).read()).flatMap(manifestErrors),
+        ...(await airgapManifests(airgap, view).read()).flatMap(manifestErrors),
         ...(await airgapErrors(airgap, release, isConfined)),
       ],
       mayBeAbsent: true,

@@ -1,4 +1,5 @@
 import { unreadCodes } from '../ansible/inventory/confinement.ts';
+import { sopsNotRun } from '../ansible/inventory/error-codes.ts';
 import type { ErrorCode } from '../core/declare-error.ts';
 import { type FleetError, usageError } from '../core/errors.ts';
 import type { Fleet } from '../engine/fleet.ts';
@@ -25,7 +26,9 @@ export function checkedOf(
   { errors, warnings }: Pick<ValidationResult, 'errors' | 'warnings'>,
   { warnings: read, hosts, sources }: Pick<Fleet, 'warnings' | 'hosts' | 'sources'>,
 ): Checked {
-  const isUnread = ({ code }: FleetError): boolean => unreadCodes.has(code);
+  // If sops was run and has failed, a run would fail too.
+  const isUnread = (error: FleetError): boolean =>
+    error.code === sopsNotRun.code ? sopsNotRun.detailsOf(error) !== undefined : unreadCodes.has(error.code);
   const lacksFiles = read.some(isUnread);
   const isUnsure = (error: FleetError): boolean =>
     isUnread(error) || (lacksFiles && missingCodes.has(error.code));

@@ -1,11 +1,19 @@
-import { accessSync, constants, readFileSync, statSync } from 'node:fs';
+import { accessSync, constants, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import type { Place, Problem } from '../../core/errors.ts';
+import { FleetError, type Place, type Problem, usageError } from '../../core/errors.ts';
 import { IniError, type IniSection, parseIni } from '../../core/ini.ts';
 import { type Environment, expandPath } from '../../core/local-system.ts';
+import { explainedError, invisibleCharacterIn } from '../../core/look-alikes.ts';
 import { orElse } from '../../core/or-else.ts';
-import { decodeText, NotText } from '../../core/user-text.ts';
-import { ansibleCfgInvalid, ansibleCfgUnsafe } from './error-codes.ts';
+import { MIB, readRegularFile, textOfFile, userFile } from '../../core/readable.ts';
+import { SourceText } from '../../core/source-text.ts';
+import { refuseEncrypted } from '../inventory/encrypted-file.ts';
+import {
+  ansibleCfgInvalid,
+  ansibleCfgLookAlike,
+  ansibleCfgUnreadable,
+  ansibleCfgUnsafe,
+} from './error-codes.ts';
 
 /** The names of a setting, highest precedence first: environment variables, then `section.key` of ansible.cfg. */
 export interface SettingNames {
@@ -69,16 +77,37 @@ export function readAnsibleConfig(
   const file = findConfigFile(env, cwd, warn);
   if (file === undefined) return new AnsibleConfig(env, cwd);
   try {
-    const sections = parseIni(decodeText(readFileSync(file)), { hasInlineComments: true });
-    return new AnsibleConfig(env, cwd, file, sections);
+    const source = new SourceText(file, textOfFile(readRegularFile(file, configFile), file));
+    refuseEncrypted(source);
+    return new AnsibleConfig(env, cwd, file, sectionsOf(source, warn));
   } catch (error) {
-    if (!(error instanceof IniError || error instanceof NotText)) throw error;
-    warn({
-      ...ansibleCfgInvalid({ reason: error.message }),
-      where: error instanceof IniError ? { file, line: error.line } : { file },
-      blame: 'usage',
-    });
+    if (!(error instanceof FleetError)) throw error;
+    const problem = error.toFault();
+    warn(problem.code === ansibleCfgInvalid.code ? problem : { ...problem, ...ansibleCfgUnreadable(error) });
     return new AnsibleConfig(env, cwd);
+  }
+}
+
+/** The output of `ansible-config init`, with all settings and their comments, is far smaller. */
+const configFile = { ...userFile, maxBytes: MIB };
+
+/** @throws FleetError ANSIBLE_CFG_INVALID */
+function sectionsOf(source: SourceText, warn: (warning: Problem) => void): ReadonlyMap<string, IniSection> {
+  const { file, text } = source;
+  try {
+    const sections = parseIni(text, { hasInlineComments: true });
+    // Such a character before a key makes it another key, or a part of the value above.
+    for (const { 0: name, index } of text.matchAll(/^[^#;=:\n]*[^\s#;=:]/gm)) {
+      const lookAlike = invisibleCharacterIn(name);
+      if (lookAlike === undefined) continue;
+      warn({ ...ansibleCfgLookAlike(lookAlike), where: source.place(index + lookAlike.at), blame: 'usage' });
+      break;
+    }
+    return sections;
+  } catch (error) {
+    if (!(error instanceof IniError)) throw error;
+    const where = { file, line: error.line };
+    throw explainedError(usageError({ ...ansibleCfgInvalid({ reason: error.message }), where }), source);
   }
 }
 

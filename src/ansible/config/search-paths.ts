@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import type { AnsibleConfig, SettingNames } from './config-file.ts';
 
@@ -9,6 +10,8 @@ export interface SearchPaths {
   readonly projects: readonly string[];
 }
 
+const longList = 100;
+
 export const noSearchPaths: SearchPaths = { roles: [], collections: [], projects: [] };
 
 export function searchPathsOf(config: AnsibleConfig): SearchPaths {
@@ -18,7 +21,9 @@ export function searchPathsOf(config: AnsibleConfig): SearchPaths {
     const value = config.value(names);
     // A file that was written for Ansible has colons on Windows too, where they also follow drive letters.
     const separator = delimiter === ':' ? ':' : /;|(?<!(?:^|[;:])[A-Za-z]):/;
-    return value?.text.split(separator).map((path) => config.path(path.trim(), value));
+    const paths = value?.text.split(separator).map((path) => config.path(path.trim(), value));
+    // Every role is searched in every directory, so a long list keeps only those that exist.
+    return paths !== undefined && paths.length > longList ? [...new Set(paths)].filter(existsSync) : paths;
   };
   return {
     roles: listed({ variables: ['ANSIBLE_ROLES_PATH'], keys: ['defaults.roles_path'] }) ?? [

@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
+import { readdir, readlink, realpath, stat } from 'node:fs/promises';
 import { isAbsolute, join, resolve, sep } from 'node:path';
+import { directoryLinkedTooOften, fileNotRegular } from '../../core/error-codes.ts';
+import { usageError } from '../../core/errors.ts';
 import { expandHome, permissionsOf } from '../../core/local-system.ts';
-import { firstBytesOf } from '../../core/readable.ts';
+import { firstBytesOf, readFileOrPipe } from '../../core/readable.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { localFile } from '../../engine/transfer/local-file.ts';
 import { sha256Of } from './file.ts';
@@ -71,7 +73,8 @@ async function firstFound(candidates: readonly string[]): Promise<ControlFile> {
       if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return undefined;
       throw error;
     });
-    if (found?.isDirectory()) return { kind: 'directory', path, entries: await entriesBelow(path, '') };
+    if (found?.isDirectory())
+      return { kind: 'directory', path, entries: await entriesBelow(path, '', new Map()) };
     if (found) return await readControlFile(path);
   }
   return { kind: 'missing', searched: candidates };
@@ -81,13 +84,26 @@ async function readControlFile(path: string): Promise<Extract<ControlFile, { kin
   const { size, mode } = await stat(path);
   const attributes = { path, sizeBytes: size, mode: await permissionsOf(mode, () => firstBytesOf(path)) };
   if (size <= MAX_IN_MEMORY_BYTES) {
-    const bytes = await readFile(path);
+    const bytes = await readFileOrPipe(path);
     return { kind: 'file', ...attributes, sha256: sha256Of(bytes), bytes };
   }
   return { kind: 'file', ...attributes, sha256: (await localFile(path)).sha256 };
 }
 
-async function entriesBelow(root: string, relative: string): Promise<readonly ControlEntry[]> {
+/** Each path to a directory gets its own copy, so symlinks to directories with more symlinks multiply. */
+const MAX_PATHS_TO_DIRECTORY = 100;
+
+/** @param visits how often each directory was listed, by its real path */
+async function entriesBelow(
+  root: string,
+  relative: string,
+  visits: Map<string, number>,
+): Promise<readonly ControlEntry[]> {
+  const real = await realpath(join(root, relative));
+  const count = (visits.get(real) ?? 0) + 1;
+  if (count > MAX_PATHS_TO_DIRECTORY)
+    throw usageError(directoryLinkedTooOften({ path: real, root, limit: MAX_PATHS_TO_DIRECTORY }));
+  visits.set(real, count);
   const all: ControlEntry[] = [];
   const listed = await readdir(join(root, relative), { withFileTypes: true });
   for (const entry of listed.sort((a, b) => (a.name < b.name ? -1 : 1))) {
@@ -98,7 +114,12 @@ async function entriesBelow(root: string, relative: string): Promise<readonly Co
     if (followed === undefined || (linkTarget !== undefined && (await isLinkLoop(root, name)))) {
       all.push({ name, type: 'link', linkTarget, file: undefined });
     } else if (followed.isDirectory()) {
-      all.push({ name, type: 'directory', linkTarget, file: undefined }, ...(await entriesBelow(root, name)));
+      all.push(
+        { name, type: 'directory', linkTarget, file: undefined },
+        ...(await entriesBelow(root, name, visits)),
+      );
+    } else if (followed.isFIFO()) {
+      throw usageError({ ...fileNotRegular({ path }), where: { file: path } });
     } else {
       all.push({ name, type: 'file', linkTarget, file: await readControlFile(path) });
     }

@@ -107,7 +107,7 @@ function runByHand({ command }: ProgramRun): string {
 export const programFailed = declareError('INVENTORY_PROGRAM_FAILED', {
   explanation:
     'An inventory program or a vault password program could not be run, failed or took too long. An inventory program is run with --list.',
-  message: ({ purpose, command, reason, stderr }: ProgramRun & { stderr: string }) => {
+  message: ({ purpose, command, reason, stderr }: ProgramRun & { stderr: string; exitCode?: number }) => {
     const last = stderr.trim().split('\n').at(-1) ?? '';
     return `${purpose} "${command}" ended with ${reason}${last === '' ? '' : `: ${last.slice(0, 300)}`}`;
   },
@@ -652,16 +652,73 @@ export const vaultProgramWithoutOutput = vaultPasswordFileAbsent.variant({
   example: { source: 'vault-password.sh' },
 });
 
+function notDecrypted(path: string, reason: string): string {
+  return `${path} is encrypted by sops and cannot be decrypted: ${reason}`;
+}
+
 export const sopsFailed = declareError('SOPS_FAILED', {
   explanation:
-    'fleet runs `sops --decrypt` for a file of variables that SOPS has encrypted, and that was not possible.',
-  message: ({ path, reason }: { path: string; reason: string }) =>
-    `${path} is encrypted by sops and cannot be decrypted: ${reason}`,
+    'fleet runs `sops --decrypt` for variables, chart values and manifests that sops has encrypted, and that was not possible.',
+  message: ({ path, reason }: { path: string; reason: string }) => notDecrypted(path, reason),
+  fix: ({ path }) => `To see the whole error, run: sops --decrypt ${quote(path)}`,
+  example: { path: 'all.sops.yml', reason: 'sops took longer than 60 s' },
+});
+
+export const sopsNotInstalled = sopsFailed.variant({
+  message: ({ path }: { path: string }) => notDecrypted(path, 'the program sops is not in PATH'),
   fix: 'Install sops (https://getsops.io) and make its key available, e.g. by SOPS_AGE_KEY_FILE.',
-  example: {
-    path: 'all.sops.yml',
-    reason: 'the decryption "sops --decrypt --output-type yaml all.sops.yml" ended with exit code 128',
-  },
+  example: { path: 'all.sops.yml' },
+});
+
+export const sopsKeyMissing = sopsFailed.variant({
+  message: ({ path }: { path: string }) => notDecrypted(path, 'sops has no key for it'),
+  fix: ({ path }) =>
+    `Make the key available, e.g. by SOPS_AGE_KEY_FILE. To see which keys were tried, run: sops --decrypt ${quote(path)}`,
+  example: { path: 'all.sops.yml' },
+});
+
+export const sopsFileEdited = sopsFailed.variant({
+  message: ({ path }: { path: string }) => notDecrypted(path, 'it was changed or merged without sops'),
+  fix: ({ path }) => `Restore the file, and make the change with: sops ${quote(path)}`,
+  example: { path: 'all.sops.yml' },
+});
+
+export const sopsNotRun = sopsFailed.variant({
+  message: ({ path }: { path: string }) => `${path} is encrypted by sops, which is not run`,
+  fix: 'To check the file, run `fleet validate` without --no-programs where its key is available.',
+  example: { path: 'all.sops.yml' },
+});
+
+export const sopsMetadataMissing = declareError('SOPS_METADATA_MISSING', {
+  explanation:
+    'A value is ciphertext of sops (`ENC[AES256_GCM,…]`), but its file lacks the `sops` block with the keys. The ciphertext would be used as the value.',
+  message: ({ path }: { path: string }) =>
+    `this value is encrypted by sops, but ${path} has no top-level sops block with which to decrypt it`,
+  fix: 'Restore the file with its sops block; encrypted values cannot be moved to another file. If the ciphertext itself is meant, write !!str before it.',
+  example: { path: 'db.yaml' },
+});
+
+export const encryptionUnsupported = declareError('ENCRYPTION_UNSUPPORTED', {
+  explanation:
+    'A file is encrypted, and is of a kind or format that fleet does not decrypt. It decrypts variables, chart values and manifests in YAML or JSON.',
+  message: ({ path, tool }: { path: string; tool: 'sops' | 'ansible-vault' }) =>
+    `${path} is encrypted by ${tool}, and fleet does not decrypt this kind of file`,
+  fix: 'Decrypt it, and keep secrets in an encrypted file of variables (group_vars, vars_files) or of values_files.',
+  example: { path: 'inventory.yml', tool: 'sops' },
+});
+
+export const sopsFormatUnsupported = encryptionUnsupported.variant({
+  message: ({ path, format }: { path: string; format: string }) =>
+    `${path} is encrypted by sops in the format ${format}, but must be YAML or JSON`,
+  fix: 'Write its values as YAML, and encrypt that file.',
+  example: { path: 'secrets.env', format: 'dotenv' },
+});
+
+export const sopsDocumentsMixed = encryptionUnsupported.variant({
+  message: ({ path }: { path: string }) =>
+    `${path} has a SopsSecret, which must stay encrypted, and other documents that sops has encrypted`,
+  fix: 'Put the SopsSecret into a separate file.',
+  example: { path: 'secrets.yaml' },
 });
 
 // Templates

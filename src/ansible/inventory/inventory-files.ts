@@ -1,13 +1,14 @@
 import { access, constants, lstat, readdir, stat } from 'node:fs/promises';
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
-import { runProgram } from '../../core/local-program.ts';
+import { type ProgramResult, runProgram, runProgramSync } from '../../core/local-program.ts';
 import { startOf } from '../../core/local-system.ts';
-import { firstBytesOf, readFileOrPipe } from '../../core/readable.ts';
+import { type FileKind, firstBytesOf, MIB, readBytes, userFile } from '../../core/readable.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { ProgramPurpose } from './error-codes.ts';
 import {
   inventoryFileTooLarge,
+  inventoryNotText,
   inventoryUnreadable,
   programFailed,
   programNotStarted,
@@ -30,7 +31,14 @@ export interface InventoryFiles {
   run(program: string, args: readonly string[], purpose: ProgramPurpose): Promise<string>;
 }
 
-const MAX_FILE_MIB = 64;
+export const inventoryFile: FileKind = {
+  ...userFile,
+  tooLarge: ({ path, limit }) => inventoryFileTooLarge({ path, limitMiB: limit / MIB }),
+  notRegular: ({ path }) => inventoryUnreadable({ access: 'read', path, reason: 'it is not a regular file' }),
+  unreadable: (details) => inventoryUnreadable({ access: 'read', ...details }),
+  notText: inventoryNotText,
+};
+
 /** `#!`, ELF, Mach-O (either byte order, or universal), and Windows executables, which unlike text contain NUL bytes. */
 export const PROGRAM =
   /^(?:#!|\x7fELF|\xfe\xed\xfa[\xce\xcf]|[\xce\xcf]\xfa\xed\xfe|\xca\xfe\xba\xbe|MZ[\s\S]*\0)/;
@@ -46,24 +54,7 @@ export const realFiles: InventoryFiles = {
       return (await lstat(path).catch(() => undefined)) === undefined ? 'missing' : 'file';
     }
   },
-  async read(path) {
-    try {
-      const found = await stat(path);
-      if (found.size > MAX_FILE_MIB * 1024 * 1024) {
-        throw usageError({
-          ...inventoryFileTooLarge({ path, limitMiB: MAX_FILE_MIB }),
-          where: { file: path },
-        });
-      }
-      return await readFileOrPipe(path);
-    } catch (error) {
-      if (error instanceof Error && error.name === 'FleetError') throw error;
-      throw usageError({
-        ...inventoryUnreadable({ access: 'read', path, reason: whyFailed(error) }),
-        where: { file: path },
-      });
-    }
-  },
+  read: (path) => readBytes(path, inventoryFile),
   async list(folder) {
     try {
       return (await readdir(folder)).sort();
@@ -90,13 +81,32 @@ async function outputOf(program: string, args: readonly string[], purpose: Progr
   // A bare name, such as sops, is not a file here: the OS finds it in PATH.
   const begin = await firstBytesOf(program).catch(() => '');
   const [started, ...words] = startOf(program, args, begin);
-  const { stdout, stderr, failure } = await runProgram(started, words, { timeoutMs: PROGRAM_TIMEOUT_MS });
+  const result = await runProgram(started, words, { timeoutMs: PROGRAM_TIMEOUT_MS });
+  return checkedOutput(result, program, args, purpose);
+}
+
+/** Like `realFiles.run`, for a program in PATH. */
+export function outputOfSync(program: string, args: readonly string[], purpose: ProgramPurpose): string {
+  return checkedOutput(
+    runProgramSync(program, args, { timeoutMs: PROGRAM_TIMEOUT_MS }),
+    program,
+    args,
+    purpose,
+  );
+}
+
+function checkedOutput(
+  { stdout, stderr, failure }: ProgramResult,
+  program: string,
+  args: readonly string[],
+  purpose: ProgramPurpose,
+): string {
   if (failure === undefined) return stdout;
-  const { kind, reason } = failure;
+  const { kind, reason, exitCode } = failure;
   const run = { purpose, command: [program, ...args].join(' '), reason };
   const programError = (problem: DeclaredProblem): FleetError =>
     usageError({ ...problem, where: { file: program } });
-  if (kind === 'exit') throw programError(programFailed({ ...run, stderr }));
+  if (kind === 'exit') throw programError(programFailed({ ...run, stderr, exitCode }));
   if (kind === 'output-limit' || kind === 'timeout')
     throw programError(programStopped({ ...run, isTimeout: kind === 'timeout' }));
   throw programError(programNotStarted({ ...run, isNotFound: kind === 'not-found' }));

@@ -1,13 +1,22 @@
-import { FleetError, usageError } from '../../core/errors.ts';
+import type { FleetError } from '../../core/errors.ts';
 import { explainedError } from '../../core/look-alikes.ts';
-import type { SourceText } from '../../core/source-text.ts';
-import { decodeText, NotText, tidyText } from '../../core/user-text.ts';
+import { textOfFile } from '../../core/readable.ts';
+import { SourceText } from '../../core/source-text.ts';
 import { UnsafeText, type WrittenValue } from '../../engine/written-value.ts';
+import { yamlLookAlike } from '../jinja/error-codes.ts';
 import { readYamlDocument } from '../jinja/yaml-document.ts';
 import type { YamlEntry, YamlNode } from '../jinja/yaml-node.ts';
-import { inventoryNotText, nameWithLookAlike, sopsFailed } from './error-codes.ts';
+import {
+  decryptedFile,
+  encryptionOf,
+  encryptionOfYaml,
+  type PlainFile,
+  refuseEncrypted,
+} from './encrypted-file.ts';
+import { nameWithLookAlike, varsNameWithLookAlike } from './error-codes.ts';
 import type { Findings } from './findings.ts';
-import type { InventoryFiles } from './inventory-files.ts';
+import { type InventoryFiles, inventoryFile } from './inventory-files.ts';
+import { decryptSops } from './sops.ts';
 import { isVaultText, type Vault } from './vault.ts';
 import { VaultText } from './vault-text.ts';
 
@@ -19,31 +28,41 @@ export class InventoryReader {
     readonly findings: Findings,
   ) {}
 
-  /** The text of a file, decrypted if ansible-vault encrypted the whole file. */
-  text(path: string): Promise<{ readonly text: string; readonly encrypted: boolean } | undefined> {
-    const read = this.files.read(path).then((bytes) => {
-      const text = textOf(bytes, path);
-      const encrypted = isVaultText(text);
-      const plain = encrypted ? tidyText(this.vault.decrypt(text, { file: path, line: 1 }).reveal()) : text;
-      return { text: plain, encrypted };
+  /** The text of an inventory, which ansible-vault may have encrypted, but not sops. */
+  text(path: string): Promise<SourceText | undefined> {
+    const read = this.#source(path).then((source) => {
+      const encryption = encryptionOf(source);
+      if (encryption === 'vault') return this.#decryptedVault(source).source;
+      refuseEncrypted(source, encryption);
+      return source;
     });
     return this.findings.gatherFrom(read);
   }
 
-  /** The output of `sops --decrypt` for a file. */
-  async sops(path: string): Promise<string | undefined> {
-    try {
-      return await this.files.run('sops', ['--decrypt', '--output-type', 'yaml', path], 'the decryption');
-    } catch (error) {
-      if (!(error instanceof FleetError)) throw error;
-      return this.findings.error({ ...sopsFailed({ path, reason: error.message }), where: { file: path } });
-    }
+  /** A file of variables, which ansible-vault or sops may have encrypted. */
+  variables(path: string): Promise<PlainFile | undefined> {
+    const read = this.#source(path).then(async (source): Promise<PlainFile> => {
+      const encryption = encryptionOfYaml(source);
+      if (encryption === undefined) return { source };
+      if (encryption === 'vault') return this.#decryptedVault(source);
+      return decryptedFile(source, encryption, await decryptSops(source, encryption, this.files));
+    });
+    return this.findings.gatherFrom(read);
+  }
+
+  async #source(path: string): Promise<SourceText> {
+    return new SourceText(path, textOfFile(await this.files.read(path), path, inventoryFile));
+  }
+
+  #decryptedVault(source: SourceText): PlainFile {
+    return decryptedFile(source, 'vault', this.vault.decrypt(source.text, { file: source.file, line: 1 }));
   }
 
   /** The value of a YAML text with Ansible's tags. */
   yaml(source: SourceText): YamlNode | undefined {
     const { root, errors, warnings } = readYamlDocument(source, {
       orJson: true,
+      lookAlikes: 'refused-in-syntax',
       tagged: (tag, text, where) => {
         if (tag === '!unsafe') return new UnsafeText(text);
         const isVault = /^!vault(?:-encrypted)?$/.test(tag) && isVaultText(text.trimStart());
@@ -59,25 +78,24 @@ export class InventoryReader {
   explaining<T>(source: SourceText, read: () => T): T {
     const before = this.findings.errors.length;
     const result = read();
-    const lines = new Set<number>();
-    for (const error of this.findings.errors.splice(before)) {
-      const namesCharacter = nameWithLookAlike.detailsOf(error) !== undefined;
+    const found = this.findings.errors.splice(before);
+    const isOfYaml = (error: FleetError): boolean => yamlLookAlike.detailsOf(error) !== undefined;
+    const lines = new Set<number | undefined>();
+    const others: FleetError[] = [];
+    for (const error of found.filter((one) => !isOfYaml(one))) {
+      const namesCharacter = [nameWithLookAlike, varsNameWithLookAlike].some(({ detailsOf }) =>
+        detailsOf(error),
+      );
       const explained = namesCharacter ? error : explainedError(error, source);
-      const line = explained.where?.line ?? 0;
+      const line = explained.where?.line;
       if (explained !== error && lines.has(line)) continue;
-      if (explained !== error) lines.add(line);
-      this.findings.errors.push(explained);
+      if (explained !== error || namesCharacter) lines.add(line);
+      others.push(explained);
     }
+    // The other errors say what the character has led to, so they take precedence in their line.
+    const ofYaml = found.filter((error) => isOfYaml(error) && !lines.has(error.where?.line));
+    for (const error of [...ofYaml, ...others]) this.findings.errors.push(error);
     return result;
-  }
-}
-
-function textOf(bytes: Uint8Array, path: string): string {
-  try {
-    return decodeText(bytes);
-  } catch (error) {
-    if (!(error instanceof NotText)) throw error;
-    throw usageError({ ...inventoryNotText({ path, notText: error }), where: { file: path } });
   }
 }
 

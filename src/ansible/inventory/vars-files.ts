@@ -1,13 +1,19 @@
 import { extname, join } from 'node:path';
 import type { FleetError } from '../../core/errors.ts';
 import { invisibleCharacterIn } from '../../core/look-alikes.ts';
-import { SourceText } from '../../core/source-text.ts';
+import type { SourceText } from '../../core/source-text.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';
-import { asSecrets } from '../jinja/secretly.ts';
+import type { YamlEntry } from '../jinja/yaml-node.ts';
+import { realPath, stateOf } from './control-machine.ts';
+import { hasOwnLines, withDecryptedSecrets } from './encrypted-file.ts';
 import { varsFileEndsInTxt, varsFolderIsFile, varsNameWithLookAlike, varsNotDict } from './error-codes.ts';
+import { firstVisits } from './first-visits.ts';
+import { inventoryFile } from './inventory-files.ts';
 import { type InventoryReader, writtenValue } from './inventory-reader.ts';
 
 export const YAML_EXTENSIONS = ['.yml', '.yaml', '.json'];
+/** In the order in which Ansible's vars plugin community.sops tries them. */
+export const SOPS_EXTENSIONS = ['.sops.yaml', '.sops.yml', '.sops.json'];
 
 export type VarLayer = ReadonlyMap<string, WrittenValue>;
 
@@ -21,7 +27,8 @@ export interface VarsOfFolder {
 
 /**
  * Reads a `group_vars` or `host_vars` directory, by group or host name. As in Ansible, the first that exists is used: `NAME` (a
- * file, or a directory of files), `NAME.yml`, `NAME.yaml` or `NAME.json`.
+ * file, or a directory of files), `NAME.yml`, `NAME.yaml` or `NAME.json`. As with the plugin community.sops, the first `NAME.sops.*`
+ * overrides these, and the `*.sops.*` files in the directory override all.
  */
 export async function readVarsFolder(
   reader: InventoryReader,
@@ -39,23 +46,40 @@ export async function readVarsFolder(
   for (const name of names) {
     // A name with a slash, such as the path of a chroot, must not lead out of the folder.
     if (name.includes('/') || name === '.' || name === '..') continue;
-    const found = ['', ...YAML_EXTENSIONS]
-      .map((extension) => entries.get((name + extension).normalize()))
-      .find((entry) => entry !== undefined);
-    if (found === undefined) {
-      const hidden = YAML_EXTENSIONS.map((extension) => `${name}${extension}.txt`).find((entry) =>
-        entries.has(entry),
-      );
+    const firstWith = (extensions: readonly string[]): string | undefined =>
+      extensions
+        .map((extension) => entries.get((name + extension).normalize()))
+        .find((entry) => entry !== undefined);
+    const [plain, ofSops] = [firstWith(['', ...YAML_EXTENSIONS]), firstWith(SOPS_EXTENSIONS)];
+    for (const extensions of [...(plain ? [] : [YAML_EXTENSIONS]), ...(ofSops ? [] : [SOPS_EXTENSIONS])]) {
+      const hidden = firstWith(extensions.map((extension) => `${extension}.txt`));
       if (hidden !== undefined) refuseHidden(reader, join(folder, hidden));
-      continue;
     }
+    if (plain === undefined && ofSops === undefined) continue;
+    const found = plain === undefined ? [] : await varsFiles(reader, join(folder, plain), firstVisits());
+    const files = [
+      ...found.filter((file) => !hasSopsName(file)),
+      ...(ofSops === undefined ? [] : [join(folder, ofSops)]),
+      ...found.filter(hasSopsName),
+    ];
     const layer = new Map<string, WrittenValue>();
-    for (const file of await varsFiles(reader, join(folder, found))) {
-      for (const [key, value] of await readVarsFile(reader, file)) layer.set(key, value);
+    for (const file of files) {
+      if (isSpecial(file))
+        reader.findings.error({ ...inventoryFile.notRegular({ path: file }), where: { file } });
+      else for (const [key, value] of await readVarsFile(reader, file)) layer.set(key, value);
     }
     layers.set(name, layer);
   }
   return layers;
+}
+
+function hasSopsName(path: string): boolean {
+  return SOPS_EXTENSIONS.some((extension) => path.endsWith(extension));
+}
+
+/** Nobody writes to a FIFO that fleet has found by itself. A link to /dev/null is a way to disable a file. */
+function isSpecial(path: string): boolean {
+  return stateOf(path).kind === 'other' && realPath(path) !== '/dev/null';
 }
 
 /** Windows editors append `.txt`, and Explorer hides it. */
@@ -78,52 +102,50 @@ async function listed({ files, findings }: InventoryReader, folder: string): Pro
 }
 
 /** The file at a path, or the files of variables in a folder and its subfolders, in the order of their names. */
-async function varsFiles(reader: InventoryReader, path: string, depth = 0): Promise<readonly string[]> {
+async function varsFiles(
+  reader: InventoryReader,
+  path: string,
+  isFirstVisit: (directory: string) => boolean,
+): Promise<readonly string[]> {
   if ((await reader.files.kind(path)) !== 'folder') return [path];
-  if (depth > 20) return [];
+  if (!isFirstVisit(path)) return [];
   const files: string[] = [];
   for (const entry of await listed(reader, path)) {
     const full = join(path, entry);
     if (mayHoldVariables(entry, (await reader.files.kind(full)) === 'folder'))
-      files.push(...(await varsFiles(reader, full, depth + 1)));
+      files.push(...(await varsFiles(reader, full, isFirstVisit)));
   }
   return files;
 }
 
 /** The variables of a YAML or JSON file, which ansible-vault or sops may have encrypted. */
 export async function readVarsFile(reader: InventoryReader, path: string): Promise<VarLayer> {
-  const read = await reader.text(path);
-  if (read === undefined) return new Map();
-  const source = new SourceText(path, read.text);
-  const { entries, value = null } = reader.explaining(source, () => reader.yaml(source)) ?? {};
-  if (entries === undefined && value !== null) {
-    reader.findings.error({ ...varsNotDict({ path }), where: { file: path, line: 1 } });
-  }
-  if (entries?.some(({ key, node }) => key === 'sops' && isSopsBlock(node.value))) {
-    const plain = await reader.sops(path);
-    const file = plain === undefined ? undefined : reader.yaml(new SourceText(path, plain));
-    // The lines of the decrypted text differ from those of the file.
-    return new Map(
-      file?.entries?.map(({ key, node }) => [key, { value: asSecrets(node.value), where: { file: path } }]),
-    );
-  }
-  for (const { key, keyPlace } of entries ?? []) {
-    const invisible = invisibleCharacterIn(key);
-    if (invisible !== undefined) {
-      reader.findings.error({
-        ...varsNameWithLookAlike({ name: key, lookAlike: invisible }),
-        where: keyPlace,
-      });
-    }
-  }
+  const file = await reader.variables(path);
+  if (file === undefined) return new Map();
+  const { source, encryption } = file;
+  const entries = reader.explaining(source, () => checkedEntries(reader, source));
   return new Map(
-    entries?.map((entry) => {
+    entries.map((entry) => {
       const written = writtenValue(entry);
-      return [entry.key, read.encrypted ? { ...written, value: asSecrets(written.value) } : written];
+      if (encryption === undefined) return [entry.key, written];
+      const value = withDecryptedSecrets(written.value, encryption);
+      return [entry.key, hasOwnLines(encryption) ? { ...written, value } : { value, where: { file: path } }];
     }),
   );
 }
 
-function isSopsBlock(value: unknown): boolean {
-  return value !== null && typeof value === 'object' && 'mac' in value && 'version' in value;
+function checkedEntries(reader: InventoryReader, source: SourceText): readonly YamlEntry[] {
+  const { file: path } = source;
+  const { entries, value = null } = reader.yaml(source) ?? {};
+  if (entries === undefined && value !== null)
+    reader.findings.error({ ...varsNotDict({ path }), where: { file: path, line: 1 } });
+  for (const entry of entries ?? []) {
+    const lookAlike = invisibleCharacterIn(entry.key);
+    if (lookAlike !== undefined)
+      reader.findings.error({
+        ...varsNameWithLookAlike({ name: entry.key, lookAlike }),
+        where: entry.keyPlace,
+      });
+  }
+  return entries ?? [];
 }

@@ -1,9 +1,12 @@
 import { createDecipheriv, createHmac, pbkdf2Sync, timingSafeEqual } from 'node:crypto';
-import { type Place, usageError } from '../../core/errors.ts';
+import { FleetError, type Place, usageError } from '../../core/errors.ts';
 import { kept } from '../../core/once-per.ts';
 import { Secret } from '../../core/secret.ts';
+import { SourceText } from '../../core/source-text.ts';
 import { bytesOf, decodeUtf8 } from '../../core/user-text.ts';
 import { vaultDamaged, vaultHeaderInvalid, vaultPasswordMissing, vaultPasswordWrong } from './error-codes.ts';
+import { decryptSopsSync } from './sops.ts';
+import { sopsFormatOf } from './sops-file.ts';
 
 /** A password of ansible-vault with its id, `default` if none is given. */
 export interface VaultPassword {
@@ -18,19 +21,25 @@ export function isVaultText(text: string): boolean {
   return text.startsWith('$ANSIBLE_VAULT;');
 }
 
-/** The passwords of a run. As in Ansible, those with a matching vault id are tried first. */
+/** Decrypts for a run: with its passwords, or with sops, which has its own keys. As in Ansible, passwords with a matching vault id are tried first. */
 export class Vault {
   readonly #decrypted = new Map<string, string>();
+  /** Errors too, because a failing sops may take until its deadline each time. */
+  readonly #ofSops = new Map<string, Secret | FleetError>();
 
   constructor(readonly passwords: readonly VaultPassword[]) {}
 
   /**
-   * The text of a vault (format 1.1 or 1.2, AES256).
-   * @throws FleetError `VAULT_PASSWORD_MISSING`, `VAULT_PASSWORD_WRONG` or `VAULT_DAMAGED`.
+   * The text of a vault (format 1.1 or 1.2, AES256), or of the file of sops at `where`.
+   * @throws FleetError `VAULT_PASSWORD_MISSING`, `VAULT_PASSWORD_WRONG`, `VAULT_DAMAGED` or `SOPS_FAILED`.
    */
   decrypt(text: string, where?: Place): Secret {
     const key = text.trim();
-    return new Secret(kept(this.#decrypted, key, () => this.#decrypt(key, where)));
+    if (isVaultText(key) || where === undefined)
+      return new Secret(kept(this.#decrypted, key, () => this.#decrypt(key, where)));
+    const result = kept(this.#ofSops, text, () => bySops(text, where));
+    if (result instanceof FleetError) throw result;
+    return result;
   }
 
   #decrypt(text: string, where: Place | undefined): string {
@@ -61,6 +70,18 @@ export class Vault {
       if (decrypted !== undefined) return decrypted;
     }
     throw usageError({ ...vaultPasswordWrong({ id }), where });
+  }
+}
+
+function bySops(text: string, where: Place): Secret | FleetError {
+  const source = new SourceText(where.file, text);
+  const format = sopsFormatOf(source);
+  if (format === undefined) throw usageError({ ...vaultHeaderInvalid(), where });
+  try {
+    return decryptSopsSync(source, format);
+  } catch (error) {
+    if (error instanceof FleetError) return error;
+    throw error;
   }
 }
 

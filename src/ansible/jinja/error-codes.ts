@@ -74,16 +74,25 @@ export const yamlMergeInvalid = yamlTagUnsupported.variant({
   fix: correctValue,
 });
 
-export const yamlTooDeep = yamlTagUnsupported.variant({
-  message: ({ limit }: { limit: number }) => `it is nested more than ${limit} levels deep`,
-  fix: correctValue,
-  example: { limit: 200 },
+export const yamlTooDeep = yamlMalformed.variant({
+  message: ({ message }: Diagnosis) => message,
+  fix: ({ fix }) => fix,
+  example: { message: 'the YAML is nested more than 200 levels deep', fix: 'Use fewer levels.' },
 });
 
 export const yamlTooManyValues = yamlTagUnsupported.variant({
-  message: ({ limit }: { limit: number }) => `it has more than ${limit} values once its aliases are expanded`,
-  fix: 'Do not nest aliases in aliases.',
-  example: { limit: 2_000_000 },
+  message: ({ message }: Diagnosis) => message,
+  fix: ({ fix }) => fix,
+  example: { message: 'the YAML has more than 1000000 keys and list items', fix: 'Split the file.' },
+});
+
+export const yamlLookAlike = yamlMalformed.variant({
+  message: ({ message }: Diagnosis) => message,
+  fix: ({ fix }) => fix,
+  example: {
+    message: 'there is a no-break space (U+00A0) in this line, which YAML reads as a part of a key or value',
+    fix: 'Replace it with a regular space.',
+  },
 });
 
 export const yamlDuplicateKey = declareError('YAML_DUPLICATE_KEY', {

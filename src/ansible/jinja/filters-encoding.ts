@@ -59,7 +59,7 @@ function urlEncode(value: unknown): string {
 
 function fromYaml(value: unknown): unknown {
   if (typeof value !== 'string') return value;
-  const { root, errors } = readYamlDocument(new SourceText('', value));
+  const { root, errors } = readYamlDocument(new SourceText('', value), { lookAlikes: 'ignored' });
   const [error] = errors;
   if (error !== undefined) throw new TemplateError('failed', error.message);
   return root?.value;

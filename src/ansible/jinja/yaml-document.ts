@@ -1,8 +1,17 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
 import type { Problem } from '../../core/errors.ts';
 import type { SourceText } from '../../core/source-text.ts';
-import { firstNonUtf8Byte } from '../../core/user-text.ts';
+import { firstNonUtf8Byte, withBlankComments } from '../../core/user-text.ts';
 import type { YamlMistake } from './error-codes.ts';
-import { yamlMalformed, yamlNotUtf8, yamlSeveralDocuments } from './error-codes.ts';
+import {
+  yamlLookAlike,
+  yamlMalformed,
+  yamlNotUtf8,
+  yamlSeveralDocuments,
+  yamlTooDeep,
+  yamlTooManyValues,
+} from './error-codes.ts';
+import type { SyntaxFinding } from './yaml-finding.ts';
 import { NodeReader, type YamlNode, type YamlOptions } from './yaml-node.ts';
 import { readYaml } from './yaml-read.ts';
 
@@ -15,36 +24,33 @@ export interface YamlDocument {
 
 /** Reads a text with one YAML document as PyYAML does: YAML 1.1 scalars, aliases and merge keys. */
 export function readYamlDocument(source: SourceText, options: YamlOptions = {}): YamlDocument {
-  const { root, findings } = readYaml(source.text);
-  if (findings.length > 0) {
-    const foreign = firstNonUtf8Byte(withBlankComments(source.text));
-    if (foreign !== undefined) {
-      // In some encodings, one byte of a multibyte character is a quote or a backslash.
-      const error: Problem = { ...yamlNotUtf8(foreign), where: source.place(foreign.at) };
-      return { root: undefined, errors: [error], warnings: [] };
-    }
-    const hasFence = FENCE.test(source.text);
-    // A Markdown fence starts a separate document, which causes the later errors.
-    const errors = (hasFence ? findings.slice(0, 1) : findings).map(({ kind, message, offset }): Problem => {
-      const problem =
-        kind === 'documents'
-          ? yamlSeveralDocuments({ hasFence })
-          : yamlMalformed({ reason: message, mistake: likelyMistake(message, source, offset) });
-      return { ...problem, where: source.place(offset) };
-    });
-    return { root: undefined, errors, warnings: [] };
+  const { root, findings } = readYaml(source.text, options.lookAlikes);
+  const hasFence = findings.length > 0 && FENCE.test(source.text);
+  // A Markdown fence starts a separate document, which causes the later errors.
+  const errors = (hasFence ? findings.slice(0, 1) : findings).map(
+    (finding): Problem => ({ ...problemOf(finding, source, hasFence), where: source.place(finding.offset) }),
+  );
+  if (findings.every(({ kind }) => kind === 'look-alike')) {
+    const reader = new NodeReader(source, options, options.orJson === true && isJson(source.text));
+    return { root: reader.read(root), errors: [...errors, ...reader.errors], warnings: reader.warnings };
   }
-  const reader = new NodeReader(source, options, options.orJson === true && isJson(source.text));
-  return { root: reader.read(root), errors: reader.errors, warnings: reader.warnings };
+  // In some encodings, one byte of a multibyte character is a quote or a backslash.
+  const foreign = root === null ? undefined : firstNonUtf8Byte(withBlankComments(source.text));
+  const encodingError = foreign && { ...yamlNotUtf8(foreign), where: source.place(foreign.at) };
+  return { root: undefined, errors: encodingError === undefined ? errors : [encodingError], warnings: [] };
+}
+
+function problemOf(finding: SyntaxFinding, source: SourceText, hasFence: boolean): DeclaredProblem {
+  const { kind, message, fix, offset } = finding;
+  if (kind === 'documents') return yamlSeveralDocuments({ hasFence });
+  if (kind === 'depth') return yamlTooDeep(finding);
+  if (kind === 'size') return yamlTooManyValues(finding);
+  if (fix !== undefined) return yamlLookAlike(finding);
+  return yamlMalformed({ reason: message, mistake: likelyMistake(message, source, offset) });
 }
 
 /** A Markdown code fence, pasted by accident. */
-const FENCE = /^\s*(?:```|~~~)/m;
-
-/** Blanks out possible comments, which may be in any encoding. Offsets are preserved. */
-function withBlankComments(text: string): string {
-  return text.replace(/(?<=^|\s)#.*/gm, (comment) => ' '.repeat(comment.length));
-}
+const FENCE = /^[ \t]*(?:```|~~~)/m;
 
 function isJson(text: string): boolean {
   if (!/^\s*[{[]/.test(text)) return false;

@@ -1,4 +1,4 @@
-import { Composer, type CST, type Document, Lexer, type LineCounter, type ParsedNode, Parser } from 'yaml';
+import { Lexer } from 'yaml';
 
 /** The private members of the `yaml` package's lexer that differ from libyaml. The playbook "yaml: …" in the tests fails if they change. */
 interface LexerRules {
@@ -15,7 +15,7 @@ interface LexerRules {
  * As in libyaml, and unlike in the YAML standard, lines inside of quotes and brackets may begin in any column, `[-]` has the text
  * `-`, and a colon ends the name of an alias.
  */
-function lenientLexer(): Lexer {
+export function lenientLexer(): Lexer {
   const lexer = new Lexer();
   const rules = lexer as unknown as LexerRules;
   for (const name of ['parseFlowCollection', 'parseQuotedScalar'] as const) {
@@ -34,17 +34,4 @@ function lenientLexer(): Lexer {
   };
   rules.pushUntil = (isEnd) => pushUntil((character) => character === ':' || isEnd(character));
   return lexer;
-}
-
-/** Like `parseAllDocuments`, with libyaml's rules. */
-export function parseLeniently(
-  text: string,
-  options: ConstructorParameters<typeof Composer>[0],
-  lines: LineCounter,
-): readonly Document.Parsed<ParsedNode>[] {
-  const parser = new Parser(lines.addNewLine);
-  const tokens: CST.Token[] = [];
-  lines.addNewLine(0);
-  for (const lexeme of lenientLexer().lex(text)) tokens.push(...parser.next(lexeme));
-  return [...new Composer(options).compose([...tokens, ...parser.end()])];
 }

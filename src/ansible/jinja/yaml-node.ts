@@ -15,15 +15,10 @@ import {
   yamlMergeInvalid,
   yamlNotUtf8,
   yamlTagUnsupported,
-  yamlTooDeep,
-  yamlTooManyValues,
 } from './error-codes.ts';
 import { setOwn } from './value.ts';
+import type { LookAlikes } from './yaml-read.ts';
 import { resolvePlain } from './yaml-scalar.ts';
-
-/** Larger values come only from aliases that multiply (a "billion laughs" file). */
-const MAX_VALUES = 2_000_000;
-const MAX_DEPTH = 200;
 
 /** A YAML value with its source position. */
 export class YamlNode {
@@ -36,8 +31,6 @@ export class YamlNode {
     /** The pairs of a dict, merge keys resolved. */
     readonly entries?: readonly YamlEntry[],
     readonly items?: readonly YamlNode[],
-    /** The number of values, with aliases expanded. */
-    readonly size = 1,
     /** Whether it is a whole float such as `1.0`, which Python prints with the `.0`. */
     readonly isWholeFloat = false,
   ) {}
@@ -68,6 +61,8 @@ export interface YamlOptions {
   readonly keepsWords?: boolean;
   /** Reads text that is JSON by the rules of JSON, as Ansible does with files: `1e3` is a number there. */
   readonly orJson?: boolean;
+  /** Default: `refused`. */
+  readonly lookAlikes?: LookAlikes;
 }
 
 /** Reads the values of a document, and collects errors and warnings. */
@@ -76,7 +71,6 @@ export class NodeReader {
   readonly warnings: Problem[] = [];
   /** `undefined` while the value is being read. */
   readonly #anchors = new Map<string, YamlNode | undefined>();
-  #depth = 0;
   /** How many lists and dicts with the tag `!unsafe` are around the value. */
   #unsafe = 0;
   readonly #hasNonUtf8: boolean;
@@ -99,13 +93,7 @@ export class NodeReader {
     }
     const anchor = isNode(node) ? node.anchor : undefined;
     if (anchor !== undefined) this.#anchors.set(anchor, undefined);
-    this.#depth += 1;
-    let built =
-      this.#depth > MAX_DEPTH
-        ? this.#refused(yamlTooDeep({ limit: MAX_DEPTH }), offset)
-        : this.#build(node, offset);
-    this.#depth -= 1;
-    if (built.size > MAX_VALUES) built = this.#refused(yamlTooManyValues({ limit: MAX_VALUES }), offset);
+    const built = this.#build(node, offset);
     if (anchor !== undefined) this.#anchors.set(anchor, built);
     return built;
   }
@@ -125,7 +113,7 @@ export class NodeReader {
     const value = node === null ? null : this.#scalar(node, offset);
     const isFloat =
       Number.isInteger(value) && node?.type === Scalar.PLAIN && /\.|^[^x]*e/i.test(String(node.value));
-    return new YamlNode(value, this.source, offset, undefined, undefined, 1, isFloat);
+    return new YamlNode(value, this.source, offset, undefined, undefined, isFloat);
   }
 
   #collection(node: YAMLMap | YAMLSeq, offset: number): YamlNode {
@@ -133,8 +121,7 @@ export class NodeReader {
     const items = node.items.map((item) => this.read(item as Node | null));
     const value = Object.freeze(items.map((item) => item.value));
     for (const [index, item] of items.entries()) this.#noteFloat(value, index, item);
-    const size = items.reduce((sum, item) => sum + item.size, 1);
-    return new YamlNode(value, this.source, offset, undefined, items, size);
+    return new YamlNode(value, this.source, offset, undefined, items);
   }
 
   #dict(map: YAMLMap, offset: number): YamlNode {
@@ -145,7 +132,7 @@ export class NodeReader {
       const keyNode = this.read(written);
       const node = this.read(content, content?.range?.[0] ?? keyNode.offset);
       if (isScalar(written) && written.value === '<<' && written.type === Scalar.PLAIN) {
-        merged.push(...this.#merged(node));
+        for (const entry of this.#merged(node)) merged.push(entry);
         continue;
       }
       if (keyNode.entries !== undefined || keyNode.items !== undefined) {
@@ -177,8 +164,7 @@ export class NodeReader {
       setOwn(value, key, node.value);
       this.#noteFloat(value, key, node);
     }
-    const size = entries.reduce((sum, { node }) => sum + node.size, 1);
-    return new YamlNode(Object.freeze(value), this.source, offset, entries, undefined, size);
+    return new YamlNode(Object.freeze(value), this.source, offset, entries);
   }
 
   #noteFloat(container: object, key: string | number, { value, isWholeFloat }: YamlNode): void {

@@ -1,27 +1,33 @@
 import {
+  Composer,
+  type CST,
   type Document,
+  Lexer,
   LineCounter,
   type Node,
-  type ParsedNode,
-  parseAllDocuments,
+  Parser,
   visit,
   type YAMLError,
 } from 'yaml';
-import { parseLeniently } from './yaml-lenient.ts';
-
-/** Why a text is not one YAML document. The offset counts characters from 0. */
-export interface SyntaxFinding {
-  readonly kind: 'syntax' | 'documents';
-  readonly message: string;
-  readonly offset: number;
-}
+import type { SyntaxFinding } from './yaml-finding.ts';
+import { lenientLexer } from './yaml-lenient.ts';
+import { exceededLimit, MAX_DEPTH, tooDeep, tooManyEntries } from './yaml-limits.ts';
+import { explainedSyntax, misleadingCharacter } from './yaml-look-alikes.ts';
 
 export interface YamlReading {
-  /** The first document that could be read. */
+  /** The first document that could be read; `null` beyond a limit. */
   readonly root: Node | null;
+  /** All documents. Findings are about the first. */
+  readonly roots: readonly (Node | null)[];
   readonly findings: readonly SyntaxFinding[];
   readonly lines: LineCounter;
 }
+
+/**
+ * What becomes of look-alike characters in valid YAML. They are `ignored` in data that the user did not write for fleet. With
+ * `refused-in-syntax` the caller warns of those at the ends of values.
+ */
+export type LookAlikes = 'refused' | 'refused-in-syntax' | 'ignored';
 
 /** Errors for syntax that the standard forbids but libyaml accepts, such as `"text"#comment`. */
 const isTolerated = /^Comments must be separated/;
@@ -41,37 +47,73 @@ function firstError(document: Document | undefined): YAMLError | undefined {
 }
 
 /** Parses YAML text into nodes with offsets. Errors are collected, not thrown. */
-export function readYaml(text: string): YamlReading {
-  let lines = new LineCounter();
-  const findings: SyntaxFinding[] = [];
-  let documents: readonly Document.Parsed<ParsedNode>[] = [];
-  try {
-    const parsed = parseAllDocuments(text, { ...OPTIONS, lineCounter: lines });
-    documents = Array.isArray(parsed) ? parsed : [];
-    // The strict rules come first, because they report an unclosed quote or bracket near its place.
-    if (firstError(documents[0]) !== undefined) {
-      const counted = new LineCounter();
-      const lenient = parseLeniently(text, OPTIONS, counted);
-      if (firstError(lenient[0]) === undefined) [documents, lines] = [lenient, counted];
-    }
-  } catch (error) {
-    // The parser recurses, so very deep nesting exhausts the stack.
-    const message = error instanceof RangeError ? 'it is nested too deeply' : String(error);
-    findings.push({ kind: 'syntax', message, offset: 0 });
-  }
+export function readYaml(text: string, lookAlikes: LookAlikes = 'refused'): YamlReading {
+  const { documents, lines, limit: early } = parsed(text);
+  const roots = documents.map(({ contents }) => contents);
+  const [root = null] = roots;
+  const limit = early ?? exceededLimit(root);
+  if (limit !== undefined) return { root: null, roots: [], findings: [limit], lines };
   const [document, second] = documents;
   // Errors after the first are mostly caused by it.
   const error = firstError(document);
-  if (document !== undefined && error !== undefined) findings.push(syntaxFinding(document, error));
+  const misleading =
+    lookAlikes === 'ignored'
+      ? undefined
+      : misleadingCharacter(root, text, lookAlikes === 'refused-in-syntax');
+  const findings: SyntaxFinding[] = [];
+  if (document !== undefined && error !== undefined) {
+    const isCause = misleading !== undefined && misleading.offset <= error.pos[1];
+    findings.push(
+      isCause ? { ...misleading, kind: 'syntax' } : explainedSyntax(syntaxFinding(document, error), text),
+    );
+  } else if (misleading !== undefined) findings.push(misleading);
   if (second !== undefined) {
     const offset = second.range[0];
     findings.push({ kind: 'documents', message: 'there is more than one YAML document', offset });
   }
-  return { root: document?.contents ?? null, findings, lines };
+  return { root, roots, findings, lines };
+}
+
+interface Parsed {
+  readonly documents: readonly Document.Parsed[];
+  readonly lines: LineCounter;
+  /** The limit at which parsing has stopped. */
+  readonly limit?: SyntaxFinding;
+}
+
+function parsed(text: string): Parsed {
+  const limit = tooManyEntries(text);
+  if (limit !== undefined) return { ...parsedBy(new Lexer(), ''), limit };
+  // The strict rules come first, because they report an unclosed quote or bracket near its place.
+  const strict = parsedBy(new Lexer(), text);
+  if (firstError(strict.documents[0]) === undefined) return strict;
+  const lenient = parsedBy(lenientLexer(), text);
+  return firstError(lenient.documents[0]) === undefined ? lenient : strict;
+}
+
+/** Like `parseAllDocuments`, but stops at deep nesting, which would exhaust the stack of the composer. */
+function parsedBy(lexer: Lexer, text: string): Parsed {
+  const lines = new LineCounter();
+  const parser = new Parser(lines.addNewLine);
+  let limit: SyntaxFinding | undefined;
+  function* tokens(): Generator<CST.Token> {
+    lines.addNewLine(0);
+    for (const lexeme of lexer.lex(text)) {
+      const { offset } = parser;
+      yield* parser.next(lexeme);
+      // The stack also has the document.
+      if (parser.stack.length > MAX_DEPTH + 1) {
+        limit = tooDeep(offset);
+        return;
+      }
+    }
+    yield* parser.end();
+  }
+  const documents = [...new Composer(OPTIONS).compose(tokens())];
+  return limit === undefined ? { documents, lines } : { documents: [], lines, limit };
 }
 
 function syntaxFinding(document: Document, { message, pos: [offset] }: YAMLError): SyntaxFinding {
-  if (/call stack/.test(message)) return { kind: 'syntax', message: 'it is nested too deeply', offset };
   if (!/^Missing closing .quote/.test(message))
     return { kind: 'syntax', message: message.split('\n', 1)[0] ?? message, offset };
   // The parser reports the end of the file; the opening quote is the place to correct.

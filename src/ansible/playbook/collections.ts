@@ -3,7 +3,7 @@ import { type Place, usageError } from '../../core/errors.ts';
 import type { SearchPaths } from '../config/search-paths.ts';
 import { entriesOf, isFile, isFolder } from '../inventory/control-machine.ts';
 import { playbookCollectionMissing, playbookNotInCollection } from './error-codes.ts';
-import { absentCollection } from './requirements.ts';
+import { absentCollection, withUnreadableRequirements } from './requirements.ts';
 
 /** A role or playbook of a collection: `namespace.collection.name`, with subdirectories before the name. */
 export interface FullName {
@@ -79,7 +79,9 @@ export function collectionPlaybook(
       where,
     });
   }
-  const collection = absentCollection(full.collection, [folder, ...paths.projects]);
+  const projects = [folder, ...paths.projects];
+  const collection = absentCollection(full.collection, projects);
   const command = k3sCommands.get(name);
-  throw usageError({ ...playbookCollectionMissing({ name, collection, command }), where });
+  const problem = playbookCollectionMissing({ name, collection, command });
+  throw usageError({ ...withUnreadableRequirements(problem, projects), where });
 }

@@ -1,13 +1,11 @@
-import { closeSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { FleetError, type Place, usageError } from '../../core/errors.ts';
-import { explainedError } from '../../core/look-alikes.ts';
-import { Secret } from '../../core/secret.ts';
+import { type FileKind, readRegularFile, textOfFile, userFile } from '../../core/readable.ts';
 import { SourceText } from '../../core/source-text.ts';
-import { whyFailed } from '../../core/system-failure.ts';
-import { decodeText, NotText, tidyText } from '../../core/user-text.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { entriesOf, isFile } from '../inventory/control-machine.ts';
+import { type Encryption, plainYamlFile, refuseEncrypted } from '../inventory/encrypted-file.ts';
 import { placesOf } from '../inventory/search-path.ts';
 import { isVaultText } from '../inventory/vault.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
@@ -22,8 +20,13 @@ import {
 } from './error-codes.ts';
 import { entryOf, type Located, type ReadYamlOptions, readYaml } from './located.ts';
 
-/** Large enough for variable files. A wrong path, such as one of an image, must not fill the memory. */
-const largestBytes = 64 * 1024 * 1024;
+const playbookFile: FileKind = {
+  ...userFile,
+  tooLarge: playbookFileTooLarge,
+  notRegular: playbookNotFile,
+  unreadable: playbookUnreadable,
+  notText: playbookNotText,
+};
 
 /** File systems round timestamps, so a second change within this interval may leave the ctime unchanged. */
 const COARSEST_CLOCK_MS = 2000;
@@ -31,6 +34,7 @@ const COARSEST_CLOCK_MS = 2000;
 interface Read {
   readonly text: string;
   readonly located: Located;
+  readonly encryption: Encryption | undefined;
   readonly duplicateKeys: readonly FleetError[];
   /** Changes with the file; `undefined` if that is not certain. */
   readonly version: string | undefined;
@@ -43,7 +47,6 @@ const bundledFiles = new Map<string, Read>();
 export class PlaybookFiles {
   readonly #read = new Map<string, Read>();
   #onRead: ((path: string, located: Located) => void) | undefined;
-  readonly #encrypted = new Set<string>();
 
   constructor(private readonly options: ReadYamlOptions = {}) {}
 
@@ -52,12 +55,25 @@ export class PlaybookFiles {
    * @throws FleetError
    */
   yaml(path: string, namedAt?: Place, errors?: FleetError[]): Located {
+    return this.#current(path, namedAt, errors).located;
+  }
+
+  /** Like `yaml`, for a file whose values are secret if it is encrypted. @throws FleetError */
+  variables(path: string): Pick<Read, 'located' | 'encryption'> {
+    return this.#current(path);
+  }
+
+  #current(path: string, namedAt?: Place, errors?: FleetError[]): Read {
     let read = this.#read.get(path);
     const version = versionOf(path);
     if (read?.version === undefined || read.version !== version) {
       const text = readText(path, namedAt);
       const known = read ?? bundledFiles.get(path);
-      read = { ...(text === known?.text ? known : this.#parse(text, path)), text, version };
+      read = {
+        ...(text === known?.text ? known : this.#parse(new SourceText(path, text))),
+        text,
+        version,
+      };
       if (isBundledFolder(dirname(path)) && !text.includes('$ANSIBLE_VAULT')) bundledFiles.set(path, read);
       this.#read.set(path, read);
     }
@@ -65,7 +81,7 @@ export class PlaybookFiles {
     if (errors === undefined && duplicate !== undefined) throw duplicate;
     errors?.push(...read.duplicateKeys);
     this.#onRead?.(path, read.located);
-    return read.located;
+    return read;
   }
 
   /** Runs `act`. `isCurrent` checks later whether the files that it read are still the same. */
@@ -81,14 +97,18 @@ export class PlaybookFiles {
     }
   }
 
-  #parse(written: string, path: string): Pick<Read, 'located' | 'duplicateKeys'> {
-    if (isVaultText(written)) this.#encrypted.add(path);
-    const text = isVaultText(written) ? this.#open(written, path) : written;
+  #parse(written: SourceText): Omit<Read, 'text' | 'version'> {
+    const { file: path } = written;
+    const { decrypt } = this.options;
+    if (decrypt === undefined && isVaultText(written.text))
+      throw usageError({ ...playbookEncrypted({ path }), where: written.place(0) });
+    const { source, encryption } = plainYamlFile(written, decrypt);
     const duplicateKeys: FleetError[] = [];
-    const located = explaining(new SourceText(path, text), () =>
-      readYaml(text, path, this.options, duplicateKeys),
-    );
-    return { located, duplicateKeys };
+    const located = readYaml(source.text, path, this.options, duplicateKeys);
+    // A list has plays or tasks, whose values could not be kept secret.
+    if (located.items !== undefined && encryption !== 'vault' && encryption !== undefined)
+      refuseEncrypted(written, encryption);
+    return { located, duplicateKeys, encryption };
   }
 
   /** The position of a variable with a template in the variable files that were read. */
@@ -101,20 +121,6 @@ export class PlaybookFiles {
     }
     return undefined;
   }
-
-  /** Whether a file that was read is encrypted as a whole, so that its values are secret. */
-  isEncrypted(path: string): boolean {
-    return this.#encrypted.has(path);
-  }
-
-  #open(text: string, path: string): string {
-    const where = { file: path, line: 1, column: 1 };
-    if (this.options.decrypt === undefined) {
-      throw usageError({ ...playbookEncrypted({ path }), where });
-    }
-    const opened = this.options.decrypt(text, where);
-    return tidyText(opened instanceof Secret ? opened.reveal() : String(opened));
-  }
 }
 
 function versionOf(path: string): string | undefined {
@@ -123,41 +129,16 @@ function versionOf(path: string): string | undefined {
   return Date.now() - ctimeMs < COARSEST_CLOCK_MS ? undefined : `${dev} ${ino} ${size} ${ctimeMs}`;
 }
 
-/** Adds a hint to errors in lines with a look-alike character. */
-function explaining<Answer>(source: SourceText, read: () => Answer): Answer {
-  try {
-    return read();
-  } catch (error) {
-    throw error instanceof FleetError ? explainedError(error, source) : error;
-  }
-}
-
 function readText(path: string, namedAt: Place | undefined): string {
-  const where = namedAt ?? { file: path };
-  let handle: number | undefined;
   try {
-    // Checked before it is opened, because opening a FIFO may block.
-    if (!statSync(path).isFile()) {
-      throw usageError({ ...playbookNotFile({ path }), where });
-    }
-    handle = openSync(path, 'r');
-    const { size } = fstatSync(handle);
-    if (size > largestBytes) {
-      throw usageError({ ...playbookFileTooLarge({ path, bytes: size, limit: largestBytes }), where });
-    }
-    const bytes = readFileSync(handle);
-    return decodeText(bytes);
+    return textOfFile(readRegularFile(path, playbookFile), path, playbookFile);
   } catch (error) {
-    if (error instanceof FleetError) throw error;
-    const code = (error as NodeJS.ErrnoException).code;
-    if (code === 'ENOENT' || code === 'ENOTDIR') throw missing(path, [], where);
-    const problem =
-      error instanceof NotText
-        ? playbookNotText({ path, notText: error })
-        : playbookUnreadable({ path, reason: whyFailed(error) });
-    throw usageError({ ...problem, where });
-  } finally {
-    if (handle !== undefined) closeSync(handle);
+    if (!(error instanceof FleetError)) throw error;
+    const where = namedAt ?? { file: path };
+    const code = (error.cause as NodeJS.ErrnoException | undefined)?.code;
+    throw code === 'ENOENT' || code === 'ENOTDIR'
+      ? missing(path, [], where)
+      : usageError({ ...error.toFault(), where });
   }
 }
 

@@ -8,9 +8,10 @@ import { jsonText } from '../../core/whole-number.ts';
 import { askControl } from '../../engine/fact.ts';
 import { type AnyStep, defineStep, type HostView, unchanged } from '../../engine/step.ts';
 import { isFile, isFolder } from '../inventory/control-machine.ts';
+import { withDecryptedSecrets } from '../inventory/encrypted-file.ts';
+import { firstVisits } from '../inventory/first-visits.ts';
 import { placesOf } from '../inventory/search-path.ts';
 import { compileRegex } from '../jinja/regex.ts';
-import { asSecrets } from '../jinja/secretly.ts';
 import { argumentsOf, list, text, whole } from '../steps/arguments.ts';
 import { includeVarsWithoutSource, variablesNotMapping, varsDirectoryMissing } from './error-codes.ts';
 import { locate, PlaybookFiles } from './files.ts';
@@ -72,7 +73,7 @@ function pathsOf(args: IncludeVarsArgs, folders: readonly string[]): readonly st
     const { dir } = args;
     const folder = placesOf(dir, folders).find(isFolder);
     if (folder === undefined) throw usageError(varsDirectoryMissing({ dir }));
-    return filesUnder(folder, args, 1);
+    return filesUnder(folder, args, 1, firstVisits());
   }
   if (args.file === undefined) throw usageError(includeVarsWithoutSource());
   return [locate(args.file, folders, undefined)];
@@ -80,25 +81,35 @@ function pathsOf(args: IncludeVarsArgs, folders: readonly string[]): readonly st
 
 /** The variables of a file; an empty file has none. */
 export function variablesOfFile(path: string, files: PlaybookFiles): Dict {
-  const located = files.yaml(path);
+  const { located, encryption } = files.variables(path);
   if (located.value === null) return {};
   if (located.entries === undefined) {
     throw usageError({ ...variablesNotMapping({ path }), where: located.place });
   }
-  return withFloats(files.isEncrypted(path) ? asSecrets(located.value) : located.value) as Dict;
+  return withFloats(withDecryptedSecrets(located.value, encryption)) as Dict;
 }
 
-function filesUnder(folder: string, args: IncludeVarsArgs, level: number): readonly string[] {
+const SOPS_CONFIGURATION = '.sops.yaml';
+
+function filesUnder(
+  folder: string,
+  args: IncludeVarsArgs,
+  level: number,
+  isFirstVisit: (directory: string) => boolean,
+): readonly string[] {
+  if (!isFirstVisit(folder)) return [];
   const extensions = args.extensions ?? ['yaml', 'yml', 'json'];
   const ignored = (args.ignore_files ?? []).map((pattern) => compileRegex(`${pattern}$`));
-  const names = readdirSync(folder).sort();
+  const names = readdirSync(folder)
+    .filter((name) => name !== SOPS_CONFIGURATION)
+    .sort();
   const here = names
     .filter(
       (name) => extensions.includes(extname(name).slice(1)) && !ignored.some((pattern) => pattern.test(name)),
     )
     .map((name) => join(folder, name))
     .filter(isFile);
-  const deeper = args.depth === undefined || args.depth === 0 ? level < 20 : level < args.depth;
+  const deeper = args.depth === undefined || args.depth === 0 || level < args.depth;
   const below = deeper ? names.map((name) => join(folder, name)).filter(isFolder) : [];
-  return [...here, ...below.flatMap((path) => filesUnder(path, args, level + 1))];
+  return [...here, ...below.flatMap((path) => filesUnder(path, args, level + 1, isFirstVisit))];
 }

@@ -12,7 +12,7 @@ const alternatives: Partial<Record<CallableKind, Readonly<Record<string, string>
     filetree: `List the files with 'find' ${LOCAL_COMMAND}, or use 'with_fileglob'.`,
     k8s: "Use a 'k8s_info' task with `register`.",
     kustomize: `Use 'command: kubectl kustomize …' ${LOCAL_COMMAND}.`,
-    sops: 'Put the SOPS file into group_vars or host_vars, where fleet decrypts it.',
+    sops: 'Put the SOPS file into group_vars, host_vars, vars_files or include_vars, where fleet decrypts it.',
     csvfile: "Use lookup('file') with splitlines() and split().",
     'hashi_vault vault_kv1_get vault_kv2_get vault_read onepassword bitwarden passwordstore keyring aws_secret aws_ssm': `Read the secret with the product's CLI in a 'command' task ${LOCAL_COMMAND} and \`no_log\`, or pass it in an environment variable.`,
   },

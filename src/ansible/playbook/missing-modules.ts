@@ -68,7 +68,10 @@ const products: readonly (readonly [RegExp, string])[] = [
     /hashi_?vault|\bvault_/,
     "fleet has no steps for Vault: use 'uri' with its HTTP API, or 'command: vault …'.",
   ],
-  [/\bsops\b/, 'Put the SOPS file into group_vars or host_vars, where fleet decrypts it.'],
+  [
+    /\bsops\b/,
+    'Put the SOPS file into group_vars, host_vars, vars_files or include_vars, where fleet decrypts it.',
+  ],
   [
     /\b(?:postgresql|mysql|mariadb|mongodb|redis|rabbitmq)/,
     "fleet has no steps for databases: run the database's client with 'command'.",

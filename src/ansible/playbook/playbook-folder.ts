@@ -1,6 +1,6 @@
-import { readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { orElse } from '../../core/or-else.ts';
+import { readRegularFile, textOfFile, userFile } from '../../core/readable.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import { entriesOf, isFile, isFolder, isShared, stateOf } from '../inventory/control-machine.ts';
 import { selectHosts } from '../inventory/host-selection.ts';
@@ -138,10 +138,11 @@ function playbookIn(folder: string, fleet: Fleet): string | undefined {
     .find((name) => patternsOf(join(folder, name)).some((pattern) => selects(fleet, pattern)));
 }
 
-function patternsOf(path: string): readonly unknown[] {
-  if (!isFile(path) || statSync(path).size > LARGEST_PLAYBOOK) return [];
+/** The `hosts` of the plays in a file. */
+export function patternsOf(path: string): readonly unknown[] {
+  const kind = { ...userFile, maxBytes: LARGEST_PLAYBOOK };
   // An unreadable file does not count as a playbook.
-  return orElse(() => patternsIn(readFileSync(path, 'utf8'), path), []);
+  return orElse(() => patternsIn(textOfFile(readRegularFile(path, kind), path), path), []);
 }
 
 /** The `hosts` of the plays in the text of a file; none if it is not a playbook. */

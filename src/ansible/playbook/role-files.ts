@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { Place } from '../../core/errors.ts';
 import { entriesOf, isFile, isFolder } from '../inventory/control-machine.ts';
+import { firstVisits } from '../inventory/first-visits.ts';
 import { mayHoldVariables } from '../inventory/vars-files.ts';
 import { attempt, type Context, type RoleScope, report } from './context.ts';
 import { dependenciesNotList, roleFileMissing } from './error-codes.ts';
@@ -36,15 +37,14 @@ export function variablesOfRole(
 }
 
 /** The variable files in a directory, recursively, in the order of their names. */
-function variableFilesIn(folder: string, depth = 0): readonly string[] {
-  // A symlink may form a loop.
-  if (depth > 20) return [];
+function variableFilesIn(folder: string, isFirstVisit = firstVisits()): readonly string[] {
+  if (!isFirstVisit(folder)) return [];
   return entriesOf(folder)
     .toSorted()
     .flatMap((entry) => {
       const path = join(folder, entry);
       if (!mayHoldVariables(entry, isFolder(path))) return [];
-      return isFile(path) ? [path] : variableFilesIn(path, depth + 1);
+      return isFile(path) ? [path] : variableFilesIn(path, isFirstVisit);
     });
 }
 

@@ -7,7 +7,7 @@ import { entriesOf, isFolder, realPath } from '../inventory/control-machine.ts';
 import { besidePlaybooks, collectionFolder, type FullName, fullNameOf } from './collections.ts';
 import { type Context, type RoleScope, report } from './context.ts';
 import { roleCollectionMissing, roleMissing, roleNotInstalled } from './error-codes.ts';
-import { absentCollection, requirementsOfRole } from './requirements.ts';
+import { absentCollection, requirementsOfRole, withUnreadableRequirements } from './requirements.ts';
 
 /** Finds a role in Ansible's order: in collections, in the directories of roles, and last as a path. */
 export function findRole(context: Context, name: string, where: Place): RoleScope | undefined {
@@ -70,6 +70,11 @@ function missingRoleProblem(context: Context, name: string): DeclaredProblem {
   const projects = [context.play.folder, ...paths.projects, ...(context.role ? [context.role.path] : [])];
   const requirements = requirementsOfRole(name, projects);
   if (requirements !== undefined) return roleNotInstalled({ name, requirements });
+  return withUnreadableRequirements(unlistedRoleProblem(context, name, projects), projects);
+}
+
+function unlistedRoleProblem(context: Context, name: string, projects: readonly string[]): DeclaredProblem {
+  const paths = searchPathsIn(context);
   const full = fullNameOf(name);
   if (full !== undefined) {
     const folder = collectionFolder(full.collection, paths);

@@ -29,7 +29,7 @@ export function needsOfCluster(node: K3sNodeView, host: HostView): ControlFact<C
       const { charts, extraManifests, k3sVersion, channelsUrl } = k3sNode(server).settings;
       const manifests = [
         ...(await localManifests(extraManifests, server).read()),
-        ...(await airgapManifests(airgapDir).read()),
+        ...(await airgapManifests(airgapDir, server).read()),
       ];
       if (airgapDir === undefined || charts.length + manifests.length === 0)
         return { images: [], missingCharts: [], unknown: [], online: [] };

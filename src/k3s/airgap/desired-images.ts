@@ -1,4 +1,4 @@
-import { withSecretsAs } from '../../core/secret.ts';
+import { reveal, type Secret, withSecretsAs } from '../../core/secret.ts';
 import type { HostView } from '../../engine/step.ts';
 import { type ChartFiles, chartFiles, unreadable } from '../charts/chart-files.ts';
 import { valuesOf } from '../charts/chart-values.ts';
@@ -50,7 +50,7 @@ export interface ClusterNeeds {
 export interface NeedsSource {
   readonly charts: readonly Chart[];
   /** Manifests from the inventory and from airgap_dir. */
-  readonly manifests: readonly { readonly path: string; readonly content: string }[];
+  readonly manifests: readonly { readonly path: string; readonly content: string | Secret }[];
   /** The files in airgap_dir. */
   readonly files: readonly AirgapFile[];
   readonly release: string | undefined;
@@ -70,7 +70,7 @@ export async function clusterNeeds(source: NeedsSource): Promise<ClusterNeeds> {
       .map(async (chart) => withChartName(await needsOfChart(chart, local, source), chart.name)),
     ...source.manifests.flatMap(({ path, content }) => {
       const by = baseName({ name: path });
-      const objects = objectsIn(content);
+      const objects = objectsIn(reveal(content));
       return [
         withImages(imagesOf(objects), by, 'manifest'),
         ...objects

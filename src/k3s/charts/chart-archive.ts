@@ -6,7 +6,7 @@ import { tarEnd, tarHeader, tarPadding } from '../../core/tar.ts';
 import { packedChartProblem } from '../facts/packed-chart.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
-import { yamlTextOf } from '../rules/local-text.ts';
+import { localYamlFile } from '../rules/local-text.ts';
 import { type ChartFiles, unreadable } from './chart-files.ts';
 import { chartArchiveInvalid, chartTooLarge, notAChartDirectory } from './error-codes.ts';
 
@@ -65,7 +65,7 @@ function folderOf(
       : [{ name, file }],
   );
   const about = files.find(({ name }) => name === 'Chart.yaml')?.file;
-  const text = about?.bytes === undefined ? '' : yamlTextOf(about.bytes, about.path);
+  const text = about?.bytes === undefined ? '' : localYamlFile(about.bytes, about.path).source.text;
   const { name, version } = { ...(readGoYaml(text).value as object) } as {
     readonly name?: unknown;
     readonly version?: unknown;
@@ -86,7 +86,9 @@ function bytesForHelm(
   { bytes = Buffer.alloc(0), path }: { readonly bytes?: Buffer; readonly path: string },
 ): Buffer {
   if (!/^(?:Chart\.yaml|values\.yaml|(?:templates|crds)\/.*\.(?:ya?ml|tpl))$/.test(name)) return bytes;
-  return isUtf8(bytes) && !bytes.includes(0) ? bytes : Buffer.from(yamlTextOf(bytes, path));
+  // An encrypted file is refused: its plaintext would be in the HelmChart, which is not a Secret.
+  const { text } = localYamlFile(bytes, path).source;
+  return isUtf8(bytes) && !bytes.includes(0) ? bytes : Buffer.from(text);
 }
 
 function tooLarge(chart: Chart, path: string, sizeBytes: number): FleetError {

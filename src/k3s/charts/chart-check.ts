@@ -1,10 +1,11 @@
 import type { ControlFile } from '../../ansible/facts/control-file.ts';
+import { withKnownCause } from '../../ansible/jinja/yaml-finding.ts';
 import { isDict } from '../../core/dict.ts';
 import { type Place, usageError } from '../../core/errors.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
-import { yamlTextOf } from '../rules/local-text.ts';
+import { localYamlFile } from '../rules/local-text.ts';
 import { archiveOf } from './chart-archive.ts';
 import { chartFile } from './chart-files.ts';
 import { valuesIn } from './chart-values.ts';
@@ -23,7 +24,7 @@ import {
  * @throws FleetError
  */
 export async function checkChartFile(named: string, chart: Chart, host: HostView): Promise<void> {
-  const file = await chartFile(named, host).read();
+  const file = await chartFile(named, chart, host).read();
   const files = new Map([[named, file]]);
   if (chart.valuesFiles.includes(named)) valuesIn(named, chart, files, host);
   else if (named === chart.access.caFile) {
@@ -41,13 +42,14 @@ function checkDirectory({ entries }: Extract<ControlFile, { kind: 'directory' }>
   ): { readonly value: Readonly<Record<string, unknown>>; readonly where?: Place } => {
     const { bytes, path } = entries.find((entry) => entry.name === name)?.file ?? {};
     if (bytes === undefined || path === undefined) return { value: {} };
-    const { value, findings, lines } = readGoYaml(yamlTextOf(bytes, path));
-    const finding = findings.find(({ kind }) => kind === 'syntax');
-    const { line, col: column } = lines.linePos(finding?.offset ?? 0);
-    const where = { file: path, line, column };
+    const { source } = localYamlFile(bytes, path);
+    const { value, findings } = readGoYaml(source.text);
+    const finding = findings.find(({ kind }) => kind !== 'documents');
+    const where = source.place(finding?.offset ?? 0);
     const dict = value ?? {};
     if (finding === undefined && isDict(dict)) return { value: dict, where };
-    throw usageError({ ...chartFileInvalid({ chart, file: name, syntaxError: finding?.message }), where });
+    const problem = chartFileInvalid({ chart, file: name, syntaxError: finding?.message });
+    throw usageError({ ...withKnownCause(problem, finding), where });
   };
   const { value: metadata, where } = dictIn('Chart.yaml');
   dictIn('values.yaml');

@@ -1,5 +1,8 @@
+import { existsSync } from 'node:fs';
 import { type ControlFile, candidatesFor, controlFile } from '../../ansible/facts/control-file.ts';
+import { isFolder } from '../../ansible/inventory/control-machine.ts';
 import { type FleetError, usageError } from '../../core/errors.ts';
+import { checkRegularFile, type FileKind, MIB, userFile } from '../../core/readable.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
@@ -16,8 +19,20 @@ function placesOf({ vars, searchPath }: SearchContext): readonly string[] {
   return [...(typeof folder === 'string' ? [folder] : []), ...searchPath];
 }
 
-export function chartFile(path: string, host: SearchContext): ControlFact<ControlFile> {
-  return controlFile(path, placesOf(host), 'files');
+/** Values are embedded in a HelmChart or a Secret, and Kubernetes stores at most 1 MiB in a Secret. */
+const valuesFile: FileKind = { ...userFile, maxBytes: MIB };
+
+export function chartFile(path: string, chart: Chart, host: SearchContext): ControlFact<ControlFile> {
+  const { key, read } = controlFile(path, placesOf(host), 'files');
+  const kind = chart.valuesFiles.includes(path) ? valuesFile : userFile;
+  return {
+    key,
+    read: async () => {
+      const found = chartFileCandidates(path, host).find((candidate) => existsSync(candidate));
+      if (found !== undefined && !isFolder(found)) checkRegularFile(found, kind);
+      return read();
+    },
+  };
 }
 
 /** Where `chartFile` searches, in order. */
@@ -26,9 +41,12 @@ export function chartFileCandidates(path: string, host: SearchContext): readonly
 }
 
 export function chartFiles(charts: readonly Chart[], host: SearchContext): ControlFact<ChartFiles> {
-  const facts = [...new Set(charts.filter(({ state }) => state === 'present').flatMap(pathsOf))].map(
-    (path) => [path, chartFile(path, host)] as const,
-  );
+  const present = charts.filter(({ state }) => state === 'present');
+  const facts = [
+    ...new Map(
+      present.flatMap((chart) => pathsOf(chart).map((path) => [path, chartFile(path, chart, host)] as const)),
+    ),
+  ];
   return {
     key: `chart-files:${facts.map(([, { key }]) => key).join(' ')}`,
     read: async () =>

@@ -1,9 +1,9 @@
-import { asSecrets, withSecretPlaces } from '../../ansible/jinja/secretly.ts';
-import { decryptedVault } from '../../ansible/steps/local-source.ts';
+import { placeIn, withDecryptedSecrets } from '../../ansible/inventory/encrypted-file.ts';
+import { withSecretPlaces } from '../../ansible/jinja/secretly.ts';
+import { withKnownCause } from '../../ansible/jinja/yaml-finding.ts';
 import { isDict } from '../../core/dict.ts';
 import { usageError } from '../../core/errors.ts';
 import { Secret, secretsIn, withSecretsRevealed } from '../../core/secret.ts';
-import { tidyText } from '../../core/user-text.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { Chart, ChartCluster } from '../inventory/charts/chart.ts';
 import { mergedValues, type Values } from '../inventory/charts/merged-values.ts';
@@ -11,7 +11,7 @@ import { clusterContaining } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
 import { writtenNode } from '../inventory/written-node.ts';
 import { readGoYaml } from '../rules/config-yaml.ts';
-import { yamlTextOf } from '../rules/local-text.ts';
+import { localYamlFile } from '../rules/local-text.ts';
 import { type ChartFiles, fileOf } from './chart-files.ts';
 import { chartValuesInvalid } from './error-codes.ts';
 
@@ -48,18 +48,15 @@ function clusterOfCharts(host: HostView): ChartCluster {
 /** The values in one of a chart's files. @throws FleetError CHART_VALUES, FILE_UNREADABLE */
 export function valuesIn(path: string, chart: Chart, files: ChartFiles, host: HostView): Values {
   const { bytes, path: found } = fileOf(path, chart, files);
-  const vault = decryptedVault(bytes, host);
-  const { value, findings, lines } = readGoYaml(
-    vault === undefined ? yamlTextOf(bytes, found) : tidyText(vault.reveal()),
-  );
+  const file = localYamlFile(bytes, found, host.decrypt);
+  const { value, findings } = readGoYaml(file.source.text);
   const [finding] = findings;
   if (finding === undefined && (value === undefined || value === null)) return {};
   if (finding === undefined && isDict(value))
-    return withSecretPlaces('values', vault === undefined ? value : asSecrets(value)) as Values;
-  const { line, col: column } = lines.linePos(finding?.offset ?? 0);
+    return withSecretPlaces('values', withDecryptedSecrets(value, file.encryption, 0)) as Values;
   throw usageError({
-    ...chartValuesInvalid({ chart: chart.name, syntaxError: finding?.message }),
-    where: { file: found, ...(vault === undefined ? { line, column } : {}) },
+    ...withKnownCause(chartValuesInvalid({ chart: chart.name, syntaxError: finding?.message }), finding),
+    where: placeIn(file, finding?.offset ?? 0),
   });
 }
 

@@ -1,10 +1,11 @@
-import { readFile } from 'node:fs/promises';
 import { dirname, join, resolve, sep } from 'node:path';
 import { entriesOf, isFile, isFolder, stateOf } from '../../ansible/inventory/control-machine.ts';
+import { firstVisits } from '../../ansible/inventory/first-visits.ts';
 import { folderEntries } from '../../ansible/inventory/folder-entries.ts';
 import { realFiles } from '../../ansible/inventory/inventory-files.ts';
 import type { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
-import { patternsIn } from '../../ansible/playbook/playbook-folder.ts';
+import { SOPS_EXTENSIONS, YAML_EXTENSIONS } from '../../ansible/inventory/vars-files.ts';
+import { patternsIn, patternsOf } from '../../ansible/playbook/playbook-folder.ts';
 import { expandHome, portablePath } from '../../core/local-system.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { withSecretsRevealed } from '../../core/secret.ts';
@@ -54,11 +55,11 @@ async function* inInventory({ sources }: LoadedFleet, changed: ChangedFiles): As
   }
 }
 
-async function hasProgram(path: string, depth = 0): Promise<boolean> {
+async function hasProgram(path: string, isFirstVisit = firstVisits()): Promise<boolean> {
   if (!isFolder(path)) return realFiles.isProgram(path);
-  if (depth > 20) return false;
+  if (!isFirstVisit(path)) return false;
   for await (const { path: entry, kind } of folderEntries(path, realFiles))
-    if (kind !== 'skipped' && (await hasProgram(entry, depth + 1))) return true;
+    if (kind !== 'skipped' && (await hasProgram(entry, isFirstVisit))) return true;
   return false;
 }
 
@@ -75,7 +76,7 @@ async function* besideInventory(
       const path = join(folder, kind);
       if (changed.in(path) === undefined) continue;
       const entries = [...entryNames].flatMap((name) =>
-        ['', '.yml', '.yaml', '.json'].map((ending) => join(path, name + ending)),
+        ['', ...YAML_EXTENSIONS, ...SOPS_EXTENSIONS].map((ending) => join(path, name + ending)),
       );
       yield* entries.filter((entry) => changed.in(entry) !== undefined);
     }
@@ -89,10 +90,8 @@ async function* besideInventory(
 /** Adding or deleting a playbook changes whether the variables next to it are loaded. */
 async function isPlaybook(file: string, changed: ChangedFiles): Promise<boolean> {
   if (!/\.ya?ml$/.test(file)) return false;
-  const text = isFile(file)
-    ? await readFile(file, 'utf8')
-    : await changed.textBefore(changed.at(file) ?? file);
-  return patternsIn(text, file).length > 0;
+  if (isFile(file)) return patternsOf(file).length > 0;
+  return patternsIn(await changed.textBefore(changed.at(file) ?? file), file).length > 0;
 }
 
 function foldersAbove(start: string): readonly string[] {

@@ -55,7 +55,7 @@ export const k3sAppliedManifestsStep = defineStep<typeof args, Observed>({
     const directory = manifestsFolder(host);
     return {
       local: askControl(localManifests(settings.extraManifests, host)),
-      airgap: askControl(airgapManifests(settings.airgapDir)),
+      airgap: askControl(airgapManifests(settings.airgapDir, host)),
       ...(state === 'checked'
         ? { digests: ask(fileDigests(directory)) }
         : { states: ask(manifestStates(directory)) }),

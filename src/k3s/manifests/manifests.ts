@@ -49,7 +49,7 @@ export const k3sManifestsStep = nodeStep<Observed>({
   does: 'update the manifests',
   look: ({ settings }, host) => ({
     local: askControl(localManifests(settings.extraManifests, host)),
-    airgap: askControl(airgapManifests(settings.airgapDir)),
+    airgap: askControl(airgapManifests(settings.airgapDir, host)),
     there: ask(fileDigests(manifestsFolder(host))),
     written: ask(writtenFiles),
     privateNames: ask(privateFiles(manifestsFolder(host))),

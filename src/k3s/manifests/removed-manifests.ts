@@ -48,7 +48,7 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
   examples: ['- k3s_removed_manifests:\n  run_once: true\n'],
   look: (node, host) => ({
     local: askControl(localManifests(node.settings.extraManifests, host)),
-    airgap: askControl(airgapManifests(node.settings.airgapDir)),
+    airgap: askControl(airgapManifests(node.settings.airgapDir, host)),
     removed: askEach(
       node.servers,
       removedAddons(

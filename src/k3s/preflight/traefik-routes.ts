@@ -1,4 +1,5 @@
 import { asDict } from '../../core/dict.ts';
+import type { Secret } from '../../core/secret.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { HostView } from '../../engine/step.ts';
@@ -52,7 +53,7 @@ function desiredValues(node: K3sNodeView, written: readonly TraefikObject[]): un
   return config?.spec.valuesContent;
 }
 
-function objectsIn(manifest: string): readonly TraefikObject[] {
+function objectsIn(manifest: string | Secret): readonly TraefikObject[] {
   return parseManifest(manifest, (document) => /traefik|Ingress/.test(document)).objects.map((object) => ({
     ...object,
     annotations: asDict(asDict(object.fields.metadata).annotations),

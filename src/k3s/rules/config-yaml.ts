@@ -1,5 +1,6 @@
 import { isAlias, isMap, isScalar, isSeq, type LineCounter, type Node, Scalar } from 'yaml';
-import { readYaml, type SyntaxFinding } from '../../ansible/jinja/yaml-read.ts';
+import type { SyntaxFinding } from '../../ansible/jinja/yaml-finding.ts';
+import { type LookAlikes, readYaml } from '../../ansible/jinja/yaml-read.ts';
 import { spellings } from '../../core/truth.ts';
 
 /** One `name: value` of a config file of k3s. */
@@ -25,9 +26,10 @@ export interface ConfigReading {
  * is a string.
  */
 export function readConfig(text: string): ConfigReading {
-  const { root, findings, lines } = readYaml(text);
+  // The text may come from a node. Validation reports look-alike characters in the inventory.
+  const { root, findings, lines } = readYaml(text, 'ignored');
   const isEmpty = root === null || (isScalar(root) && plainValue(root) === null);
-  const anchors = new Map<string, Node>();
+  const reading: Reading = { anchors: new Map(), findings: [] };
   const entries = isMap(root)
     ? root.items.map(({ key, value }): ConfigEntry => {
         const name = isScalar(key) ? textOf(plainValue(key)) : '';
@@ -35,7 +37,7 @@ export function readConfig(text: string): ConfigReading {
         return {
           key: name.replace(/\+$/, ''),
           isAdded: name.endsWith('+'),
-          value: readValue(value as Node | null, anchors),
+          value: readValue(value as Node | null, reading),
           at,
           valueAt: (value as Node | null)?.range?.[0] ?? at,
         };
@@ -45,9 +47,13 @@ export function readConfig(text: string): ConfigReading {
 }
 
 /** Parses a YAML document as Go programs do, such as Helm for chart values. The value is `undefined` for an empty document. */
-export function readGoYaml(text: string): { readonly value: unknown } & Omit<ConfigReading, 'entries'> {
-  const { root, findings, lines } = readYaml(text);
-  return { value: root === null ? undefined : readValue(root, new Map()), findings, lines };
+export function readGoYaml(
+  text: string,
+  lookAlikes?: LookAlikes,
+): { readonly value: unknown } & Omit<ConfigReading, 'entries'> {
+  const { root, findings, lines } = readYaml(text, lookAlikes);
+  const reading: Reading = { anchors: new Map(), findings: [...findings] };
+  return { value: root === null ? undefined : readValue(root, reading), findings: reading.findings, lines };
 }
 
 /** The string that k3s converts a config value to for its arguments. */
@@ -55,15 +61,36 @@ export function textOf(value: unknown): string {
   return value === null || value === undefined ? '' : String(value).trim();
 }
 
-function readValue(node: Node | null, anchors: Map<string, Node>): unknown {
+interface Reading {
+  /** Aliases share the value of their anchor, so that they take no time or memory. */
+  readonly anchors: Map<string, unknown>;
+  readonly findings: SyntaxFinding[];
+}
+
+function readValue(node: Node | null, reading: Reading): unknown {
   if (node === null) return null;
-  if (isAlias(node)) return readValue(anchors.get(node.source) ?? null, new Map());
-  if ('anchor' in node && typeof node.anchor === 'string') anchors.set(node.anchor, node);
-  if (isSeq(node)) return node.items.map((item) => readValue(item as Node | null, anchors));
+  const { anchors, findings } = reading;
+  const offset = node.range?.[0] ?? 0;
+  if (isAlias(node)) {
+    if (!anchors.has(node.source))
+      findings.push({ kind: 'syntax', message: 'this alias has no anchor that ends before it', offset });
+    return anchors.get(node.source) ?? null;
+  }
+  if (node.tag === '!vault') {
+    const message = 'a !vault value is not decrypted in this kind of file';
+    findings.push({ kind: 'syntax', message, fix: 'Encrypt the whole file with ansible-vault.', offset });
+  }
+  const value = contentOf(node, reading);
+  if (node.anchor !== undefined) anchors.set(node.anchor, value);
+  return value;
+}
+
+function contentOf(node: Node, reading: Reading): unknown {
+  if (isSeq(node)) return node.items.map((item) => readValue(item as Node | null, reading));
   if (isMap(node)) {
     const entries = node.items.map(({ key, value }): [string, unknown] => [
-      isScalar(key) ? textOf(plainValue(key)) : String(key),
-      readValue(value as Node | null, anchors),
+      isScalar(key) || isAlias(key) ? textOf(readValue(key, reading)) : String(key),
+      readValue(value as Node | null, reading),
     ]);
     const merged = entries.flatMap(([key, value]) => (key === '<<' ? [value].flat().reverse() : []));
     if (merged.length === 0) return Object.fromEntries(entries);

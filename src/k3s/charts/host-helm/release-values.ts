@@ -67,7 +67,7 @@ export function givenValues(
 
 function valuesIn(text: string | undefined): Values | undefined {
   if (text === undefined) return undefined;
-  const { value, findings } = readGoYaml(tidyText(text));
+  const { value, findings } = readGoYaml(tidyText(text), 'ignored');
   const values = value ?? {};
   return findings.length === 0 && isDict(values) ? values : undefined;
 }

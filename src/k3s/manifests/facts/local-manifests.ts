@@ -1,18 +1,20 @@
-import { readFile } from 'node:fs/promises';
 import { basename, isAbsolute, resolve } from 'node:path';
 import { candidatesFor } from '../../../ansible/facts/control-file.ts';
 import { sha256Of } from '../../../ansible/facts/file.ts';
-import { isFile, isFolder } from '../../../ansible/inventory/control-machine.ts';
+import { isFolder, stateOf } from '../../../ansible/inventory/control-machine.ts';
+import { type Encryption, placeIn } from '../../../ansible/inventory/encrypted-file.ts';
+import { withKnownCause } from '../../../ansible/jinja/yaml-finding.ts';
 import { type FleetError, usageError } from '../../../core/errors.ts';
 import { explainedError } from '../../../core/look-alikes.ts';
+import { type FileKind, readRegularFile, userFile } from '../../../core/readable.ts';
+import { reveal, Secret } from '../../../core/secret.ts';
 import { SourceText } from '../../../core/source-text.ts';
-import { whyFailed } from '../../../core/system-failure.ts';
 import { withoutComments } from '../../../core/user-text.ts';
 import type { ControlFact } from '../../../engine/fact.ts';
 import type { HostView } from '../../../engine/step.ts';
 import { airgapFolder, manifestsIn } from '../../facts/airgap-folder.ts';
 import { isManifest } from '../../rules/addons.ts';
-import { yamlTextOf } from '../../rules/local-text.ts';
+import { localYamlFile } from '../../rules/local-text.ts';
 import {
   manifestInvalid,
   manifestIsDirectory,
@@ -23,13 +25,15 @@ import { parseManifest } from '../rules/manifest-objects.ts';
 
 export interface LocalManifest {
   readonly path: string;
-  readonly content: string;
+  /** A Secret if the file is encrypted. */
+  readonly content: string | Secret;
+  readonly encryption?: Encryption;
   readonly sha256: string;
 }
 
 export type LocalManifests = readonly LocalManifest[];
 
-type SearchContext = Pick<HostView, 'vars' | 'searchPath'>;
+type SearchContext = Pick<HostView, 'vars' | 'searchPath' | 'decrypt'>;
 
 /**
  * Files on the control node.
@@ -39,7 +43,7 @@ export function localManifests(paths: readonly string[], host: SearchContext): C
   const searched = paths.map((path) => manifestCandidates(path, host));
   return {
     key: `manifests:${JSON.stringify(searched)}`,
-    read: () => Promise.all(paths.map((path, index) => readManifest(path, searched[index] ?? []))),
+    read: () => Promise.all(paths.map((path, index) => readManifest(path, searched[index] ?? [], host))),
   };
 }
 
@@ -56,49 +60,54 @@ function isRelative(path: string): boolean {
 }
 
 /** @throws FleetError AIRGAP_DIR, FILE_UNREADABLE */
-export function airgapManifests(folder: string | undefined): ControlFact<LocalManifests> {
+export function airgapManifests(
+  folder: string | undefined,
+  host: Pick<HostView, 'decrypt'>,
+): ControlFact<LocalManifests> {
   return {
     key: `manifests-of:${folder ?? ''}`,
     read: async () => {
       const files = folder === undefined ? [] : manifestsIn(await airgapFolder(folder).read());
-      return Promise.all(files.map(({ path }) => readManifest(path, [path])));
+      return Promise.all(files.map(({ path }) => readManifest(path, [path], host)));
     },
   };
 }
 
 /** Why k3s could not parse a manifest. Empty for a file that k3s ignores because of its name. */
-export function manifestErrors({ path, content }: LocalManifest): readonly FleetError[] {
+export function manifestErrors({ path, content, encryption }: LocalManifest): readonly FleetError[] {
   if (!isManifest(basename(path))) return [];
-  const text = content.replace(/^\ufeff/, '');
-  const source = new SourceText(path, text);
-  const errors = parseManifest(text).problems.map(({ because, offset }) =>
-    usageError({
-      ...manifestInvalid({ name: basename(path), reason: because }),
-      where: source.place(offset),
-    }),
-  );
-  return errors.map((error) => explainedError(error, source));
+  const source = new SourceText(path, reveal(content).replace(/^\ufeff/, ''));
+  return parseManifest(source.text).problems.map(({ because, offset, finding }) => {
+    const error = usageError({
+      ...withKnownCause(manifestInvalid({ name: basename(path), reason: because }), finding),
+      where: placeIn({ source, encryption }, offset),
+    });
+    return finding === undefined ? explainedError(error, source) : error;
+  });
 }
 
 /** k3s accepts a byte order mark before an object. The mark is kept, so that a file already on the servers does not count as changed. */
-function contentOf(bytes: Buffer, path: string): string {
-  const text = yamlTextOf(bytes, path);
-  const hasMark = bytes.toString('utf8', 0, 3) === '\ufeff';
+function withMarkOf(bytes: Buffer, text: string): string {
+  if (bytes.toString('utf8', 0, 3) !== '\ufeff') return text;
   const [firstDocument = ''] = text.split(/^---/m, 1);
-  return hasMark && (firstDocument === '' || withoutComments(firstDocument).trim() !== '')
-    ? `\ufeff${text}`
-    : text;
+  return firstDocument === '' || withoutComments(firstDocument).trim() !== '' ? `\ufeff${text}` : text;
 }
 
-async function readManifest(named: string, candidates: readonly string[]): Promise<LocalManifest> {
-  for (const path of candidates) {
-    if (!isFile(path)) continue;
-    const bytes = await readFile(path).catch((cause: unknown) => {
-      throw usageError({ ...manifestUnreadable({ path, reason: whyFailed(cause) }), cause });
-    });
-    const content = contentOf(bytes, path);
-    return { path, content, sha256: sha256Of(content) };
+const manifestFile: FileKind = { ...userFile, unreadable: manifestUnreadable };
+
+async function readManifest(
+  named: string,
+  candidates: readonly string[],
+  { decrypt }: Pick<HostView, 'decrypt'>,
+): Promise<LocalManifest> {
+  const path = candidates.find((candidate) => ['file', 'other'].includes(stateOf(candidate).kind));
+  if (path === undefined) {
+    if (candidates.some(isFolder)) throw usageError(manifestIsDirectory({ path: named }));
+    throw usageError(manifestNotFound({ path: named, searched: candidates }));
   }
-  if (candidates.some(isFolder)) throw usageError(manifestIsDirectory({ path: named }));
-  throw usageError(manifestNotFound({ path: named, searched: candidates }));
+  const bytes = readRegularFile(path, manifestFile);
+  const { source, encryption, secret } = localYamlFile(bytes, path, decrypt);
+  const content =
+    secret === undefined ? withMarkOf(bytes, source.text) : new Secret(source.text, { parts: secret.parts });
+  return { path, content, encryption, sha256: sha256Of(reveal(content)) };
 }

@@ -1,4 +1,7 @@
+import type { SyntaxFinding } from '../../../ansible/jinja/yaml-finding.ts';
+import { tooManyEntries } from '../../../ansible/jinja/yaml-limits.ts';
 import { asDict, isDict } from '../../../core/dict.ts';
+import { reveal, type Secret } from '../../../core/secret.ts';
 import { readGoYaml } from '../../rules/config-yaml.ts';
 
 /** An object in a manifest. Missing string fields are empty. */
@@ -16,6 +19,8 @@ export interface ManifestProblem {
   readonly because: string;
   /** In characters from 0. */
   readonly offset: number;
+  /** Set if the problem is one of YAML. */
+  readonly finding?: SyntaxFinding;
 }
 
 export interface ParsedManifest {
@@ -31,9 +36,12 @@ type Fields = Readonly<Record<string, unknown>>;
  * @param isRelevant selects documents by their text, because parsing YAML takes a second for each megabyte
  */
 export function parseManifest(
-  text: string,
+  content: string | Secret,
   isRelevant = (_document: string): boolean => true,
 ): ParsedManifest {
+  const text = reveal(content);
+  const tooLarge = tooManyEntries(text);
+  if (tooLarge !== undefined) return { objects: [], problems: [problemOf(tooLarge)] };
   const objects: ManifestObject[] = [];
   const problems: ManifestProblem[] = [];
   let start = 0;
@@ -44,7 +52,7 @@ export function parseManifest(
     if (first >= 0 && isRelevant(document)) {
       const parsed = parseDocument(document, first);
       objects.push(...parsed.objects);
-      problems.push(...parsed.problems.map(({ because, offset }) => ({ because, offset: start + offset })));
+      problems.push(...parsed.problems.map((problem) => ({ ...problem, offset: start + problem.offset })));
     }
     start += part.length;
   }
@@ -52,15 +60,20 @@ export function parseManifest(
 }
 
 function parseDocument(document: string, first: number): ParsedManifest {
-  const refused = (because: string, offset = first): ParsedManifest => ({
-    objects: [],
-    problems: [{ because, offset }],
-  });
-  if (document.startsWith('$ANSIBLE_VAULT;'))
-    return refused('it is encrypted, and fleet copies manifests as they are');
   const { value, findings } = readGoYaml(document);
-  const [finding] = findings.filter(({ kind }) => kind === 'syntax');
-  if (finding !== undefined) return refused(`it is not valid YAML: ${finding.message}`, finding.offset);
+  const finding = findings.find(({ kind }) => kind !== 'documents');
+  if (finding === undefined) return objectsIn(value, first);
+  // k3s accepts a look-alike character, so the objects may be in the cluster.
+  const objects = finding.kind === 'look-alike' ? objectsIn(value, first).objects : [];
+  return { objects, problems: [problemOf(finding)] };
+}
+
+function problemOf(finding: SyntaxFinding): ManifestProblem {
+  return { because: `it is not valid YAML: ${finding.message}`, offset: finding.offset, finding };
+}
+
+function objectsIn(value: unknown, offset: number): ParsedManifest {
+  const refused = (because: string): ParsedManifest => ({ objects: [], problems: [{ because, offset }] });
   if (!isDict(value)) return refused('this document is not a Kubernetes object');
   if (textOf(value.kind) === '') return refused('this object has no kind');
   const items = itemsOf(value);
