@@ -1,7 +1,7 @@
 /** Kubernetes' own API server, scheduler and controller manager with etcd, from conda-forge. There are no kubelets. */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
-import { closeSync, existsSync, openSync } from 'node:fs';
+import { closeSync, openSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
@@ -12,43 +12,14 @@ import { text } from 'node:stream/consumers';
 import { retry } from '../../src/core/retry.ts';
 import { freePort } from '../ssh/sshd.ts';
 import { untilEnded } from './awaited.ts';
-import { repositoryRoot, runCommand } from './docker.ts';
-import { exclusively } from './machine.ts';
+import { condaEnvironment } from './conda-forge.ts';
 
 const version = process.env.FLEET_TEST_KUBERNETES ?? '1.34';
-const prefix = path.join(repositoryRoot, '.cache', `kubernetes-${version}`);
-const installed = path.join(prefix, '.installed');
-const packages = [`kubernetes-server=${version}`, `kubernetes-client=${version}`, 'etcd'];
 
-/** What to install, if the programs are neither there nor can be fetched. */
-export function controlPlaneNeeds(): string | undefined {
-  return existsSync(installed) || spawnSync('micromamba', ['--version']).status === 0
-    ? undefined
-    : `Install micromamba (https://mamba.readthedocs.io), with which these tests get ${packages.join(', ')} from conda-forge.`;
-}
-
-/** @returns the directory with the programs */
-export async function provideKubernetes(): Promise<string> {
-  await exclusively(`${prefix}.lock`, async () => {
-    if (existsSync(installed)) return;
-    const needs = controlPlaneNeeds();
-    if (needs !== undefined) throw new Error(needs);
-    await rm(prefix, { recursive: true, force: true });
-    const { code, stderr } = await runCommand('micromamba', [
-      'create',
-      '-y',
-      '-q',
-      '-p',
-      prefix,
-      '-c',
-      'conda-forge',
-      ...packages,
-    ]);
-    if (code !== 0) throw new Error(`${packages.join(', ')} could not be installed: ${stderr}`);
-    await writeFile(installed, '');
-  });
-  return path.join(prefix, 'bin');
-}
+export const { needs: controlPlaneNeeds, provide: provideKubernetes } = condaEnvironment(
+  `kubernetes-${version}`,
+  [`kubernetes-server=${version}`, `kubernetes-client=${version}`, 'etcd'],
+);
 
 // biome-ignore lint/suspicious/noExplicitAny: objects of any kind, as the API sends them.
 export type ApiObject = any;
