@@ -1,5 +1,5 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
-import type { Problem } from '../../core/errors.ts';
+import type { Place, Problem } from '../../core/errors.ts';
 import type { SourceText } from '../../core/source-text.ts';
 import { firstNonUtf8Byte, withBlankComments } from '../../core/user-text.ts';
 import type { YamlMistake } from './error-codes.ts';
@@ -28,7 +28,7 @@ export function readYamlDocument(source: SourceText, options: YamlOptions = {}):
   const hasFence = findings.length > 0 && FENCE.test(source.text);
   // A Markdown fence starts a separate document, which causes the later errors.
   const errors = (hasFence ? findings.slice(0, 1) : findings).map(
-    (finding): Problem => ({ ...problemOf(finding, source, hasFence), where: source.place(finding.offset) }),
+    (finding): Problem => ({ ...problemOf(finding, source, hasFence), where: placeOf(finding, source) }),
   );
   if (findings.every(({ kind }) => kind === 'look-alike')) {
     const reader = new NodeReader(source, options, options.orJson === true && isJson(source.text));
@@ -38,6 +38,11 @@ export function readYamlDocument(source: SourceText, options: YamlOptions = {}):
   const foreign = root === null ? undefined : firstNonUtf8Byte(withBlankComments(source.text));
   const encodingError = foreign && { ...yamlNotUtf8(foreign), where: source.place(foreign.at) };
   return { root: undefined, errors: encodingError === undefined ? errors : [encodingError], warnings: [] };
+}
+
+/** A file that is too large as a whole has no line to show. */
+function placeOf({ kind, offset }: SyntaxFinding, source: SourceText): Place {
+  return kind === 'size' && offset === 0 ? { file: source.file } : source.place(offset);
 }
 
 function problemOf(finding: SyntaxFinding, source: SourceText, hasFence: boolean): DeclaredProblem {

@@ -2,8 +2,10 @@ import { isAlias, isCollection, isPair, isScalar, type Node } from 'yaml';
 import type { SyntaxFinding } from './yaml-finding.ts';
 
 export const MAX_DEPTH = 200;
-/** The parser needs about 10 µs and 1 kB for each. 5 MB of CustomResourceDefinitions have about 60,000. */
+/** The parser needs about 10 µs and 1 kB for each. CustomResourceDefinitions have some 20,000 in each megabyte. */
 const MAX_ENTRIES = 1_000_000;
+/** Empty lines and comments take time too. */
+const MAX_LINES = 2_000_000;
 /** With aliases expanded. More come only from aliases that multiply (a "billion laughs" file). */
 const MAX_VALUES = 2_000_000;
 const MAX_CHARACTERS = 64 * 1024 * 1024;
@@ -16,15 +18,16 @@ export function tooDeep(offset: number): SyntaxFinding {
 /** Estimates the number of keys and list items from the punctuation, because parsing would take too long. */
 export function tooManyEntries(text: string): SyntaxFinding | undefined {
   if (text.length <= MAX_ENTRIES) return undefined;
-  // A key in braces has both a colon and a comma, so the two styles are counted separately.
-  const isTooMany = [/[-:?](?=\s)|":/g, /[,[{]/g].some((pattern) => {
+  const exceeds = (pattern: RegExp, limit: number): boolean => {
     let count = 0;
-    while (count <= MAX_ENTRIES && pattern.test(text)) count += 1;
-    return count > MAX_ENTRIES;
-  });
-  if (!isTooMany) return undefined;
-  const message = `the YAML has more than ${MAX_ENTRIES} keys and list items`;
-  return { kind: 'size', message, fix: 'Split the file.', offset: 0 };
+    while (count <= limit && pattern.test(text)) count += 1;
+    return count > limit;
+  };
+  // A key in braces has both a colon and a comma, so the two styles are counted separately.
+  const hasTooMany = exceeds(/[-:?](?=\s)|":/g, MAX_ENTRIES) || exceeds(/[,[{]/g, MAX_ENTRIES);
+  if (!hasTooMany && !exceeds(/\n/g, MAX_LINES)) return undefined;
+  const limit = hasTooMany ? `${MAX_ENTRIES} keys and list items` : `${MAX_LINES} lines`;
+  return { kind: 'size', message: `the YAML has more than ${limit}`, fix: 'Split the file.', offset: 0 };
 }
 
 interface Extent {

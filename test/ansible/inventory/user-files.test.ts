@@ -236,6 +236,13 @@ describe.each(Object.entries(kinds))('%s', (_name, kind) => {
     });
   });
 
+  test.runIf(kind.file !== 'values.yaml')('is refused for its number of lines', async () => {
+    expect(await errorOf(text + '#\n'.repeat(2_000_000))).toMatchObject({
+      code: amountCode,
+      message: expect.stringContaining('more than 2000000 lines'),
+    });
+  });
+
   test('is refused by its size before it is read', async () => {
     const error = await errorOf(text, (path) => truncateSync(path, 3 * 2 ** 30));
     expect(error).toMatchObject({
