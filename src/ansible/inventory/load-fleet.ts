@@ -4,7 +4,6 @@ import type { Dict } from '../../core/dict.ts';
 import { type FleetError, FleetErrors } from '../../core/errors.ts';
 import { expandHome } from '../../core/local-system.ts';
 import { kept } from '../../core/once-per.ts';
-import { SourceText } from '../../core/source-text.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
 import type { YamlNode } from '../jinja/yaml-node.ts';
 import { localControlMachine, recordingPaths } from './control-machine.ts';
@@ -17,6 +16,7 @@ import {
 } from './error-codes.ts';
 import { extraVarsOfObject, readExtraVars } from './extra-vars.ts';
 import { Findings } from './findings.ts';
+import { firstVisits } from './first-visits.ts';
 import { folderEntries, isWavesFile, skippedFile } from './folder-entries.ts';
 import { LOCALHOST } from './host-selection.ts';
 import type { Implied, NormalizeValue } from './host-variables.ts';
@@ -165,7 +165,7 @@ async function readSource(
   if (kind === 'missing') {
     return draft.findings.error(inventoryNotFound({ source }));
   }
-  await (kind === 'folder' ? readFolder(path, draft, reader, 0) : readFile(path, draft, reader));
+  await (kind === 'folder' ? readFolder(path, draft, reader, firstVisits()) : readFile(path, draft, reader));
   return kind === 'folder' ? path : dirname(path);
 }
 
@@ -180,13 +180,13 @@ async function readFolder(
   folder: string,
   draft: InventoryDraft,
   reader: InventoryReader,
-  depth: number,
+  isFirstVisit: (directory: string) => boolean,
 ): Promise<void> {
-  if (depth > 20) return;
+  if (!isFirstVisit(folder)) return;
   for await (const entry of folderEntries(folder, reader.files)) {
     if (entry.kind === 'skipped') draft.findings.warn(skippedFile(entry));
     else if (entry.kind === 'folder')
-      await draft.findings.gatherFrom(readFolder(entry.path, draft, reader, depth + 1));
+      await draft.findings.gatherFrom(readFolder(entry.path, draft, reader, isFirstVisit));
     else await readFile(entry.path, draft, reader, isWavesFile);
   }
 }
@@ -203,10 +203,10 @@ async function readFile(
     draft.findings.error({ ...inventoryTerraform({ path, isTemplate }), where: { file: path } });
   if (TERRAFORM.test(path)) return refuseTerraform({ isTemplate: false });
   if (await reader.files.isProgram(path)) return readProgram(path, draft, reader);
-  const { text } = (await reader.text(path)) ?? {};
-  if (text === undefined) return;
-  const source = new SourceText(path, text);
-  if (/^\s*%\{\s*(?:for|if)\b/m.test(text)) return refuseTerraform({ isTemplate: true });
+  const source = await reader.text(path);
+  if (source === undefined) return;
+  const { text } = source;
+  if (/^[ \t]*%\{\s*(?:for|if)\b/m.test(text)) return refuseTerraform({ isTemplate: true });
   const { errors } = draft.findings;
   const before = errors.length;
   reader.explaining(source, () => {

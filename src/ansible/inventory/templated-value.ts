@@ -32,7 +32,7 @@ function templatedPart(value: unknown, scope: TemplateScope, depth: number, size
   if (value instanceof TemplateFile) return renderFile(value, scope);
   if (value instanceof LazyMap) return value;
   if (value instanceof Secret) return templatedSecret(value, (text) => renderTemplate(text, scope));
-  if (depth > 100) throw new TemplateError('limit', 'the value is nested too deeply');
+  if (depth > 100) throw new TemplateError('limit', 'the value is nested more than 100 levels deep');
   if (Array.isArray(value)) {
     const items: unknown[] = [];
     for (const [index, item] of value.entries()) {

@@ -2,6 +2,7 @@ import { isMap } from 'yaml';
 import type { VariableScope } from '../../ansible/inventory/variable-kinds.ts';
 import { isVaultText } from '../../ansible/inventory/vault.ts';
 import { withSecretPlaces } from '../../ansible/jinja/secretly.ts';
+import { withKnownCause } from '../../ansible/jinja/yaml-finding.ts';
 import { readYaml } from '../../ansible/jinja/yaml-read.ts';
 import { asDict, isDict } from '../../core/dict.ts';
 import { FleetError } from '../../core/errors.ts';
@@ -157,7 +158,10 @@ function checkConfigText(host: Host, name: string, value: unknown): FleetError |
   const [syntax] = findings;
   if (syntax === undefined && isMapping) return undefined;
   return variableProblem(host, name, {
-    ...configYamlInvalid({ variable: variableName(host, name), syntaxError: syntax?.message }),
+    ...withKnownCause(
+      configYamlInvalid({ variable: variableName(host, name), syntaxError: syntax?.message }),
+      syntax,
+    ),
     where: positionInValue(host, name, text, syntax?.offset ?? 0),
   });
 }

@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs';
 import type { ErrorCode } from '../../core/declare-error.ts';
 import type { Problem } from '../../core/errors.ts';
 import { orElse } from '../../core/or-else.ts';
+import { readRegularFile, textOfFile, userFile } from '../../core/readable.ts';
 import type { Redactor } from '../../core/secret.ts';
 import { isSecretName, MASK, secretSpans } from '../../core/secret-places.ts';
 import { shortenedProblem } from '../../core/shortened.ts';
@@ -56,13 +56,18 @@ function isNameIn(line: string, word: string): boolean {
   );
 }
 
+/** How much is searched before and after the start of the line: the search parses YAML, which is slow for a huge file. */
+const CONTEXT_CHARACTERS = 20_000;
+
 /** A line of a file, split where its first secret begins. All of the rest may be secret. */
 function secretIn(file: string, line: number): readonly [before: string, secret: string] | readonly [] {
-  const text = orElse(() => readFileSync(file, 'utf8'), undefined);
-  if (text === undefined) return [];
-  const lines = text.split('\n');
-  const start = lines.slice(0, line - 1).reduce((sum, one) => sum + one.length + 1, 0);
-  const row = lines[line - 1] ?? '';
+  const whole = orElse(() => textOfFile(readRegularFile(file, userFile), file), undefined);
+  if (whole === undefined) return [];
+  const offset = whole.split('\n', line - 1).reduce((sum, one) => sum + one.length + 1, 0);
+  const begin = offset > CONTEXT_CHARACTERS ? whole.indexOf('\n', offset - CONTEXT_CHARACTERS) + 1 : 0;
+  const text = whole.slice(begin, offset + CONTEXT_CHARACTERS);
+  const start = offset - begin;
+  const [row = ''] = text.slice(start).split('\n', 1);
   const span = secretSpans(text).find(([from, to]) => to > start && from < start + row.length);
   // `ansible_password hunter2`, without the "=".
   const named = Array.from(row.matchAll(/([\w.-]+)[ \t]+(?=\S)/g)).find(([, name = '']) =>

@@ -1,4 +1,5 @@
 import { parse } from 'yaml';
+import { readYaml } from '../../../ansible/jinja/yaml-read.ts';
 import { isDict, mapLeaves } from '../../../core/dict.ts';
 import type { PathKey } from '../../../core/object-path.ts';
 import { Secret } from '../../../core/secret.ts';
@@ -93,6 +94,8 @@ export class ChartEntry {
     const value = this.entry[key];
     const text = value instanceof Secret ? value.reveal() : value;
     if (typeof text !== 'string') return value;
+    const finding = readYaml(text).findings.find(({ fix }) => fix !== undefined);
+    if (finding !== undefined) throw this.error(`has invalid ${key}: ${finding.message}`, finding.fix);
     try {
       const parsed: unknown = parse(text);
       // If the whole string is a secret, any value in it may be the sensitive one.
