@@ -81,9 +81,6 @@ describe('three servers and two agents', () => {
     // The nodes do not report their clocks at the same moment.
     expect(Math.abs(Number(ahead) - 3600)).toBeLessThan(60);
     expect(endedAs(up.events, 'changed')).toEqual([]);
-    const { stderr } = await lab.cli.run(['upgrade', '--yes'], { expect: 1 });
-    expect(stderr).toContain(`error[${code}]`);
-    expect(stderr).toMatch(/\nStopped: nothing was changed\.\n$/);
     await expectUntouched(lab, before);
   });
 
@@ -160,6 +157,9 @@ describe('three servers and two agents', () => {
     expect(problem?.fix).toMatch(fix);
     expect(up.stdout + up.stderr).not.toMatch(/the-token-of-this-cluster|quite-another-token/);
     expect(endedAs(up.events, 'changed')).toEqual([]);
+    const { stderr } = await lab.cli.run(['upgrade', '--yes'], { expect: 1 });
+    expect(stderr).toContain(`error[${code}]`);
+    expect(stderr).toMatch(/\nStopped: nothing was changed\.\n$/);
     await expectUntouched(lab, before);
   });
 
