@@ -144,7 +144,7 @@ test('data is named in every run until somebody deletes it', async () => {
   const again = await lab.cli.up();
   expect(endedAs(again.events, 'changed')).toEqual([]);
   expect(ofKind(again.events, 'warning').map(({ fix }) => fix)).toContain(
-    'If they are no longer needed: kubectl delete persistentvolumeclaim -n default data',
+    'If they are no longer needed, run on a server: sudo k3s kubectl delete persistentvolumeclaim -n default data',
   );
   await on(lab, 'server-1', `${kube} delete persistentvolumeclaim -n default data`);
   expect(warnings(await lab.cli.up())).toEqual([]);

@@ -4,7 +4,7 @@ import { manifestReplacesAddon } from '../rules/error-codes.ts';
 import { type NamedObject, objectNames } from './kept-data.ts';
 
 const correctManifest =
-  'Correct the manifest, or create the namespace or CustomResourceDefinition that it needs, and run fleet up. k3s tries again every 15 s: kubectl describe addons -n kube-system';
+  'Correct the manifest, or create the namespace or CustomResourceDefinition that it needs, and run fleet up. k3s tries again every 15 s. For details, run on a server: sudo k3s kubectl describe addons -n kube-system';
 
 export const manifestFailed = declareError('MANIFEST_FAILED', {
   explanation: 'k3s cannot apply a manifest, or has not applied it in time. The error has the reason of k3s.',
@@ -74,8 +74,8 @@ export const removedManifestEdited = declareError('MANIFEST_LEFT', {
     'A manifest was removed from the inventory, but its file or its objects are still in the cluster.',
   message: ({ host, folder, name }: ServerFile) =>
     `${name} left the inventory, but somebody has changed ${folder}/${name} on ${host}, so fleet does not remove it`,
-  fix: ({ folder, name }) =>
-    `Add it to extra_manifests, or delete its objects and the file: k3s kubectl delete -f ${folder}/${name}; rm ${folder}/${name}`,
+  fix: ({ host, folder, name }) =>
+    `Add it to extra_manifests, or delete its objects and the file on ${host}: sudo k3s kubectl delete -f ${folder}/${name}; sudo rm ${folder}/${name}`,
   example: { host: 'server1', folder: exampleFolder, name: 'shop.yaml' },
 });
 
@@ -109,9 +109,14 @@ export const manifestDataKept = declareError('MANIFEST_DATA_KEPT', {
   },
   fix: ({ kept }) => {
     const commands = kept.map(({ object: { kind, namespace, name } }) =>
-      ['kubectl delete', kind.toLowerCase(), ...(namespace === '' ? [] : ['-n', namespace]), name].join(' '),
+      [
+        'sudo k3s kubectl delete',
+        kind.toLowerCase(),
+        ...(namespace === '' ? [] : ['-n', namespace]),
+        name,
+      ].join(' '),
     );
-    return `If they are no longer needed: ${commands.join('; ')}`;
+    return `If they are no longer needed, run on a server: ${commands.join('; ')}`;
   },
   example: {
     kept: [

@@ -29,6 +29,7 @@ import { kubectl } from '../rules/paths.ts';
 import { removedManifestEdited, unmanagedManifestConflicts } from './error-codes.ts';
 import { airgapManifests, type LocalManifests, localManifests } from './facts/local-manifests.ts';
 import { dataKinds } from './kept-data.ts';
+import { objectChanges } from './object-changes.ts';
 
 interface Observed {
   readonly local: LocalManifests;
@@ -127,6 +128,10 @@ export const k3sManifestsStep = nodeStep<Observed>({
           ...manifestsPhrase('disable', old.setAside),
         ],
         dangers: edited.map(objectsPruned),
+        impact: wrong.flatMap((one) => {
+          const name = basename(one.path);
+          return objectChanges(one, edited.includes(name) ? `${folder}/${name}` : undefined);
+        }),
         replaces: edited.map((name) => observed.there.get(name)).join(' '),
         after: { there, written },
       },

@@ -150,7 +150,7 @@ export const labelsNeedServer = declareError('NEEDS_SERVER', {
   /** @param changes in the syntax of `kubectl label` and `kubectl taint` */
   message: ({ node, changes }: { node: string; changes: string }) =>
     `fleet cannot set node_labels and node_taints of ${node}, because the inventory has no server: ${changes}`,
-  fix: 'Set them with kubectl label and kubectl taint. A new agent registers with node-label and node-taint of agent_config_yaml.',
+  fix: 'Set them on a server, with `sudo k3s kubectl label` and `sudo k3s kubectl taint`. A new agent registers with node-label and node-taint of agent_config_yaml.',
   example: { node: 'node1', changes: 'zone=a' },
 });
 
@@ -192,7 +192,7 @@ export const volumesUnknown = declareError('VOLUMES_UNKNOWN', {
   explanation: 'Nodes are deleted, and fleet could not check whether PersistentVolumes depend on them.',
   message: ({ nodes }: { nodes: readonly string[] }) =>
     `the PersistentVolumes could not be listed, so some may be tied to ${nodes.join(', ')}`,
-  fix: 'Check their node affinity: kubectl describe persistentvolumes.',
+  fix: 'Check their node affinity on a server: sudo k3s kubectl describe persistentvolumes.',
   example: { nodes: ['node1'] },
 });
 

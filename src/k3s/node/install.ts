@@ -6,7 +6,16 @@ import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { askStable } from '../../engine/fact.ts';
-import { type Change, change, type Plan, refuse, type Unchanged, unchanged } from '../../engine/step.ts';
+import { impactCheck } from '../../engine/impact.ts';
+import {
+  type Change,
+  change,
+  type HostView,
+  type Plan,
+  refuse,
+  type Unchanged,
+  unchanged,
+} from '../../engine/step.ts';
 import { type AirgapFile, installScriptIn } from '../facts/airgap-folder.ts';
 import { type ConfigPart, configParts } from '../facts/config-parts.ts';
 import { type InUse, withPlannedInputs } from '../facts/in-use.ts';
@@ -20,11 +29,12 @@ import { binaryPath, configPath, formerAgentUnit, unitName } from '../rules/path
 import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
 import type { StartupInput } from '../rules/startup-inputs.ts';
 import { completeEnv, desiredEnv, differingVariables, joinedBy } from './install-environment.ts';
-import type { K3sNodeView } from './node.ts';
+import { type K3sNodeView, k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { overrideNotice, overridesOf } from './overrides.ts';
 import { askAirgapFolder, askInstallation, askServersData, askService } from './queries.ts';
 import { rootFile } from './root-files.ts';
+import { environmentDiff, flagsDiff, newServiceDiff } from './service-diff.ts';
 
 interface Observed {
   readonly there: Installation;
@@ -47,8 +57,13 @@ export const k3sInstallStep = nodeStep<Observed>({
   onlyFiles: true,
   summary:
     'The official install script has created the unit (or init script), its environment file, the symlinks and the uninstall script of k3s, with the arguments and variables of the inventory.',
-  does: 'update the k3s service',
+  does: 'set up the k3s service',
   alters: ['there', 'inUse'],
+  mayImpact: (_args, host) => [
+    impactCheck({ there: askInstallation(k3sNode(host)) }, ({ there }) =>
+      there.args === undefined ? { shortDiff: newServiceDiff(host) } : {},
+    ),
+  ],
   look: (node) => ({
     there: askInstallation(node),
     inUse: askService(node),
@@ -90,7 +105,7 @@ export const k3sInstallStep = nodeStep<Observed>({
         `Move its settings to ${node.role}_config_yaml, and remove the variable from ${there.envPath}.`,
       );
     }
-    const plan = planInstallation(node, { ...observed, hasData }, env.variables, complete, script);
+    const plan = planInstallation(node, host, { ...observed, hasData }, env.variables, complete, script);
     const overrides = overridesOf(node, there, observed.parts);
     return overrides.length === 0 ? plan : { ...plan, warning: overrideNotice(overrides) };
   },
@@ -138,6 +153,7 @@ function scriptSource({ settings }: K3sNodeView, observed: Observed): string | u
 
 function planInstallation(
   node: K3sNodeView,
+  host: HostView,
   observed: Observed & { readonly hasData: boolean },
   env: ReadonlyMap<string, string>,
   complete: ReadonlyMap<string, string>,
@@ -189,7 +205,7 @@ function planInstallation(
           ? ['install the k3s service']
           : reasons.length + wrongEnv.length === 0
             ? ['set the mode of the k3s environment file']
-            : undefined,
+            : ['update the k3s service'],
       diff: [
         ...(!isSame
           ? [
@@ -210,6 +226,13 @@ function planInstallation(
             ]
           : []),
       ],
+      shortDiff:
+        there.args === undefined
+          ? newServiceDiff(host)
+          : [
+              ...(isSame ? [] : [flagsDiff(host, there.args.slice(1))]),
+              ...environmentDiff(host, there.env, complete, wrongEnv),
+            ],
       touches: [...touchesOfUnit(unitName(node.role)), 'file:/usr/local/bin/*', `file:${there.envPath}`],
       after: {
         there: {

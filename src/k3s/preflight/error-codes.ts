@@ -387,7 +387,7 @@ export const traefikValuesOutdated = declareError('TRAEFIK_VALUES', {
     charts: readonly { version: number; change: string }[];
   }) =>
     `${version} has a new major version of the Traefik chart, which may not accept the values in the HelmChartConfig traefik: ${charts.map((chart) => `since version ${chart.version} ${chart.change}`).join('; ')}`,
-  fix: 'Compare the values before the upgrade: kubectl get helmchartconfig traefik -n kube-system -o yaml. See docs/upgrades.md#traefik.',
+  fix: 'Compare the values before the upgrade, on a server: sudo k3s kubectl get helmchartconfig traefik -n kube-system -o yaml. See docs/upgrades.md#traefik.',
   example: {
     version: 'v1.34.5+k3s1',
     charts: [
@@ -425,7 +425,7 @@ export const upgradeControllerConflict = declareError('UPGRADE_CONTROLLER', {
     'A Plan of system-upgrade-controller installs another k3s version than fleet, so each would undo the work of the other. This is a warning.',
   message: ({ version, plans }: { version: string; plans: readonly ControllerPlan[] }) =>
     `system-upgrade-controller also sets the k3s version: ${nameList(plans.map(planText))}, while fleet installs ${version}`,
-  fix: 'Set the same version in k3s_version and in the Plans, or delete them: kubectl delete plans.upgrade.cattle.io NAME -n NAMESPACE.',
+  fix: 'Set the same version in k3s_version and in the Plans, or delete them on a server: sudo k3s kubectl delete plans.upgrade.cattle.io NAME -n NAMESPACE.',
   example: {
     version: 'v1.34.1+k3s1',
     plans: [{ namespace: 'system-upgrade', name: 'server-plan', version: 'v1.33.4+k3s1' }],

@@ -147,14 +147,14 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /Node password rejected|duplicate hostname/i,
     cause: 'another node has the same host name, or this machine was reinstalled',
-    advice: 'delete the old Node (kubectl delete node NAME), or use another name',
+    advice: 'delete the old Node (on a server: `sudo k3s kubectl delete node NAME`), or use another name',
     final: false,
     stays: true,
   },
   {
     line: /duplicate node name found/,
     cause: 'an old Node with this name is still an etcd member',
-    advice: 'delete it (kubectl delete node NAME), then run again',
+    advice: 'delete it (on a server: `sudo k3s kubectl delete node NAME`), then run again',
     final: true,
   },
   {

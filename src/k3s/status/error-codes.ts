@@ -70,6 +70,6 @@ export const chartHasFailed = chartInstallFailed.variant({
   message: ({ chart, reason }: { chart: string; namespace: string; reason: string }) =>
     `Helm could not install ${chart}: ${reason}`,
   fix: ({ chart, namespace }) =>
-    `Correct the chart or its values, and run fleet up. Helm's log: kubectl logs -n ${namespace} job/helm-install-${chart}`,
+    `Correct the chart or its values, and run fleet up. Helm's log, on a server: sudo k3s kubectl logs -n ${namespace} job/helm-install-${chart}`,
   example: { chart: 'shop', namespace: 'kube-system', reason: 'no chart version found for shop-9.9.9' },
 });

@@ -20,6 +20,7 @@ import {
   writtenBy,
 } from '../rules/inventory-of.ts';
 import { noData as empty, member as live, running, stopped } from '../rules/seen-of.ts';
+import { planLines } from './plan-lines.ts';
 
 const serverEnv = '/etc/systemd/system/k3s.service.env';
 const agentEnv = '/etc/systemd/system/k3s-agent.service.env';
@@ -65,6 +66,15 @@ async function planned({ host = 's1', nodes = {}, ...observed }: Case) {
 }
 
 const withAgent = { servers: ['s1'], agents: ['a1'] };
+
+it('hands the changed flags and variables to the plan', async () => {
+  const vars = { extra_server_args: '--kubelet-arg=max-pods=200', extra_service_envs: ['A=1'] };
+  const { plan } = await planned({ nodes: { vars }, there: installed('server', {}) });
+  expect(plan.verdict === 'change' && planLines(plan.shortDiff)).toEqual([
+    '+ --kubelet-arg=max-pods=200',
+    '+ A=1',
+  ]);
+});
 
 describe('an existing installation', () => {
   it.each<[Nodes['vars'], Partial<Installation>, readonly string[]]>([
