@@ -25,6 +25,10 @@ class ChangeWatch {
     this.#isWatching = command.name !== 'plan' && !settings.check && settings.output === 'text';
   }
 
+  get hasChanged(): boolean {
+    return this.#hasChanged;
+  }
+
   readonly onChange = (): void => {
     this.#hasChanged = true;
   };

@@ -147,11 +147,12 @@ export async function showPlan(
   { events, purpose }: Omit<PlanReady, 'kind'>,
 ): Promise<void> {
   const { settings, console } = invocation;
+  const display = { diff: settings.diff, followsChanges: changeWatchOf(console).hasChanged };
   // To stderr, like the prompt that follows.
-  if (purpose === 'confirm') console.err.write(`\n${planText(events, settings, console.errPalette)}\n`);
+  if (purpose === 'confirm') console.err.write(`\n${planText(events, display, console.errPalette)}\n`);
   else if (settings.output === 'markdown') await writeComment(invocation, events);
   else if (settings.output !== 'text') return;
-  else if (purpose === 'result') console.maskedResult(planText(events, settings, console.outPalette));
+  else if (purpose === 'result') console.maskedResult(planText(events, display, console.outPalette));
   else {
     const dangers = dangerLines(summarizePlan(events).dangers, console.errPalette);
     if (dangers !== '') console.note(dangers);

@@ -1,17 +1,11 @@
-/** Python's fnmatch. Repeated stars count as one, which keeps the time for a match short. */
+/** Python's fnmatch. */
 export function globMatcher(glob: string): (candidate: string) => boolean {
   if (!/[?*[]/.test(glob)) return (candidate) => candidate === glob;
-  const source = glob.replace(
-    /\*+|\?|\[(!?)(\]?[^\]]*)\]|[\s\S]/g,
-    (token, not: string | undefined, set: string | undefined) => {
-      if (token.startsWith('*')) return '.*';
-      if (token === '?') return '.';
-      if (set !== undefined) return `[${not === '!' ? '^' : ''}${set.replace(/[\\\]^]/g, '\\$&')}]`;
-      return escapeRegExp(token);
-    },
+  const parts = [...glob.matchAll(/\[(!?)(\]?[^\]]*)\]|[\s\S]/g)].map(([token, not, set]) =>
+    set === undefined ? partOf(token) : `[${not === '!' ? '^' : ''}${set.replace(/[\\\]^]/g, '\\$&')}]`,
   );
   try {
-    const regex = new RegExp(`^${source}$`, 's');
+    const regex = wholeMatch(parts, 's');
     return (candidate) => regex.test(candidate);
   } catch {
     return (candidate) => candidate === glob;
@@ -20,10 +14,26 @@ export function globMatcher(glob: string): (candidate: string) => boolean {
 
 /** A pattern in which only `*` and `?` are special, as in ssh_config. */
 export function wildcardRegExp(pattern: string, flags = ''): RegExp {
-  const source = pattern.replace(/[*?]|[^*?]+/g, (part) =>
-    part === '*' ? '.*' : part === '?' ? '.' : escapeRegExp(part),
+  return wholeMatch([...pattern].map(partOf), flags);
+}
+
+function partOf(character: string): string {
+  return character === '*' ? '*' : character === '?' ? '.' : escapeRegExp(character);
+}
+
+/**
+ * Takes the first occurrence of the text between two stars, in a lookahead, which never backtracks. With `.*` for each star, the time
+ * would grow exponentially with their number.
+ * @param parts `*`, or an expression for one character
+ */
+function wholeMatch(parts: readonly string[], flags: string): RegExp {
+  const segments = [''];
+  for (const part of parts) segments.push(part === '*' ? '' : `${segments.pop()}${part}`);
+  const [first, ...afterStars] = segments;
+  const rest = afterStars.map((segment, index) =>
+    index === afterStars.length - 1 ? `.*${segment}` : `(?=(.*?${segment}))\\${index + 1}`,
   );
-  return new RegExp(`^${source}$`, flags);
+  return new RegExp(`^${first}${rest.join('')}$`, flags);
 }
 
 export function escapeRegExp(text: string): string {

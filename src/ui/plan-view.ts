@@ -38,12 +38,12 @@ export function detailViews(events: readonly StampedEvent[], palette: Palette): 
 }
 
 /** `Plan: 9 to change on 3 hosts (2 known after apply), 45 unchanged.` The first number is the one that the run reports. */
-export function countsText(counts: PlanCounts, palette: Palette): string {
+export function countsText(counts: PlanCounts, palette: Palette, followsChanges: boolean): string {
   if (counts.toChange + counts.undecided > 0)
     return `${palette.bold('Plan:')} ${changeCounts(counts, palette)}.`;
   return counts.failed === 0
     ? `${palette.green(palette.bold('Nothing to change.'))} ${palette.dim(`${counts.unchanged} checked.`)}`
-    : `${palette.red(palette.bold('Planning failed:'))} there is no plan, and nothing was changed.`;
+    : `${palette.red(palette.bold('Planning failed:'))} there is no plan, and nothing ${followsChanges ? 'more ' : ''}was changed.`;
 }
 
 /** `+ disable: traefik`, indented by its depth. */

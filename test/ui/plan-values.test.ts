@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Event, EventOf } from '../../src/engine/event.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { planComment } from '../../src/ui/plan-comment.ts';
-import { planText } from '../../src/ui/plan-summary-text.ts';
+import { briefPlanText, planText } from '../../src/ui/plan-summary-text.ts';
 import { type ShownValues, valueLines } from '../../src/ui/value-lines.ts';
 import { changeOf, numbered } from './planned-rollout.ts';
 import { stamp } from './recorded-run.ts';
@@ -104,7 +104,18 @@ describe('a plan with a failed host', () => {
     expect(shown([failure])).toMatch(/\n\nPlanning failed: there is no plan, and nothing was changed\.$/);
   });
 
+  test('after earlier changes of the same command does not deny them', () => {
+    const text = planText(stamp([failure]), { diff: false, followsChanges: true }, createPalette(false));
+    expect(text).toMatch(/nothing more was changed\.$/);
+  });
+
   test('and changes is incomplete', () => {
     expect(shown([labels('a', 'x=1'), failure])).toMatch(/The plan is incomplete.*\n\nPlan: 1 to change/);
   });
+});
+
+test('the plan of one of many clusters has the values too', () => {
+  expect(briefPlanText(stamp([labels('a', 'disk=ssd')]), createPalette(false))).toBe(
+    'Update labels on a.\n  + disk=ssd',
+  );
 });

@@ -37,6 +37,10 @@ export function sopsFormatOf(source: SourceText): SopsFormat | undefined {
   throw usageError({ ...sopsMetadataMissing({ path }), where: source.place(offset) });
 }
 
+export function hasSopsCiphertext(text: string): boolean {
+  return new RegExp(CIPHERTEXT).test(text);
+}
+
 function hasMetadata(map: YAMLMap): boolean {
   const metadata = map.get('sops');
   if (!isMap(metadata) || !metadata.has('mac')) return false;

@@ -1,4 +1,5 @@
 import { search } from 'jmespath';
+import { takesTooLong, timedSearch } from '../../core/slow-regex.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { type FilterArguments, onValue } from './arguments.ts';
 import { flatten, rowsOf } from './combinations.ts';
@@ -22,6 +23,8 @@ import {
   Undefined,
 } from './value.ts';
 import { limitItems, limitValue } from './value-limit.ts';
+
+const MAX_UNTIMED_COMMAS = 6;
 
 function needDict(value: unknown): Dict {
   if (isMapping(value)) return value;
@@ -95,7 +98,11 @@ export const DATA_FILTERS: Readonly<Record<string, Filter>> = {
   json_query: onValue((value, args) => {
     const expression = args.text(0, 'expr');
     try {
-      return search(toPlain(value), expression) as unknown;
+      const data = toPlain(value);
+      const query = (): unknown => search(data, expression);
+      // Each comma of a multiselect can double the result.
+      if (expression.split(',').length <= MAX_UNTIMED_COMMAS + 1) return query();
+      return timedSearch(query, () => new TemplateError('limit', `json_query ${takesTooLong}`));
     } catch (error) {
       if (error instanceof TemplateError || error instanceof RangeError) throw error;
       throw new TemplateError('failed', `json_query cannot use "${expression}": ${whyFailed(error)}`);

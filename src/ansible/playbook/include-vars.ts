@@ -13,6 +13,7 @@ import { firstVisits } from '../inventory/first-visits.ts';
 import { placesOf } from '../inventory/search-path.ts';
 import { compileRegex } from '../jinja/regex.ts';
 import { argumentsOf, list, text, whole } from '../steps/arguments.ts';
+import { StepPattern } from '../steps/step-pattern.ts';
 import { includeVarsWithoutSource, variablesNotMapping, varsDirectoryMissing } from './error-codes.ts';
 import { locate, PlaybookFiles } from './files.ts';
 import type { ReadYamlOptions } from './located.ts';
@@ -99,7 +100,7 @@ function filesUnder(
 ): readonly string[] {
   if (!isFirstVisit(folder)) return [];
   const extensions = args.extensions ?? ['yaml', 'yml', 'json'];
-  const ignored = (args.ignore_files ?? []).map((pattern) => compileRegex(`${pattern}$`));
+  const ignored = (args.ignore_files ?? []).map((pattern) => new StepPattern(compileRegex(`${pattern}$`)));
   const names = readdirSync(folder)
     .filter((name) => name !== SOPS_CONFIGURATION)
     .sort();

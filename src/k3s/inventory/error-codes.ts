@@ -1,4 +1,4 @@
-import { inventoryTooLarge } from '../../ansible/inventory/error-codes.ts';
+import { inventoryTooLarge, sopsMetadataMissing } from '../../ansible/inventory/error-codes.ts';
 import { declareError } from '../../core/declare-error.ts';
 import type { PathKey } from '../../core/object-path.ts';
 import { quote } from '../../core/shell.ts';
@@ -422,6 +422,13 @@ export const vaultTagMissing = declareError('VAULT_TAG', {
   fix: ({ variable }) =>
     `Write "${variable.name}: !vault |" above the text, in a YAML file: INI files have no tags.`,
   example: { variable: { name: 'token' } },
+});
+
+export const sopsCiphertextInSetting = sopsMetadataMissing.variant({
+  message: ({ variable }: { variable: VariableName }) =>
+    `${quoted(variable)} contains ciphertext of sops, which would be used as it is`,
+  fix: 'Set the variable in a file of variables, and encrypt that whole file with sops. Lookups do not decrypt such files.',
+  example: { variable: { name: 'server_config_yaml' } },
 });
 
 /** The value may contain a token, so the message does not quote it. */

@@ -1,4 +1,5 @@
 import { isMap } from 'yaml';
+import { hasSopsCiphertext } from '../../ansible/inventory/sops-file.ts';
 import type { VariableScope } from '../../ansible/inventory/variable-kinds.ts';
 import { isVaultText } from '../../ansible/inventory/vault.ts';
 import { withSecretPlaces } from '../../ansible/jinja/secretly.ts';
@@ -21,6 +22,7 @@ import {
   configYamlInvalid,
   entryMistyped,
   installVariableIgnored,
+  sopsCiphertextInSetting,
   variableMistyped,
   vaultTagMissing,
 } from './error-codes.ts';
@@ -44,8 +46,14 @@ function checkValue(host: Host, name: string, findings: SharedFindings): void {
   try {
     value = host.vars.get(name);
     reason = invalidValueReason(name, value);
-    if (isVaultText(firstText(value))) {
-      const problem = vaultTagMissing({ variable: variableName(host, name) });
+    const text = firstText(value);
+    const undecrypted = isVaultText(text)
+      ? vaultTagMissing
+      : hasSopsCiphertext(text)
+        ? sopsCiphertextInSetting
+        : undefined;
+    if (undecrypted !== undefined) {
+      const problem = undecrypted({ variable: variableName(host, name) });
       findings.report('error', variableProblem(host, name, problem));
       return;
     }

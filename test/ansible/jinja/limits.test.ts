@@ -27,6 +27,8 @@ test.each<readonly [string, string | RegExp]>([
   ["{{ '%.400000000d' % 1 }}", '100000 characters'],
   ["{{ '1'.zfill(400000000) }}", '100000 characters'],
   ["{{ range(100000) | map('center', 100000) | length }}", '160 MB'],
+  ["{{ [1] | json_query('[*].[@, @] | [] | ' * 40 ~ 'length(@)') }}", 'takes too long'],
+  ["{{ [1] | json_query('[@, @] | ' * 40 ~ '@') }}", '100000 copies'],
   ["{{ ('a' * 80 ~ '!') is match('(a|aa)+$') }}", 'takes too long'],
 ])('%s is refused', (template, reason) => {
   expect(() => render(template)).toThrow(reason);

@@ -85,3 +85,10 @@ test.each(['node_labels', 'opt_tls_san', 'charts'])(
     expect(errors.at(-1)?.message).toMatch(/\(and 1,000 more in this variable\)$/);
   },
 );
+
+test('ciphertext of sops inside a setting is refused', async () => {
+  const errors = await errorsOf(
+    inventory('server_config_yaml: "agent-token: ENC[AES256_GCM,data:AA==,type:str]"'),
+  );
+  expect(errors).toMatchObject([{ code: 'SOPS_METADATA_MISSING', where: { line: 5 } }]);
+});
