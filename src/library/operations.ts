@@ -1,7 +1,8 @@
 import { FleetError, usageError } from '../core/errors.ts';
 import { Redactor, Secret } from '../core/secret.ts';
 import type { HistoryEntry as ReportedEntry } from '../k3s/history/history.ts';
-import { clusterName } from '../k3s/inventory/cluster.ts';
+import { firstNodeOf } from '../k3s/inventory/cluster.ts';
+import { settingsOf } from '../k3s/inventory/settings.ts';
 import { loadCluster as load } from '../k3s/load/load-cluster.ts';
 import { type OperationContext, unlessAborted, warn } from '../k3s/operation/context.ts';
 import { type LoadedCluster, toleratedByExisting } from '../k3s/operation/loaded-cluster.ts';
@@ -74,7 +75,7 @@ export async function loadCluster(
     );
     const found = loaded.cluster();
     const cluster = Object.freeze({
-      name: clusterName(loaded.fleet, found),
+      name: settingsOf(firstNodeOf(found)).clusterContext,
       servers: found.servers.map(({ name }) => name),
       agents: found.agents.map(({ name }) => name),
     });

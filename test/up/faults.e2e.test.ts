@@ -158,7 +158,7 @@ describe('three servers and two agents', () => {
     expect(up.stdout + up.stderr).not.toMatch(/the-token-of-this-cluster|quite-another-token/);
     expect(endedAs(up.events, 'changed')).toEqual([]);
     const { stderr } = await lab.cli.run(['upgrade', '--yes'], { expect: 1 });
-    expect(stderr).toContain(`error[${code}]`);
+    expect(stderr).toContain(`error[${code === 'MINOR_SKIPPED' ? 'UPGRADE_PATH' : code}]`);
     expect(stderr).toMatch(/\nStopped: nothing was changed\.\n$/);
     await expectUntouched(lab, before);
   });

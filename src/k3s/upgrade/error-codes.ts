@@ -1,7 +1,6 @@
 import { declareError } from '../../core/declare-error.ts';
 import { labelsNeedServer } from '../node/error-codes.ts';
-import { etcdNeedsIntermediateVersion, nodesUnhealthy } from '../preflight/error-codes.ts';
-import { minorSkipped } from '../rules/error-codes.ts';
+import { nodesUnhealthy } from '../preflight/error-codes.ts';
 import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
 
 interface NeededPath {
@@ -28,41 +27,29 @@ function exampleStop(path: NeededPath): string {
   return etcdUpgradesOn(path)[0]?.through ?? `${path.between[0]?.minor}.2+k3s1`;
 }
 
-function etcdReasons(path: NeededPath): string {
-  return etcdUpgradesOn(path)
-    .map((etcd) => ` (${suitableReleases(etcd)}: ${etcdUpgradeReason(etcd)})`)
-    .join('');
-}
-
-const takeUpgradePath = {
-  fix: (path: NeededPath): string =>
-    `Let fleet do them one after the other with --upgrade-path auto, or specify the versions: --upgrade-path ${exampleStop(path)}.`,
-  library: {
-    fix: (path: NeededPath): string =>
-      `Let fleet do them one after the other with the option upgradePath: 'auto', or specify the versions: upgradePath: ['${exampleStop(path)}'].`,
-  },
-};
-
-export const upgradeSkipsMinor = minorSkipped.variant({
+export const intermediateVersionsNeeded = declareError('UPGRADE_PATH', {
+  explanation:
+    'The versions do not form a valid upgrade path. A control plane never skips a minor version, and embedded etcd must go through certain releases.',
   message: (path: NeededPath) => {
     const { from, to, minorsAhead, between } = path;
     const releases = [...between.map(({ minor, release }) => release ?? minor), to].join(', ');
-    return `the servers run ${from}, and ${to} is ${minorsAhead} minor versions ahead; a control plane is upgraded one minor version at a time: ${releases}${etcdReasons(path)}`;
+    const why = etcdUpgradesOn(path)
+      .map((etcd) => ` (${suitableReleases(etcd)}: ${etcdUpgradeReason(etcd)})`)
+      .join('');
+    return minorsAhead > 1
+      ? `the servers run ${from}, and ${to} is ${minorsAhead} minor versions ahead; a control plane is upgraded one minor version at a time: ${releases}${why}`
+      : `the servers run ${from}, and the upgrade to ${to} needs an intermediate version${why}`;
   },
-  ...takeUpgradePath,
+  fix: (path) =>
+    `Let fleet do them one after the other with --upgrade-path auto, or specify the versions: --upgrade-path ${exampleStop(path)}.`,
+  library: {
+    fix: (path) =>
+      `Let fleet do them one after the other with the option upgradePath: 'auto', or specify the versions: upgradePath: ['${exampleStop(path)}'].`,
+  },
   example: { from: 'v1.34.1+k3s1', to: 'v1.36.4+k3s1', minorsAhead: 2, between: [{ minor: 'v1.35' }] },
 });
 
-export const upgradeSkipsEtcdVersion = etcdNeedsIntermediateVersion.variant({
-  message: (path: NeededPath) =>
-    `the servers run ${path.from}, and the upgrade to ${path.to} needs an intermediate version${etcdReasons(path)}`,
-  ...takeUpgradePath,
-  example: { from: 'v1.33.4+k3s1', to: 'v1.34.5+k3s1', minorsAhead: 1, between: [{ minor: 'v1.33' }] },
-});
-
-export const unsuitableIntermediateVersion = declareError('UPGRADE_PATH', {
-  explanation:
-    'The given versions do not form a valid upgrade path. It needs a first and a last version, and embedded etcd must go through certain releases.',
+export const unsuitableIntermediateVersion = intermediateVersionsNeeded.variant({
   message: ({ to, through, etcd }: { to: string; through: string; etcd: EtcdUpgrade }) =>
     `the upgrade to ${to} cannot go through ${through}: ${etcdUpgradeReason(etcd)}`,
   fix: ({ etcd }) => `Specify another version instead: ${suitableReleases(etcd)}.`,

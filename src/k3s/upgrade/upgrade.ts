@@ -27,10 +27,9 @@ import { isHealthy } from '../preflight/upgradable.ts';
 import { siteVars, type UpOptions } from '../up/up.ts';
 import { applyUntilUsable, type UpOutcome } from '../up/usable-cluster.ts';
 import {
+  intermediateVersionsNeeded,
   runningVersionUnknown,
   unsuitableIntermediateVersion,
-  upgradeSkipsEtcdVersion,
-  upgradeSkipsMinor,
 } from './error-codes.ts';
 
 export interface UpgradeOptions extends UpOptions {
@@ -114,7 +113,7 @@ async function stagesOf(
   };
 }
 
-/** @throws FleetError MINOR_DOWNGRADE; MINOR_SKIPPED or ETCD_PATH without `upgradePath`; UPGRADE_PATH for an unsuitable one */
+/** @throws FleetError MINOR_DOWNGRADE, or UPGRADE_PATH if intermediate versions are needed without `upgradePath` */
 async function versionsToInstall(
   loaded: LoadedCluster,
   { running, hasEtcd, unfinished }: ObservedCluster,
@@ -137,8 +136,7 @@ async function versionsToInstall(
   if (requestedPath === undefined) {
     const { from, between } = path;
     const minorsAhead = to.minor - from.minor;
-    const pathNeeded = minorsAhead > 1 ? upgradeSkipsMinor : upgradeSkipsEtcdVersion;
-    throw new FleetError(pathNeeded({ from: from.text, to: to.text, minorsAhead, between }));
+    throw new FleetError(intermediateVersionsNeeded({ from: from.text, to: to.text, minorsAhead, between }));
   }
   const named = requestedPath === 'auto' ? [] : requestedPath;
   const stops = path.between.map(async (stop) => {
