@@ -8,6 +8,8 @@ interface Piece {
 
 /** A span in backticks or a word. Single quotes count where a shell would take them, and not as apostrophes. */
 const token = /( *)([^ `]*`[^`]*`[^ ]*|(?:[^ ']*=)?'[^']*'[^ \w]*(?= |$)|[^ ]+)/g;
+/** The lookbehind keeps the time linear. */
+const punctuation = /(?<![.,;:)])[.,;:)]+$/;
 
 const words = (list: string): ReadonlySet<string> => new Set(list.split(/\s+/));
 
@@ -38,7 +40,7 @@ const literalAfter = words('-- iptables nft ufw');
  * without its --context. The counts of a row stay together.
  */
 export function unbreakablePieces(line: string): readonly Piece[] {
-  const tokens = [...line.matchAll(token)].map(([, space = '', text = '']) => ({ space, text }));
+  const tokens = [...line.trimEnd().matchAll(token)].map(([, space = '', text = '']) => ({ space, text }));
   const plain = tokens.map(({ text }) => stripVTControlCharacters(text));
   const isCount = (at: number): boolean =>
     /^\d+$/.test(plain[at] ?? '') && (tokens[at]?.space.length ?? 0) > 1;
@@ -58,17 +60,21 @@ export function unbreakablePieces(line: string): readonly Piece[] {
 /** The index after the command that begins at `start`, or after that word if none does. */
 function endOfCommand(tokens: readonly Piece[], plain: readonly string[], start: number): number {
   const program = (plain[start] ?? '').replace(/^\(/, '');
-  const next = (plain[start + 1] ?? '').replace(/[.,;:)]+$/, '');
+  const next = (plain[start + 1] ?? '').replace(punctuation, '');
   const hasFlag = /^[a-z][\w.-]*$/.test(program) && /^--?[a-z]/i.test(next) && !proseWords.has(program);
   const hasSubcommand = Object.hasOwn(subcommands, program) && subcommands[program]?.has(next) === true;
   if (!programs.has(program) && !hasSubcommand && !hasFlag) return start + 1;
   let isLiteral = false;
+  let isQuoted = false;
   let end = start + 1;
   for (; end < tokens.length; end++) {
     const [last = '', word = ''] = [plain[end - 1], plain[end]];
     // `iptables is too old` is a sentence.
     isLiteral ||= literalAfter.has(plain[end - 2] ?? '') && end - 2 >= start;
-    const isProse = proseWords.has(word.replace(/[.,;:)]+$/, '')) && !isLiteral && last !== '--';
+    if (end > start + 1 && last.split('"').length % 2 === 0 && (isQuoted || /^(?:[^"]*=)?"/.test(last)))
+      isQuoted = !isQuoted;
+    if (isQuoted) continue;
+    const isProse = proseWords.has(word.replace(punctuation, '')) && !isLiteral && last !== '--';
     const isNextCell = (tokens[end]?.space.length ?? 0) > 1;
     if (/[.,;:]$|^[^(]*\)$/.test(last) || isProse || isNextCell || word.startsWith('(')) break;
   }

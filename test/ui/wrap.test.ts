@@ -27,6 +27,7 @@ it.each([
   ['Then run % on the laptop', 'fleet reset --limit agent1'],
   ['Keep a copy: %', 'fleet snapshot get on-demand-server-1'],
   ['Run % and read it', "sudo sh -c 'cat a file. And more'"],
+  ['Run % and read it', 'sudo sh -c "echo 1 > a; cat a"'],
   ['Allow it: %', 'ufw allow from 10.42.0.0/16 to any'],
   ['Try %, or not', 'fleet run all -- echo on and on'],
   ['Convert it with % first', 'iconv -f WINDOWS-1252 -t UTF-8 OLD'],
@@ -62,6 +63,11 @@ it('fits the message and the fix of every error and check into 80 columns', () =
     ...Object.values(explanations).map(({ fix }) => fix),
   ];
   expect(overflowingProse(wrapProse(texts.map((text) => `  fix: ${text}`).join('\n'), 80))).toEqual([]);
+});
+
+it('ends for a line of a million spaces or dots', () => {
+  const dots = `${'.'.repeat(1_000_000)}x`;
+  expect(wrapProse(`a${' '.repeat(1_000_000)}\na ${dots}`, 80)).toBe(`a\na\n    ${dots}`);
 });
 
 it('leaves lines whole for files, pipes and terminals without a size', () => {
