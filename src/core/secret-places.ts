@@ -6,7 +6,7 @@ export const MASK = '[secret]';
 
 /** The last words of names whose values are secret: of variables, keys, flags, headers and environment variables. */
 const secretEnd =
-  /(?:^|_)(?:[a-z\d]*(?:token|passwd|password|passphrase|passcode|pwd|secret|credential|apikey|authkey)|pass|psk|pw|(?:access|account|api|auth|encryption|master|secret|shared)_key|key_data|authorization|cookie|datastore_endpoint|vpn_auth)s?(?:_hash)?(?:_?\d+)?$/;
+  /(?:^|_)(?:[a-z\d]*(?:token|passwd|password|passphrase|passcode|pwd|secret|credential|apikey|authkey)|pass|psk|pw|(?:access|account|api|auth|encryption|master|secret|shared)_key|access_key_id|key_data|authorization|cookie|datastore_endpoint|vpn_auth)s?(?:_hash)?(?:_?\d+)?$/;
 /** Keys such as `existingSecret` hold the name of a Kubernetes object, not a secret. */
 const namesObject = /(?:^|_)\w*(?:config|existing|pull)_?secrets?$/;
 /** The entries of /etc/passwd, from the step `getent`. */
@@ -42,7 +42,7 @@ export type Span = readonly [from: number, to: number];
 
 /** Fast path: skip strings without these markers. */
 const markers =
-  /token|pass|pwd|secret|credential|key|auth|cookie|endpoint|bearer|basic|curl|mysql|:\/\/[^\s/]*@|::/i;
+  /token|pass|pwd|secret|credential|key|auth|cookie|endpoint|bearer|basic|curl|mysql|_proxy|:\/\/[^\s/]*@|::/i;
 
 /** Secrets that are recognizable by their format: private keys, k3s tokens, credentials in a URL, in a header or for sshpass. */
 const secretPatterns: readonly RegExp[] = [
@@ -51,6 +51,8 @@ const secretPatterns: readonly RegExp[] = [
   // A password may contain an unescaped "@" or "/", so it ends at the last "@".
   /:\/\/[^\s:@/]{0,200}:([^\s"']{1,1000}|\S{1,1000})@/dg,
   /:\/\/([^\s:@/]{20,})@/dg,
+  // Go accepts a proxy without a scheme.
+  /_proxy=["']?[^\s:@/]{1,200}:(?!\/\/)([^\s"']{1,1000})@/dgi,
   /\b(?:Basic|Bearer)\s+((?=\S*[\d=])[\w+/=.~-]{8,})/dgi,
   /\bcurl\s(?:[^\n|;&]{0,300}\s)?(?:-u\s*|--user[\s=]+)["']?[^\s:"']+:([^\s"']+)/dg,
   /\bmysql\w*\s(?:[^\n|;&]{0,300}\s)?-p([^\s"']+)/dg,

@@ -1,5 +1,5 @@
 import { diffArrays } from 'diff';
-import { parseDocument } from 'yaml';
+import { parseDocument, visit } from 'yaml';
 import { isDict } from '../core/dict.ts';
 import { orElse } from '../core/or-else.ts';
 import { MASK } from '../core/secret-places.ts';
@@ -27,7 +27,16 @@ export function valueLines(diff: ShownValues): readonly ValueLine[] {
   if (syntax === 'list') return changedLines(before, after);
   if (syntax === undefined && isSingleValue(diff)) return [changedValue(subject, before, after)];
   const keys = syntax === 'yaml' ? changedKeys(before, after) : [];
-  return (keys.length > 0 ? keys : changedLines(before, after)).map((line) => ({ ...line, subject }));
+  const lines = keys.length > 0 ? keys : withoutReplacedLines(changedLines(before, after));
+  return lines.map((line) => ({ ...line, subject }));
+}
+
+/** In a file that gains a secret, any removed line may have held the previous one. */
+function withoutReplacedLines(lines: readonly ValueLine[]): readonly ValueLine[] {
+  if (!lines.some(({ mark, text }) => mark === '+' && text.includes(MASK))) return lines;
+  return lines.map((line) =>
+    line.mark === '-' && !line.text.includes(MASK) ? { ...line, text: MASK } : line,
+  );
 }
 
 export function isSingleValue({ before = '', after = '' }: ShownDiff): boolean {
@@ -88,6 +97,9 @@ function changedKeys(before: string | undefined, after: string | undefined): rea
     const [was, is] = [old.get(key), desired.get(key)];
     if (was === is || isBelowSecret(key)) return [];
     if (!Array.isArray(was) && !Array.isArray(is)) return [changedValue(oneLine(key), was, is)];
+    const inFlow = (side: typeof was): string | undefined => (Array.isArray(side) ? `[${side}]` : side);
+    if (typeof was !== typeof is && String(was) === String(is))
+      return [changedValue(oneLine(key), inFlow(was), inFlow(is))];
     return changedItems([was ?? []].flat(), [is ?? []].flat()).map(({ mark, text }) => ({
       mark,
       text: oneLine(`${key}: ${text}`),
@@ -100,12 +112,24 @@ const LARGEST_YAML = 256 * 1024;
 /** Replaces the mask while a text is parsed, because YAML reads `[secret]` as a list. A character for private use. */
 const MASK_PLACEHOLDER = '\uE000';
 
+/** Without quotes, these are booleans, null or numbers. For Helm, `"false"` is true. */
+const readsAsNoString = /^(?:true|false|null|~|[-+]?\d[\d.]*)$/i;
+
 function settingsIn(text = ''): Settings | undefined {
   if (text.length > LARGEST_YAML) return undefined;
   const source = text.replaceAll(MASK, MASK_PLACEHOLDER);
   // `toJS` throws for too many aliases.
   const value = orElse((): unknown => {
     const document = parseDocument(source, { schema: 'failsafe', uniqueKeys: false, logLevel: 'error' });
+    visit(document, {
+      Scalar: (role, scalar) => {
+        const isAmbiguous =
+          role === 'key'
+            ? /[.[]/.test(String(scalar.value))
+            : scalar.type !== 'PLAIN' && readsAsNoString.test(String(scalar.value));
+        if (isAmbiguous) scalar.value = `"${scalar.value}"`;
+      },
+    });
     return document.errors.length === 0 ? (document.toJS() ?? {}) : undefined;
   }, undefined);
   return isDict(value) ? orElse(() => new Map(settingsBelow('', value)), undefined) : undefined;

@@ -10,10 +10,12 @@ import { PlaybookFiles } from '../../src/ansible/playbook/files.ts';
 import { Redactor, reveal, Secret, withSecretsRevealed } from '../../src/core/secret.ts';
 import type { HostView } from '../../src/engine/step.ts';
 import { chartFiles } from '../../src/k3s/charts/chart-files.ts';
+import { valuesIn } from '../../src/k3s/charts/chart-values.ts';
 import { desiredChart } from '../../src/k3s/charts/desired-chart.ts';
+import type { Chart } from '../../src/k3s/inventory/charts/chart.ts';
 import { settingsOf } from '../../src/k3s/inventory/settings.ts';
 import { decrypterOf } from '../../src/k3s/load/read-inventory.ts';
-import { localManifests } from '../../src/k3s/manifests/facts/local-manifests.ts';
+import { localManifests, manifestErrors } from '../../src/k3s/manifests/facts/local-manifests.ts';
 import { k3sManifestsStep } from '../../src/k3s/manifests/manifests.ts';
 import { condaEnvironment } from '../fleet/conda-forge.ts';
 import { decided, nodesOf } from '../k3s/rules/inventory-of.ts';
@@ -159,6 +161,22 @@ describe.skipIf(needs !== undefined)('files that sops has encrypted', () => {
     expect(JSON.parse(atob(desired?.secretValues?.['values.yaml'] ?? ''))).toEqual({
       db: { dsn: canary, pin: 4711 },
     });
+  });
+
+  test('quoted text keeps its look-alike characters, although sops drops the quotes', async () => {
+    const project = new Project();
+    project.encrypt('group_vars/all.yml', 'a: ["«Bienvenue»"]\n');
+    expect(withSecretsRevealed(await project.variables('a'))).toEqual([['«Bienvenue»']]);
+    const files = new PlaybookFiles({ decrypt: decrypterOf(new Vault([]), new Redactor()) });
+    expect(files.yaml(join(project.cwd, 'group_vars/all.yml')).value).toBeDefined();
+    project.encrypt('db.yaml', secret.replace(canary, '"«Boutique»"'), onlyData);
+    const charts = [{ name: 'shop', repository: 'https://charts.example.org', values_files: ['db.yaml'] }];
+    const host = await project.server({ charts });
+    expect((await localManifests(['db.yaml'], host).read()).flatMap(manifestErrors)).toEqual([]);
+    const chart = settingsOf(host).charts[0] as Chart;
+    expect(valuesIn('db.yaml', chart, await chartFiles([chart], host).read(), host)).toHaveProperty(
+      'stringData',
+    );
   });
 
   test('a SopsSecret and a file inside of a ConfigMap stay as they are', async () => {

@@ -59,4 +59,15 @@ describe.skipIf(process.getuid?.() !== 0)('a playbook that fails', () => {
     const { code, err } = fleet(['play', 'book.yml', ...local], { cwd });
     expect([code, claims(err)]).toEqual([1, expected]);
   });
+
+  test('with --check, after a command that runs in check mode too', () => {
+    const cwd = emptyFolder();
+    const task = '{command: "true", check_mode: false, changed_when: false}';
+    writeFileSync(
+      join(cwd, 'book.yml'),
+      `- {hosts: all, gather_facts: false, tasks: [${task}, {fail: {msg: enough}}]}\n`,
+    );
+    const { code, out, err } = fleet(['play', 'book.yml', '--check', '-i', 'a,', '-c', 'local'], { cwd });
+    expect([code, claims(out + err)]).toEqual([1, 0]);
+  });
 });

@@ -87,3 +87,9 @@ test('fleet play reads the variables beside its playbook, and takes no other fol
   const refused = fleet(['play', 'plays/site.yml', '--playbook-dir', '.', ...hosts], { cwd });
   expect(refused).toMatchObject({ code: 64, err: expect.stringContaining('FLAG_MEANINGLESS') });
 });
+
+test('a file with a name of sops counts beside the playbook too', () => {
+  const cwd = project({ 'group_vars/all.sops.yaml': 'cluster_cidr: 10.52.0.0/16\n', ...playbook });
+  const shown = JSON.parse(fleet(['inventory', '--host', 'node1', ...hosts], { cwd }).out);
+  expect(shown).toHaveProperty('cluster_cidr');
+});

@@ -73,6 +73,11 @@ export function hasOwnLines(encryption: Encryption | undefined): boolean {
   return encryption === undefined || encryption === 'vault' || encryption === 'binary';
 }
 
+/** sops drops the quotes with which the user has marked a look-alike character as text. */
+export function lookAlikesIn(encryption: Encryption | undefined): 'ignored' | undefined {
+  return hasOwnLines(encryption) ? undefined : 'ignored';
+}
+
 /** Smaller numbers in variables are ports, counts and timeouts, which messages must show. */
 const smallestSecretNumber = 100_000;
 

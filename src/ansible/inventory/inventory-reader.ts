@@ -8,8 +8,10 @@ import { readYamlDocument } from '../jinja/yaml-document.ts';
 import type { YamlEntry, YamlNode } from '../jinja/yaml-node.ts';
 import {
   decryptedFile,
+  type Encryption,
   encryptionOf,
   encryptionOfYaml,
+  lookAlikesIn,
   type PlainFile,
   refuseEncrypted,
 } from './encrypted-file.ts';
@@ -59,10 +61,10 @@ export class InventoryReader {
   }
 
   /** The value of a YAML text with Ansible's tags. */
-  yaml(source: SourceText): YamlNode | undefined {
+  yaml(source: SourceText, encryption?: Encryption): YamlNode | undefined {
     const { root, errors, warnings } = readYamlDocument(source, {
       orJson: true,
-      lookAlikes: 'refused-in-syntax',
+      lookAlikes: lookAlikesIn(encryption) ?? 'refused-in-syntax',
       tagged: (tag, text, where) => {
         if (tag === '!unsafe') return new UnsafeText(text);
         const isVault = /^!vault(?:-encrypted)?$/.test(tag) && isVaultText(text.trimStart());

@@ -1,4 +1,5 @@
 import { isMap, isScalar, isSeq, type Node, type YAMLMap } from 'yaml';
+import { isDict } from '../../core/dict.ts';
 import { usageError } from '../../core/errors.ts';
 import { orElse } from '../../core/or-else.ts';
 import type { SourceText } from '../../core/source-text.ts';
@@ -37,8 +38,10 @@ export function sopsFormatOf(source: SourceText): SopsFormat | undefined {
   throw usageError({ ...sopsMetadataMissing({ path }), where: source.place(offset) });
 }
 
-export function hasSopsCiphertext(text: string): boolean {
-  return new RegExp(CIPHERTEXT).test(text);
+/** Whether a value is text with ciphertext of sops, or the data of a file of sops, as a lookup returns them. */
+export function isSopsCiphertext(value: unknown): boolean {
+  if (typeof value === 'string') return new RegExp(CIPHERTEXT).test(value);
+  return isDict(value) && isDict(value.sops) && wholeValue.test(String(value.sops.mac));
 }
 
 function hasMetadata(map: YAMLMap): boolean {

@@ -1,11 +1,10 @@
 import { extname, join } from 'node:path';
 import type { FleetError } from '../../core/errors.ts';
 import { invisibleCharacterIn } from '../../core/look-alikes.ts';
-import type { SourceText } from '../../core/source-text.ts';
 import type { WrittenValue } from '../../engine/written-value.ts';
 import type { YamlEntry } from '../jinja/yaml-node.ts';
 import { realPath, stateOf } from './control-machine.ts';
-import { hasOwnLines, withDecryptedSecrets } from './encrypted-file.ts';
+import { hasOwnLines, type PlainFile, withDecryptedSecrets } from './encrypted-file.ts';
 import { varsFileEndsInTxt, varsFolderIsFile, varsNameWithLookAlike, varsNotDict } from './error-codes.ts';
 import { firstVisits } from './first-visits.ts';
 import { inventoryFile } from './inventory-files.ts';
@@ -123,7 +122,7 @@ export async function readVarsFile(reader: InventoryReader, path: string): Promi
   const file = await reader.variables(path);
   if (file === undefined) return new Map();
   const { source, encryption } = file;
-  const entries = reader.explaining(source, () => checkedEntries(reader, source));
+  const entries = reader.explaining(source, () => checkedEntries(reader, file));
   return new Map(
     entries.map((entry) => {
       const written = writtenValue(entry);
@@ -134,9 +133,9 @@ export async function readVarsFile(reader: InventoryReader, path: string): Promi
   );
 }
 
-function checkedEntries(reader: InventoryReader, source: SourceText): readonly YamlEntry[] {
+function checkedEntries(reader: InventoryReader, { source, encryption }: PlainFile): readonly YamlEntry[] {
   const { file: path } = source;
-  const { entries, value = null } = reader.yaml(source) ?? {};
+  const { entries, value = null } = reader.yaml(source, encryption) ?? {};
   if (entries === undefined && value !== null)
     reader.findings.error({ ...varsNotDict({ path }), where: { file: path, line: 1 } });
   for (const entry of entries ?? []) {

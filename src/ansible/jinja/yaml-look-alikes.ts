@@ -14,8 +14,12 @@ import type { SyntaxFinding } from './yaml-finding.ts';
 const patternOf = (source: string): RegExp => new RegExp(source.replaceAll('~', INVISIBLE.source), 'd');
 
 const afterIndicator = '(?:-|[^ \\t\\n]{1,300}?:)(~)';
-/** Before a comment, or in a further line that was meant as a key or a list item. */
-const anywhere = ['(~)#(?=\\s|$)', '\\n[ \\t]*(~)', `\\n[ \\t]*${afterIndicator}`].map(patternOf);
+/** Before a comment, or as the indentation of a further line. In prose, `#5` is a number. */
+const anywhere = ['(~)#(?!\\d)', '\\n[ \\t]*(~)'].map(patternOf);
+/** In a further line that was meant as a key or a list item. */
+const inFurtherLine = patternOf(`\\n[ \\t]*${afterIndicator}`);
+const afterWord = patternOf('^\\S+ +(~)+$');
+const invisible = patternOf('(~)');
 const atStart = patternOf('^(~)');
 const whereKeysBegin = patternOf(`^${afterIndicator}`);
 const atLineStart = ['^([\\u2010-\\u2015\\u2212\\uff0d])\\s', '^[\\w./-]+([\\uff1a\\ufe55])'].map(patternOf);
@@ -37,7 +41,12 @@ export function misleadingCharacter(
   if (!hasNonAscii(text)) return undefined;
   let finding: SyntaxFinding | undefined;
   visit(root, {
-    Scalar: (role, { type, range }, path) => {
+    Scalar: (role, { type, range, anchor = '' }, path) => {
+      const inAnchor = firstMatch(anchor, [invisible]);
+      if (inAnchor !== undefined && range) {
+        finding = findingOf(inAnchor, text.lastIndexOf(anchor, range[0]));
+        return visit.BREAK;
+      }
       const written = type === Scalar.PLAIN && range ? text.slice(range[0], range[1]) : '';
       if (!range || !hasNonAscii(written)) return undefined;
       const before = text.slice(Math.max(0, range[0] - LOOK_BEHIND), range[0]);
@@ -47,23 +56,28 @@ export function misleadingCharacter(
       const checksEdges = !(isValue && skipsEdges);
       const found =
         firstMatch(written, [
-          ...(checksEdges ? [atStart] : []),
-          ...(isValue && !isInFlow(path.at(-2)) ? [] : [whereKeysBegin]),
+          ...(checksEdges ? [atStart, afterWord] : []),
+          ...(isValue && !isInFlow(path.at(-2)) ? [] : [whereKeysBegin, inFurtherLine]),
           ...(startsLine ? atLineStart : []),
           ...(role === 'key' ? inKeys : []),
           ...anywhere,
         ]) ?? (checksEdges ? atEdgeOfWord(written) : undefined);
       if (found === undefined) return undefined;
-      finding = {
-        kind: 'look-alike',
-        message: `there is ${found.what} in this line, which YAML reads as a part of a key or value`,
-        fix: `${found.fix} If it is intended, put quotes around the text.`,
-        offset: range[0] + found.at,
-      };
+      finding = findingOf(found, range[0]);
       return visit.BREAK;
     },
   });
   return finding;
+}
+
+/** @param start of the text in which the character was found */
+function findingOf({ what, fix, at }: LookAlike, start: number): SyntaxFinding {
+  return {
+    kind: 'look-alike',
+    message: `there is ${what} in this line, which YAML reads as a part of a key or value`,
+    fix: `${fix} If it is intended, put quotes around the text.`,
+    offset: start + at,
+  };
 }
 
 function isInFlow(node: unknown): boolean {

@@ -5,7 +5,12 @@ import { type FileKind, readRegularFile, textOfFile, userFile } from '../../core
 import { SourceText } from '../../core/source-text.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import { entriesOf, isFile } from '../inventory/control-machine.ts';
-import { type Encryption, plainYamlFile, refuseEncrypted } from '../inventory/encrypted-file.ts';
+import {
+  type Encryption,
+  lookAlikesIn,
+  plainYamlFile,
+  refuseEncrypted,
+} from '../inventory/encrypted-file.ts';
 import { placesOf } from '../inventory/search-path.ts';
 import { isVaultText } from '../inventory/vault.ts';
 import { hasTemplate } from '../jinja/template-text.ts';
@@ -104,7 +109,12 @@ export class PlaybookFiles {
       throw usageError({ ...playbookEncrypted({ path }), where: written.place(0) });
     const { source, encryption } = plainYamlFile(written, decrypt);
     const duplicateKeys: FleetError[] = [];
-    const located = readYaml(source.text, path, this.options, duplicateKeys);
+    const located = readYaml(
+      source.text,
+      path,
+      { decrypt, lookAlikes: lookAlikesIn(encryption) },
+      duplicateKeys,
+    );
     // A list has plays or tasks, whose values could not be kept secret.
     if (located.items !== undefined && encryption !== 'vault' && encryption !== undefined)
       refuseEncrypted(written, encryption);

@@ -4,6 +4,7 @@ import { SourceText } from '../../core/source-text.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';
 import { yamlTooManyValues } from '../jinja/error-codes.ts';
 import { readYamlDocument } from '../jinja/yaml-document.ts';
+import type { LookAlikes } from '../jinja/yaml-read.ts';
 import {
   playbookDuplicateKey,
   playbookEncrypted,
@@ -35,6 +36,7 @@ export interface LocatedEntry {
 export interface ReadYamlOptions {
   /** Decrypts a `!vault` value. Without it such a value is an error. */
   readonly decrypt?: ((ciphertext: string, where: Place) => unknown) | undefined;
+  readonly lookAlikes?: LookAlikes | undefined;
 }
 
 /** The playbook error for a problem of the YAML reader. In a playbook a duplicate key is an error, and other warnings are dropped. */
@@ -53,10 +55,11 @@ function asInPlaybooks(problem: Problem): DeclaredProblem | undefined {
 export function readYaml(
   text: string,
   file: string,
-  { decrypt }: ReadYamlOptions = {},
+  { decrypt, lookAlikes }: ReadYamlOptions = {},
   duplicateKeys?: FleetError[],
 ): Located {
   const { root, errors, warnings } = readYamlDocument(new SourceText(file, text), {
+    lookAlikes,
     keepsWords: true,
     orJson: true,
     tagged: (tag, written, where) => {

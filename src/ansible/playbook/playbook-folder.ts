@@ -92,7 +92,7 @@ class Search {
     if (this.inventories.has(identityOf(folder))) return [];
     const named = (kind: string, names: ReadonlyMap<string, unknown>): readonly string[] =>
       entriesOf(join(folder, kind))
-        .filter((entry) => names.has(entry) || names.has(entry.replace(/\.(?:ya?ml|json)$/, '')))
+        .filter((entry) => names.has(entry) || names.has(entry.replace(/(?:\.sops)?\.(?:ya?ml|json)$/, '')))
         .filter((entry) => !isEmptyFolder(join(folder, kind, entry)))
         .map((entry) => join(kind, entry))
         .toSorted();

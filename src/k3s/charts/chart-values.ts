@@ -1,4 +1,4 @@
-import { placeIn, withDecryptedSecrets } from '../../ansible/inventory/encrypted-file.ts';
+import { lookAlikesIn, placeIn, withDecryptedSecrets } from '../../ansible/inventory/encrypted-file.ts';
 import { withSecretPlaces } from '../../ansible/jinja/secretly.ts';
 import { withKnownCause } from '../../ansible/jinja/yaml-finding.ts';
 import { isDict } from '../../core/dict.ts';
@@ -29,7 +29,8 @@ export function valuesOf(chart: Chart, files: ChartFiles, host: HostView): Value
     chart.values,
     objects,
   ].reduce(mergedValues);
-  return mergedValues(chart.derivedDefaults?.(values, clusterOfCharts(host)) ?? {}, values);
+  const derived = chart.derivedDefaults?.(withSecretsRevealed(values) as Values, clusterOfCharts(host));
+  return mergedValues(derived ?? {}, values);
 }
 
 function clusterOfCharts(host: HostView): ChartCluster {
@@ -49,7 +50,7 @@ function clusterOfCharts(host: HostView): ChartCluster {
 export function valuesIn(path: string, chart: Chart, files: ChartFiles, host: HostView): Values {
   const { bytes, path: found } = fileOf(path, chart, files);
   const file = localYamlFile(bytes, found, host.decrypt);
-  const { value, findings } = readGoYaml(file.source.text);
+  const { value, findings } = readGoYaml(file.source.text, lookAlikesIn(file.encryption));
   const [finding] = findings;
   if (finding === undefined && (value === undefined || value === null)) return {};
   if (finding === undefined && isDict(value))

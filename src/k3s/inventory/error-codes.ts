@@ -524,21 +524,16 @@ export const apiPortsDiffer = variableType.variant({
   example: { value: 'k3s.example.com:443', port: 443, apiPort: 6443 },
 });
 
-/** An entry of a list can be as long as a file. */
-function excerpt(value: string): string {
-  return JSON.stringify(value.length > 400 ? `${value.slice(0, 400)}...` : value);
-}
-
 export const labelMalformed = variableType.variant({
   message: ({ value, reason }: MarkProblem & { value: string }) =>
-    `"node_labels": ${excerpt(value)} is not a label: ${reason}`,
+    `"node_labels": ${JSON.stringify(value)} is not a label: ${reason}`,
   fix: ({ fix }) => fix,
   example: { value: 'disk ssd', reason: 'it has no "=" between key and value', fix: 'Write disk=ssd.' },
 });
 
 export const taintMalformed = variableType.variant({
   message: ({ value, reason }: MarkProblem & { value: string }) =>
-    `"node_taints": ${excerpt(value)} is not a taint: ${reason}`,
+    `"node_taints": ${JSON.stringify(value)} is not a taint: ${reason}`,
   fix: ({ fix }) => fix,
   example: { value: 'gpu=true', reason: 'it has no effect', fix: 'Write for example gpu=true:NoSchedule.' },
 });
@@ -556,7 +551,7 @@ export const assignmentMalformed = variableType.variant({
 
 export const entryMistyped = variableType.variant({
   message: ({ variable, reason, key, value }: Omit<WrongType, 'validLine'> & { key: PathKey }) =>
-    `${quoted(variable)} ${reason}, but ${typeof key === 'number' ? `item ${key + 1}` : `the value of ${excerpt(key)}`} is ${shortened(value)}`,
+    `${quoted(variable)} ${reason}, but ${typeof key === 'number' ? `item ${key + 1}` : `the value of ${JSON.stringify(key)}`} is ${shortened(value)}`,
   fix: ({ variable }) =>
     `Correct or remove this entry; \`fleet explain ${variable.name}\` shows the accepted values.`,
   example: {

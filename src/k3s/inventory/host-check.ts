@@ -1,5 +1,5 @@
 import { isMap } from 'yaml';
-import { hasSopsCiphertext } from '../../ansible/inventory/sops-file.ts';
+import { isSopsCiphertext } from '../../ansible/inventory/sops-file.ts';
 import type { VariableScope } from '../../ansible/inventory/variable-kinds.ts';
 import { isVaultText } from '../../ansible/inventory/vault.ts';
 import { withSecretPlaces } from '../../ansible/jinja/secretly.ts';
@@ -49,7 +49,7 @@ function checkValue(host: Host, name: string, findings: SharedFindings): void {
     const text = firstText(value);
     const undecrypted = isVaultText(text)
       ? vaultTagMissing
-      : hasSopsCiphertext(text)
+      : isSopsCiphertext(text || value)
         ? sopsCiphertextInSetting
         : undefined;
     if (undecrypted !== undefined) {

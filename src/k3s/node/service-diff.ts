@@ -27,21 +27,26 @@ export function flagsDiff(host: HostView, before: readonly string[]): ShortDiff 
   const secrets = secretsOfVariables(host, `extra_${role}_args`);
   // An earlier value of an encrypted variable is as secret as the present one.
   const isEncrypted = secrets.some(({ isPartial }) => !isPartial);
-  const linesOf = (args: readonly string[], isHidden: (value: string) => boolean): string => {
+  const linesOf = (args: readonly string[], isHidden: (value: string, flag?: string) => boolean): string => {
     const words = argsWithoutSecrets(args);
     const { flags, ignored } = readFlags(words);
     const shown = flags.map(({ name, value, at, valueAt }) => {
       const written = words.slice(at, valueAt + 1).join(' ');
       const hasValue = valueAt > at || written.includes('=');
-      return hasValue && isHidden(value) ? `--${name}=${MASK}` : written;
+      return hasValue && isHidden(value, name) ? `--${name}=${MASK}` : written;
     });
     return [...shown, ...ignored.map((word) => (isHidden(word) ? MASK : word))].join('\n');
   };
+  const secretFlags = readFlags(extraArgs).flags.filter(({ value }) => overlaps(value, secrets));
+  const isSecretFlag = (flag: string | undefined): boolean => secretFlags.some(({ name }) => name === flag);
   const isKept = (value: string): boolean => extraArgs.some((arg) => arg.endsWith(value));
   return {
     subject: `arguments of ${unitName(role)}`,
     syntax: 'list',
-    before: linesOf(before, (value) => overlaps(value, secrets) || (isEncrypted && !isKept(value))),
+    before: linesOf(
+      before,
+      (value, flag) => overlaps(value, secrets) || ((isEncrypted || isSecretFlag(flag)) && !isKept(value)),
+    ),
     after: linesOf(extraArgs, (value) => overlaps(value, secrets)),
   };
 }

@@ -1,4 +1,5 @@
 import { parseNetwork } from '../../core/ip.ts';
+import { withSecretsRevealed } from '../../core/secret.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { withoutIscsi } from '../host/longhorn.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
@@ -58,7 +59,7 @@ function bgpFindings(
 function armFindings(hosts: readonly PreflightHost[], charts: readonly Chart[]): readonly Found[] {
   const chart = charts.find((one) => hasChart([one], 'longhorn'));
   if (chart === undefined) return [];
-  const placement = managerPlacement(chart.values);
+  const placement = managerPlacement(withSecretsRevealed(chart.values) as Chart['values']);
   // A node selector may name labels that fleet does not know, such as the architecture.
   if (Object.keys(placement.nodeSelector).length > 0) return [];
   const eligible = hosts.filter(({ taints = [] }) => tolerates(placement, taints));

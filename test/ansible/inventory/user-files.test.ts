@@ -193,6 +193,7 @@ describe.each(Object.entries(kinds))('%s', (_name, kind) => {
     ['"\u00a0a:\u00a0b"', '\u00a0a:\u00a0b'],
     [`|-\n${margin}  \u00a0a:\u00a0b`, '\u00a0a:\u00a0b'],
     ['a # \u00a0b:\u00a0', 'a'],
+    [`long text\n${margin}  Note:\u00a0more words`, 'long text Note:\u00a0more words'],
     ['Note:\u00a0à 10\u00a0km – “ici”', 'Note:\u00a0à 10\u00a0km – “ici”'],
   ])('keeps the characters in %j', async (written, value) => {
     expect(await read(withValue(written))).toBe(value);
@@ -206,6 +207,8 @@ describe.each(Object.entries(kinds))('%s', (_name, kind) => {
     ['before a colon', withValue('{tag\u00a0: v2}'), line],
     ['after a comma', withValue('[a,\u00a0b]'), line],
     ['before a comment', withValue('v2\u00a0# the tag'), line],
+    ['before a comment without a space', withValue('v2\u00a0#old'), line],
+    ['after an anchor', withValue('&x\u00a01'), line],
   ])('names a no-break space %s', async (_where, content, row) => {
     expect(await errorOf(content)).toMatchObject({
       message: expect.stringContaining('a no-break space (U+00A0)'),
@@ -293,6 +296,7 @@ describe('YAML for Helm and Kubernetes', () => {
     ['a: !vault |\n  $ANSIBLE_VAULT;1.1;AES256\n', '!vault value is not decrypted'],
     ['tag: v2\u00a0', 'a no-break space'],
     ['tag: \u00a0v2', 'a no-break space'],
+    ['replicas: 3 \u00a0', 'a no-break space'],
     ['tag: “v2”', 'a typographic quote'],
     ['ta\u200bg: v2', 'a zero-width space'],
     ['image:\n  tag：v2', 'a wide colon'],

@@ -77,6 +77,12 @@ describe('Longhorn', () => {
       { global: { nodeSelector: { disk: 'ssd' } } },
       1,
     ],
+    [
+      'a selector with a secret value',
+      { node_labels: ['db-pass=ssd'] },
+      { global: { nodeSelector: { 'db-pass': 'ssd' } } },
+      3,
+    ],
     ['a selector of labels that are set elsewhere', {}, { global: { nodeSelector: { disk: 'ssd' } } }, 3],
   ])('counts the nodes that can store a replica: %s', async (_, vars, values, count) => {
     expect(await valuesFor([{ name: 'longhorn', values }], { ...five, vars })).toMatchObject({

@@ -92,3 +92,19 @@ test('ciphertext of sops inside a setting is refused', async () => {
   );
   expect(errors).toMatchObject([{ code: 'SOPS_METADATA_MISSING', where: { line: 5 } }]);
 });
+
+test.each([
+  ['registries_config_yaml: %', 'contains ciphertext of sops'],
+  ['charts: [{name: traefik, values: %}]', 'values that sops has encrypted'],
+])('a file of sops that a lookup has read is refused in %s', async (vars, message) => {
+  const file = `'{"a": "ENC[AES256_GCM,data:AA==]", "sops": {"mac": "ENC[AES256_GCM,data:AA==]"}}'`;
+  for (const value of ['{{ file }}', '{{ file | from_json }}']) {
+    const errors = await errorsOf(inventory(`file: ${file}\n    ${vars.replace('%', `"${value}"`)}`));
+    expect(errors.map((error) => error.message)).toEqual([expect.stringContaining(message)]);
+  }
+});
+
+test('a long label stays whole in its error, so that a secret in it can be masked', async () => {
+  const [error] = await errorsOf(inventory(`node_labels: [k=${'x'.repeat(480)}]`));
+  expect(error?.message).toContain('x'.repeat(480));
+});

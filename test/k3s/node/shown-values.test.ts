@@ -30,6 +30,15 @@ describe('the flags of the service', () => {
     expect(JSON.stringify(flagsDiff(host, ['--node-ip=old']))).not.toMatch(/a=b|new|old/);
   });
 
+  test('hide the value that a secret replaces', async () => {
+    const args = new Secret('--etcd-s3-bucket new-bucket', {
+      shown: '--etcd-s3-bucket [secret]',
+      parts: ['new-bucket'],
+    });
+    const diff = flagsDiff(await serverWith({ extra_server_args: args }), ['--etcd-s3-bucket', 'old-bucket']);
+    expect(JSON.stringify(diff)).not.toMatch(/old-|new-/);
+  });
+
   test('of a new node are those of the inventory', async () => {
     const host = await serverWith({ extra_server_args: '--debug', extra_service_envs: ['A=1'] });
     expect(planLines(newServiceDiff(host))).toEqual(['+ --debug', '+ A=1']);
@@ -46,6 +55,12 @@ test('the environment shows no old value and no secret', async () => {
     '- C',
     '~ K3S_TOKEN=[secret]',
   ]);
+});
+
+test('the environment shows no credentials of a proxy or of S3', async () => {
+  const envs = ['HTTP_PROXY=me:hunter2@proxy:3128', 'AWS_ACCESS_KEY_ID=hunter3'];
+  const lines = planLines(newServiceDiff(await serverWith({ extra_service_envs: envs })));
+  expect(lines).toEqual(['+ HTTP_PROXY=[secret]', '+ AWS_ACCESS_KEY_ID=[secret]']);
 });
 
 describe('a config file', () => {
@@ -78,7 +93,7 @@ configs: {mirror: {auth: {username: bob}, tls: {ca_file: /ca.pem}, other: hunter
 auths: {mirror: hunter2}
 `);
   expect(planLines([{ subject: 'registries', syntax: 'yaml', before: undefined, after }])).toEqual([
-    '+ mirrors.example.org.endpoint: https://mirror',
+    '+ mirrors."example.org".endpoint: https://mirror',
     '+ configs.mirror.auth: [secret]',
     '+ configs.mirror.tls.ca_file: /ca.pem',
   ]);

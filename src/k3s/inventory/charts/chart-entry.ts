@@ -1,8 +1,9 @@
 import { parse } from 'yaml';
+import { isSopsCiphertext } from '../../../ansible/inventory/sops-file.ts';
 import { readYaml } from '../../../ansible/jinja/yaml-read.ts';
 import { isDict, mapLeaves } from '../../../core/dict.ts';
 import type { PathKey } from '../../../core/object-path.ts';
-import { Secret } from '../../../core/secret.ts';
+import { Secret, withSecretsRevealed } from '../../../core/secret.ts';
 import { truthOf } from '../../../core/truth.ts';
 import type { Host } from '../../../engine/fleet.ts';
 import type { Chart } from './chart.ts';
@@ -67,6 +68,12 @@ export class ChartEntry {
   dict(key: string): Readonly<Record<string, unknown>> {
     if (!this.has(key)) return {};
     const value = this.#parsed(key);
+    if (isDict(value) && isSopsCiphertext(withSecretsRevealed(value)))
+      throw this.error(
+        `has ${key} that sops has encrypted`,
+        'Lookups do not decrypt such files. Use values_files, or a variable from an encrypted file of variables.',
+        [key],
+      );
     if (isDict(value)) return value;
     throw this.error(`has ${key} that are not a dict`, 'Give them the structure of a Helm values.yaml.', [
       key,

@@ -2,7 +2,7 @@ import { basename, isAbsolute, resolve } from 'node:path';
 import { candidatesFor } from '../../../ansible/facts/control-file.ts';
 import { sha256Of } from '../../../ansible/facts/file.ts';
 import { isFolder, stateOf } from '../../../ansible/inventory/control-machine.ts';
-import { type Encryption, placeIn } from '../../../ansible/inventory/encrypted-file.ts';
+import { type Encryption, lookAlikesIn, placeIn } from '../../../ansible/inventory/encrypted-file.ts';
 import { withKnownCause } from '../../../ansible/jinja/yaml-finding.ts';
 import { type FleetError, usageError } from '../../../core/errors.ts';
 import { explainedError } from '../../../core/look-alikes.ts';
@@ -77,7 +77,10 @@ export function airgapManifests(
 export function manifestErrors({ path, content, encryption }: LocalManifest): readonly FleetError[] {
   if (!isManifest(basename(path))) return [];
   const source = new SourceText(path, reveal(content).replace(/^\ufeff/, ''));
-  return parseManifest(source.text).problems.map(({ because, offset, finding }) => {
+  const problems = parseManifest(source.text).problems.filter(
+    ({ finding }) => finding?.kind !== 'look-alike' || lookAlikesIn(encryption) !== 'ignored',
+  );
+  return problems.map(({ because, offset, finding }) => {
     const error = usageError({
       ...withKnownCause(manifestInvalid({ name: basename(path), reason: because }), finding),
       where: placeIn({ source, encryption }, offset),
