@@ -102,7 +102,7 @@ describe('the folders under src/', () => {
     const definitions = [
       ...['step', 'phrase', 'impact', 'fact', 'action', 'danger', 'error-codes'],
       ...['event', 'event-parts', 'clusters-event', 'change-summary'],
-      ...['fleet', 'written-value', 'play', 'waves'],
+      ...['fleet', 'written-value', 'play', 'waves', 'diff'],
     ];
     expect(files.filter((file) => folderOf(file) === 'engine').sort()).toEqual(
       definitions.map((name) => `engine/${name}.ts`).sort(),
