@@ -289,7 +289,7 @@ done; echo $made`,
     test('for a version that is not in it, nothing is changed', async () => {
       await isRefused(
         { airgap_dir: bundle, k3s_version: 'v1.33.9+k3s1' },
-        /a bundle for .*, and k3s_version is v1\.33\.9/,
+        /it lacks v1\.33\.9\+k3s1, and has v1/,
       );
     });
 
