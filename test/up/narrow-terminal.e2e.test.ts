@@ -45,7 +45,7 @@ test('without a cluster', async () => {
 });
 
 test('a healthy cluster', async () => {
-  expect(await fitting('up')).toContain(`Cluster ${cluster} is ready`);
+  expect(await fitting('up')).toMatch(/current context of kubectl is still office.* is ready/);
   await fitting('snapshot save before-the-upgrade-of-the-northern-region --yes');
   expect((await fitting('snapshot ls')).match(/\/var\/lib\/rancher/g)).toHaveLength(1);
   expect(await fitting('status')).not.toMatch(/INSTALLED|ETCD/);
@@ -57,11 +57,15 @@ test('a healthy cluster', async () => {
 test('a broken cluster', async () => {
   expect(await fitting('up')).toContain('rolled back');
   await on(lab, 'server-1', 'systemctl stop k3s');
-  await lab.nodes.kill(lab.nodes.node('agent-1'));
+  await lab.nodes.disconnect(lab.nodes.node('agent-1'));
   expect(await fitting('status')).toContain('unreachable');
-  await fitting('up --yes --verbose --timeout 1s');
+  expect(await fitting('up --yes --verbose --timeout 1s')).toMatch(/Stopped: nothing was changed\.$/);
   await mkdir(path.join(lab.cli.folder, 'clusters'));
   await writeFile(path.join(lab.cli.folder, 'clusters', `${cluster}.yml`), await readFile(inventory));
   expect(await fitting('status --all -i clusters --timeout 1s')).toContain(cluster);
-  await fitting(`reset --limit ${server} --timeout 1s`, cluster);
+  const partial = await fitting(`reset --limit ${server}`, cluster);
+  expect(partial).toContain(`! Delete 1 snapshot on ${server}`);
+  expect(partial).toMatch(/The other hosts of the cluster \S+ were not reset\.$/);
+  await lab.nodes.connect(lab.nodes.node('agent-1'));
+  expect(await fitting('reset', cluster)).toMatch(new RegExp(`Cluster ${cluster} is removed\\.$`));
 });
