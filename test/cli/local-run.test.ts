@@ -24,6 +24,19 @@ const filePlaybook = `- name: Files
 `;
 
 describe.skipIf(!isRoot)('fleet play', () => {
+  test('does not copy a large ansible-vault file as ciphertext, unless the task asks for that', () => {
+    const cwd = folderWith(`- hosts: a
+  gather_facts: false
+  tasks: [{copy: {src: large, dest: "{{ playbook_dir }}/copy", decrypt: "{{ decrypts }}"}}]
+`);
+    writeFileSync(join(cwd, 'large'), `$ANSIBLE_VAULT;1.1;AES256\n${'61'.repeat(600_000)}\n`);
+    const play = (decrypts: boolean) =>
+      fleet(['play', 'book.yml', '-e', `decrypts=${decrypts}`, ...local], { cwd });
+    expect(play(true).err).toContain('error[ENCRYPTION_UNSUPPORTED]');
+    expect(readdirSync(cwd)).not.toContain('copy');
+    expect(play(false).code).toBe(0);
+  });
+
   test('exits with 2 for a plan with changes, with 0 after the changes, and then has nothing to do', () => {
     const cwd = folderWith(filePlaybook);
     const planned = fleet(['play', 'book.yml', '--check', ...local], { cwd });

@@ -22,6 +22,8 @@ export type ControlFile =
       readonly mode: string;
       /** The content; `undefined` above 1 MiB. Such files are uploaded without reading them into memory. */
       readonly bytes?: Buffer;
+      /** The first bytes as latin1, of a file without `bytes`. */
+      readonly start?: string;
     }
   | { readonly kind: 'directory'; readonly path: string; readonly entries: readonly ControlEntry[] };
 
@@ -87,7 +89,12 @@ async function readControlFile(path: string): Promise<Extract<ControlFile, { kin
     const bytes = await readFileOrPipe(path);
     return { kind: 'file', ...attributes, sha256: sha256Of(bytes), bytes };
   }
-  return { kind: 'file', ...attributes, sha256: (await localFile(path)).sha256 };
+  return {
+    kind: 'file',
+    ...attributes,
+    sha256: (await localFile(path)).sha256,
+    start: await firstBytesOf(path),
+  };
 }
 
 /** Each path to a directory gets its own copy, so symlinks to directories with more symlinks multiply. */

@@ -714,6 +714,13 @@ export const sopsFormatUnsupported = encryptionUnsupported.variant({
   example: { path: 'secrets.env', format: 'dotenv' },
 });
 
+export const vaultFileTooLarge = encryptionUnsupported.variant({
+  message: ({ path }: { path: string }) =>
+    `${path} is encrypted by ansible-vault and larger than 1 MiB, so fleet cannot decrypt it for copy`,
+  fix: 'Decrypt it first with ansible-vault. To send it encrypted, set decrypt: false.',
+  example: { path: 'files/backup.sql' },
+});
+
 export const sopsDocumentsMixed = encryptionUnsupported.variant({
   message: ({ path }: { path: string }) =>
     `${path} has a SopsSecret, which must stay encrypted, and other documents that sops has encrypted`,

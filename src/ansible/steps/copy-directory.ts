@@ -82,9 +82,10 @@ function planFile(
   args: CopyArgs,
   root: string,
   name: string,
-  { path, sha256, bytes, mode }: Extract<ControlFile, { kind: 'file' }>,
+  source: Extract<ControlFile, { kind: 'file' }>,
   host: HostView,
 ): FileWritePlan {
+  const { path, sha256, bytes, mode } = source;
   const now = tree?.get(name);
   if (now !== undefined && args.force === false) return unchanged('force is false');
   const parent = tree?.get(posix.dirname(name));
@@ -98,7 +99,7 @@ function planFile(
         : { type: 'directory', mode: defaultMode(me, true), owner: me.user, group: me.group },
     ),
   };
-  const opened = args.decrypt === false ? undefined : decryptedVault(bytes, host);
+  const opened = args.decrypt === false ? undefined : decryptedVault(source, host);
   const content = opened ?? bytes ?? { upload: { from: 'file', path, sha256 } as const, sha256 };
   const dest = pathIn(root, name);
   const plan = planFileWrite(site, {

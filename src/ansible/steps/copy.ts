@@ -82,7 +82,7 @@ function planCopy(observed: ObservedCopy, args: CopyArgs, host: HostView): Plan<
   if (source.kind === 'directory')
     return planDirectoryCopy(observed, args, source, directoryRoot(src, dest), host);
   const { path, sha256, bytes, mode } = source;
-  const opened = args.decrypt === false ? undefined : decryptedVault(bytes, host);
+  const opened = args.decrypt === false ? undefined : decryptedVault(source, host);
   return planCopiedFile(observed, args, {
     name: basename(src),
     path,

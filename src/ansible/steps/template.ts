@@ -62,7 +62,7 @@ const plainTemplateStep = defineStep({
       return refuse(`${source.path} is a directory`, 'Set src to a template file.');
     if (source.bytes === undefined)
       return refuse(`${source.path} is larger than 1 MiB`, 'Use copy for large files.');
-    const opened = decryptedVault(source.bytes, host);
+    const opened = decryptedVault(source, host);
     const written = opened?.reveal() ?? readableText(source.bytes);
     if (written instanceof NotText) return refuse(`${source.path} is ${written.message}`, written.fix);
     const ending = (args.newline_sequence ?? '\n').replaceAll('\\r', '\r').replaceAll('\\n', '\n');

@@ -81,7 +81,7 @@ export const unarchiveStep = defineStep<typeof unarchiveArguments, Observed>({
     if (source?.kind === 'missing') return missingSource(src, source);
     if (source?.kind === 'directory')
       return refuse(`${source.path} is a directory`, 'Use copy for directories.');
-    if (source !== undefined && isVault(source.bytes))
+    if (source !== undefined && isVault(source))
       return refuse(`${source.path} is encrypted by ansible-vault`, 'Decrypt the archive first.');
     const version = isUrl(src)
       ? sum === undefined
