@@ -37,7 +37,12 @@ const sharedPaths = [
  * explain a failure, and any other kubelet uses the same names, NAMESPACE_POD_UID and POD_NAMESPACE_CONTAINER-ID.log.
  * Source: `BuildPodLogsDirectory` and `logSymlink` in pkg/kubelet/kuberuntime of Kubernetes.
  */
-const expectedFiles = raw('/var/log/pods/*_*_*|/var/log/containers/*_*_*.log|*/.kube/cache|*/lost+found');
+const expectedFiles = [
+  '/var/log/pods/*_*_*',
+  '/var/log/containers/*_*_*.log',
+  '*/.kube/cache',
+  '*/lost+found',
+];
 
 /** @param user owner of the ~/.kube to check */
 export function k3sLeftovers(dataFolder: string, user: string): Fact<K3sLeftovers> {
@@ -50,7 +55,7 @@ for path in "$@"; do
   found=
   for entry in "$path"/* "$path"/.[!.]* "$path"/..?*; do
     [ -e "$entry" ] || [ -L "$entry" ] || continue
-    case $entry in ${expectedFiles}) found=expected ;; *) found=path; break ;; esac
+    case $entry in ${raw(expectedFiles.join('|'))}) found=expected ;; *) found=path; break ;; esac
   done
   [ -z "$found" ] || echo "$found $path"
 done
