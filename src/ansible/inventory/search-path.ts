@@ -7,7 +7,7 @@ export function placesOf(
   folders: readonly string[],
   env: Environment = process.env,
 ): readonly string[] {
-  const places = [name, expandVariables(name, env)]
+  const places = [...new Set([name, expandVariables(name, env)])]
     .map((form) => expandHome(form))
     .flatMap((path) => (isAbsolute(path) ? [path] : folders.map((folder) => resolve(folder, path))));
   return [...new Set(places.map((place) => portablePath(place)))];

@@ -38,7 +38,7 @@ export function variablesOfRole(
 
 /** The variable files in a directory, recursively, in the order of their names. */
 function variableFilesIn(folder: string, isFirstVisit = firstVisits()): readonly string[] {
-  if (!isFirstVisit(folder)) return [];
+  if (!isFolder(folder) || !isFirstVisit(folder)) return [];
   return entriesOf(folder)
     .toSorted()
     .flatMap((entry) => {
