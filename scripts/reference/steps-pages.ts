@@ -3,38 +3,10 @@ import { allSteps } from '../../src/k3s/all-steps/step-library.ts';
 import { type ShownSchema, typeWords, valueWords } from '../../src/ui/schema-words.ts';
 import { cell, code, fence, page, table } from './markdown.ts';
 
-/** The `k3s_*` steps that make sense in a user's playbook. The others are parts of the bundled procedures. */
-const listedK3sSteps: readonly string[] = [
-  'k3s_absent',
-  'k3s_addons',
-  'k3s_applied_manifests',
-  'k3s_certificates',
-  'k3s_config',
-  'k3s_dns',
-  'k3s_drain',
-  'k3s_firewall',
-  'k3s_helm_charts',
-  'k3s_images',
-  'k3s_kubeconfig',
-  'k3s_manifests',
-  'k3s_node_absent',
-  'k3s_node_labels',
-  'k3s_preflight',
-  'k3s_ready',
-  'k3s_registries',
-  'k3s_running',
-  'k3s_service',
-  'k3s_snapshot',
-  'k3s_snapshot_absent',
-  'k3s_strangers',
-  'k3s_uncordon',
-  'k3s_user_kubectl',
-];
-
 /** docs/reference/steps/NAME.md for each step that a user would write, and their index. */
 export function stepsPages(): ReadonlyMap<string, string> {
   const steps = allSteps
-    .filter(({ name }) => !name.startsWith('k3s_') || listedK3sSteps.includes(name))
+    .filter(({ k3s }) => k3s === undefined || k3s.isDocumented === true)
     .sort((a, b) => a.name.localeCompare(b.name));
   const index = page('Steps', 'src/k3s/all-steps/step-library.ts', [
     'Each step ensures one state on a host. Where Ansible has a module, the name and arguments are the same; ' +

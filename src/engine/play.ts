@@ -242,7 +242,7 @@ export interface Play {
   /** Adds what the operation knows to the error of a task, such as its cause in the inventory. Without it, the place of an error is its task. */
   readonly explain?: (error: FleetError, host: string) => FleetError;
   /** Receives the result of each task that succeeds. */
-  readonly onResult?: (step: string, result: Readonly<Record<string, unknown>>) => void;
+  readonly onResult?: (step: AnyStep, result: Readonly<Record<string, unknown>>) => void;
   /** At least one task has `ignore_unreachable`. */
   readonly ignoresUnreachable?: true;
   /** Defaults of all roles in the play: the lowest precedence. */

@@ -10,7 +10,9 @@ import { refused } from './error-codes.ts';
 import type { Queries } from './fact.ts';
 import type { Fleet, Host, Variables } from './fleet.ts';
 import type { ImpactCheck, Notice } from './impact.ts';
+import type { NodeEffect, PossibleEffect } from './node-effect.ts';
 import type { Phrase } from './phrase.ts';
+import type { K3sTraits, ModuleTraits } from './step-traits.ts';
 
 export type { Diff, Notice, ShortDiff };
 
@@ -122,6 +124,15 @@ export interface Step<Args extends TSchema, Observed> {
   readonly freeForm?: string;
   /** Complete YAML for the docs page. A test parses each. */
   readonly examples: readonly [string, ...string[]];
+  /**
+   * What its change can do to a k3s node. A play with `strategy: rolling` changes all hosts at once only if every change is `live`.
+   * Default: it may restart k3s.
+   */
+  readonly nodeEffect?: NodeEffect | readonly [NodeEffect, ...NodeEffect[]];
+  /** For built-in steps that are modules of Ansible. */
+  readonly module?: ModuleTraits;
+  /** Present on fleet's own steps for k3s. */
+  readonly k3s?: K3sTraits;
   /** True for a step that never changes anything, even if check mode cannot predict its result. */
   readonly readsOnly?: true;
   /** True if Ansible skips its module in check mode, although its change can be predicted. */
@@ -197,6 +208,13 @@ export function change<Observed>(
 }
 
 export type AnyChange = Change<Record<string, unknown>>;
+
+/** The effects that a step declares, and the reboot among the actions of its change. */
+export function effectsOf({ nodeEffect, readsOnly }: AnyStep, change?: AnyChange): readonly PossibleEffect[] {
+  const usual: PossibleEffect = readsOnly === true ? 'live' : 'undeclared';
+  const effects = nodeEffect === undefined ? [usual] : [nodeEffect].flat();
+  return change?.actions.some(({ kind }) => kind === 'reboot') === true ? [...effects, 'reboot'] : effects;
+}
 
 export type AnyPlan = Plan<Record<string, unknown>>;
 

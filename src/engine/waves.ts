@@ -3,15 +3,17 @@ import type { Remove, Run, Wait, Write } from './action.ts';
 import type { Danger } from './danger.ts';
 import type { ControlFact, Fact } from './fact.ts';
 import type { Host } from './fleet.ts';
+import type { PossibleEffect } from './node-effect.ts';
 import type { Play } from './play.ts';
-import type { Notice } from './step.ts';
+import type { AnyStep, Notice } from './step.ts';
 
 /** The data that a play with `strategy: rolling` and the source of its waves (the planner) exchange. */
 
 /** A task that would act on a host if it ran now. */
 export interface Intent {
-  /** Name of its step. */
-  readonly step: string;
+  /** Absent for an include whose tasks are not known yet. */
+  readonly step?: AnyStep;
+  readonly effects: readonly PossibleEffect[];
   /** False for one that only waits or reads. */
   readonly changes: boolean;
   /** Whether it acts depends on the result of an earlier change. */
@@ -27,7 +29,7 @@ export interface PreviewedHost {
   /** Why the tasks would fail. */
   readonly error?: FleetError;
   /** The step of the first task that would fail for good. `error` may come from a later one, in a `rescue`. */
-  readonly failsIn?: string;
+  readonly failsIn?: AnyStep | undefined;
 }
 
 /** Hosts that are worked on at the same time. */

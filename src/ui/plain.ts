@@ -5,6 +5,8 @@ import { count, indent, nameList, oneLine, taskTitle } from '../core/wording.ts'
 import { dangerKey, type HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
+import { stepNamed } from '../k3s/all-steps/step-library.ts';
+import { k3sFailedStep } from '../k3s/upgrade/failed.ts';
 import type { Palette } from './color.ts';
 import { dangersStarted, dangersView } from './dangers.ts';
 import { GroupedLines } from './grouped-lines.ts';
@@ -37,14 +39,6 @@ export const MAX_SILENCE_MS = 30_000;
 
 /** Up to this number of hosts a line has every name in full. */
 const MAX_FULL_NAMES = 10;
-
-/** On a new node the line `installed k3s` stands for these steps too. */
-const partOfInstall: ReadonlySet<string> = new Set([
-  'k3s_config',
-  'k3s_install',
-  'k3s_membership',
-  'k3s_registries',
-]);
 
 /**
  * One line for each change, for logs and pipes, in a format that does not depend on any width. A line about hosts begins with their
@@ -235,9 +229,11 @@ export class PlainRenderer implements Renderer {
   #isQuiet({ status, step, summary, diff = [] }: StampedEventOf<'task-finished'>): boolean {
     if (status === 'unchanged' || status === 'skipped' || this.options.planOnly === true) return true;
     // It repeats the failure that caused a rollback.
-    if (step === 'k3s_failed') return true;
+    if (stepNamed(step) === k3sFailedStep) return true;
     if (status !== 'changed' || summary === undefined || (this.options.diff && diff.length > 0)) return false;
-    return summary.minor === true || (this.#installs && partOfInstall.has(step));
+    return (
+      summary.minor === true || (this.#installs && stepNamed(step)?.k3s?.report?.partOf === 'installation')
+    );
   }
 
   #dangerStarted(danger: HostDanger): void {

@@ -1,3 +1,4 @@
+import { rebootStep } from '../ansible/steps/reboot.ts';
 import { groupBy } from '../core/grouping.ts';
 import { allHosts, hostsInWords } from '../core/host-names.ts';
 import { capitalized, nameList, oneLine } from '../core/wording.ts';
@@ -12,8 +13,10 @@ import {
 import type { StampedEvent } from '../engine/event.ts';
 import { problemIn, type ShownProblem } from '../engine/events/event-error.ts';
 import { countPlan, type PlanCounts } from '../engine/events/plan-counts.ts';
+import { stepNamed } from '../k3s/all-steps/step-library.ts';
 import { journalFolder } from '../k3s/operation/journals.ts';
 import { lostSnapshotsSubject } from '../k3s/removal/lost-snapshots.ts';
+import { k3sUnmanagedNodesStep } from '../k3s/removal/unmanaged-nodes.ts';
 import type { StampedEventOf } from './renderer.ts';
 import { imperativeOf } from './task-words.ts';
 import { shownValues, type ValueRow, valueRows } from './value-groups.ts';
@@ -60,8 +63,8 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
   const changes = ends.filter(({ status }) => status === 'would-change' || status === 'changed');
   const isCovered = (end: TaskEnd): boolean =>
     end.summary?.minor === true ||
-    (partOfWave.has(end.step) && rolled.has(end.host)) ||
-    (partOfInstallation.has(end.step) && installed.has(end.host) && !hasValues(end));
+    (rolled.has(end.host) && isPartOfWave(end)) ||
+    (installed.has(end.host) && isPartOfInstallation(end));
   const reported = changes.filter((end) => !isCovered(end) && end.allDanger !== true);
   const expected = reported.filter((end) => end.knownAfterApply === true && hasValues(end));
   const undecided = reported.filter((end) => end.knownAfterApply === true && !hasValues(end));
@@ -70,7 +73,9 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
   const endOf = ({ play, sequence }: Waves): number =>
     ends.findLast((end) => end.play === play)?.sequence ?? sequence;
   // The line for a wave already implies the built-in k3s steps on its hosts.
-  const unmentioned = undecided.filter(({ step, host }) => !(step.startsWith('k3s_') && rolled.has(host)));
+  const unmentioned = undecided.filter(
+    ({ step, host }) => !(rolled.has(host) && stepNamed(step)?.k3s !== undefined),
+  );
   return {
     dangers: [
       ...groupDangers([
@@ -96,7 +101,7 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
         ? []
         : [`Decided only after these changes: ${undecidedText(unmentioned)}.`]),
       ...rollouts.flatMap(({ strangers }) =>
-        strangers.length === 0 || changes.some(({ step }) => step === 'k3s_strangers')
+        strangers.length === 0 || changes.some(({ step }) => stepNamed(step) === k3sUnmanagedNodesStep)
           ? []
           : [`Not in the inventory, and left alone: ${allHosts(strangers)}.`],
       ),
@@ -146,23 +151,17 @@ function interruptionLines({ interrupted = [] }: Waves): readonly string[] {
   );
 }
 
-/** Steps of every k3s installation, upgrade or restart. The line for the wave covers them. */
-const partOfWave: ReadonlySet<string> = new Set([
-  'k3s_binary',
-  'k3s_drain',
-  'k3s_keep',
-  'k3s_other_role',
-  'k3s_ready',
-  'k3s_running',
-  'k3s_service',
-  'k3s_stage',
-  'k3s_stale_node',
-  'k3s_uncordon',
-  'reboot',
-]);
+/** The line of a wave names its reboot too. */
+function isPartOfWave(end: TaskEnd): boolean {
+  const step = stepNamed(end.step);
+  return step === rebootStep || step?.k3s?.report?.partOf === 'wave';
+}
 
-/** On a node that runs, these are the cause of a restart, and have a line. */
-const partOfInstallation: ReadonlySet<string> = new Set(['k3s_install', 'k3s_membership']);
+/** On a node that runs, the same task is the cause of a restart, and has a line. */
+function isPartOfInstallation(end: TaskEnd): boolean {
+  const { partOf, isAlwaysPlanned } = stepNamed(end.step)?.k3s?.report ?? {};
+  return partOf === 'installation' && isAlwaysPlanned !== true && !hasValues(end);
+}
 
 function dangersOfTask({ host, status, dangers = [] }: TaskEnd): readonly HostDanger[] {
   return status === 'skipped' || status === 'failed' ? [] : dangers.map((danger) => ({ ...danger, host }));
@@ -251,7 +250,7 @@ function changeLines(ends: readonly TaskEnd[]): readonly PlacedLine[] {
     title: oneLine(same[0].task),
     at: same[0].sequence,
     hosts: [...new Set(same.map(({ host }) => host))],
-    isCommand: commands.has(same[0].step),
+    isCommand: runsCommand(same[0]),
     values: valueRows(same),
     reasons: [...new Set(same.map((end) => shortened(oneLine(reasonOf(end)))))],
   }));
@@ -275,11 +274,14 @@ function changeLines(ends: readonly TaskEnd[]): readonly PlacedLine[] {
 }
 
 /** A command always runs, so its command line is more useful than the reason. */
-function reasonOf({ step, because, actions = [] }: TaskEnd): string {
-  return commands.has(step) && actions.length > 0 ? actions.join('; ') : because;
+function reasonOf(end: TaskEnd): string {
+  const { because, actions = [] } = end;
+  return runsCommand(end) && actions.length > 0 ? actions.join('; ') : because;
 }
 
-const commands: ReadonlySet<string> = new Set(['command', 'shell', 'raw', 'script']);
+function runsCommand({ step }: TaskEnd): boolean {
+  return stepNamed(step)?.module?.runsCommand === true;
+}
 
 function shortened(reason: string): string {
   return reason.length <= LONGEST_REASON

@@ -10,8 +10,8 @@ import type { Palette } from './color.ts';
 const reportingTasks: readonly string[] = ['Report the failure', 'The change has failed'];
 
 /** Whether the error is that of another task, which the engine has counted as rescued. */
-export function isPassedOn({ step }: ShownProblem): boolean {
-  return reportingTasks.includes(step ?? '');
+export function isPassedOn({ step: task }: ShownProblem): boolean {
+  return reportingTasks.includes(task ?? '');
 }
 
 /** One error with its place and its fix. @param places all places of an error that occurs several times */

@@ -1,6 +1,7 @@
 import { formatDuration } from '../core/duration-text.ts';
 import { visible } from '../core/terminal-text.ts';
 import { indent, oneLine, taskTitle } from '../core/wording.ts';
+import { stepNamed } from '../k3s/all-steps/step-library.ts';
 import type { Palette } from './color.ts';
 import { diffView } from './diff-view.ts';
 import type { StampedEventOf } from './renderer.ts';
@@ -34,7 +35,7 @@ export function taskLines(event: TaskEnd, { palette, verbose, diff }: Detail, be
 
 /** The rescue of a k3s step reports its error again after the rollback. */
 function isInRecap({ status, rescued, step }: TaskEnd): boolean {
-  return status === 'failed' && (rescued !== true || step.startsWith('k3s_'));
+  return status === 'failed' && (rescued !== true || stepNamed(step)?.k3s !== undefined);
 }
 
 function outcomeOf(event: TaskEnd, { green, yellow, cyan, red, bold }: Palette): string {

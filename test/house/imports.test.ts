@@ -103,6 +103,7 @@ describe('the folders under src/', () => {
       ...['step', 'phrase', 'impact', 'fact', 'action', 'danger', 'error-codes'],
       ...['event', 'event-parts', 'clusters-event', 'change-summary'],
       ...['fleet', 'written-value', 'play', 'waves', 'diff'],
+      ...['node-effect', 'step-traits'],
     ];
     expect(files.filter((file) => folderOf(file) === 'engine').sort()).toEqual(
       definitions.map((name) => `engine/${name}.ts`).sort(),

@@ -2,6 +2,7 @@ import { declareError } from '../../core/declare-error.ts';
 import { meant } from '../../core/nearest.ts';
 import { quote } from '../../core/shell.ts';
 import { nameList } from '../../core/wording.ts';
+import { nodeEffects } from '../../engine/node-effect.ts';
 import {
   flushInHandler,
   handlerUnknown,
@@ -819,6 +820,13 @@ export const stepFreeFormUnknown = stepFileNotLoaded.variant({
     `${stepText(name)} has no argument ${argument} for its free form`,
   fix: 'Name one of its arguments.',
   example: { name: 'motd', argument: 'message' },
+});
+
+export const stepEffectUnknown = stepFileNotLoaded.variant({
+  message: ({ name, value }: { name?: string; value: string }) =>
+    `${stepText(name)} has the unknown nodeEffect ${value}`,
+  fix: `Write one of ${nodeEffects.join(', ')}, or a list of them.`,
+  example: { name: 'motd', value: "'none'" },
 });
 
 export const stepNotObject = stepFileNotLoaded.variant({

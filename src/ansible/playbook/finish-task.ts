@@ -9,8 +9,8 @@ import type {
   Until,
 } from '../../engine/play.ts';
 import type { AnyStep } from '../../engine/step.ts';
-import { pauseAsks } from '../steps/pause.ts';
-import { withRenderedNames } from '../steps/set-fact.ts';
+import { pauseAsks, pauseStep } from '../steps/pause.ts';
+import { setFactStep, withRenderedNames } from '../steps/set-fact.ts';
 import { type Context, type Inherited, report, type Settings, searchPathOf, taskVars } from './context.ts';
 import { listenOnTask } from './error-codes.ts';
 import { taskKeywords } from './keywords.ts';
@@ -43,7 +43,7 @@ export function finishTask(
     name: context.role === undefined ? bareName : `${context.role.name} : ${bareName}`,
     declared: { name: ownName ?? '', action: found.action ?? found.name },
     step,
-    args: step.name === 'set_fact' ? withRenderedNames(found.args) : found.args,
+    args: step === setFactStep ? withRenderedNames(found.args) : found.args,
     templateSources: found.templateSources,
     where: found.where,
     tags: inherited.tags,
@@ -58,7 +58,7 @@ export function finishTask(
     notify,
     listen: namesOf(words, 'listen'),
     runOnce:
-      (step.name === 'pause' && isDict(found.args) && pauseAsks(found.args)) || constants.runOnce === true,
+      (step === pauseStep && isDict(found.args) && pauseAsks(found.args)) || constants.runOnce === true,
     ignoreUnreachable: constants.ignoreUnreachable,
     delegateTo: found.local ? 'localhost' : constants.delegateTo,
     isLocalConnection: (!found.local && constants.isLocalConnection) || undefined,
@@ -79,11 +79,10 @@ export function finishTask(
     role: context.handlers ? undefined : context.role?.use,
   };
   const { earlier } = context.compilation;
-  const isLocal = step.name === 'fetch' || task.delegateTo !== undefined || context.play.hasLocalHost;
-  if (isLocal && meta === undefined && (step.readsOnly !== true || step.name === 'fetch'))
-    earlier.writesControlNode = true;
+  const isLocal = step.writesLocally === true || task.delegateTo !== undefined || context.play.hasLocalHost;
+  if (isLocal && meta === undefined && step.readsOnly !== true) earlier.writesControlNode = true;
   if (task.register !== undefined) earlier.variables.add(task.register);
-  if (step.name === 'set_fact') for (const name of Object.keys(found.args ?? {})) earlier.variables.add(name);
+  if (step === setFactStep) for (const name of Object.keys(found.args ?? {})) earlier.variables.add(name);
   if (context.handlers) return [task];
   if (words.has('listen')) {
     report(context, { ...listenOnTask(), where: words.get('listen')?.keyPlace ?? found.where });
@@ -93,8 +92,7 @@ export function finishTask(
 
 /** The subdirectory of a playbook or role in which a step looks for its local files. */
 export function subfolderOf(step: AnyStep): string {
-  if (step.name === 'template') return 'templates';
-  return step.name === 'include_vars' ? 'vars' : 'files';
+  return step.module?.args?.searchedIn ?? 'files';
 }
 
 /** Separates constant settings from templates, which are rendered per host. */

@@ -37,6 +37,11 @@ interface VariablesFile {
 export function includeVarsStep(options: ReadYamlOptions = {}): AnyStep {
   return defineStep({
     name: 'include_vars',
+    module: {
+      args: { searchedIn: 'vars' },
+      result: { factsAre: 'included' },
+      checkMode: { decidesWhatFollows: true },
+    },
     setsFacts: true,
     summary: 'Reads variables from a file, for the tasks that follow.',
     args: includeVarsArgs,

@@ -145,7 +145,7 @@ function taskSchema(steps: readonly AnyStep[]): Schema {
       ...Object.fromEntries(
         steps.flatMap((step) =>
           [step.name, ...(step.aliases ?? [])]
-            .flatMap(asInAnsible)
+            .flatMap((name) => (step.k3s === undefined ? asInAnsible(name) : name))
             .map((name) => [name, { $ref: `#/definitions/${definitionOf(step)}` }]),
         ),
       ),
@@ -153,9 +153,9 @@ function taskSchema(steps: readonly AnyStep[]): Schema {
   };
 }
 
-/** A name and its long form in Ansible, which steps for k3s do not have. */
+/** A name and its long form in Ansible. */
 function asInAnsible(name: string): readonly string[] {
-  return name.startsWith('k3s_') || name.includes('.') ? [name] : [name, `ansible.builtin.${name}`];
+  return name.includes('.') ? [name] : [name, `ansible.builtin.${name}`];
 }
 
 function definitionOf(step: AnyStep): string {

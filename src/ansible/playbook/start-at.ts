@@ -2,6 +2,7 @@ import { usageError } from '../../core/errors.ts';
 import { globMatcher } from '../../core/glob.ts';
 import type { Block, DynamicInclude, Entry, Play, Task } from '../../engine/play.ts';
 import { allEntries } from '../../engine/tasks/entries.ts';
+import { setupStep } from '../steps/setup.ts';
 import { startAtUnknown } from './error-codes.ts';
 
 /**
@@ -21,7 +22,7 @@ export function startingAt<P extends Play>(plays: readonly P[], taskName: string
 
 /** The task of `gather_facts`, which has no position in the playbook and runs regardless of `--start-at`. */
 function isGathering(entry: Entry): boolean {
-  return entry.kind === 'task' && entry.step.name === 'setup' && entry.where === undefined;
+  return entry.kind === 'task' && entry.step === setupStep && entry.where === undefined;
 }
 
 /** The entries from the first match on. A block that has the match keeps its later entries. */

@@ -13,6 +13,7 @@ import { hasTemplate } from '../jinja/template-text.ts';
 import { type ArgumentSchema, argumentsOf, choice, isIgnored } from '../steps/arguments.ts';
 import { argumentIgnored } from '../steps/error-codes.ts';
 import { canonicalName, checkArguments } from '../steps/read-arguments.ts';
+import { templateStep } from '../steps/template.ts';
 import { attempt, type Context, type Inherited, inside, isTooDeep, refuse, report, warn } from './context.ts';
 import {
   clearHostErrorsIgnored,
@@ -122,13 +123,11 @@ function compileTask(context: Context, node: Located): readonly Entry[] {
   for (const error of checkArguments(asWritten, found.args))
     context.compilation.errors.push(error.within({ where: found.placeOf(error.argument) }));
   const inner: Context = { ...context, inherited };
-  const sources = [
-    ...checkArgTemplates(inner, found),
-    ...(step.name === 'template' ? checkTemplateStep(inner, found, loop) : []),
-    ...(step.name === 'kubectl' ? checkTemplateFiles(inner, found, 'template', loop) : []),
-  ];
+  const inArguments = checkArgTemplates(inner, found);
+  if (step === templateStep) checkOutputEncoding(inner, found);
+  const sources = [...inArguments, ...checkTemplateFiles(inner, found, loop)];
   warnOfIgnored(context, step, found);
-  if (step.name === 'include_vars') checkVarsStep(inner, found, loop);
+  if (step.module?.result?.factsAre === 'included') checkVarsStep(inner, found, loop);
   const templateSources = sources.length === 0 ? undefined : sources;
   return finishTask(context, words, inherited, { ...found, templateSources }, step, loop);
 }
@@ -141,8 +140,7 @@ function namedArguments({ args }: FoundStep): readonly (readonly [string | undef
 function checkArgTemplates(context: Context, found: FoundStep): readonly string[] {
   const { step, placeOf, where } = found;
   return namedArguments(found).flatMap(([name, value]) => {
-    const isExpression =
-      (step?.name === 'assert' && name === 'that') || (step?.name === 'debug' && name === 'var');
+    const isExpression = name !== undefined && name === step?.module?.args?.expression;
     for (const one of isExpression ? [value].flat() : [])
       if (typeof one === 'string' && !hasTemplate(one)) checkExpression(context, one, placeOf(name) ?? where);
     return checkTemplates(context, value, placeOf(name) ?? where);
@@ -253,22 +251,21 @@ function checkVarsStep(context: Context, found: FoundStep, loop: Loop | undefine
     precheckVars(context, { written: file, loop, where: found.placeOf('file') ?? found.where });
 }
 
-/** @returns the text of the files of a `template` task */
-function checkTemplateStep(context: Context, found: FoundStep, loop: Loop | undefined): readonly string[] {
+function checkOutputEncoding(context: Context, found: FoundStep): void {
   const { output_encoding: encoding } = found.args as Readonly<Record<string, unknown>>;
   const reason = typeof encoding === 'string' && !hasTemplate(encoding) ? encodingError(encoding) : undefined;
   if (reason !== undefined)
     report(context, { ...outputEncodingUnsupported({ reason }), where: found.placeOf('output_encoding') });
-  return checkTemplateFiles(context, found, 'src', loop);
 }
 
-/** @returns the text of the template files that an argument names */
+/** @returns the text of the template files that the task names */
 function checkTemplateFiles(
   context: Context,
-  { args, where }: FoundStep,
-  argument: string,
+  { step, args, where }: FoundStep,
   loop: Loop | undefined,
 ): readonly string[] {
+  const argument = step?.module?.args?.templateFiles;
+  if (argument === undefined) return [];
   return [(args as Readonly<Record<string, unknown>>)[argument]]
     .flat()
     .flatMap((written) =>

@@ -1,13 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { inspect } from 'node:util';
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { asFleetErrors, FleetError, FleetErrors, type Place, usageError } from '../../core/errors.ts';
 import { SourceText } from '../../core/source-text.ts';
+import { nodeEffects } from '../../engine/node-effect.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { entriesOf } from '../inventory/control-machine.ts';
 import {
   stepArgumentUndescribed,
+  stepEffectUnknown,
   stepFileNotLoaded,
   stepFreeFormUnknown,
   stepIncomplete,
@@ -18,13 +21,6 @@ import {
 } from './error-codes.ts';
 import type { StepLibrary } from './step-library.ts';
 import { directives } from './step-of.ts';
-
-/** Built-in steps that are newer than custom steps. Users may have written their own, which must keep working. */
-const replaceable: ReadonlySet<string> = new Set(
-  `alternatives apt_key apt_repository deb822_repository debconf dpkg_selections filesystem getent helm helm_plugin
-  helm_repository ini_file iptables known_hosts locale_gen package_facts pam_limits pip rpm_key seport service_facts tempfile
-  yum_repository zypper_repository`.split(/\s+/),
-);
 
 /**
  * The steps in `steps/*.mjs` beside a playbook. Each file exports a function `steps` that takes the kit and returns a list.
@@ -60,7 +56,8 @@ export function withCustomSteps(library: StepLibrary, own: readonly CustomStep[]
   const errors: FleetError[] = [];
   for (const { step, where } of own) {
     for (const name of [step.name, ...(step.aliases ?? [])]) {
-      const isTaken = byName.has(name) || (library.stepNamed(name) !== undefined && !replaceable.has(name));
+      const builtIn = library.stepNamed(name);
+      const isTaken = byName.has(name) || (builtIn !== undefined && builtIn.module?.isReplaceable !== true);
       if (isTaken || (directives as readonly string[]).includes(name))
         errors.push(usageError({ ...stepNameTaken({ name }), where }));
       byName.set(name, step);
@@ -131,6 +128,9 @@ function problemsOf(value: unknown): readonly DeclaredProblem[] {
   }
   if (!Array.isArray(step.examples) || step.examples.length === 0)
     problems.push(stepIncomplete({ name, property: 'examples' }));
+  const effects: readonly unknown[] = step.nodeEffect === undefined ? ['restart'] : [step.nodeEffect].flat();
+  if (effects.length === 0 || !effects.every((effect) => nodeEffects.some((known) => known === effect)))
+    problems.push(stepEffectUnknown({ name, value: inspect(step.nodeEffect) }));
   return problems;
 }
 

@@ -13,6 +13,7 @@ const args = argumentsOf(['that'], {
 
 export const assertStep = defineStep({
   name: 'assert',
+  module: { args: { expression: 'that' }, checkMode: { decidesWhatFollows: true, passesIf: 'that' } },
   summary: 'Fails the host if an expression is not true.',
   args,
   examples: [

@@ -26,6 +26,7 @@ const args = argumentsOf(
 
 export const blockinfileStep = defineStep({
   name: 'blockinfile',
+  module: { checkMode: { failsWithoutFile: true } },
   summary: 'Inserts, updates or removes a block of lines between two markers in a text file.',
   args,
   examples: [

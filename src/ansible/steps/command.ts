@@ -29,6 +29,7 @@ const args = argumentsOf([], {
 /** Ansible's `command`: no pipes, patterns or redirections. */
 export const commandStep = defineStep({
   name: 'command',
+  module: { checkMode: { registersOutput: true }, runsCommand: true },
   summary: 'Runs a program every time, unless creates or removes show that it is not needed.',
   args,
   freeForm: 'cmd',

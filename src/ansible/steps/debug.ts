@@ -14,6 +14,7 @@ const args = argumentsOf([], {
 /** The engine prints `msg`, or else the only other key of the result. */
 export const debugStep = defineStep({
   name: 'debug',
+  module: { args: { keepFloats: true, expression: 'var' }, result: { isMessage: true } },
   summary: 'Shows a message or a value. Changes nothing.',
   args,
   freeForm: 'msg',

@@ -7,6 +7,7 @@ const args = argumentsOf([], {
 
 export const failStep = defineStep({
   name: 'fail',
+  module: { checkMode: { decidesWhatFollows: true } },
   summary: 'Fails the host with a message.',
   args,
   freeForm: 'msg',

@@ -26,6 +26,7 @@ const ALTERED = ['file', 'inner', 'source', 'tree', 'followedTree'] as const;
 
 const plainFileStep = defineStep<typeof fileArguments, ObservedFile>({
   name: 'file',
+  module: { checkMode: { failsWithoutFile: true } },
   summary: 'Creates or removes a file, directory or link, and sets its attributes.',
   does: ({ path = 'a file', state }) => `${state === 'absent' ? 'remove' : 'update'} ${path}`,
   args: fileArguments,

@@ -32,6 +32,7 @@ type LineArgs = Static<typeof args>;
 
 export const lineinfileStep = defineStep({
   name: 'lineinfile',
+  module: { checkMode: { failsWithoutFile: true } },
   summary: 'Adds, replaces or removes a line in a text file.',
   args,
   examples: [

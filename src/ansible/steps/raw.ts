@@ -11,6 +11,7 @@ const args = argumentsOf(['cmd'], {
 /** No fleet step needs Python on the host, so `raw` differs from `shell` only in its arguments. */
 export const rawStep = defineStep({
   name: 'raw',
+  module: { runsCommand: true },
   summary: 'Runs a shell script every time.',
   args,
   freeForm: 'cmd',

@@ -31,6 +31,7 @@ const args = argumentsOf([], {
 
 export const rebootStep = defineStep({
   name: 'reboot',
+  nodeEffect: 'reboot',
   summary: 'Reboots the host and waits until it is reachable again.',
   does: 'reboot',
   args,

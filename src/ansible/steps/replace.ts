@@ -25,6 +25,7 @@ const args = argumentsOf(
 
 export const replaceStep = defineStep({
   name: 'replace',
+  module: { checkMode: { failsWithoutFile: true } },
   summary: 'Replaces all matches of a regular expression in a text file.',
   args,
   examples: [`- replace:\n    path: /etc/fstab\n    regexp: '^([^#].*\\sswap\\s.*)$'\n    replace: '# \\1'`],

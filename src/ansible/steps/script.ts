@@ -19,6 +19,7 @@ const args = argumentsOf(['cmd'], {
 
 export const scriptStep = defineStep({
   name: 'script',
+  module: { runsCommand: true },
   summary: 'Copies a local script to the host, runs it and removes it.',
   args,
   freeForm: 'cmd',

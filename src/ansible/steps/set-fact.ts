@@ -31,6 +31,7 @@ function asFact(value: unknown): unknown {
 /** The engine merges the result's `ansible_facts` into the host's variables. */
 export const setFactStep = defineStep({
   name: 'set_fact',
+  module: { args: { keepFloats: true }, result: { factsAre: 'variables', names: Object.keys } },
   setsFacts: true,
   summary: 'Sets variables of the host for the rest of the run.',
   args,

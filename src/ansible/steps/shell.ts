@@ -21,6 +21,7 @@ const args = argumentsOf(['cmd'], {
 
 export const shellStep = defineStep({
   name: 'shell',
+  module: { checkMode: { registersOutput: true }, runsCommand: true },
   summary: 'Runs a shell script every time, unless creates or removes show that it is not needed.',
   args,
   freeForm: 'cmd',

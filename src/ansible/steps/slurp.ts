@@ -10,6 +10,7 @@ const args = argumentsOf(['src'], {
 
 export const slurpStep = defineStep({
   name: 'slurp',
+  module: { checkMode: { failsWithoutFile: true } },
   summary: 'Reads a file of the host into a variable, in base64. Changes nothing.',
   args,
   examples: [

@@ -41,6 +41,7 @@ const args = argumentsOf(
 /** The template is rendered on the control node. */
 const plainTemplateStep = defineStep({
   name: 'template',
+  module: { args: { templateFiles: 'src', searchedIn: 'templates' } },
   summary: 'Renders a Jinja template to a file on the host.',
   args,
   examples: [

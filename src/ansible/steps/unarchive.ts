@@ -32,6 +32,7 @@ interface Observed {
 
 export const unarchiveStep = defineStep<typeof unarchiveArguments, Observed>({
   name: 'unarchive',
+  module: { checkMode: { failsWithoutFile: true } },
   summary: 'Unpacks an archive into a directory, and again whenever the archive or an unpacked file changes.',
   args: unarchiveArguments,
   examples: [

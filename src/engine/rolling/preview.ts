@@ -1,6 +1,7 @@
 import type { Event } from '../event.ts';
 import type { Host } from '../fleet.ts';
 import type { Play } from '../play.ts';
+import type { AnyStep } from '../step.ts';
 import { Batch } from '../tasks/batch.ts';
 import { HostRun } from '../tasks/host-run.ts';
 import { type HostState, newHostState, type RunContext, variablesChanged } from '../tasks/run-context.ts';
@@ -25,6 +26,7 @@ export async function preview(context: RunContext, play: Play, host: Host): Prom
   };
   const events: Event[] = [];
   const intents: Intent[] = [];
+  const failing: AnyStep[] = [];
   const trial: RunContext = {
     ...context,
     mode: 'plan',
@@ -33,15 +35,14 @@ export async function preview(context: RunContext, play: Play, host: Host): Prom
     stateOf: (name) => (name === host.name ? state : context.stateOf(name)),
     knownStateOf: (name) => (name === host.name ? state : context.knownStateOf(name)),
     onIntent: (intent) => void intents.push(intent),
+    onFailure: (step) => void failing.push(step),
   };
   await context.predictions.discarding(() =>
     new HostRun(trial, play, host, new Batch(trial, play, [host], 1)).run(),
   );
   const { failed: error } = state;
   if (error === undefined) return { host, intents, events, state };
-  const failing = events.find((event) => event.kind === 'task-finished' && event.status === 'failed');
-  const failsIn = failing?.kind === 'task-finished' ? failing.step : undefined;
-  return { host, intents, events, state, error, failsIn };
+  return { host, intents, events, state, error, failsIn: failing[0] };
 }
 
 /** Uses a preview as the host's run: sends its events and keeps its results. */

@@ -8,16 +8,6 @@ import type { HostState, RunContext, TaskResult } from './run-context.ts';
 import { firstUnmet } from './task-keywords.ts';
 import { mayRead, readsAny, readsOthers } from './task-reads.ts';
 
-/** In Ansible's check mode these fail for a path that is missing. Others, such as `copy` and `service`, report a change. */
-const failWithoutTheirFile: ReadonlySet<string> = new Set([
-  'blockinfile',
-  'file',
-  'lineinfile',
-  'replace',
-  'slurp',
-  'unarchive',
-]);
-
 /**
  * What a host knows in check mode. A plan goes further than Ansible's check mode: it lets commands notify, and decides on predicted
  * facts. Whatever follows from that is presumed, and a presumed task is only shown, even with `check_mode: false`.
@@ -75,7 +65,8 @@ export class CheckMode {
   /** The current task reads what an earlier change would leave. Ansible's check mode does not see that change. */
   async restsOnPredictions(task: Task, isRefusedAsItIs: () => Promise<boolean>): Promise<void> {
     this.presume(task);
-    const mayEndTheHost = this.#isOn && !task.ignoreErrors && failWithoutTheirFile.has(task.step.name);
+    const mayEndTheHost =
+      this.#isOn && !task.ignoreErrors && task.step.module?.checkMode?.failsWithoutFile === true;
     if (mayEndTheHost && !this.context.checked.hasLeft && (await isRefusedAsItIs())) this.presumeTheRest();
   }
 
@@ -95,10 +86,10 @@ export class CheckMode {
     const unknown = new Set([...awaited, ...presumed].filter((name) => !this.#results.has(name)));
     if (entry.loop !== undefined || readsOthers(entry, scope) || mayRead(entry, unknown, scope)) return false;
     const there = scope.with(asData(Object.fromEntries(this.#results)));
+    const passesIf = entry.kind === 'task' ? entry.step.module?.checkMode?.passesIf : undefined;
     const isAsserted = (): boolean =>
-      entry.kind === 'task' &&
-      entry.step.name === 'assert' &&
-      [asDict(entry.args).that].flat().every((condition) => there.test(String(condition)));
+      passesIf !== undefined &&
+      [asDict(entry.args)[passesIf]].flat().every((condition) => there.test(String(condition)));
     return ifReadable(() => firstUnmet(entry.when, there) !== undefined || isAsserted()) === true;
   }
 
@@ -135,5 +126,5 @@ export class CheckMode {
 /** Whether it is there to end hosts, or may set any variable. */
 function decidesWhatFollows(entry: Task | DynamicInclude): boolean {
   if (entry.kind === 'include') return true;
-  return entry.meta?.startsWith('end_') === true || /^(?:fail|assert|include_vars)$/.test(entry.step.name);
+  return entry.meta?.startsWith('end_') === true || entry.step.module?.checkMode?.decidesWhatFollows === true;
 }

@@ -9,6 +9,7 @@ import type { Variables } from '../fleet.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { Play, Task } from '../play.ts';
 import type { AnyChange, Notice } from '../step.ts';
+import { effectsOf } from '../step.ts';
 import type { TaskChange } from './apply.ts';
 import { asData } from './as-data.ts';
 import { failedWhen, untilInVain } from './error-codes.ts';
@@ -83,7 +84,8 @@ export class Conclusions {
     ending: Ending,
   ): void {
     this.context.onIntent?.({
-      step: named.task.step.name,
+      step: named.task.step,
+      effects: effectsOf(named.task.step, ending.change),
       changes,
       isUndecided: ending.knownAfterApply,
       because: ending.knownAfterApply === true || named.task.noLog ? undefined : because,
@@ -187,11 +189,11 @@ export class Conclusions {
     }
     if (problem !== undefined) return this.failed(ready, problem, evaluated, ending);
     const { changed, msg, stdout } = evaluated;
-    if (task.step.name === 'debug' && msg !== undefined) this.report.message(ready, msg);
+    if (task.step.module?.result?.isMessage === true && msg !== undefined) this.report.message(ready, msg);
     const printed = typeof stdout === 'string' && stdout !== '' ? shortened(stdout) : undefined;
     const output = printed && isSecretName(task.register ?? '') ? MASK : printed;
     this.#finished(ready, scope, changed === true ? 'changed' : 'unchanged', because, { ...ending, output });
-    this.play.onResult?.(task.step.name, evaluated);
+    this.play.onResult?.(task.step, evaluated);
     return withSecretArgumentsMasked(evaluated, ready.secrets);
   }
 
@@ -216,6 +218,7 @@ export class Conclusions {
       rescued: isRescued || undefined,
     });
     if (ignored) return isLost ? { changed: false, unreachable: true, msg: error.message } : failed;
+    this.context.onFailure?.(task.step);
     if (task.loop === undefined) {
       // A `rescue` may read the registered result.
       this.registered.arrived(task);
@@ -231,7 +234,12 @@ export function resultInCheckMode(ready: ReadyTask, change: AnyChange): TaskResu
   if (step.lacksCheckMode === true || (change.imperative === true && change.after === undefined)) {
     const output = { rc: 0, stdout: '', stdout_lines: [], stderr: '', stderr_lines: [] };
     const msg = 'Command would have run if not in check mode';
-    return { changed: false, skipped: true, msg, ...(/^(?:command|shell)$/.test(step.name) ? output : {}) };
+    return {
+      changed: false,
+      skipped: true,
+      msg,
+      ...(step.module?.checkMode?.registersOutput === true ? output : {}),
+    };
   }
   // Without the output of its actions a step reports what it can predict. Some steps cannot do without it.
   const { failed: _, ansible_facts: __, ...predicted } = orElse(() => change.result?.([]), undefined) ?? {};

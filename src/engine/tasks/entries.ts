@@ -1,4 +1,5 @@
 import type { Block, Entry, Play, Task } from '../play.ts';
+import type { AnyStep } from '../step.ts';
 
 /** Gives the entries of an include the loop variables of one pass. */
 export function withLoopVars<One extends Entry>(entry: One, loopVars: Task['loopVars']): One {
@@ -21,8 +22,9 @@ export function someEntry(entries: readonly Entry[], is: (entry: Exclude<Entry, 
   return allEntries(entries).some(is);
 }
 
-export function hasStep({ tasks }: Play, name: string): boolean {
-  return someEntry(tasks, (entry) => entry.kind === 'task' && entry.step.name === name);
+/** The steps of a play's tasks. Those of a dynamic include are not known yet. */
+export function stepsOf({ tasks }: Play): readonly AnyStep[] {
+  return allEntries(tasks).flatMap((entry) => (entry.kind === 'task' ? entry.step : []));
 }
 
 /** Whether a play may change a host. The tasks of an include are not known yet, so it counts as a change. */

@@ -183,7 +183,7 @@ export class HostRun {
     if (turn?.isLeftToAnother(isOnce) === true) return;
     if (!this.#tasks.checkMode.begin(include, scope)) {
       this.#roles.ran(include);
-      this.context.onIntent?.({ step: 'include', changes: true });
+      this.context.onIntent?.({ effects: ['undeclared'], changes: true });
       this.#tasks.report.included(include, 'would-change', 'it depends on the result of an earlier task');
       return;
     }

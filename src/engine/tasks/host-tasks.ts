@@ -8,7 +8,7 @@ import { asHostError } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import { interrupted, pause } from '../hosts/interruption.ts';
 import type { Entry, Loop, Play, Task } from '../play.ts';
-import { problemOf } from '../step.ts';
+import { effectsOf, problemOf } from '../step.ts';
 import { Applier } from './apply.ts';
 import { ImpactAssessor } from './assess-impact.ts';
 import { CheckMode } from './check-mode.ts';
@@ -210,7 +210,7 @@ export class HostTasks {
       if (result === pending && this.context.mode === 'plan') this.registered.expect(task);
       if (result !== again) return result;
       if (this.context.onIntent !== undefined) {
-        this.context.onIntent({ step: task.step.name, changes: false });
+        this.context.onIntent({ step: task.step, effects: effectsOf(task.step), changes: false });
         return pending;
       }
       await pause(renderedTask(task, scope, this.host).until?.delayMs ?? 0, this.context.signal);

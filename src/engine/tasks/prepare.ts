@@ -37,9 +37,6 @@ export interface ReadyTask extends NamedTask {
   readonly attempt: number;
 }
 
-/** Steps whose arguments become variables or text, where `1.0` is not 1. */
-const keepsFloats: ReadonlySet<string> = new Set(['set_fact', 'debug']);
-
 /** Templates and checks the arguments of a task, and asks its step which facts it needs. No I/O. */
 export function prepare(
   named: NamedTask,
@@ -52,7 +49,7 @@ export function prepare(
   const { step, args: written, where, searchPath } = named.task;
   const vars = step.takesWritten ? (scope.asWritten?.() ?? scope) : scope;
   const templated = vars.template(written, where);
-  const given = keepsFloats.has(step.name) ? withFloats(templated) : templated;
+  const given = step.module?.args?.keepFloats === true ? withFloats(templated) : templated;
   const { args, secrets } = checked(context, named.task, given);
   const { fleet, decrypt } = context;
   const view: HostView = {

@@ -1,4 +1,4 @@
-import { isDict } from '../../core/dict.ts';
+import { asDict, isDict } from '../../core/dict.ts';
 import { hostNamed, type Variables } from '../fleet.ts';
 import type { Task } from '../play.ts';
 import { asData } from './as-data.ts';
@@ -82,8 +82,9 @@ export class Registered {
     if (!isDict(facts)) return;
     const state = this.context.stateOf(host);
     // Only values from a variables file are templates. All others came from a host, or are already rendered.
-    if (task.step.name === 'include_vars') Object.assign(state.included, facts);
-    else if (task.step.name === 'set_fact') Object.assign(state.variables, asData(facts));
+    const factsAre = task.step.module?.result?.factsAre;
+    if (factsAre === 'included') Object.assign(state.included, facts);
+    else if (factsAre === 'variables') Object.assign(state.variables, asData(facts));
     else state.facts = withStepFacts(state.facts, asData(facts));
     if (isCacheable === true) {
       const known = state.facts.ansible_facts as object | undefined;
@@ -97,8 +98,7 @@ export class Registered {
 export function namesSetBy({ register, step, args }: Task): readonly string[] {
   return [
     ...(register === undefined ? [] : [register]),
-    ...(step.name === 'set_fact' ? Object.keys(args ?? {}) : []),
-    ...(step.name === 'getent' ? [`getent_${(args as { database?: string }).database}`] : []),
+    ...(step.module?.result?.names?.(asDict(args)) ?? []),
   ];
 }
 

@@ -11,7 +11,7 @@ import type { ActionClock } from '../hosts/action-clock.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Locks } from '../locks/locks.ts';
 import type { TaskBecome } from '../play.ts';
-import type { CheckArgs } from '../step.ts';
+import type { AnyStep, CheckArgs } from '../step.ts';
 import type { Intent } from '../waves.ts';
 import type { GatheredVariables, HostvarsWatch } from './hostvars-watch.ts';
 
@@ -111,6 +111,8 @@ export interface RunContext extends TaskOptions {
   readonly extraVars: Readonly<Record<string, unknown>>;
   /** Set in a preview, where nothing at all is done. Called for each task that would act. */
   readonly onIntent?: (intent: Intent) => void;
+  /** Set in a preview. Called for each task that would fail. */
+  readonly onFailure?: (step: AnyStep) => void;
   /** Returns the dangers that the approved plan did not list. Absent in a run without an approved plan. */
   readonly unapproved?: Approval['unnamed'];
 }

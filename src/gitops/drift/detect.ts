@@ -7,6 +7,7 @@ import { KeyedDigests } from '../../core/keyed-digest.ts';
 import { type Decision, decisionsOf } from '../../engine/approval/decisions.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import { problemIn, type ShownProblem } from '../../engine/events/event-error.ts';
+import { stepNamed } from '../../k3s/all-steps/step-library.ts';
 import { historyWarningIn } from '../../k3s/history/warnings.ts';
 import { wholeCluster } from '../../k3s/inventory/cluster.ts';
 import { hostDriftCodes } from '../../k3s/node/overrides.ts';
@@ -130,13 +131,10 @@ const unmanagedCodes: ReadonlySet<ErrorCode> = new Set([
   'NODE_NOT_IN_INVENTORY',
 ]);
 
-/** Steps that only prepare another change, which is reported by itself. */
-const preparatorySteps: ReadonlySet<string> = new Set(['k3s_keep', 'k3s_saved_before', 'k3s_drain']);
-
 /** The definite changes. Tasks that are known only after apply are consequences of those, and do not count as drift. */
 function foundIn(events: readonly StampedEvent[]): readonly FoundItem[] {
   const relevant = events.filter(
-    (event) => event.kind !== 'task-finished' || !preparatorySteps.has(event.step),
+    (event) => event.kind !== 'task-finished' || stepNamed(event.step)?.k3s?.prepares !== true,
   );
   const reasons = new Map<string, string>();
   for (const event of relevant)

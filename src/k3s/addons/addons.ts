@@ -6,7 +6,8 @@ import { commaParts } from '../../core/words.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
-import { change, defineStep, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
 import { usesCustomCni } from '../node/readiness.ts';
@@ -29,8 +30,9 @@ interface Observed {
  * Runs on one server of the cluster: `run_once`. Pods that are not running do not fail the step, because the cause may be outside
  * the cluster (a registry, a network plugin to be installed later).
  */
-export const k3sAddonsStep = defineStep<typeof args, Observed>({
+export const k3sAddonsStep = k3sStep<typeof args, Observed>({
   name: 'k3s_addons',
+  k3s: { isDocumented: true },
   summary:
     'Checks that the enabled k3s add-ons are running: CoreDNS, local storage, metrics-server, Traefik. A warning names the pods that cannot start, and the reason. Skipped once they have run with the installed version.',
   does: ({ wait }) => hostless(wait === true ? 'wait for the add-ons' : 'check the add-ons'),

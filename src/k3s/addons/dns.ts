@@ -34,6 +34,7 @@ export type ClusterState = {
 /** Runs on one node of the cluster, a server if there is one: `run_once`. */
 export const k3sDnsStep = nodeStep<Observed>({
   name: 'k3s_dns',
+  k3s: { isDocumented: true },
   summary:
     'Waits up to node_ready_timeout until CoreDNS has an available pod. Does not wait if CoreDNS is disabled, if the cluster has no network plugin yet, or if no node can run CoreDNS.',
   readsOnly: true,

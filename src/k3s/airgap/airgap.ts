@@ -5,7 +5,7 @@ import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { quote } from '../../core/shell.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
-import { defineStep, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import { refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { baseName, ignoredImagesIn, manifestsIn } from '../facts/airgap-folder.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { archivesSinceBackup } from '../facts/images.ts';
@@ -15,6 +15,7 @@ import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
 import { whyNotManifests } from '../manifests/manifests.ts';
 import { laterReleases } from '../node/coming-releases.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { archOf, parseVersion } from '../rules/version.ts';
@@ -44,8 +45,9 @@ const args = argumentsOf([], {
 });
 
 /** Checks everything first, so that no run starts that cannot finish. */
-export const k3sAirgapStep = defineStep({
+export const k3sAirgapStep = k3sStep({
   name: 'k3s_airgap',
+  k3s: { report: { errorsFrom: 'version' } },
   summary:
     'airgap_dir contains everything that this node needs, undamaged and for the right version, including the images that charts and manifests use, and the node has enough space. Checked before anything is sent.',
   readsOnly: true,

@@ -16,6 +16,7 @@ import { uploadAction, withSums } from './needs.ts';
  */
 export const k3sChartsStep = nodeStep({
   name: 'k3s_charts',
+  nodeEffect: 'live',
   summary:
     'The Helm charts of airgap_dir are in server/static/charts. A HelmChart refers to them as `chart: https://%{KUBERNETES_API}%/static/charts/NAME.tgz`.',
   does: 'upload the Helm charts from airgap_dir',

@@ -13,6 +13,8 @@ import { airgapQueries, desiredImages, imagesFolderOf, type ObservedAirgap, uplo
 
 export const k3sImagesStep = nodeStep<ObservedAirgap>({
   name: 'k3s_images',
+  nodeEffect: 'live',
+  k3s: { report: { errorsFrom: 'version' }, isDocumented: true },
   summary:
     'The image archives of airgap_dir for the version and architecture of the host are in the directory from which k3s imports them. Archives that fleet copied earlier and that are no longer in airgap_dir are removed, except the only one with the images of k3s; unmanaged archives stay. fleet backs up the archives of the running version until the new version is healthy.',
   does: 'update the container images',

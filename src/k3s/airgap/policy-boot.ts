@@ -1,7 +1,8 @@
 import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { change, refuse, unchanged } from '../../engine/step.ts';
 import { selinuxPolicy, withLoaded } from '../host/facts/selinux-policy.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { policyReboot, rebootForPolicy, transactionalProblem } from './selinux.ts';
 
 const args = argumentsOf([], {
@@ -10,8 +11,11 @@ const args = argumentsOf([], {
 });
 
 /** A separate step, so that nodes with k3s reboot one after the other. */
-export const k3sPolicyBootStep = defineStep({
+export const k3sPolicyBootStep = k3sStep({
   name: 'k3s_policy_boot',
+  // It seldom acts, so only a decided change counts as a reboot, by its action.
+  nodeEffect: 'restart',
+  k3s: { rollout: { explainsWave: true } },
   summary: "If k3s_airgap_selinux has installed k3s' SELinux policy for the next boot, the host is rebooted.",
   does: rebootForPolicy,
   args,

@@ -7,7 +7,7 @@ import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action, Reboot } from '../../engine/action.ts';
 import { ask, askStable } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type AirgapFile, baseName, selinuxFilesIn } from '../facts/airgap-folder.ts';
 import { hasBinary } from '../facts/traces.ts';
 import {
@@ -19,6 +19,7 @@ import {
 } from '../host/facts/selinux-policy.ts';
 import { loadActions, planLoading, touchedByPolicy } from '../host/selinux-modules.ts';
 import { hasPolicyPackage, installerOf, readOnlyNotice, withoutPolicy } from '../host/selinux-obstacles.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askAirgapFolder } from '../node/queries.ts';
 import { type SystemNames, selinuxTarget } from '../rules/selinux-source.ts';
@@ -55,8 +56,9 @@ const packagesFolder = '/run/fleet/airgap-rpms';
 const snapshotPackagesFolder = '/var/cache/fleet-airgap-rpms';
 
 /** Uses rpm without a package manager, which would contact repositories. */
-export const k3sAirgapSelinuxStep = defineStep<typeof args, Observed>({
+export const k3sAirgapSelinuxStep = k3sStep<typeof args, Observed>({
   name: 'k3s_airgap_selinux',
+  nodeEffect: 'reboot',
   summary:
     "If SELinux is on, k3s' policy and its dependencies are installed from the RPM packages in airgap_dir, in one transaction that is tested first, and loaded. Installed packages with a newer version stay. If the root file system is read-only, the packages are installed for the next boot: a host without k3s is rebooted at once, one with k3s by k3s_policy_boot when it is its turn.",
   does: installPolicy,

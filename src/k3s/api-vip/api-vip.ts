@@ -8,7 +8,6 @@ import { ask, askEach } from '../../engine/fact.ts';
 import {
   change,
   type Diff,
-  defineStep,
   type HostView,
   type Plan,
   type Refuse,
@@ -27,6 +26,7 @@ import {
   vipLoadedMarker,
   vipService,
 } from '../facts/keepalived.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { restoreLabels } from '../node/selinux-labels.ts';
@@ -63,8 +63,9 @@ interface Observed {
  * Uses keepalived because kube-vip needs a Lease in the API: with kube-vip a cluster without quorum has no virtual IP, and a
  * server whose API has stopped may keep the IP.
  */
-export const k3sApiVipStep = defineStep<typeof args, Observed>({
+export const k3sApiVipStep = k3sStep<typeof args, Observed>({
   name: 'k3s_api_vip',
+  nodeEffect: 'live',
   summary:
     'The servers share the virtual IPs in api_vip: keepalived assigns them to a server with a working API. Other hosts are skipped.',
   does: ({ state }) => (state === 'absent' ? removeVip : 'set up the virtual IP'),

@@ -16,6 +16,7 @@ interface Observed {
 /** keepalived ignores a notify script that fails, for example because SELinux denies it. */
 export const k3sApiVipDeprecatedStep = nodeStep<Observed>({
   name: 'k3s_api_vip_deprecated',
+  nodeEffect: 'live',
   summary:
     'An IPv4 address of api_vip that this server holds is marked as deprecated, so that flannel does not use it for its tunnel. If keepalived has not set the mark, fleet sets it and warns.',
   does: 'mark the virtual IP as deprecated',

@@ -20,6 +20,7 @@ const lacksKeepalived = sh`! ${withSbin} command -v keepalived > /dev/null`;
 /** Runs before k3s is changed, so that a missing package stops the run early. */
 export const k3sKeepalivedStep = nodeStep<Observed>({
   name: 'k3s_keepalived',
+  nodeEffect: 'live',
   summary: 'keepalived is installed on servers that share a virtual IP (api_vip).',
   does: 'install keepalived',
   alters: ['own'],

@@ -4,7 +4,6 @@ import { ask, askControl } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import {
   change,
-  defineStep,
   type HostView,
   type Plan,
   refuse,
@@ -17,6 +16,7 @@ import { isAlreadyProvided, playbookServices } from '../facts/techno-tim-service
 import type { Chart } from '../inventory/charts/chart.ts';
 import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
 import { firstServerOf } from '../node/cluster-nodes.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askAirgapFolder } from '../node/queries.ts';
 import { k3sSetting } from '../node/written-settings.ts';
@@ -45,8 +45,10 @@ interface Observed {
 }
 
 /** Runs on one server of the cluster: `run_once`. k3s' Helm controller does the work. @see https://docs.k3s.io/add-ons/helm */
-export const k3sHelmChartsStep = defineStep<typeof args, Partial<Observed>>({
+export const k3sHelmChartsStep = k3sStep<typeof args, Partial<Observed>>({
   name: 'k3s_helm_charts',
+  nodeEffect: 'live',
+  k3s: { rollout: { mayRestoreWorkloads: true }, applies: 'charts', isDocumented: true },
   summary:
     'The Helm charts of the variable charts are installed, in order. Charts removed from the variable are uninstalled, except for those with volumes or custom resources. After a failed upgrade, nothing is uninstalled.',
   does: ({ state }) => hostless(state === 'checked' ? 'check the Helm charts' : 'update the Helm charts'),

@@ -7,7 +7,8 @@ import {
   packagesWhere,
 } from '../../ansible/facts/package.ts';
 import { askStable } from '../../engine/fact.ts';
-import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { planRequiredPackages } from './required-packages.ts';
 
 /** The package that contains `apparmor_parser`. The RHEL family has none, because it uses SELinux. */
@@ -24,8 +25,9 @@ interface Observed {
 }
 
 /** Debian 11 and SUSE enable AppArmor in the kernel without installing the parser: containers then fail to start. */
-export const k3sAppArmorStep = defineStep<ReturnType<typeof Type.Object>, Observed>({
+export const k3sAppArmorStep = k3sStep<ReturnType<typeof Type.Object>, Observed>({
   name: 'k3s_apparmor',
+  nodeEffect: 'live',
   summary: 'If AppArmor is enabled in the kernel, the parser that containers need is installed.',
   does: 'install the AppArmor parser',
   args: Type.Object({}, { additionalProperties: false }),

@@ -6,7 +6,8 @@ import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import { change, type Plan, unchanged } from '../../engine/step.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { type CgroupBoot, cgroupBoot } from './facts/cgroup-boot.ts';
 
 const args = argumentsOf([], {
@@ -25,8 +26,9 @@ interface Observed {
 const marker = '/var/lib/fleet/cgroups-service-enabled';
 
 /** k3s' init script would start the service too, but the controllers can be checked only when they are mounted. */
-export const k3sCgroupMountsStep = defineStep<typeof args, Observed>({
+export const k3sCgroupMountsStep = k3sStep<typeof args, Observed>({
   name: 'k3s_cgroup_mounts',
+  nodeEffect: 'live',
   summary:
     "If no cgroups are mounted, as on a new Alpine, OpenRC's service `cgroups` is started and enabled.",
   does: ({ state }) => (state === 'restored' ? 'disable the cgroups service' : 'mount cgroups'),

@@ -2,7 +2,8 @@ import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
 import { listed } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { change, refuse, unchanged } from '../../engine/step.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { rootFile } from '../node/root-files.ts';
 import { writtenSettings } from '../node/written-settings.ts';
@@ -25,8 +26,9 @@ const neededControllers = ['cpu', 'cpuset', 'memory', 'pids'];
  * Without the memory controller k3s starts and then waits forever. The step checks the running kernel and not the boot file,
  * which may have changed since the boot.
  */
-export const k3sCgroupsStep = defineStep({
+export const k3sCgroupsStep = k3sStep({
   name: 'k3s_cgroups',
+  nodeEffect: 'reboot',
   summary:
     'The kernel has the cgroup controllers that kubelets need: memory and pids, and with cgroup v2 also cpu and cpuset. On a Raspberry Pi they can be enabled, if reboots are allowed.',
   does: 'enable memory cgroups',

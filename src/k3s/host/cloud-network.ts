@@ -7,11 +7,12 @@ import { orElse } from '../../core/or-else.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askControl, askStable, type ControlFact, type Fact } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { airgapFolder, installScriptIn } from '../facts/airgap-folder.ts';
 import { installScript } from '../facts/install-script.ts';
 import { officialInstallUrl } from '../inventory/download-variables.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { cloudRoutesRemain } from './error-codes.ts';
 
 const args = argumentsOf([], {
@@ -98,8 +99,9 @@ interface Observed {
  * @see https://docs.k3s.io/installation/requirements#operating-systems
  * @see https://github.com/k3s-io/k3s/issues/12888
  */
-export const k3sCloudNetworkStep = defineStep<typeof args, Observed>({
+export const k3sCloudNetworkStep = k3sStep<typeof args, Observed>({
   name: 'k3s_cloud_network',
+  nodeEffect: 'live',
   summary:
     'nm-cloud-setup is stopped and disabled where it harms k3s: on RHEL before 8.6, and with an install script or unit of k3s that checks for it.',
   does: ({ state }) => (state === 'restored' ? 'enable nm-cloud-setup' : 'disable nm-cloud-setup'),

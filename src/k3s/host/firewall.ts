@@ -2,7 +2,7 @@ import { type Content, contentOf, touchesOfPath } from '../../ansible/facts/file
 import { type UfwState, ufwState } from '../../ansible/facts/firewall.ts';
 import { argumentsOf, choice, list } from '../../ansible/steps/arguments.ts';
 import { ask, askEach, type Queries } from '../../engine/fact.ts';
-import { type Change, change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type Change, change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import {
   firewalldFolder,
   type K3sFirewalld,
@@ -12,6 +12,7 @@ import {
   ufwSupportsVrrp,
 } from '../facts/firewall.ts';
 import { askKeptPorts, virtualAddresses } from '../node/api-address.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
 import { askNodes } from './companions.ts';
@@ -40,8 +41,10 @@ const args = argumentsOf([], {
 });
 
 /** Unmanaged rules are never changed. fleet's rules contain its name, so that they can be removed. */
-export const k3sFirewallStep = defineStep<typeof args, Observed>({
+export const k3sFirewallStep = k3sStep<typeof args, Observed>({
   name: 'k3s_firewall',
+  nodeEffect: 'live',
+  k3s: { isDocumented: true },
   summary:
     'With `manage_firewall: true`, an active ufw, firewalld or nftables allows exactly what k3s needs on this node. With `check`, the plan reports what would be blocked.',
   does: ({ state }) => `${state === 'absent' ? 'remove' : 'update'} the firewall rules for k3s`,

@@ -1,10 +1,11 @@
 import { argumentsOf, choice, text } from '../../ansible/steps/arguments.ts';
 import { hostnameStep } from '../../ansible/steps/hostname.ts';
 import { askStable, type Queries } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { change, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { askConfigFiles } from '../node/host-settings.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf } from '../node/node.ts';
 import { askIdentity, askInstallation, askService } from '../node/queries.ts';
 import { type NameFacts, nameToPin, pinNodeName } from '../node/registered-name.ts';
@@ -23,8 +24,9 @@ interface Observed extends NameFacts {
 }
 
 /** Kubernetes identifies a node by its name: a renamed host would join as another node. */
-export const k3sHostNameStep = defineStep<typeof args, Observed>({
+export const k3sHostNameStep = k3sStep<typeof args, Observed>({
   name: 'k3s_host_name',
+  nodeEffect: 'live',
   summary:
     'The host has this name, and k3s starts under the name of its Node, also if the host was renamed by hand. Refused if the name or a node-name setting would register a second Node.',
   does: 'set the hostname',

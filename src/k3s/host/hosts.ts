@@ -8,12 +8,12 @@ import { ask, askEach } from '../../engine/fact.ts';
 import {
   type Change,
   change,
-  defineStep,
   type HostView,
   type Plan,
   type Unchanged,
   unchanged,
 } from '../../engine/step.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { addressOf, k3sNode } from '../node/node.ts';
 import { rootFile } from '../node/root-files.ts';
 import { companions } from './companions.ts';
@@ -35,8 +35,9 @@ interface Observed extends FileTarget {
 }
 
 /** Manages one marked block, and leaves all other lines alone. */
-export const k3sHostsStep = defineStep<typeof args, Observed>({
+export const k3sHostsStep = k3sStep<typeof args, Observed>({
   name: 'k3s_hosts',
+  nodeEffect: 'live',
   summary:
     'With `hosts_entries: true`, /etc/hosts contains all nodes of the cluster, each with its inventory address or else its default route address. If cloud-init regenerates the file at boot, its template gets the same entries.',
   does: ({ state }) => phraseFor(path, state !== 'absent'),

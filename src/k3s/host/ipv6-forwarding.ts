@@ -7,8 +7,9 @@ import { run } from '../../ansible/steps/run-action.ts';
 import { sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
-import { defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import { type Plan, unchanged } from '../../engine/step.ts';
 import { needsIpv6 } from '../node/cluster-networks.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { type Ipv6Forwarding, ipv6Forwarding } from './facts/ipv6-forwarding.ts';
 
 const args = argumentsOf([], {
@@ -38,8 +39,9 @@ const removeSettings = 'remove the IPv6 forwarding settings';
  * with `accept_ra=2`. k3s switches forwarding on by itself if the cluster has IPv6 networks.
  * Source: `kernelSysctls` in pkg/agent/syssetup of k3s.
  */
-export const k3sIpv6ForwardingStep = defineStep<typeof args, Observed>({
+export const k3sIpv6ForwardingStep = k3sStep<typeof args, Observed>({
   name: 'k3s_ipv6_forwarding',
+  nodeEffect: 'live',
   summary:
     'The host forwards IPv6 if the cluster has IPv6 networks, now and after a reboot. Interfaces that accepted router advertisements still do.',
   does: ({ state }) => (state === 'absent' ? removeSettings : enableForwarding),

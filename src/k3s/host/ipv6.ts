@@ -47,6 +47,7 @@ export const withoutIpv6 = {
 /** Other interfaces stay as they are: an administrator may have a reason to keep IPv6 off there. */
 export const k3sIpv6Step = nodeStep<Observed>({
   name: 'k3s_ipv6',
+  nodeEffect: 'live',
   summary:
     'If the cluster has IPv6 networks, the interfaces that k3s adds can have IPv6 addresses, now and after a reboot.',
   does: 'enable IPv6',

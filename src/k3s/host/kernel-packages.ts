@@ -4,8 +4,9 @@ import { type PackageState, packages } from '../../ansible/facts/package.ts';
 import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askStable } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
 import { type InstalledKernels, installedKernels } from './facts/installed-kernels.ts';
@@ -35,8 +36,9 @@ interface Observed {
  * (another package for Oracle's kernel), vxlan on Ubuntu 21.10 to 23.10 for the Raspberry Pi.
  * @see https://docs.k3s.io/installation/requirements#operating-systems
  */
-export const k3sKernelPackagesStep = defineStep<typeof args, Observed>({
+export const k3sKernelPackagesStep = k3sStep<typeof args, Observed>({
   name: 'k3s_kernel_packages',
+  nodeEffect: 'reboot',
   summary:
     'If the system has the kernel modules for k3s in a separate package, that package is installed, also for the kernel of the next boot. If a reboot is pending, or the package of the running kernel is gone, the host can be rebooted into a newer kernel.',
   does: installPackages,

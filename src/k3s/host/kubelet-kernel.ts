@@ -43,6 +43,7 @@ const setParameters = 'set the kernel parameters for protect-kernel-defaults';
 /** @see https://docs.k3s.io/security/hardening-guide#set-kernel-parameters */
 export const k3sKubeletKernelStep = nodeStep<Observed>({
   name: 'k3s_kubelet_kernel',
+  nodeEffect: 'live',
   summary:
     'With `protect-kernel-defaults`, the kernel parameters have the values that the kubelet needs, now and after a reboot. A container keeps those of its host.',
   does: setParameters,

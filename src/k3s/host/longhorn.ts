@@ -56,6 +56,7 @@ mount --make-rshared /
 /** @see https://longhorn.io/docs/latest/deploy/install/#installation-requirements */
 export const k3sLonghornStep = nodeStep<Partial<Observed>>({
   name: 'k3s_longhorn',
+  nodeEffect: 'live',
   summary:
     "If the charts of the cluster contain longhorn, the host can mount its volumes: iSCSI, NFS and cryptsetup are installed, iscsid runs, and multipathd leaves Longhorn's disks alone. Alpine also gets bash, curl, findmnt, blkid, lsblk and a shared root mount.",
   does: 'set up the prerequisites of Longhorn',

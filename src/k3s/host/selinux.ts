@@ -6,7 +6,8 @@ import { lines, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { change, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { policyKeyUrl, policyRepository, selinuxTarget } from '../rules/selinux-source.ts';
 import { isLoaded, type SelinuxPolicy, selinuxPolicy, withLoaded } from './facts/selinux-policy.ts';
@@ -29,8 +30,9 @@ interface Observed {
  * SELinux is never turned off. The repository is removed after the installation.
  * @see https://docs.k3s.io/advanced#selinux-support
  */
-export const k3sSelinuxStep = defineStep<typeof args, Observed>({
+export const k3sSelinuxStep = k3sStep<typeof args, Observed>({
   name: 'k3s_selinux',
+  nodeEffect: 'live',
   summary: "If SELinux is on, k3s' policy and its dependencies are installed and loaded.",
   does: 'install the SELinux policy of k3s',
   args,

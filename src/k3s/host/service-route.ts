@@ -5,9 +5,10 @@ import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { run } from '../../ansible/steps/run-action.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { ask, askStable, type Fact } from '../../engine/fact.ts';
-import { change, defineStep, type HostView, type Plan, unchanged } from '../../engine/step.ts';
+import { change, type HostView, type Plan, unchanged } from '../../engine/step.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { clusterNetworks } from '../node/cluster-networks.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { rootFile } from '../node/root-files.ts';
 import { cidrText } from '../rules/cidr.ts';
@@ -64,8 +65,9 @@ const removeRoute = 'remove the route to the service network';
  * because that may be there only for a maintenance.
  * @see https://docs.k3s.io/installation/airgap
  */
-export const k3sServiceRouteStep = defineStep<typeof args, Observed>({
+export const k3sServiceRouteStep = k3sStep<typeof args, Observed>({
   name: 'k3s_service_route',
+  nodeEffect: 'live',
   summary:
     'The host has a route to the service networks, now and after a reboot. Only a host without a default route needs one.',
   does: ({ state }) => (state === 'absent' ? removeRoute : 'add a route to the service network'),

@@ -3,7 +3,8 @@ import { sudoPath, sudoPathFile } from '../../ansible/facts/sudo-path.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { fileTargetQueries, planFileWrite } from '../../ansible/steps/file-write.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { change, refuse, unchanged } from '../../engine/step.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 
 const args = argumentsOf([], {
   state: choice(
@@ -16,8 +17,9 @@ const folder = '/usr/local/bin';
 const restorePath = "restore sudo's path";
 
 /** In the RHEL family sudo's path lacks /usr/local/bin, which contains k3s and kubectl. */
-export const k3sSudoPathStep = defineStep({
+export const k3sSudoPathStep = k3sStep({
   name: 'k3s_sudo_path',
+  nodeEffect: 'live',
   summary:
     'sudo finds commands in /usr/local/bin. fleet writes this to a separate sudoers file, checked by visudo.',
   does: ({ state }) => (state === 'absent' ? restorePath : `add ${folder} to sudo's path`),

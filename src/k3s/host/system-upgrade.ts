@@ -39,6 +39,8 @@ interface Observed {
 
 export const systemUpgradeStep = defineStep<typeof args, Observed>({
   name: 'system_upgrade',
+  // Also with `reboot: false`: new packages restart services.
+  nodeEffect: 'reboot',
   summary:
     'All packages have the newest version in the package lists of the host, and the host has been rebooted since, because running programs use the old ones until then.',
   does: upgradeAll,

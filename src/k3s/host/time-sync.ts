@@ -5,8 +5,9 @@ import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { lines, sh } from '../../core/shell.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
 import { ask, askEach, askStable, type Queries } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { clockReading } from '../facts/clock-reading.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { agreedTime, type ClockReading, clockError, differenceText } from '../rules/agreed-time.ts';
 import { askNodes, companions } from './companions.ts';
 import { planRequiredPackages } from './required-packages.ts';
@@ -37,8 +38,9 @@ const defaultServices: Readonly<
 };
 
 /** Certificates and etcd need synchronized clocks. A service that already runs is kept. */
-export const k3sTimeSyncStep = defineStep<typeof args, Observed>({
+export const k3sTimeSyncStep = k3sStep<typeof args, Observed>({
   name: 'k3s_time_sync',
+  nodeEffect: 'live',
   summary:
     'A time service runs, and the clock agrees with those of the other nodes. If there is no service, the distribution default is installed and started. If the clock is wrong, the service is restarted, which lets it set the clock at once.',
   does: 'synchronize the clock',

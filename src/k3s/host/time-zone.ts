@@ -2,7 +2,8 @@ import { type Timezone, timezone } from '../../ansible/facts/clock.ts';
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { timezoneStep } from '../../ansible/steps/timezone.ts';
 import { ask, type Queries } from '../../engine/fact.ts';
-import { defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import { type Plan, unchanged } from '../../engine/step.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 
 const args = argumentsOf(['name'], {
   name: text('The time zone, for example Europe/Berlin. Empty: leaves the time zone unchanged.'),
@@ -13,8 +14,9 @@ interface Observed {
 }
 
 /** The step `timezone` for an optional setting. */
-export const k3sTimeZoneStep = defineStep<typeof args, Observed>({
+export const k3sTimeZoneStep = k3sStep<typeof args, Observed>({
   name: 'k3s_time_zone',
+  nodeEffect: 'live',
   summary: 'The host has this time zone.',
   does: ({ name }) => (name ? `set the time zone to ${name}` : 'set the time zone'),
   args,

@@ -37,7 +37,7 @@ export async function installKubeconfig(
   };
   const run = await prepareStep(loaded, task, options, context);
   let kubeconfig: KubeconfigResult | undefined;
-  const onResult = (_step: string, result: unknown): void => {
+  const onResult = (_step: unknown, result: unknown): void => {
     kubeconfig = kubeconfigIn(result);
   };
   const plays = run.plays.map((play) => ({ ...play, onResult }));

@@ -8,7 +8,6 @@ import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import {
   change,
-  defineStep,
   type HostView,
   type Plan,
   refuse,
@@ -17,6 +16,7 @@ import {
   unchangedBut,
 } from '../../engine/step.ts';
 import { clusterName, defaultClusterName } from '../inventory/cluster.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { clientUrl, k3sNode } from '../node/node.ts';
 import {
   type Choice,
@@ -82,8 +82,10 @@ const args = argumentsOf([], {
   ),
 });
 
-export const k3sKubeconfigStep = defineStep<typeof args, Observed>({
+export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
   name: 'k3s_kubeconfig',
+  nodeEffect: 'live',
+  k3s: { isDocumented: true },
   writesLocally: true,
   summary:
     'The kubeconfig on the control node contains the cluster under its name (see cluster_context), with the address api_vip or api_endpoint. The rest of the file stays as it is.',

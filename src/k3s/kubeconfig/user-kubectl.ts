@@ -7,8 +7,9 @@ import { changedMeanwhile } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
-import { change, defineStep, type Plan, type ShortDiff, unchanged } from '../../engine/step.ts';
+import { change, type Plan, type ShortDiff, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode, loginName } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
@@ -33,8 +34,10 @@ const exportLine = 'export KUBECONFIG=~/.kube/config';
  * Like user_kubectl of k3s-ansible, but without its completion line in .bashrc, which starts kubectl for each ssh
  * command.
  */
-export const k3sUserKubectlStep = defineStep<typeof args, Observed>({
+export const k3sUserKubectlStep = k3sStep<typeof args, Observed>({
   name: 'k3s_user_kubectl',
+  nodeEffect: 'live',
+  k3s: { isDocumented: true },
   summary:
     'The login user of a server can use kubectl there, with a copy of the kubeconfig in ~/.kube/config.',
   does: ({ state }) =>

@@ -7,7 +7,8 @@ import { scaled } from '../../core/timeout-factor.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
-import { change, defineStep, type HostView, type Plan, unchanged } from '../../engine/step.ts';
+import { change, type HostView, type Plan, unchanged } from '../../engine/step.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
 import { disabledComponents } from '../rules/addons.ts';
@@ -38,8 +39,10 @@ interface Observed {
 }
 
 /** Runs on one server of the cluster, after the charts, whose namespaces and kinds a manifest may need: `run_once`. */
-export const k3sAppliedManifestsStep = defineStep<typeof args, Observed>({
+export const k3sAppliedManifestsStep = k3sStep<typeof args, Observed>({
   name: 'k3s_applied_manifests',
+  nodeEffect: 'live',
+  k3s: { rollout: { mayRestoreWorkloads: true }, isDocumented: true },
   summary:
     "k3s has applied the manifests that `k3s_manifests` wrote. Waits for that, at most node_ready_timeout, and fails with k3s' own reason.",
   does: ({ state }) => hostless(state === 'checked' ? 'check the manifests' : 'apply the manifests'),

@@ -75,6 +75,7 @@ interface Observed {
 /** `kubernetes.core.k8s`, with the kubectl of k3s. */
 export const kubectlStep = defineStep<typeof args, Observed>({
   name: 'kubectl',
+  module: { args: { templateFiles: 'template' } },
   aliases: ['k8s'],
   summary: 'The objects exist in the cluster as defined, or do not exist. kubectl runs on a server.',
   args,

@@ -45,6 +45,8 @@ interface Observed {
  */
 export const k3sManifestsStep = nodeStep<Observed>({
   name: 'k3s_manifests',
+  nodeEffect: 'live',
+  k3s: { rollout: { mayRestoreWorkloads: true }, applies: 'manifests', isDocumented: true },
   summary:
     'The files of extra_manifests and the manifests of airgap_dir are in server/manifests. k3s applies them whenever they change. Files that fleet wrote earlier and that are no longer in the inventory are removed, and `k3s_removed_manifests` deletes their objects.',
   does: 'update the manifests',

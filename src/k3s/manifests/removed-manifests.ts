@@ -42,6 +42,7 @@ const nothing: RemovedAddons = {
 /** Runs on one server of the cluster, after `k3s_manifests` has removed the files from all: `run_once`. */
 export const k3sRemovedManifestsStep = nodeStep<Observed>({
   name: 'k3s_removed_manifests',
+  nodeEffect: 'live',
   summary:
     'The objects of manifests that fleet wrote earlier, and that have left the inventory, are deleted. Objects with data (volumes, namespaces with other content, CRDs with other custom resources) stay, and a warning names them.',
   does: hostless('clean up after removed manifests'),

@@ -42,6 +42,8 @@ export interface ObservedBinary {
 /** A rename replaces the file, so that a running k3s continues with the old one until its restart. */
 export const k3sBinaryStep = nodeStep({
   name: 'k3s_binary',
+  nodeEffect: 'live',
+  k3s: { report: { partOf: 'wave', errorsFrom: 'version' } },
   onlyFiles: true,
   summary:
     '/usr/local/bin/k3s is the version in k3s_version for the architecture of the host. It is verified with the published sha256, or comes from airgap_dir.',

@@ -12,6 +12,8 @@ import { writtenForK3s } from './written-settings.ts';
 /** config.yaml belongs to the user: fleet writes the inventory's content verbatim, and removes the file only if fleet wrote it. */
 export const k3sConfigStep = nodeStep({
   name: 'k3s_config',
+  nodeEffect: 'live',
+  k3s: { report: { partOf: 'installation', isAlwaysPlanned: true }, applies: 'config', isDocumented: true },
   onlyFiles: true,
   summary:
     '/etc/rancher/k3s/config.yaml contains server_config_yaml or agent_config_yaml. If neither is set, a file that fleet wrote earlier is removed, and any other one stays.',

@@ -25,6 +25,8 @@ interface Observed {
  */
 export const k3sEmptyEtcdStep = nodeStep<Observed>({
   name: 'k3s_empty_etcd',
+  // It stops only a k3s that has never worked.
+  nodeEffect: 'live',
   summary:
     'If a failed first start left an etcd database without bootstrap data, moves it to server/db/etcd-old-TIME so that k3s can bootstrap again.',
   does: 'clean up after a failed first start',

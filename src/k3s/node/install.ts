@@ -54,6 +54,8 @@ const scriptPath = '/run/fleet/k3s-install.sh';
  */
 export const k3sInstallStep = nodeStep<Observed>({
   name: 'k3s_install',
+  nodeEffect: 'live',
+  k3s: { report: { partOf: 'installation' } },
   onlyFiles: true,
   summary:
     'The official install script has created the unit (or init script), its environment file, the symlinks and the uninstall script of k3s, with the arguments and variables of the inventory.',

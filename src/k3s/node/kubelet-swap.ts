@@ -6,9 +6,10 @@ import { type FileTarget, fileTargetQueries, planFileWrite } from '../../ansible
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askStable, type Fact, type Queries } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { settingValues } from '../rules/effective-setting.ts';
 import { configFolder, fleetConfigPath } from '../rules/paths.ts';
+import { k3sStep } from './k3s-step.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 import { makeFolder, rootFile } from './root-files.ts';
 import { writtenSettings } from './written-settings.ts';
@@ -65,8 +66,9 @@ type Observed = FileTarget & {
 };
 
 /** @see https://kubernetes.io/docs/concepts/cluster-administration/swap-memory-management/ */
-export const k3sKubeletSwapStep = defineStep<typeof args, Partial<Observed>>({
+export const k3sKubeletSwapStep = k3sStep<typeof args, Partial<Observed>>({
   name: 'k3s_kubelet_swap',
+  nodeEffect: 'live',
   summary:
     "With `swap: limited` there is a kubelet configuration that lets burstable pods swap. Otherwise there is none, also no copy of k3s, as soon as k3s' configuration does not refer to it: until then `register` gets `removed_later`.",
   does: 'allow pods to use swap',

@@ -36,6 +36,8 @@ const banner = '# Written by fleet: what the inventory says of this node beside 
 /** fleet writes its settings to a separate drop-in, so that config.yaml stays exactly as the user wrote it. */
 export const k3sMembershipStep = nodeStep<Observed>({
   name: 'k3s_membership',
+  nodeEffect: 'live',
+  k3s: { rollout: { isRefusalForeseen: true }, report: { partOf: 'installation' } },
   onlyFiles: true,
   summary:
     'config.yaml.d/90-fleet.yaml sets how the node joins or bootstraps its cluster, its data directory and its TLS SANs, and disables ServiceLB if the cluster has MetalLB.',

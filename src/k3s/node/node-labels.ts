@@ -28,6 +28,8 @@ const none: LabelsAndTaints = { labels: {}, taints: [], byFleet: { labels: [], t
  */
 export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
   name: 'k3s_node_labels',
+  nodeEffect: 'live',
+  k3s: { rollout: { mayRestoreWorkloads: true }, isDocumented: true },
   summary:
     'The node has the labels and taints of node_labels and node_taints. Those that fleet set earlier and that are no longer in the inventory are removed.',
   does: 'update labels and taints',

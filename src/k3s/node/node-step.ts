@@ -1,6 +1,7 @@
 import { argumentsOf } from '../../ansible/steps/arguments.ts';
 import type { Queries } from '../../engine/fact.ts';
-import { defineStep, type HostView, type Plan, type Step } from '../../engine/step.ts';
+import type { HostView, Plan, Step } from '../../engine/step.ts';
+import { type DeclaredEffect, k3sStep } from './k3s-step.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 
 const noArguments = argumentsOf([], {});
@@ -15,8 +16,12 @@ interface NodeStep<Observed> extends Omit<PlainStep<Observed>, 'args' | 'example
 }
 
 /** Defines a step that has no arguments and takes its settings from the inventory. */
-export function nodeStep<Observed>({ look, plan, ...step }: NodeStep<Observed>): PlainStep<Observed> {
-  return defineStep<typeof noArguments, Observed>({
+export function nodeStep<Observed>({
+  look,
+  plan,
+  ...step
+}: NodeStep<Observed> & DeclaredEffect): PlainStep<Observed> {
+  return k3sStep<typeof noArguments, Observed>({
     examples: [`- ${step.name}:\n`],
     ...step,
     args: noArguments,

@@ -12,6 +12,7 @@ interface Observed extends ObservedNodes {
 
 export const k3sReadyStep = nodeStep<Observed>({
   name: 'k3s_ready',
+  k3s: { report: { partOf: 'wave', errorsFrom: 'start' }, isDocumented: true },
   summary:
     'Waits until k3s runs, the node has been Ready since k3s started and, on a server with etcd, it is a voting member.',
   does: 'wait for the node to be Ready',

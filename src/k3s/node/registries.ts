@@ -12,6 +12,8 @@ const variable = 'registries_config_yaml';
 /** @see https://docs.k3s.io/installation/private-registry */
 export const k3sRegistriesStep = nodeStep<OwnedFileObserved>({
   name: 'k3s_registries',
+  nodeEffect: 'live',
+  k3s: { report: { partOf: 'installation', isAlwaysPlanned: true }, isDocumented: true },
   onlyFiles: true,
   summary:
     '/etc/rancher/k3s/registries.yaml contains registries_config_yaml and, with embedded_registry, a mirror entry for all registries if there is none. Only root can read it. If neither is set, a file that fleet wrote earlier is removed, and any other one stays.',

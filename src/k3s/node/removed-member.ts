@@ -27,6 +27,8 @@ interface Observed extends ObservedNodes {
  */
 export const k3sRemovedMemberStep = nodeStep<Observed>({
   name: 'k3s_removed_member',
+  // It restarts only a k3s that has neither a Node nor a working API.
+  nodeEffect: 'live',
   summary:
     'If the Node of a server was deleted while k3s was stopped or partitioned, detects whether its etcd member was removed too. If so, the next steps rejoin the server.',
   does: 'check the etcd membership',

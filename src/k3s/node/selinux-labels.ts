@@ -9,6 +9,7 @@ import { nodeStep } from './node-step.ts';
 
 export const k3sSelinuxLabelsStep = nodeStep({
   name: 'k3s_selinux_labels',
+  nodeEffect: 'live',
   onlyFiles: true,
   summary:
     "If k3s' SELinux policy is installed, the files that fleet writes and the programs and directories of k3s have its labels. k3s_service restarts a k3s that had started in another domain.",

@@ -54,6 +54,12 @@ interface Observed extends ObservedNodes, ConfigFiles {
  */
 export const k3sServiceStep = nodeStep<Observed>({
   name: 'k3s_service',
+  nodeEffect: 'restart',
+  k3s: {
+    rollout: { converges: true, explainsWave: true, isRefusalForeseen: true },
+    report: { partOf: 'wave', errorsFrom: 'start' },
+    isDocumented: true,
+  },
   summary:
     'k3s is enabled and runs with the binary, config, arguments and variables on disk, and in its SELinux domain. After a start the step waits until the node is Ready and, on a server with etcd, until it is a voting member.',
   does: 'start or restart k3s',

@@ -17,6 +17,8 @@ import { askNodes, askServerData } from './queries.ts';
  */
 export const k3sStaleNodeStep = nodeStep({
   name: 'k3s_stale_node',
+  nodeEffect: 'live',
+  k3s: { report: { partOf: 'wave' } },
   summary:
     'Before a wiped or replaced host joins, its old Node, node password and etcd member are removed from the cluster.',
   does: 'delete the old Node object',

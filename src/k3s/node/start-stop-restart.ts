@@ -5,15 +5,7 @@ import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { sh } from '../../core/shell.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import {
-  change,
-  defineStep,
-  type HostView,
-  type Plan,
-  refuse,
-  refuseWith,
-  unchanged,
-} from '../../engine/step.ts';
+import { change, type HostView, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { startState } from '../facts/start.ts';
@@ -25,6 +17,7 @@ import {
 } from '../planner/may-server-stop.ts';
 import { killallPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
 import { placesOf, uninstallExclusionsOf } from './k3s-places.ts';
+import { k3sStep } from './k3s-step.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { askIdentity, askService } from './queries.ts';
 import {
@@ -56,8 +49,10 @@ interface Observed extends ObservedServers {
 const stopDeadlineMs = 180_000;
 
 /** Ansible's `service` would wait forever for an agent that is refused, and does not check the quorum. */
-export const k3sRunningStep = defineStep<typeof args, Observed>({
+export const k3sRunningStep = k3sStep<typeof args, Observed>({
   name: 'k3s_running',
+  nodeEffect: 'restart',
+  k3s: { report: { partOf: 'wave', errorsFrom: 'start' }, isDocumented: true },
   summary: 'Starts, stops or restarts k3s. Refused if etcd would lose its quorum unintentionally.',
   does: ({ state }) => `${state === 'stopped' ? 'stop' : state === 'started' ? 'start' : 'restart'} k3s`,
   args,

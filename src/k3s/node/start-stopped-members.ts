@@ -14,6 +14,7 @@ import { startAction } from './service.ts';
  */
 export const k3sQuorumStep = nodeStep({
   name: 'k3s_quorum',
+  nodeEffect: 'live',
   summary:
     'If too few servers run for an etcd quorum, this stopped member is started without waiting for it.',
   does: 'start k3s',

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import { bundledPlaybook } from '../../ansible/playbook/bundled.ts';
 import type { FleetError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
@@ -51,10 +52,12 @@ export async function prepareClusterRun(
   const run = await preparePlaybook(narrowed, { command, path, isForCluster: true }, options, context);
   const settings = settingsOf(firstNodeOf(cluster));
   const name = clusterName(loaded.fleet, cluster);
+  const steps = await loaded.steps(dirname(path));
   const explain = (error: FleetError, hostName: string): FleetError => {
     const host = written.hosts.get(hostName);
     const role = cluster.servers.some((server) => server.name === hostName) ? 'server' : 'agent';
-    return host === undefined ? error : withInventoryPlace(error, { host, role, command });
+    const step = steps.stepNamed(error.step ?? '');
+    return host === undefined ? error : withInventoryPlace(error, { host, role, step, command });
   };
   return {
     ...recordedRun(run, loaded, { bundled: playbook }, options, context),

@@ -6,6 +6,7 @@ import { escapeRegExp } from '../../core/glob.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/hosts/setting-values.ts';
+import type { AnyStep } from '../../engine/step.ts';
 import { positionInValue } from '../inventory/position-in-value.ts';
 import { rolledBack, startFailed } from '../node/error-codes.ts';
 import { binaryPath, configPath, type Role, registriesPath } from '../rules/paths.ts';
@@ -31,7 +32,6 @@ const startCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 ]);
 /** How systemd reports a program that the host cannot execute. */
 const brokenBinary = /Exec format error|status=\d+\/(?:ILL|SEGV)/;
-const releaseSteps = /^k3s_(?:release|upgrade_path|upgradable|airgap|stage|images|binary)$/;
 const variableByCode: Readonly<Partial<Record<ErrorCode, string>>> = {
   TOKEN_DIFFERS: 'token',
   CONTEXT_TAKEN: 'cluster_context',
@@ -45,16 +45,30 @@ const commentOrWord = new RegExp(`(?<=^|\\s)#.*|${settingWord.source}`, 'g');
 /**
  * The error of a built-in step, with the line of the inventory that caused it, if there is one. fleet's own playbooks are never the place:
  * users cannot correct them.
+ * @param step the step that the error names
  * @param command the fleet command of the run
  */
 export function withInventoryPlace(
   error: FleetError,
-  { host, role, command }: { readonly host: Host; readonly role: Role; readonly command: string },
+  {
+    host,
+    role,
+    step,
+    command,
+  }: {
+    readonly host: Host;
+    readonly role: Role;
+    readonly step: AnyStep | undefined;
+    readonly command: string;
+  },
 ): FleetError {
-  const isStart =
-    startCodes.has(error.code) && /^k3s_(?:service|ready|running|rollback)$/.test(error.step ?? '');
+  const errorsFrom = step?.k3s?.report?.errorsFrom;
+  const isStart = startCodes.has(error.code) && errorsFrom === 'start';
   const isRollback = error.code === 'ROLLED_BACK';
-  const cause = isStart || isRollback ? causeOfStart(error, host, role) : causeOfRefusal(error, host, role);
+  const cause =
+    isStart || isRollback
+      ? causeOfStart(error, host, role)
+      : causeOfRefusal(error, host, role, errorsFrom === 'version');
   const place = cause && (cause.where ?? host.vars.where(cause.variable));
   // A flag such as --to has no line.
   const where = place?.line === undefined && place?.path === undefined ? undefined : place;
@@ -94,7 +108,7 @@ function causeOfStart(error: FleetError, host: Host, role: Role): Cause | undefi
   return changed.length === 1 ? changed[0] : undefined;
 }
 
-function causeOfRefusal(error: FleetError, host: Host, role: Role): Cause | undefined {
+function causeOfRefusal(error: FleetError, host: Host, role: Role, usesVersion: boolean): Cause | undefined {
   if (error.where !== undefined) return undefined;
   const variable = variableByCode[error.code];
   if (variable !== undefined) return { variable };
@@ -102,7 +116,7 @@ function causeOfRefusal(error: FleetError, host: Host, role: Role): Cause | unde
   if (settings !== undefined) return placeOfSettings(settings, sourcesOf(host, role), host);
   // It may be a minor version, and a URL has `%2B` for the plus sign.
   const written = ifReadable(() => new SettingValues(host).text('k3s_version'))?.split('+')[0];
-  return releaseSteps.test(error.step ?? '') && written !== undefined && (version ?? url)?.includes(written)
+  return usesVersion && written !== undefined && (version ?? url)?.includes(written)
     ? { variable: 'k3s_version' }
     : undefined;
 }

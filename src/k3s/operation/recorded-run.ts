@@ -1,5 +1,6 @@
 import type { Host } from '../../engine/fleet.ts';
-import { hasStep } from '../../engine/tasks/entries.ts';
+import { inventoryParts } from '../../engine/step-traits.ts';
+import { stepsOf } from '../../engine/tasks/entries.ts';
 import { HistoryRecorder, type RecorderOptions } from '../history/history-recorder.ts';
 import { firstNodeOf, wholeCluster } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
@@ -18,16 +19,13 @@ const commands: Readonly<Record<string, string>> = {
   'rotate-token': 'rotate token',
 };
 
-/** The steps that make a cluster match its inventory. */
-const inventorySteps: readonly string[] = ['k3s_config', 'k3s_manifests', 'k3s_helm_charts'];
-
 /** A bundled playbook by its name, or one of the user. */
 type Playbook =
   | { readonly bundled: string; readonly path?: never }
   | { readonly bundled?: never; readonly path: string };
 
 export function appliesInventory({ plays }: PlaybookRun): boolean {
-  return plays.some((play) => inventorySteps.some((step) => hasStep(play, step)));
+  return plays.flatMap(stepsOf).some(({ k3s }) => k3s?.applies !== undefined);
 }
 
 /** The hosts that keep the history: all servers, or the agents if their servers are managed elsewhere. */
@@ -75,7 +73,7 @@ function whatIsApplied(
     skipTags.every((tag) => tag === 'kubeconfig') &&
     startAt === undefined &&
     run.confirmTask === undefined &&
-    inventorySteps.every((step) => run.plays.some((play) => hasStep(play, step)));
+    inventoryParts.every((part) => run.plays.flatMap(stepsOf).some(({ k3s }) => k3s?.applies === part));
   return {
     olderCommit: refuseOlderCommit === true ? 'refuse' : isAllowed ? 'allow' : 'if-detached',
     k3sVersion: parseVersion(settingsOf(firstNodeOf(cluster)).k3sVersion)?.text,

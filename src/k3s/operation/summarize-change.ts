@@ -8,7 +8,7 @@ import type { Phrase } from '../../engine/phrase.ts';
 
 /** Describes the changes of the bundled playbooks, and of commands that run one k3s step. A user's task keeps its name. */
 export const summarizeChange: SummarizeChange = ({ task: { step, where }, args, change }) => {
-  const isBuiltIn = where === undefined ? step.name.startsWith('k3s_') : isBundledFolder(dirname(where.file));
+  const isBuiltIn = where === undefined ? step.k3s !== undefined : isBundledFolder(dirname(where.file));
   if (!isBuiltIn || step.does === undefined) return undefined;
   const described = typeof step.does === 'function' ? step.does(isDict(args) ? args : {}) : step.does;
   const { does, aroundHosts, ...marks }: Phrase =

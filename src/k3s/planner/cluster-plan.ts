@@ -1,4 +1,5 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
+import type { PossibleEffect } from '../../engine/node-effect.ts';
 import type { Rollout, Wave, WaveSummary } from '../../engine/waves.ts';
 import type { MaintenanceWindow } from '../inventory/maintenance-window.ts';
 import type { PausePoint } from '../inventory/rollout-pauses.ts';
@@ -30,8 +31,10 @@ export interface DesiredCluster {
   readonly hasOutsideServers?: true;
 }
 
-/** The effect of running a host's steps now. `live` needs no restart. Waiting for k3s to start counts as `nothing`. */
+/** What running a host's steps now needs. `restart` stands for any disruption. Waiting for k3s to start counts as `nothing`. */
 export type PendingWork = 'nothing' | 'live' | 'restart';
+
+export type DisruptiveEffect = Exclude<PossibleEffect, 'live'>;
 
 /** A reachable host. */
 export interface ObservedHost {
@@ -53,6 +56,8 @@ export interface ObservedHost {
   /** The sha256 of the CA that its token names. Two different ones among the servers mean two clusters. */
   readonly caHash: string | undefined;
   readonly pending: PendingWork;
+  /** With `pending: 'restart'`: how its steps disrupt the node. Default: `restart`. */
+  readonly effect?: DisruptiveEffect | undefined;
   /** Why its steps restart k3s, if they can be planned already. */
   readonly restartReason?: string | undefined;
 }
@@ -103,8 +108,6 @@ export interface Policy {
   readonly joinsTogether?: boolean | undefined;
   /** No node joins or changes its role or version: see `inPlaceWaves`. */
   readonly inPlace?: boolean | undefined;
-  /** The play reboots the hosts, instead of restarting k3s. */
-  readonly reboots?: boolean | undefined;
   /** Hosts that failed earlier in this run. They are not tried again, and agents among them count as unavailable. */
   readonly failed?: readonly string[] | undefined;
   /** Hosts that this run has worked on already. None is worked on twice. */

@@ -58,7 +58,7 @@ function restartServers(view: ClusterView, builder: WaveBuilder): RefusedCluster
     const stops = view.nodes !== undefined && one.observed?.pending === 'restart' && !isStopped(one);
     const reason = stops ? restartProblem(builder.members, one.desired.nodeName) : undefined;
     if (reason !== undefined) return mayPass(refused(reason, one.host));
-    builder.up('restart', [one], reasonOf(one).because, restartImpact(view, builder, one));
+    builder.up('restart', [one], reasonOf(one).because, restartImpact(builder, one));
   }
   return undefined;
 }

@@ -22,7 +22,7 @@ import { restartInterruptsApi, restartProblem } from './may-server-stop.ts';
 import { isRefused, refused } from './refusal.ts';
 import { demote, promote } from './role-changes.ts';
 import { whyNotJoin } from './server-refusals.ts';
-import { noDisruption, outageLength, WaveBuilder } from './wave-builder.ts';
+import { noDisruption, outageOf, WaveBuilder } from './wave-builder.ts';
 
 /** The waves of the servers, and the predicted cluster state after them. */
 export interface ServerWaves {
@@ -203,7 +203,7 @@ function restartPending(
       kind,
       [one],
       isNodeDeleted ? 'its Node is gone from the cluster, and k3s registers only when it starts' : because,
-      { ...restartImpact(view, builder, one), versionChanges: versionChange && [versionChange] },
+      { ...restartImpact(builder, one), versionChanges: versionChange && [versionChange] },
     );
   }
   return undefined;
@@ -233,16 +233,17 @@ export function reasonOf(one: NodeView): {
   return { kind: 'restart', because: one.observed?.restartReason ?? possible };
 }
 
-export function restartImpact({ policy }: ClusterView, builder: WaveBuilder, one: NodeView): WaveImpact {
-  const length = outageLength(policy.reboots);
+export function restartImpact(builder: WaveBuilder, one: NodeView): WaveImpact {
+  if (one.observed?.effect === 'drain') return { disruption: 'k3s keeps running' };
+  const outage = outageOf(one.observed?.effect);
   const others = [...builder.apis].filter((host) => host !== one.host);
   const members = builder.members.has(one.desired.nodeName) ? builder.members.size : 0;
   if (restartInterruptsApi(others.length, members))
     return {
-      disruption: `the API is away ${length}${members === 2 ? ': a two-member etcd cluster needs both for its quorum' : ''}`,
+      disruption: `the API is away ${outage}${members === 2 ? ': a two-member etcd cluster needs both for its quorum' : ''}`,
       isApiDown: true,
     };
   return {
-    disruption: `the API of ${one.host} is away ${length}; ${listed(others)} ${others.length === 1 ? 'serves' : 'serve'}`,
+    disruption: `the API of ${one.host} is away ${outage}; ${listed(others)} ${others.length === 1 ? 'serves' : 'serve'}`,
   };
 }

@@ -1,4 +1,4 @@
-import type { ClusterWave, Gate, WaveImpact, WaveKind } from './cluster-plan.ts';
+import type { ClusterWave, DisruptiveEffect, Gate, WaveImpact, WaveKind } from './cluster-plan.ts';
 import { type ClusterView, hostsOf, isHealthy, type NodeView } from './cluster-view.ts';
 import type { Members } from './may-server-stop.ts';
 
@@ -6,9 +6,10 @@ export function noDisruption(reason?: string): WaveImpact {
   return { disruption: reason === undefined ? 'none' : `none: ${reason}`, harmless: true };
 }
 
-/** How long the API of a server is away. A reboot can take minutes. */
-export function outageLength(reboots = false): string {
-  return reboots ? 'during the reboot' : 'for some seconds';
+/** When the API of a server is away. A reboot can take minutes. */
+export function outageOf(effect: DisruptiveEffect | undefined): string {
+  if (effect === 'undeclared') return 'if k3s restarts';
+  return effect === 'reboot' ? 'during the reboot' : 'for some seconds';
 }
 
 /** The waves planned so far, and the predicted state of the servers after them. Each wave's gates verify the prediction. */

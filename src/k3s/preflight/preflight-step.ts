@@ -33,6 +33,7 @@ const slowQueryMs = scaled(8000);
  */
 export const k3sPreflightStep = nodeStep<Observed>({
   name: 'k3s_preflight',
+  k3s: { isDocumented: true },
   summary: '`fleet check` would find no error on the node. All nodes of the play are compared.',
   readsOnly: true,
   look(node, host): Queries<Observed> {

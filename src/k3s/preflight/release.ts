@@ -46,6 +46,7 @@ interface Observed extends ObservedBinary {
 /** Checks all hosts before any change. k3s_binary would also refuse, but only after other hosts have changed. */
 export const k3sReleaseStep = nodeStep<Observed>({
   name: 'k3s_release',
+  k3s: { report: { errorsFrom: 'version' } },
   summary:
     'The version in k3s_version is a valid upgrade from the installed one (servers can neither skip a minor version nor go back to one) and supports the settings of the inventory. Warns if a channel resolves to a version that is newer than fleet knows, or older than the installed one, and of a containerd template or config file on the host that may not work with a new version. Changes nothing.',
   readsOnly: true,

@@ -1,9 +1,10 @@
 import { basename } from 'node:path';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
-import { defineStep, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
+import { type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type LocalManifests, localManifests } from '../manifests/facts/local-manifests.ts';
 import { parseManifest } from '../manifests/rules/manifest-objects.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askRelease } from '../node/queries.ts';
 import { type K3sVersion, parseVersion } from '../rules/version.ts';
@@ -26,7 +27,7 @@ interface Observed {
  * A manifest that cannot be applied is an error. A request of a client is only a warning: it may have been a single
  * kubectl command days ago.
  */
-export const k3sRemovedApisStep = defineStep<typeof args, Observed>({
+export const k3sRemovedApisStep = k3sStep<typeof args, Observed>({
   name: 'k3s_removed_apis',
   summary:
     'No manifest in extra_manifests uses a Kubernetes API that the target version has removed. Warns about removed APIs that clients of the cluster still request. Changes nothing.',

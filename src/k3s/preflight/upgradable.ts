@@ -31,6 +31,7 @@ interface Observed {
 /** Requires a healthy cluster, so that problems after the upgrade can be attributed to it. */
 export const k3sUpgradableStep = nodeStep<Observed>({
   name: 'k3s_upgradable',
+  k3s: { report: { errorsFrom: 'version' } },
   summary:
     'Every node is Ready and every etcd member votes, except where an upgrade to k3s_version was interrupted, and k3s_version is at most one minor version ahead of the servers. Changes nothing.',
   readsOnly: true,

@@ -56,6 +56,7 @@ export function newTraefikCharts(from: K3sVersion, to: K3sVersion): readonly Tra
 
 export const k3sUpgradePathStep = nodeStep({
   name: 'k3s_upgrade_path',
+  k3s: { report: { errorsFrom: 'version' } },
   summary:
     'The embedded etcd of the servers can be upgraded directly to k3s_version. Warns if the Traefik of that version may not accept the values or routes of the cluster, and if system-upgrade-controller installs another version. Changes nothing.',
   readsOnly: true,

@@ -20,6 +20,8 @@ import { lostSnapshots } from './lost-snapshots.ts';
 
 export const k3sAbsentStep = nodeStep({
   name: 'k3s_absent',
+  nodeEffect: 'restart',
+  k3s: { isDocumented: true },
   summary:
     'k3s, its data, its configuration and its pod network are removed from the host. Unmanaged files, links and mount points stay.',
   does: 'uninstall k3s',

@@ -80,6 +80,7 @@ true`,
 
 export const k3sLeftoversStep = nodeStep({
   name: 'k3s_leftovers',
+  nodeEffect: 'live',
   summary:
     'Reports the files, network devices and processes that remain after k3s was removed, because other programs may use them or only a reboot removes them. Changes nothing.',
   examples: ['- k3s_leftovers:\n  when: not ansible_check_mode\n'],

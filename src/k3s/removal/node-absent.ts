@@ -5,7 +5,6 @@ import { askEach } from '../../engine/fact.ts';
 import { hostless, toTheNode } from '../../engine/phrase.ts';
 import {
   change,
-  defineStep,
   type HostView,
   type Notice,
   type Plan,
@@ -18,6 +17,7 @@ import { type InUse, isStopped } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { isNodeOf, type NodesByServer, nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node/node.ts';
 import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { askIdentity, askService } from '../node/queries.ts';
@@ -48,8 +48,10 @@ interface Observed {
  * Uninstalling before the Node is deleted would leave a dead member that counts for the quorum. k3s is stopped first if
  * the quorum allows it, because a removed server joins again when it starts.
  */
-export const k3sNodeAbsentStep = defineStep<typeof args, Observed>({
+export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
   name: 'k3s_node_absent',
+  nodeEffect: ['drain', 'restart'],
+  k3s: { isDocumented: true },
   summary:
     'The cluster has no Node, etcd member or node password of this host. Refused if the cluster would lose its last server or its quorum.',
   does: ({ node }) =>

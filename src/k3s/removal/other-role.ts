@@ -36,6 +36,8 @@ interface Observed extends ObservedNodes {
  */
 export const k3sOtherRoleStep = nodeStep<Observed>({
   name: 'k3s_other_role',
+  nodeEffect: ['drain', 'restart'],
+  k3s: { report: { partOf: 'wave' } },
   summary:
     'The host is not a k3s node in its former role. If it was one, it is drained, its Node (and etcd member) is deleted, and k3s is uninstalled. Refused if the cluster would lose its last server or its quorum.',
   does: 'uninstall k3s to change its role',

@@ -2,15 +2,7 @@ import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
 import { askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
-import {
-  change,
-  defineStep,
-  type HostView,
-  type Plan,
-  refuseWith,
-  unchanged,
-  unchangedBut,
-} from '../../engine/step.ts';
+import { change, type HostView, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { companions } from '../host/companions.ts';
@@ -20,6 +12,7 @@ import {
   type ServerAnswer,
   withoutNode,
 } from '../node/cluster-nodes.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node/node.ts';
 import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
 import { inDataFolder } from '../node/queries.ts';
@@ -39,8 +32,10 @@ interface Observed {
 }
 
 /** Runs on one server of the cluster: `run_once`. */
-export const k3sUnmanagedNodesStep = defineStep<typeof args, Observed>({
+export const k3sUnmanagedNodesStep = k3sStep<typeof args, Observed>({
   name: 'k3s_strangers',
+  nodeEffect: 'live',
+  k3s: { isDocumented: true },
   summary:
     'Reports cluster nodes that are missing from the inventory, or removes them with their etcd members.',
   does: hostless('remove the nodes that are not in the inventory'),

@@ -4,8 +4,8 @@ import { listed } from '../../core/words.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
-import { viewOf } from '../../engine/step.ts';
-import { hasStep } from '../../engine/tasks/entries.ts';
+import { effectsOf, viewOf } from '../../engine/step.ts';
+import { stepsOf } from '../../engine/tasks/entries.ts';
 import type {
   PreviewedHost,
   Rollout,
@@ -16,10 +16,12 @@ import type {
   WaveGate,
   WaveSource,
 } from '../../engine/waves.ts';
+import { k3sDnsStep } from '../addons/dns.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type Cluster, firstNodeOf } from '../inventory/cluster.ts';
 import { pausePoints, type RolloutPause } from '../inventory/rollout-pauses.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
+import { k3sBinaryStep } from '../node/binary.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName } from '../node/node.ts';
 import { askIdentity, askRelease } from '../node/queries.ts';
 import { nodeWait, reportWait } from '../node/readiness.ts';
@@ -33,10 +35,8 @@ import { desiredCluster } from './desired.ts';
 import { disruptionsIn } from './disruptions.ts';
 import { gatedWaves } from './gated-waves.ts';
 import { type Observation, observe, observedHosts, queriesFor } from './observe.ts';
+import { converges, inPlaceWork, needsMaintenanceWindow } from './pending-work.ts';
 import { noticeOf, wordsOf } from './wave-words.ts';
-
-/** The steps whose refusals the planner foresees for all servers together: a lost quorum, and several clusters. */
-const alsoPlanned: ReadonlySet<string> = new Set(['k3s_service', 'k3s_membership']);
 
 /** Rollout options from the command line. */
 export interface ClusterRequest {
@@ -100,7 +100,7 @@ class ClusterWaveSource implements WaveSource {
       .map(({ host }) => host.name);
     const died = out.filter((name) => !observed.hosts.has(name) && this.#lastSeen.has(name));
     const failed = [...outlook.failed, ...died];
-    const policy = this.#policy(failed, workedOn(outlook), outlook.play);
+    const policy = this.#policy(failed, outlook);
     const ends = (name: string): boolean =>
       work !== undefined ||
       this.#isServer(name) ||
@@ -123,7 +123,8 @@ class ClusterWaveSource implements WaveSource {
   /** A rotation restarts its first server in a play of its own, so the baseline is taken before that. */
   async beforePlay(play: Play, run: RolloutRun): Promise<void> {
     const gate =
-      this.options.workloads?.command === 'rotate' && hasStep(play, 'k3s_running')
+      this.options.workloads?.command === 'rotate' &&
+      stepsOf(play).some((step) => effectsOf(step).includes('restart'))
         ? await this.#gateOf(run)
         : undefined;
     if ((await gate?.observe()) === undefined) return;
@@ -137,7 +138,7 @@ class ClusterWaveSource implements WaveSource {
 
   async finish(run: RolloutRun, isComplete: boolean): Promise<void> {
     const gate = await this.#gateOf(run);
-    await (isComplete ? gate?.finish(run.plays.some((play) => hasStep(play, 'k3s_dns'))) : gate?.suspend());
+    await (isComplete ? gate?.finish(run.plays.flatMap(stepsOf).includes(k3sDnsStep)) : gate?.suspend());
   }
 
   /** @param out hosts that have failed because their preview did */
@@ -157,7 +158,6 @@ class ClusterWaveSource implements WaveSource {
     const known = {
       desired,
       hosts,
-      reboots: policy.reboots === true,
       work: inPlaceWork(play),
       laterVersions,
     };
@@ -168,7 +168,7 @@ class ClusterWaveSource implements WaveSource {
     const waves = plan.waves.map((wave) => ({
       ...this.#wave(wave, wave === last ? [...observed.unreported, ...voting] : []),
       ...wordsOf(wave, known),
-      disruption: noticeOf(wave, disruptionsOf(wave)),
+      disruption: noticeOf(wave, disruptionsOf(wave), hosts),
     }));
     return { ...plan, waves, failed: out };
   }
@@ -195,7 +195,8 @@ class ClusterWaveSource implements WaveSource {
     if (error === undefined) return false;
     const observed = hosts.get(name);
     if (observed === undefined) return true;
-    if (inPlace || observed.installedRole === undefined || alsoPlanned.has(failsIn ?? '')) return false;
+    if (inPlace || observed.installedRole === undefined || failsIn?.k3s?.rollout?.isRefusalForeseen === true)
+      return false;
     if (this.cluster.servers.length === 0) return true;
     return this.#isServer(name) || [...hosts.values()].some(({ data }) => data !== 'none');
   }
@@ -239,12 +240,11 @@ class ClusterWaveSource implements WaveSource {
     return settingsOf(firstNodeOf(this.cluster));
   }
 
-  #policy(failed: readonly string[], done: readonly string[], play: Play): Policy {
+  #policy(failed: readonly string[], outlook: RolloutInput): Policy {
+    const { play } = outlook;
     const settings = this.#settings;
     const { atAnyTime, clock } = this.options;
     const inPlace = inPlaceWork(play) !== undefined;
-    // Maintenance windows and pauses do not apply to a reboot or another explicitly requested operation.
-    const changesNodes = !inPlace && hasStep(play, 'k3s_service');
     return {
       agentBatch: settings.agentBatch,
       maxUnavailable: settings.maxUnavailable,
@@ -253,14 +253,13 @@ class ClusterWaveSource implements WaveSource {
       forceBootstrap: this.options.forceBootstrap,
       limit: inPlace ? play.hosts.map(({ name }) => name) : this.options.limit,
       inPlace,
-      reboots: !inPlace && !changesNodes,
       joinsTogether: this.options.joinsTogether,
       failed,
-      done,
-      ...(changesNodes && !atAnyTime
+      done: workedOn(outlook),
+      ...(!atAnyTime && needsMaintenanceWindow(outlook)
         ? { maintenance: { windows: settings.maintenanceWindows, now: clock() } }
         : {}),
-      ...(changesNodes ? { pauseAfter: pausePoints.filter((point) => settings.pauseAfter[point]) } : {}),
+      ...(converges(play) ? { pauseAfter: pausePoints.filter((point) => settings.pauseAfter[point]) } : {}),
     };
   }
 
@@ -269,7 +268,7 @@ class ClusterWaveSource implements WaveSource {
     outlook: RolloutInput,
     observed: Observation['hosts'],
   ): Promise<ReadonlyMap<string, string>> {
-    if (!hasStep(outlook.play, 'k3s_binary')) return new Map();
+    if (!stepsOf(outlook.play).includes(k3sBinaryStep)) return new Map();
     const versions = await Promise.all(
       this.cluster.nodes.map(async (host) => {
         const { fact, correction } = askRelease(k3sNode(viewOf(host, this.fleet)));
@@ -344,11 +343,6 @@ class ClusterWaveSource implements WaveSource {
     const host = this.cluster.nodes.find((node) => node.name === name);
     return host === undefined ? 0 : settingsOf(host).nodeReadyTimeoutS * 1000;
   }
-}
-
-/** A bundled play requests an in-place rollout by describing its work: `rollout_in_place: restart k3s`. */
-function inPlaceWork({ vars }: Play): string | undefined {
-  return typeof vars.rollout_in_place === 'string' ? vars.rollout_in_place : undefined;
 }
 
 /** The hosts that have finished the play. */

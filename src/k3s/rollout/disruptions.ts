@@ -70,16 +70,15 @@ function disruptionOf(
   intents: readonly Intent[],
   changesRole: boolean,
 ): Disruption {
-  const intent = (name: string): Intent | undefined => intents.find(({ step }) => step === name);
-  const isDecided = (name: string): boolean =>
-    intents.some(({ step, isUndecided }) => step === name && isUndecided !== true);
   const upgrade =
     version !== undefined && target !== undefined && compareVersions(version, target) !== 0
       ? { from: version.text, to: target.text }
       : undefined;
-  const reboots =
-    (intent('reboot') ?? intent('system_upgrade')) !== undefined || isDecided('k3s_policy_boot');
-  const mayDrain = intent('k3s_drain') !== undefined && (reboots || upgrade !== undefined);
-  const drains = changesRole || isDecided('k3s_drain') ? 'yes' : mayDrain ? 'maybe' : 'no';
+  const reboots = intents.some(({ effects }) => effects.includes('reboot'));
+  const draining = intents.filter(({ effects }) => effects.includes('drain'));
+  // fleet's own steps drain a node that keeps its role only for a reboot or an upgrade.
+  const mayDrain = draining.some(({ step }) => step?.k3s === undefined || reboots || upgrade !== undefined);
+  const isDecided = draining.some(({ isUndecided }) => isUndecided !== true);
+  const drains = changesRole || isDecided ? 'yes' : mayDrain ? 'maybe' : 'no';
   return { host, node: desired.nodeName, drains, reboots, changesRole, upgrade };
 }

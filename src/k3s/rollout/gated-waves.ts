@@ -1,5 +1,5 @@
 import type { Play } from '../../engine/play.ts';
-import { hasStep } from '../../engine/tasks/entries.ts';
+import { stepsOf } from '../../engine/tasks/entries.ts';
 import type { Rollout, RolloutInput, RolloutRun, RolloutWave, Stop } from '../../engine/waves.ts';
 import type { Policy } from '../planner/cluster-plan.ts';
 import type { ClusterView } from '../planner/cluster-view.ts';
@@ -17,9 +17,6 @@ interface Planned {
   readonly view: ClusterView;
   readonly replan: (changes: Partial<Policy>) => Rollout | Stop;
 }
-
-/** Steps after the waves that may bring a workload back. */
-const cures = ['k3s_node_labels', 'k3s_manifests', 'k3s_helm_charts', 'k3s_applied_manifests'];
 
 /** Puts the planner's waves behind the workload gate. Workloads are listed only for a disruptive wave, or an open baseline. */
 export async function gatedWaves(
@@ -113,5 +110,5 @@ function replicaHostsOf({ workloads }: WorkloadState, disruptions: readonly Disr
 function lastCure(plays: readonly Play[], rolling: Play): Play | undefined {
   return plays
     .slice(plays.indexOf(rolling) + 1)
-    .findLast((play) => cures.some((step) => hasStep(play, step)));
+    .findLast((play) => stepsOf(play).some(({ k3s }) => k3s?.rollout?.mayRestoreWorkloads));
 }

@@ -17,9 +17,10 @@ import { withConfirmedVote } from '../node/cluster-nodes.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName } from '../node/node.ts';
 import { ownNodeOf } from '../node/queries.ts';
 import { usesCustomCni } from '../node/readiness.ts';
-import type { ObservedCluster, ObservedHost, ObservedNode, PendingWork } from '../planner/cluster-plan.ts';
+import type { ObservedCluster, ObservedHost, ObservedNode } from '../planner/cluster-plan.ts';
 import { caHashOf } from '../rules/membership.ts';
 import { binaryPath, type Role } from '../rules/paths.ts';
+import { pendingWork } from './pending-work.ts';
 
 /** The observed cluster, with the Node name of each reachable host. */
 export interface Observation extends ObservedCluster {
@@ -175,8 +176,7 @@ async function observeHost(
           ? await outlook.ask(host.name, etcdVoters(settings.k3sServerLocation))
           : undefined,
       caHash: data?.token === undefined ? undefined : caHashOf(data.token),
-      pending: pendingOf(preview, service),
-      restartReason: restartReasonOf(preview),
+      ...pendingWork(preview, service, outlook.play),
     },
   };
 }
@@ -195,38 +195,6 @@ async function versionsOf(
   const onDisk = (await outlook.ask(host, installedBinary))?.version?.text;
   const runs = service.state === 'active' && !service.newerThanStart.includes(binaryPath);
   return { runningVersion: runs ? onDisk : undefined, lastVersion: known ?? onDisk };
-}
-
-const restartingSteps: ReadonlySet<string> = new Set([
-  'k3s_service',
-  'k3s_running',
-  'k3s_certificates',
-  'k3s_policy_boot',
-]);
-
-/** Whether a step may stop k3s. Any step other than `k3s_*` might. */
-function disrupts(step: string): boolean {
-  return restartingSteps.has(step) || !step.startsWith('k3s_');
-}
-
-/** The pending work on a host. Assumes a restart if its steps cannot be planned yet. */
-function pendingOf(preview: PreviewedHost | undefined, service: InUse): PendingWork {
-  if (preview === undefined) return 'nothing';
-  if (preview.error !== undefined) return 'restart';
-  const changing = preview.intents.filter(({ changes }) => changes);
-  // A k3s that is starting with the files that are on disk now needs no restart.
-  const isStarting = service.state === 'activating' && service.newerThanStart.length === 0;
-  if (changing.some(({ step }) => disrupts(step) && !(isStarting && step === 'k3s_service')))
-    return 'restart';
-  return changing.length > 0 ? 'live' : 'nothing';
-}
-
-/** Only these steps restart k3s because of the node's state. The others do what the command asks for. */
-function restartReasonOf(preview: PreviewedHost | undefined): string | undefined {
-  return preview?.intents.find(
-    ({ step, changes, because }) =>
-      changes && because !== undefined && (step === 'k3s_service' || step === 'k3s_policy_boot'),
-  )?.because;
 }
 
 /** Nodes that become Ready only after the user has installed their network. */

@@ -1,21 +1,31 @@
 import { listed } from '../../core/words.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import type { RolloutWave, WaveSummary } from '../../engine/waves.ts';
-import type { ClusterWave, DesiredCluster, ObservedHost } from '../planner/cluster-plan.ts';
+import type { ClusterWave, DesiredCluster, DisruptiveEffect, ObservedHost } from '../planner/cluster-plan.ts';
 import { apiInterrupted } from '../planner/may-server-stop.ts';
-import { outageLength } from '../planner/wave-builder.ts';
+import { outageOf } from '../planner/wave-builder.ts';
 import { compareVersions, mustParseVersion } from '../rules/version.ts';
 import type { Disruption } from '../workloads/disruption.ts';
+import { mostSevere } from './pending-work.ts';
 
 interface Known {
   readonly desired: DesiredCluster;
   readonly hosts: ReadonlyMap<string, ObservedHost>;
-  /** The play only reboots. */
-  readonly reboots: boolean;
   /** The description of an in-place rollout. Its steps declare their own dangers. */
   readonly work?: string | undefined;
   /** The versions that the same command installs after this one. */
   readonly laterVersions?: readonly string[] | undefined;
+}
+
+const workByEffect: Readonly<Record<DisruptiveEffect, string>> = {
+  reboot: 'reboot',
+  restart: 'restart k3s',
+  undeclared: 'run tasks that may restart k3s',
+  drain: 'evict pods',
+};
+
+function effectOf({ hosts }: ClusterWave, observed: Known['hosts']): DisruptiveEffect {
+  return mostSevere(hosts.map((host) => observed.get(host)?.effect)) ?? 'restart';
 }
 
 /** Describes a wave for the plan summary. Equivalent waves get the same description, so that they can be grouped. */
@@ -23,7 +33,7 @@ export function wordsOf(wave: ClusterWave, known: Known): WaveSummary & Partial<
   const isServer = ({ servers }: DesiredCluster): boolean =>
     servers.some(({ host }) => wave.hosts.includes(host));
   const role = isServer(known.desired) ? 'server' : 'agent';
-  const interrupts = interruptionOf(wave, role, known.reboots);
+  const interrupts = interruptionOf(wave, role, effectOf(wave, known.hosts));
   const dangers = known.work === undefined ? dangersOf(wave, known) : [];
   return {
     ...(known.work === undefined || wave.kind === 'live' ? workOf(wave, role, known) : { what: known.work }),
@@ -35,7 +45,11 @@ export function wordsOf(wave: ClusterWave, known: Known): WaveSummary & Partial<
 }
 
 /** The planner's notice for a wave, after the effect on the pods of its nodes. Only a drain moves pods. */
-export function noticeOf(wave: ClusterWave, disruptions: readonly Disruption[]): string {
+export function noticeOf(
+  wave: ClusterWave,
+  disruptions: readonly Disruption[],
+  observed: Known['hosts'],
+): string {
   // The notice of a role change names the eviction.
   if (wave.harmless === true || wave.kind === 'convert' || disruptions.length === 0) return wave.disruption;
   const drained = disruptions.filter(({ drains }) => drains !== 'no').map(({ host }) => host);
@@ -46,7 +60,8 @@ export function noticeOf(wave: ClusterWave, disruptions: readonly Disruption[]):
     ...(drained.length === 0 ? [] : [`pods of ${listed(drained)} may move`]),
     ...(rebooted.length === 0 ? [] : [`pods of ${listed(rebooted)} stop during a reboot`]),
   ];
-  return [...(effects.length === 0 ? ['no pod is evicted'] : effects), wave.disruption].join('; ');
+  const keepsPods = effects.length === 0 && effectOf(wave, observed) !== 'undeclared';
+  return [...(keepsPods ? ['no pod is evicted'] : effects), wave.disruption].join('; ');
 }
 
 function isDowngrade({ versionChanges = [] }: ClusterWave): boolean {
@@ -57,9 +72,10 @@ function isDowngrade({ versionChanges = [] }: ClusterWave): boolean {
 }
 
 function dangersOf(
-  { kind, hosts, isApiDown }: ClusterWave,
-  { desired, reboots, laterVersions = [] }: Known,
+  wave: ClusterWave,
+  { desired, hosts: observed, laterVersions = [] }: Known,
 ): readonly KnownDanger[] {
+  const { kind, hosts, isApiDown } = wave;
   const [host = ''] = hosts;
   const dangers: KnownDanger[] = [];
   if (kind === 'bootstrap') {
@@ -70,11 +86,11 @@ function dangersOf(
       : `begin a new cluster on ${host}`;
     dangers.push({ kind: 'creates', subject, what, cluster: true });
   }
-  if (isApiDown === true)
-    dangers.push({
-      ...apiInterrupted(host),
-      ...(reboots && { what: `reboot ${host}: the API is away ${outageLength(true)}` }),
-    });
+  if (isApiDown === true) {
+    const effect = effectOf(wave, observed);
+    const work = effect === 'undeclared' ? 'run tasks on' : effect;
+    dangers.push({ ...apiInterrupted(host), what: `${work} ${host}: the API is away ${outageOf(effect)}` });
+  }
   if (kind === 'upgrade' && laterVersions.length > 0) {
     const what = `drain and restart the nodes again for each later upgrade: ${laterVersions.join(', ')}`;
     dangers.push({
@@ -90,7 +106,7 @@ function dangersOf(
 function workOf(
   wave: ClusterWave,
   role: 'server' | 'agent',
-  { desired, hosts: observed, reboots }: Known,
+  { desired, hosts: observed }: Known,
 ): Pick<WaveSummary, 'what' | 'installs' | 'versions'> {
   const { kind, hosts, versionChanges: versions = [] } = wave;
   const [version] = [...desired.servers, ...desired.agents]
@@ -110,7 +126,7 @@ function workOf(
     case 'start':
       return { what: 'start k3s' };
     case 'restart':
-      return { what: reboots ? 'reboot' : 'restart k3s' };
+      return { what: workByEffect[effectOf(wave, observed)] };
     case 'upgrade': {
       if (versions.length === 0) return { what: `upgrade to ${release}` };
       const steps = versions.map(({ from, to }) => `${from} → ${to}`);
@@ -128,10 +144,10 @@ function workOf(
 function interruptionOf(
   { kind, isApiDown }: ClusterWave,
   role: 'server' | 'agent',
-  reboots: boolean,
+  effect: DisruptiveEffect,
 ): string | undefined {
-  if (isApiDown === true) return `the API is away ${outageLength(reboots)}`;
-  return role === 'server' && (kind === 'restart' || kind === 'upgrade')
-    ? `the API of each is away ${outageLength(reboots)}, while the others serve`
+  if (isApiDown === true) return `the API is away ${outageOf(effect)}`;
+  return role === 'server' && effect !== 'drain' && (kind === 'restart' || kind === 'upgrade')
+    ? `the API of each is away ${outageOf(effect)}, while the others serve`
     : undefined;
 }

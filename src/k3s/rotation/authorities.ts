@@ -18,6 +18,7 @@ import { type CustomCas, noCustomCas, readCustomCas } from './facts/custom-cas.t
  */
 export const k3sAuthoritiesStep = nodeStep({
   name: 'k3s_authorities',
+  nodeEffect: 'live',
   summary:
     'A new cluster starts with the certificate authorities of ca_dir. An existing cluster keeps its CAs; the step warns if they differ.',
   does: 'install the CAs from ca_dir',

@@ -1,7 +1,8 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { ask, askControl } from '../../engine/fact.ts';
-import { defineStep, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import { type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { differingCas } from './authorities.ts';
 import { caAlreadyInUse, caNotTrusted, caWithoutChain, rootKeyNotOnServer } from './error-codes.ts';
@@ -23,7 +24,7 @@ interface Observed {
  * k3s reports only in its log why it rejects CAs, so fleet checks them before the snapshot.
  * @see https://docs.k3s.io/cli/certificate#rotating-custom-ca-certificates
  */
-export const k3sCaRotatableStep = defineStep<typeof args, Observed>({
+export const k3sCaRotatableStep = k3sStep<typeof args, Observed>({
   name: 'k3s_ca_rotatable',
   summary:
     'The certificate authorities of the cluster can be replaced: the CAs in `path` chain to the current roots, or this server can sign new ones with the keys of these roots. Changes nothing.',

@@ -4,9 +4,10 @@ import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
-import { change, defineStep, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type CaRotation, caRotation, caRotationFolder } from '../facts/ca-rotation.ts';
 import type { InUse } from '../facts/in-use.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { ownServerOf } from '../node/own-server.ts';
@@ -39,8 +40,9 @@ const validDays = 7300;
  * where k3s encrypts them.
  * @see https://docs.k3s.io/cli/certificate#rotating-self-signed-ca-certificates
  */
-export const k3sCaRotationStep = defineStep<typeof args, Observed>({
+export const k3sCaRotationStep = k3sStep<typeof args, Observed>({
   name: 'k3s_ca_rotation',
+  nodeEffect: 'live',
   summary:
     'The datastore of the cluster contains new certificate authorities, signed by the old ones or taken from `path`. Servers use them after a restart, and `server/token` of this server contains the hash of the new one. Until `k3s_ca_rotation_end` the step creates no others.',
   does: hostless('load new CAs into the datastore'),
@@ -184,6 +186,7 @@ interface ObservedRotation {
 
 export const k3sCaRotationEndStep = nodeStep<ObservedRotation>({
   name: 'k3s_ca_rotation_end',
+  nodeEffect: 'live',
   summary:
     'All nodes have the new CAs. The files that the rotation used are removed, and the next `k3s_ca_rotation` creates new ones.',
   does: hostless('finish the CA rotation'),

@@ -16,6 +16,8 @@ import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
  */
 export const k3sCertificatesStep = nodeStep({
   name: 'k3s_certificates',
+  nodeEffect: 'restart',
+  k3s: { isDocumented: true },
   summary:
     'k3s runs with new certificates and keys, and keeps the old ones in server/tls-TIME. The step waits until the node is Ready and, on a server with etcd, until its member votes.',
   does: { does: ['rotate the certificates', 'restart k3s'] },

@@ -22,6 +22,7 @@ const reencryptionDeadlineMs = 2 * 60 * 60 * 1000;
 
 export const k3sEncryptionKeysStep = nodeStep<ObservedEncryption>({
   name: 'k3s_encryption_keys',
+  nodeEffect: 'live',
   summary:
     'All Secrets are encrypted with a new key. Afterwards the servers must be restarted, this one first. No new rotation begins until that has been done.',
   does: hostless('encrypt all Secrets with a new key'),
@@ -87,6 +88,7 @@ exit 1`;
 /** @see https://docs.k3s.io/cli/secrets-encrypt */
 export const k3sEncryptionBegunStep = nodeStep<ObservedEncryption>({
   name: 'k3s_encryption_begun',
+  nodeEffect: 'live',
   summary:
     'The datastore has a configuration for encrypting Secrets, at first without a key. The servers use it after a restart with `secrets-encryption`.',
   does: hostless('enable the encryption of Secrets'),
@@ -117,6 +119,7 @@ export const k3sEncryptionBegunStep = nodeStep<ObservedEncryption>({
 
 export const k3sEncryptionAgreedStep = nodeStep({
   name: 'k3s_encryption_agreed',
+  nodeEffect: 'live',
   summary: 'Waits until all servers have the same keys for encrypting Secrets.',
   does: hostless('wait for all servers to have the same encryption keys'),
   look: (node) => ({ status: ask(encryptionStatus(ownServerOf(node))) }),

@@ -3,11 +3,12 @@ import { argumentsOf, secretText, text } from '../../ansible/steps/arguments.ts'
 import { reveal, Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { ask, askOn, type Fact } from '../../engine/fact.ts';
-import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type InUse, withPlannedInputs } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { setVariable } from '../node/install-environment.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { askInstallation, askService, inDataFolder } from '../node/queries.ts';
 import { rootFile } from '../node/root-files.ts';
@@ -39,8 +40,9 @@ type Place =
 const nowhere = '/nonexistent/fleet-token-file';
 
 /** Does not change the token of the cluster, but gives the node the current one. */
-export const k3sTokenHeldStep = defineStep<typeof args, Observed>({
+export const k3sTokenHeldStep = k3sStep<typeof args, Observed>({
   name: 'k3s_token_held',
+  nodeEffect: 'live',
   summary:
     'The node will start with the current token of the cluster, from its environment file or from the file in `token-file`. An agent may have the cluster’s agent-token instead.',
   does: 'update the token',

@@ -1,9 +1,10 @@
 import { contentOf } from '../../ansible/facts/file.ts';
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { ask, askOn } from '../../engine/fact.ts';
-import { defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { refuse, unchanged } from '../../engine/step.ts';
 import { serverData } from '../facts/server-data.ts';
 import { tokenRotation } from '../facts/token-rotation.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation, inDataFolder } from '../node/queries.ts';
 import { overridingTokens, writtenTokens } from '../node/written-token.ts';
@@ -18,7 +19,7 @@ const args = argumentsOf(['from'], {
 });
 
 /** Checked before a new token is created, because the node could not start again with the old one. */
-export const k3sTokenMovableStep = defineStep({
+export const k3sTokenMovableStep = k3sStep({
   name: 'k3s_token_movable',
   summary:
     'The token of the node is in a place that fleet can write to, or is already the new one. Changes nothing.',

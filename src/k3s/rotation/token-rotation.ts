@@ -5,11 +5,12 @@ import { sh } from '../../core/shell.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
-import { change, defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { sameContentFunction } from '../facts/same-content.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { rotationMarker, type TokenRotation, tokenRotation } from '../facts/token-rotation.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { ownServerOf } from '../node/own-server.ts';
@@ -32,6 +33,7 @@ interface Observed {
  */
 export const k3sTokenRotationStep = nodeStep<Observed>({
   name: 'k3s_token_rotation',
+  nodeEffect: 'live',
   summary:
     'The cluster has a new token from k3s. This server has it, and keeps the old one for older snapshots. Until `k3s_token_rotation_end` the step creates no other token.',
   does: hostless('create a new cluster token'),
@@ -87,6 +89,7 @@ interface ObservedRotation {
 
 export const k3sTokenRotationEndStep = nodeStep<ObservedRotation>({
   name: 'k3s_token_rotation_end',
+  nodeEffect: 'live',
   summary: 'All nodes have the new token. The next `k3s_token_rotation` creates another one.',
   does: hostless('finish the token rotation'),
   look: (node) => ({ rotation: ask(tokenRotation(node.settings.k3sServerLocation)) }),
@@ -104,8 +107,9 @@ const notedArgs = argumentsOf(['path'], {
   path: text('The file on the control node, which only its owner can read. Empty: no file is written.'),
 });
 
-export const k3sTokenNotedStep = defineStep({
+export const k3sTokenNotedStep = k3sStep({
   name: 'k3s_token_noted',
+  nodeEffect: 'live',
   writesLocally: true,
   summary: 'A file on the control node contains the token of the cluster, in the short form for inventories.',
   does: ({ path }) => hostless(path ? `save the token to ${path}` : 'save the token'),

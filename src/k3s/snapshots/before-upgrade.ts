@@ -34,6 +34,8 @@ interface Observed {
  */
 export const k3sSavedBeforeStep = nodeStep<Observed>({
   name: 'k3s_saved_before',
+  nodeEffect: 'live',
+  k3s: { prepares: true },
   summary:
     'Before k3s is upgraded, and before SQLite is converted to etcd, the database is saved, as one snapshot for each rollout. The host fails if the snapshot does.',
   does: 'save a snapshot of the datastore',

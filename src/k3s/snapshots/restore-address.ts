@@ -1,10 +1,11 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { Secret } from '../../core/secret.ts';
-import { defineStep, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import { joinedBy, setVariable } from '../node/install-environment.ts';
 import { agentJoinUrl } from '../node/join-url.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation, askService } from '../node/queries.ts';
 
@@ -16,8 +17,9 @@ interface Observed {
 }
 
 /** The machine that replaces a lost server may have another address. Other changes of the inventory are left to `fleet up`. */
-export const k3sRestoreAddressStep = defineStep<typeof args, Observed>({
+export const k3sRestoreAddressStep = k3sStep<typeof args, Observed>({
   name: 'k3s_restore_address',
+  nodeEffect: 'live',
   summary: 'The agent will start with an address at which the restored cluster answers.',
   does: 'update the server address',
   args,

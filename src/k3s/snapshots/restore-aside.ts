@@ -1,7 +1,7 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import {
   asideFolder,
@@ -11,6 +11,7 @@ import {
   sharedBootstrapFiles,
 } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askServerData, askService } from '../node/queries.ts';
 import { endMove, serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
@@ -32,8 +33,9 @@ interface Observed {
  * stay.
  * @see https://docs.k3s.io/cli/etcd-snapshot#restoring-snapshots
  */
-export const k3sRestoreAsideStep = defineStep<typeof args, Observed>({
+export const k3sRestoreAsideStep = k3sStep<typeof args, Observed>({
   name: 'k3s_restore_aside',
+  nodeEffect: 'restart',
   summary:
     'The old database of a server that will join the restored one is moved to server/db-before-restore-STAMP, with its CAs, credentials and tokens. Its snapshots stay.',
   does: 'move the old database aside',

@@ -2,7 +2,7 @@ import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { change, refuse, unchanged } from '../../engine/step.ts';
 import { isStopped } from '../facts/in-use.ts';
 import {
   asideFolder,
@@ -12,6 +12,7 @@ import {
   rotationFiles,
   sharedBootstrapFiles,
 } from '../facts/restore-state.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
 import { endMove, serverDataFunctions } from '../node/set-aside.ts';
@@ -19,8 +20,9 @@ import { endMove, serverDataFunctions } from '../node/set-aside.ts';
 const args = argumentsOf(['stamp'], { stamp: text('The restore to undo, `20261121-003000`.') });
 
 /** Works only until the snapshot has been restored. Afterwards, restore the snapshot that was taken before. */
-export const k3sRestoreBackStep = defineStep({
+export const k3sRestoreBackStep = k3sStep({
   name: 'k3s_restore_back',
+  nodeEffect: 'restart',
   summary: 'The server has its old database again after a restore was abandoned.',
   does: 'put the old database back',
   args,

@@ -4,7 +4,7 @@ import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askControl, type ControlFact } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { localFile } from '../../engine/transfer/local-file.ts';
 import type { Installation } from '../facts/installation.ts';
 import {
@@ -15,6 +15,7 @@ import {
   restoreState,
 } from '../facts/restore-state.ts';
 import { writtenRecord } from '../facts/written-files.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation } from '../node/queries.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
@@ -56,8 +57,9 @@ interface Observed {
   readonly local?: LocalSnapshot | undefined;
 }
 
-export const k3sRestoreBeginStep = defineStep<typeof args, Observed>({
+export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
   name: 'k3s_restore_begin',
+  nodeEffect: 'live',
   summary:
     'The server has the snapshot, and a marker shows that its restore has begun, until `k3s_restore_end`.',
   does: ({ snapshot }) => (snapshot ? `begin the restore of ${snapshot}` : 'begin the restore'),

@@ -3,10 +3,11 @@ import type { Action } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askEach } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
-import { change, defineStep, refuse, refuseWith, unchanged, viewOf } from '../../engine/step.ts';
+import { change, refuse, refuseWith, unchanged, viewOf } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { restoreMarker, restoreState } from '../facts/restore-state.ts';
 import { isNodeOf } from '../node/cluster-nodes.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { deleteNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -20,8 +21,9 @@ const args = argumentsOf([], {
   ),
 });
 
-export const k3sRestoreEndStep = defineStep({
+export const k3sRestoreEndStep = k3sStep({
   name: 'k3s_restore_end',
+  nodeEffect: 'live',
   summary:
     'The restore is finished: Nodes of machines that no longer exist are deleted, and the marker of the restore is removed.',
   does: hostless('finish the restore'),

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import {
@@ -13,6 +13,7 @@ import {
   rotationFiles,
 } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation, askServersData, askService } from '../node/queries.ts';
 import { binaryPath } from '../rules/paths.ts';
@@ -65,8 +66,9 @@ interface Observed {
 
 const resetDeadlineMs = 900_000;
 
-export const k3sRestoreResetStep = defineStep<typeof args, Observed>({
+export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
   name: 'k3s_restore_reset',
+  nodeEffect: 'restart',
   summary:
     'The etcd of this server contains the data of the snapshot, with this server as its only member. k3s keeps the old database as server/db/etcd-old-TIME.',
   does: ({ snapshot }) => (snapshot ? `restore etcd from ${snapshot}` : 'restore etcd'),

@@ -4,7 +4,7 @@ import { argumentsOf, secretText, text } from '../../ansible/steps/arguments.ts'
 import { reveal } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import {
   asideFolder,
@@ -15,6 +15,7 @@ import {
   sharedBootstrapFiles,
 } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askServerData, askService } from '../node/queries.ts';
 import { serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
@@ -46,11 +47,9 @@ function bootstrapKey(token: string): string {
 }
 
 /** Runs before k3s is stopped, so that a damaged snapshot, a wrong token or a full disk causes no downtime. */
-export const k3sRestoreUnpackedStep = defineStep<
-  typeof unpackArgs,
-  { state: RestoreState; data: ServerData }
->({
+export const k3sRestoreUnpackedStep = k3sStep<typeof unpackArgs, { state: RestoreState; data: ServerData }>({
   name: 'k3s_restore_unpacked',
+  nodeEffect: 'live',
   summary: 'A SQLite snapshot is unpacked next to the database. Its checksums and its token are verified.',
   does: { does: ['unpack the snapshot', 'verify it'] },
   args: unpackArgs,
@@ -118,8 +117,9 @@ interface Observed {
   readonly data: ServerData;
 }
 
-export const k3sRestoreSqliteStep = defineStep<typeof restoreArgs, Observed>({
+export const k3sRestoreSqliteStep = k3sStep<typeof restoreArgs, Observed>({
   name: 'k3s_restore_sqlite',
+  nodeEffect: 'restart',
   summary:
     'The server has the SQLite database of the snapshot that k3s_restore_unpacked unpacked. The old one is kept as server/db-before-restore-STAMP, with its CAs, credentials and token.',
   does: ({ snapshot }) => (snapshot ? `restore SQLite from ${snapshot}` : 'restore SQLite'),

@@ -25,6 +25,7 @@ const refused = 'Node password rejected';
  */
 export const k3sRestoreStartedStep = nodeStep<Observed>({
   name: 'k3s_restore_started',
+  nodeEffect: 'live',
   summary:
     'k3s starts with the restored database. The restored node passwords are deleted, because machines that were replaced since the snapshot have new passwords.',
   does: 'start k3s with the restored data',

@@ -2,9 +2,10 @@ import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askOn } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { change, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import { type RestoreState, restoreState } from '../facts/restore-state.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
 import { stopAction } from '../node/start-stop-restart.ts';
@@ -19,8 +20,9 @@ interface Observed {
 }
 
 /** No server may run while etcd is reset on another one, because there would be two clusters. */
-export const k3sRestoreStoppedStep = defineStep<typeof args, Observed>({
+export const k3sRestoreStoppedStep = k3sStep<typeof args, Observed>({
   name: 'k3s_restore_stopped',
+  nodeEffect: 'restart',
   summary:
     'The server is stopped for a restore. A server that has already been restored or has joined the restored one continues to run.',
   does: 'stop k3s',

@@ -2,7 +2,8 @@ import { posix } from 'node:path';
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, unchanged } from '../../engine/step.ts';
+import { change, unchanged } from '../../engine/step.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { ownServerOf } from '../node/own-server.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
@@ -12,8 +13,10 @@ import { commandsUseObjectStore, snapshotFolderOf } from './snapshot-folder.ts';
 
 const args = argumentsOf(['name'], { name: text('The full name of the snapshot.') });
 
-export const k3sSnapshotAbsentStep = defineStep({
+export const k3sSnapshotAbsentStep = k3sStep({
   name: 'k3s_snapshot_absent',
+  nodeEffect: 'live',
+  k3s: { isDocumented: true },
   summary: 'The server has no snapshot of this name, and neither has its object store.',
   does: ({ name }) => (name ? `delete the snapshot ${name}` : 'delete the snapshot'),
   args,

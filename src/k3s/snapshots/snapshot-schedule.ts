@@ -4,18 +4,11 @@ import { withJob } from '../../ansible/steps/cron.ts';
 import { lines, raw, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askStable } from '../../engine/fact.ts';
-import {
-  change,
-  defineStep,
-  type Notice,
-  type Plan,
-  refuse,
-  unchanged,
-  unchangedBut,
-} from '../../engine/step.ts';
+import { change, type Notice, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { serverData } from '../facts/server-data.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
 import { askIdentity } from '../node/queries.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
@@ -62,8 +55,9 @@ export function sqliteNotStored(node: K3sNodeView, host: string): Notice | undef
 const removeSchedule = 'remove the snapshot schedule';
 
 /** `etcd-snapshot-schedule-cron` has no effect on SQLite. */
-export const k3sSnapshotScheduleStep = defineStep<typeof args, Observed>({
+export const k3sSnapshotScheduleStep = k3sStep<typeof args, Observed>({
   name: 'k3s_snapshot_schedule',
+  nodeEffect: 'live',
   summary:
     'A server on SQLite saves scheduled snapshots with a systemd timer or cron, using the etcd-snapshot settings. On etcd, k3s schedules them.',
   does: ({ state }) => (state === 'absent' ? removeSchedule : 'schedule snapshots'),

@@ -1,9 +1,10 @@
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import type { Run } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { change, refuse, unchanged } from '../../engine/step.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
 import { askIdentity } from '../node/queries.ts';
 import { externalDatastoreHasNoSnapshots } from './error-codes.ts';
@@ -35,8 +36,10 @@ function noSnapshots(
   }
 }
 
-export const k3sSnapshotStep = defineStep({
+export const k3sSnapshotStep = k3sStep({
   name: 'k3s_snapshot',
+  nodeEffect: 'live',
+  k3s: { isDocumented: true },
   summary:
     'There is a new snapshot of the cluster’s database in the snapshot directory of the server. An etcd snapshot is also uploaded to the object store, if one is configured.',
   does: ({ name }) => (name ? `save a snapshot named ${name}` : 'save a snapshot'),

@@ -1,5 +1,6 @@
 import type { CompiledPlay } from '../../ansible/playbook/compile-play.ts';
-import { hasStep } from '../../engine/tasks/entries.ts';
+import type { AnyStep } from '../../engine/step.ts';
+import { stepsOf } from '../../engine/tasks/entries.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
 import type { KubeconfigOutcome } from '../kubeconfig/fetch-kubeconfig.ts';
 import { type KubeconfigResult, k3sKubeconfigStep, kubeconfigIn } from '../kubeconfig/kubeconfig.ts';
@@ -32,11 +33,11 @@ export async function applyUntilUsable(
   apply: (run: ClusterRun) => Promise<RunOutcome>,
   wait: typeof apply = (waiting) => applyRun(waiting, {}, context),
 ): Promise<UpOutcome> {
-  const results = new Map<string, unknown>();
+  const results = new Map<AnyStep, unknown>();
   const plays = run.plays.map(
     (play): CompiledPlay => ({ ...play, onResult: (step, result) => results.set(step, result) }),
   );
-  const stateNow = (): ClusterState | undefined => results.get(k3sDnsStep.name) as ClusterState | undefined;
+  const stateNow = (): ClusterState | undefined => results.get(k3sDnsStep) as ClusterState | undefined;
   let outcome = await apply({ ...run, plays });
   if (dryRun) return outcome;
   const waves = run.waves?.needsFinish === true ? run.waves : undefined;
@@ -46,14 +47,14 @@ export async function applyUntilUsable(
       waves === undefined
         ? []
         : plays.filter(({ strategy }) => strategy === 'rolling').map((play) => ({ ...play, tasks: [] }));
-    const waiting = [...observing, ...plays.filter((play) => hasStep(play, k3sDnsStep.name))];
+    const waiting = [...observing, ...plays.filter((play) => stepsOf(play).includes(k3sDnsStep))];
     outcome = {
       ...(await wait({ ...run, plays: waiting, waves })),
       plan: outcome.plan,
     };
   }
   const state = stateNow();
-  const kubeconfig = kubeconfigIn(results.get(k3sKubeconfigStep.name));
+  const kubeconfig = kubeconfigIn(results.get(k3sKubeconfigStep));
   const merged = kubeconfig === undefined ? {} : { kubeconfig };
   if (!succeeded(outcome) || state === undefined) return { ...outcome, ...merged };
   return { ...outcome, ...merged, cluster: { ...state, name: run.clusterName, ...merged } };

@@ -2,12 +2,13 @@ import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { askEach } from '../../engine/fact.ts';
 import { toTheNode } from '../../engine/phrase.ts';
-import { change, defineStep, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { change, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { withNode } from '../node/cluster-nodes.ts';
 import { drainAction, ownsCordon, uncordonScript } from '../node/drain-script.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { type ObservedNodes, ownNode } from '../node/own-node.ts';
@@ -42,8 +43,10 @@ const forReboot = 'reboot';
  * The same request that cordons the node also marks it, so that the next run uncordons only what fleet has cordoned.
  * @see https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/upgrading-linux-nodes/
  */
-export const k3sDrainStep = defineStep<typeof args, Observed>({
+export const k3sDrainStep = k3sStep<typeof args, Observed>({
   name: 'k3s_drain',
+  nodeEffect: 'drain',
+  k3s: { report: { partOf: 'wave' }, prepares: true, isDocumented: true },
   summary:
     'Before an upgrade or a reboot the node is cordoned and its pods are evicted, according to their PodDisruptionBudgets and the variable drain. Replicas of one workload leave one at a time.',
   does: toTheNode('drain'),
@@ -154,6 +157,8 @@ function whyPodsSurvive(
 /** Relies only on fleet's marker on the Node, so that it also cleans up after an interrupted run. */
 export const k3sUncordonStep = nodeStep<ObservedNodes>({
   name: 'k3s_uncordon',
+  nodeEffect: 'live',
+  k3s: { report: { partOf: 'wave' }, isDocumented: true },
   summary:
     'If fleet cordoned the node, in this run or in an interrupted one, the node accepts pods again. A node that somebody else cordoned stays cordoned.',
   does: toTheNode('uncordon'),

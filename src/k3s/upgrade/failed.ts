@@ -3,8 +3,9 @@ import { anything, argumentsOf } from '../../ansible/steps/arguments.ts';
 import { amended, declared, type ErrorCode, runAgain } from '../../core/declare-error.ts';
 import type { Place } from '../../core/errors.ts';
 import { reveal } from '../../core/secret.ts';
-import { defineStep, type Plan, refuseWith } from '../../engine/step.ts';
+import { type Plan, refuseWith } from '../../engine/step.ts';
 import { rolledBack } from '../node/error-codes.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { rejectedFolder } from './rollback.ts';
 
@@ -23,8 +24,9 @@ const args = argumentsOf(['error'], {
 });
 
 /** The last step of a `rescue`: the host has failed, even if it was rolled back. */
-export const k3sFailedStep = defineStep<typeof args, Record<never, never>>({
+export const k3sFailedStep = k3sStep<typeof args, Record<never, never>>({
   name: 'k3s_failed',
+  nodeEffect: 'live',
   summary:
     'The host fails with the error of the block. If k3s_rollback restored something, the error names it.',
   args,

@@ -12,6 +12,8 @@ import { versionFilter } from '../rules/version-line.ts';
 /** Copies the files only while the service runs and has read all of them. */
 export const k3sKeepStep = nodeStep({
   name: 'k3s_keep',
+  nodeEffect: 'live',
+  k3s: { report: { partOf: 'wave' }, prepares: true },
   onlyFiles: true,
   summary:
     'The binary, configuration, unit and environment of a healthy k3s are saved on the node, where only root can read them. k3s_rollback can restore them.',

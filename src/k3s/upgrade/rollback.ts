@@ -4,13 +4,14 @@ import type { Problem } from '../../core/errors.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, defineStep, type Plan, unchanged } from '../../engine/step.ts';
+import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { imagesFolderOf } from '../airgap/needs.ts';
 import { restoreImages } from '../facts/images.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { configPartsFolder, type Kept, kept } from '../facts/kept.ts';
 import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
 import { startFailed, startTimedOut } from '../node/error-codes.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node/node.ts';
 import type { ObservedNodes } from '../node/own-node.ts';
 import { askNodes, askService } from '../node/queries.ts';
@@ -38,8 +39,10 @@ export const rejectedFolder = `${keptFolder}/rejected`;
  * For the `rescue` of a block that changes a node: restores the last working files, restarts k3s and waits until it is
  * ready.
  */
-export const k3sRollbackStep = defineStep<typeof args, Observed>({
+export const k3sRollbackStep = k3sStep<typeof args, Observed>({
   name: 'k3s_rollback',
+  nodeEffect: 'restart',
+  k3s: { report: { errorsFrom: 'start' } },
   summary:
     'If the node is unhealthy with the files on disk, the files that k3s_keep saved are restored, and the step waits until the node is Ready (and its etcd member votes). Nothing changes if the node is healthy or nothing is saved.',
   does: 'roll back k3s',

@@ -14,6 +14,8 @@ import { beginToUnpack } from './unpack.ts';
  */
 export const k3sStageStep = nodeStep<ObservedBinary>({
   name: 'k3s_stage',
+  nodeEffect: 'live',
+  k3s: { report: { partOf: 'wave', errorsFrom: 'version' } },
   onlyFiles: true,
   summary:
     'The binary of the version in k3s_version is on the host and verified: installed, or next to the installed one, so that k3s_binary only has to rename it.',

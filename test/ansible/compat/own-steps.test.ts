@@ -47,6 +47,34 @@ describe('a step of a user', () => {
     expect(err).toContain('Write line instead of lines.');
   });
 
+  test('may replace exactly the built-in steps that the manual lists', () => {
+    const page = readFileSync(join(import.meta.dirname, '../../../docs/custom-steps.md'), 'utf8');
+    const listed = /by using the same name:\n\n([^#]+)/.exec(page)?.[1]?.match(/\w+/g);
+    expect(allSteps.filter(({ module }) => module?.isReplaceable).map(({ name }) => name)).toEqual(listed);
+  });
+
+  test.each([
+    ["'live'", undefined],
+    ["['drain', 'reboot']", undefined],
+    ["'none'", "'none'"],
+    ['[]', '[]'],
+    ["['live', false]", "[ 'live', false ]"],
+  ])('declares the nodeEffect %s', async (effect, wrong) => {
+    const folder = emptyFolder();
+    mkdirSync(join(folder, 'steps'));
+    const source = readFileSync(join(example, 'steps', 'motd.mjs'), 'utf8');
+    writeFileSync(
+      join(folder, 'steps', 'motd.mjs'),
+      source.replace('freeForm:', `nodeEffect: ${effect}, freeForm:`),
+    );
+    const errors = await customSteps(folder, stepKit).then(() => [], asFleetErrors);
+    expect(errors.map(({ message, where }) => [message, where?.file])).toEqual(
+      wrong === undefined
+        ? []
+        : [[`step motd has the unknown nodeEffect ${wrong}`, join(folder, 'steps', 'motd.mjs')]],
+    );
+  });
+
   test.skipIf(!isRoot)('has its arguments checked before the run', () => {
     const cwd = emptyFolder();
     cpSync(example, cwd, { recursive: true });

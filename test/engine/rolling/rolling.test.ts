@@ -56,9 +56,11 @@ class InOrder implements WaveSource {
   async next({ previews, failed }: RolloutInput): Promise<Rollout | Stop> {
     this.rounds.push(
       previews.map(({ host, intents, error }) =>
-        [host.name, ...intents.map(({ step }) => step), ...(error === undefined ? [] : [error.code])].join(
-          ' ',
-        ),
+        [
+          host.name,
+          ...intents.map(({ step }) => step?.name ?? 'include'),
+          ...(error === undefined ? [] : [error.code]),
+        ].join(' '),
       ),
     );
     if (failed.length > 0) return { verdict: 'stop', failed: [] };

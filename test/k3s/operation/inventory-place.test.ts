@@ -12,6 +12,7 @@ import { waitUntilHolds } from '../../../src/engine/facts/wait.ts';
 import type { Host } from '../../../src/engine/fleet.ts';
 import { downloadFailed, sumMissing } from '../../../src/engine/http/error-codes.ts';
 import { problemOf, viewOf } from '../../../src/engine/step.ts';
+import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { noTokenYet } from '../../../src/k3s/node/error-codes.ts';
 import { failsWithK3s } from '../../../src/k3s/node/start-fault.ts';
 import { withInventoryPlace } from '../../../src/k3s/operation/inventory-place.ts';
@@ -48,7 +49,12 @@ writeFileSync(
 const fleet = await loadFleet({ sources: [file] });
 const host = fleet.hosts.get('s1') as Host;
 const explained = (problem: Problem): FleetError =>
-  withInventoryPlace(new FleetError(problem), { host, role: 'server', command: 'up' });
+  withInventoryPlace(new FleetError(problem), {
+    host,
+    role: 'server',
+    step: stepNamed(problem.step ?? ''),
+    command: 'up',
+  });
 
 /** The error of a wait for k3s, which exits with this reason or else times out. */
 function failedStart(logged: string | undefined, messages: readonly string[]): Promise<Problem> {
@@ -138,6 +144,7 @@ it('names a variable that has no line', async () => {
   const explained = withInventoryPlace(error, {
     host: hosts.get('s1') as Host,
     role: 'server',
+    step: stepNamed(error.step ?? ''),
     command: 'up',
   });
   expect(explained.message).toMatch(/check extra_server_args$/);
@@ -157,7 +164,10 @@ it('quotes each message of the log once after a timeout', async () => {
 it('has the cause of the first start if the start after the rollback times out', async () => {
   const cause = await failedStart('unknown flag: --no-such-flag', []);
   const error = new FleetError({ ...(await failedStart(undefined, [])), step: 'k3s_rollback', cause });
-  expect(withInventoryPlace(error, { host, role: 'server', command: 'up' }).where?.line).toBe(12);
+  expect(
+    withInventoryPlace(error, { host, role: 'server', step: stepNamed('k3s_rollback'), command: 'up' }).where
+      ?.line,
+  ).toBe(12);
 });
 
 it('names the next command after the rollback of a failed script', () => {

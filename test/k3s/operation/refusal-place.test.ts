@@ -38,7 +38,7 @@ async function refusal(
   const plan = step.plan(observed, {}, viewOf(host, fleet));
   if (plan.verdict !== 'refuse') throw new Error(plan.because);
   const refused = new FleetError({ ...problemOf(plan), step: step.name });
-  const error = withInventoryPlace(refused, { host, role: 'server', command: 'up' });
+  const error = withInventoryPlace(refused, { host, role: 'server', step, command: 'up' });
   const { line = 0, column = 1 } = error.where ?? {};
   return [error, text.split('\n')[line - 1]?.slice(column - 1)];
 }

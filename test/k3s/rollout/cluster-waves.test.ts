@@ -5,6 +5,8 @@ import { FleetError } from '../../../src/core/errors.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Fleet, Host } from '../../../src/engine/fleet.ts';
 import type { Play } from '../../../src/engine/play.ts';
+import type { AnyStep } from '../../../src/engine/step.ts';
+import { effectsOf } from '../../../src/engine/step.ts';
 import type { PreviewedHost, Rollout, RolloutInput, RolloutRun, Stop } from '../../../src/engine/waves.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { EtcdUse } from '../../../src/k3s/facts/etcd-history.ts';
@@ -138,7 +140,7 @@ class Round {
     return {
       name: 'p',
       hosts: this.hosts,
-      tasks: this.#steps.map((name) => ({ kind: 'task', step: { name } })) as unknown as Play['tasks'],
+      tasks: this.#steps.map((name) => ({ kind: 'task', step: stepNamed(name) })) as unknown as Play['tasks'],
       handlers: [],
       vars: {},
       strategy: 'rolling',
@@ -184,15 +186,18 @@ const wavesIn = (answer: Rollout | Stop): string[] | string =>
     ? `stop ${answer.failed.join(' ')}${answer.error?.code ?? ''}`
     : answer.waves.map(({ kind, hosts }) => `${kind} ${hosts.join(' ')}`);
 
-const restarts = { intents: [{ step: 'k3s_service', changes: true }] };
+/** @param step the name of a built-in step, or a custom one */
+function intent(step: string | Pick<AnyStep, 'name' | 'nodeEffect'>) {
+  const declared = (typeof step === 'string' ? stepNamed(step) : step) as AnyStep;
+  return { step: declared, effects: effectsOf(declared), changes: true };
+}
+
+const restarts = { intents: [intent('k3s_service')] };
 const live = {
-  intents: [
-    { step: 'k3s_images', changes: true },
-    { step: 'k3s_ready', changes: false },
-  ],
+  intents: [intent('k3s_images'), { ...intent('k3s_ready'), changes: false }],
 };
 const failing = (failsIn: string): Partial<PreviewedHost> => ({
-  failsIn,
+  failsIn: stepNamed(failsIn),
   error: new FleetError({ code: 'REFUSED', message: `no: ${failsIn}` }),
 });
 
@@ -206,9 +211,9 @@ describe('what is to be done', () => {
     expect(wavesIn(await decided(whole))).toEqual([]);
   });
 
-  const service = { step: 'k3s_service', changes: true, because: 'its arguments change' };
-  const drain = { step: 'k3s_drain', changes: true };
-  const reboot = { step: 'reboot', changes: true };
+  const service = { ...intent('k3s_service'), because: 'its arguments change' };
+  const drain = intent('k3s_drain');
+  const reboot = intent('reboot');
   const wavesFor = async (host: string, intents: PreviewedHost['intents'], steps: readonly string[]) => {
     const answer = await decided({ ...whole, steps, previews: { [host]: { intents } } });
     return answer.verdict === 'waves' ? answer.waves : [];
@@ -228,13 +233,13 @@ describe('what is to be done', () => {
     ['a1', [reboot], 'pods of a1 stop during a reboot; 1 of 4 agents at a time'],
     ['s1', [drain, service], 'pods of s1 may move; the API of s1 is away for some seconds; s2 and s3 serve'],
     ['s1', [drain, reboot], 'pods of s1 may move; the API of s1 is away during the reboot; s2 and s3 serve'],
-  ])('has a notice for %s with %j', async (host, intents, disruption) => {
-    const steps = intents.map(({ step }) => step);
+  ])('has a notice for %s: case %#', async (host, intents, disruption) => {
+    const steps = intents.flatMap(({ step }) => step?.name ?? []);
     expect(await wavesFor(host, intents, steps)).toMatchObject([{ disruption }]);
   });
 
   it('a reboot for an SELinux policy counts as a restart: one server after the other', async () => {
-    const reboots = { intents: [{ step: 'k3s_policy_boot', changes: true }] };
+    const reboots = { intents: [intent('k3s_policy_boot')] };
     const previews = { s1: reboots, s3: reboots, a2: reboots };
     expect(wavesIn(await decided({ ...whole, previews }))).toEqual([
       'restart s1',
@@ -291,12 +296,65 @@ describe('what is to be done', () => {
     });
   });
 
-  it('an unknown step counts as a restart', async () => {
-    expect(
-      wavesIn(
-        await decided({ ...whole, previews: { s3: { intents: [{ step: 'command', changes: true }] } } }),
-      ),
-    ).toEqual(['restart s3']);
+  const onAll = (...intents: PreviewedHost['intents']) =>
+    Object.fromEntries(['s1', 's2', 'a1'].map((host) => [host, { intents }]));
+
+  it.each([intent({ name: 'k3s_bounce' }), intent({ name: 'bounce' }), intent('command')])(
+    '$step.name declares nothing, so it goes node by node and the plan says only that it may restart k3s',
+    async (undeclared) => {
+      const what = 'run tasks that may restart k3s';
+      expect(await decided({ ...whole, previews: onAll(undeclared) })).toMatchObject({
+        waves: [
+          {
+            hosts: ['s1'],
+            what,
+            disruption: 'the API of s1 is away if k3s restarts; s2 and s3 serve',
+            interrupts: 'the API of each is away if k3s restarts, while the others serve',
+          },
+          { hosts: ['s2'], what },
+          { hosts: ['a1'], what, disruption: '1 of 4 agents at a time' },
+        ],
+      });
+    },
+  );
+
+  it.each<[AnyStep['nodeEffect'], string, string]>([
+    ['restart', 'restart k3s', 'no pod is evicted; the API of s1 is away for some seconds; s2 and s3 serve'],
+    ['drain', 'evict pods', 'pods of s1 may move; k3s keeps running'],
+    [
+      'reboot',
+      'reboot',
+      'pods of s1 stop during a reboot; the API of s1 is away during the reboot; s2 and s3 serve',
+    ],
+    [
+      ['drain', 'restart'],
+      'restart k3s',
+      'pods of s1 may move; the API of s1 is away for some seconds; s2 and s3 serve',
+    ],
+  ])('a custom step that declares %j goes node by node', async (nodeEffect, what, disruption) => {
+    const previews = onAll(intent({ name: 'k3s_mine', nodeEffect }));
+    expect(await decided({ ...whole, previews })).toMatchObject({
+      waves: [{ hosts: ['s1'], what, disruption }, { hosts: ['s2'] }, { hosts: ['a1'] }],
+    });
+  });
+
+  it('a custom step that is live changes all nodes at once, unless another step disrupts them', async () => {
+    const mine = intent({ name: 'mine', nodeEffect: 'live' });
+    expect(wavesIn(await decided({ ...whole, previews: onAll(mine) }))).toEqual(['live s1 s2 a1']);
+    expect(wavesIn(await decided({ ...whole, previews: onAll(mine, intent('copy')) }))).toHaveLength(3);
+  });
+
+  it('a drain goes node by node, unless it only follows from another change', async () => {
+    expect(wavesIn(await decided({ ...whole, previews: onAll(drain) }))).toHaveLength(3);
+    const previews = onAll(intent('k3s_images'), { ...drain, isUndecided: true });
+    expect(wavesIn(await decided({ ...whole, previews }))).toEqual(['live s1 s2 a1']);
+  });
+
+  it('a custom drain that is not decided yet may move pods', async () => {
+    const undecided = { ...intent({ name: 'evict', nodeEffect: 'drain' }), isUndecided: true } as const;
+    expect(await wavesFor('a1', [undecided], [])).toMatchObject([
+      { disruption: 'pods of a1 may move; 1 of 4 agents at a time' },
+    ]);
   });
 
   it('stopped servers are started together, whatever their previews say', async () => {
@@ -500,8 +558,25 @@ describe('when it may be done', () => {
     expect(held(await at('2026-11-21T01:00:00Z'))).toEqual([]);
     expect(held(await at('2026-11-21T04:00:00Z'))).toEqual(['OUTSIDE_WINDOW s2']);
     expect(held(await at('2026-11-21T04:00:00Z', { wish: { atAnyTime: true } }))).toEqual([]);
-    expect(held(await at('2026-11-21T04:00:00Z', { steps: ['reboot'] }))).toEqual([]);
+    const previews = { s2: { intents: [intent('k3s_drain'), intent('reboot')] } };
+    expect(held(await at('2026-11-21T04:00:00Z', { steps: ['reboot'], previews }))).toEqual([]);
   });
+
+  it.each<[AnyStep['nodeEffect'], string[]]>([
+    [undefined, ['OUTSIDE_WINDOW s2']],
+    ['restart', ['OUTSIDE_WINDOW s2']],
+    ['drain', ['OUTSIDE_WINDOW s2']],
+    ['reboot', ['OUTSIDE_WINDOW s2']],
+    ['live', []],
+  ])(
+    'the window decides by the effect %s of a custom step, whose play never pauses',
+    async (nodeEffect, expected) => {
+      const mine = { intents: [intent({ name: 'k3s_bounce', nodeEffect })] };
+      const answer = await at('2026-11-21T04:00:00Z', { steps: [], previews: { s2: mine, a1: mine } });
+      expect(held(answer)).toEqual(expected);
+      expect(answer.verdict === 'waves' && answer.waves.some(({ pause }) => pause)).toBe(false);
+    },
+  );
 
   it('with the pauses of the inventory, which the plan shows', async () => {
     const answer = await at('2026-11-21T01:00:00Z');
@@ -576,7 +651,7 @@ describe('restarts, rotations, restores and system upgrades', () => {
     const previews = Object.fromEntries(
       Object.keys(situation.hosts).map((name) => [
         name,
-        { intents: [{ step, changes: true }], ...situation.previews?.[name] },
+        { intents: [intent(step)], ...situation.previews?.[name] },
       ]),
     );
     const rolling = plays.filter(({ strategy }) => strategy === 'rolling');
@@ -683,7 +758,7 @@ describe('restarts, rotations, restores and system upgrades', () => {
 });
 
 describe('the workload gate', () => {
-  const restarts = { intents: [{ step: 'k3s_running', changes: true }] };
+  const restarts = { intents: [intent('k3s_running')] };
   const names = ['s1', 'a1', 'a2', 'a3'];
 
   async function gated(vars: Record<string, unknown> = {}, command = 'restart') {

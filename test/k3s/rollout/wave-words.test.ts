@@ -35,9 +35,28 @@ test.each<[string, Partial<ClusterWave>, string, string | undefined, string[]]>(
   ],
 ])('a short plan names the work and the interruption of %s', (_, wave, what, interrupts, dangers) => {
   const whole = { hosts: ['s1'], because: '', disruption: 'none', gates: [], ...wave } as ClusterWave;
-  const words = wordsOf(whole, { desired, hosts: new Map(), reboots: false });
+  const words = wordsOf(whole, { desired, hosts: new Map() });
   expect([words.what, words.role, words.interrupts]).toEqual([what, 'server', interrupts]);
   expect(words.dangers?.map((danger) => danger.what) ?? []).toEqual(dangers);
+});
+
+test.each([
+  ['restart', 'restart s1: the API is away for some seconds'],
+  ['reboot', 'reboot s1: the API is away during the reboot'],
+  ['undeclared', 'run tasks on s1: the API is away if k3s restarts'],
+] as const)('the only server with the effect %s has the same danger in other words', (effect, what) => {
+  const wave = {
+    kind: 'restart',
+    hosts: ['s1'],
+    because: '',
+    disruption: '',
+    gates: [],
+    isApiDown: true,
+  } as const;
+  const hosts = new Map([['s1', { effect } as ObservedHost]]);
+  expect(wordsOf(wave, { desired, hosts }).dangers).toMatchObject([
+    { what, subject: { type: 'api-outage', values: ['s1'] } },
+  ]);
 });
 
 test('the first of several upgrades names the later ones', () => {
@@ -45,7 +64,6 @@ test('the first of several upgrades names the later ones', () => {
   const { dangers } = wordsOf(wave, {
     desired,
     hosts: new Map(),
-    reboots: false,
     laterVersions: ['v1.37.2+k3s1'],
   });
   expect(dangers).toMatchObject([{ kind: 'interrupts', what: expect.stringContaining('v1.37.2+k3s1') }]);
@@ -62,6 +80,6 @@ test.each<[string, Partial<ClusterWave>, string | undefined, object]>([
 ])('installations and versions are set only if the description names them: %s', (_, wave, work, fields) => {
   const whole = { hosts: ['a1'], because: '', disruption: '', gates: [], ...wave } as ClusterWave;
   const hosts = new Map([['s1', { installedRole: 'server' } as ObservedHost]]);
-  const words = wordsOf(whole, { desired, hosts, reboots: false, work });
+  const words = wordsOf(whole, { desired, hosts, work });
   expect({ installs: words.installs, versions: words.versions }).toEqual(fields);
 });

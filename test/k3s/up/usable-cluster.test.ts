@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { k3sDnsStep } from '../../../src/k3s/addons/dns.ts';
+import { k3sKubeconfigStep } from '../../../src/k3s/kubeconfig/kubeconfig.ts';
 import type { ClusterRun } from '../../../src/k3s/operation/cluster-run.ts';
 import type { PreparedRun, RunOutcome } from '../../../src/k3s/operation/run.ts';
 import { applyUntilUsable, type UpOutcome } from '../../../src/k3s/up/usable-cluster.ts';
@@ -19,8 +20,8 @@ function finding(
   status: RunOutcome['status'] = 'unchanged',
 ): (run: PreparedRun) => Promise<RunOutcome> {
   return async ({ plays: [play] }) => {
-    play?.onResult?.('k3s_kubeconfig', { context: 'shop', path: '/config' });
-    play?.onResult?.('k3s_dns', { dns });
+    play?.onResult?.(k3sKubeconfigStep, { context: 'shop', path: '/config' });
+    play?.onResult?.(k3sDnsStep, { dns });
     return { status, errors: [], plan: [] };
   };
 }
