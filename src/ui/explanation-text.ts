@@ -1,4 +1,4 @@
-import type { Explanation } from '../k3s/preflight/explanations.ts';
+import type { Explanation } from '../k3s/preflight/define-check.ts';
 import type { Palette } from './color.ts';
 import { paragraph } from './paragraphs.ts';
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { errorCodes } from '../../src/cli/error-catalogue.ts';
 import { variableInfo } from '../../src/k3s/inventory/variables.ts';
-import { explanations } from '../../src/k3s/preflight/explanations.ts';
+import { explanations } from '../../src/k3s/preflight/all-checks.ts';
 import { fleet } from './run-fleet.ts';
 
 test.each(['maintenance_window', 'pause_after', 'server_config_yaml', 'token'])(
@@ -18,10 +18,11 @@ test.each(['maintenance_window', 'pause_after', 'server_config_yaml', 'token'])(
 test('a check has the same explanation as on the reference page', () => {
   const { code, out } = fleet(['explain', 'mtu']);
   expect(code).toBe(0);
-  for (const text of Object.values(explanations.mtu)) expect(out.replace(/\s+/g, ' ')).toContain(text);
+  const mtu = explanations.get('mtu');
+  for (const text of [mtu?.seen, mtu?.why, mtu?.fix]) expect(out.replace(/\s+/g, ' ')).toContain(text);
   expect(JSON.parse(fleet(['explain', 'mtu', '--output', 'json']).out)).toEqual({
     name: 'mtu',
-    ...explanations.mtu,
+    ...mtu,
   });
 });
 

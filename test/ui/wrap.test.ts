@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { topics } from '../../src/cli/catalogue/topics.ts';
 import { errorCodes } from '../../src/cli/error-catalogue.ts';
-import { explanations } from '../../src/k3s/preflight/explanations.ts';
+import { explanations } from '../../src/k3s/preflight/all-checks.ts';
 import { terminalColumns, widthOf, wrapProse } from '../../src/ui/wrap.ts';
 import { overflowingProse } from './overflow.ts';
 
@@ -60,7 +60,7 @@ it('continues the last cell of a row in its column', () => {
 it('fits the message and the fix of every error and check into 80 columns', () => {
   const texts = [
     ...errorCodes.flatMap(({ messages, fixes }) => [...messages, ...fixes]),
-    ...Object.values(explanations).map(({ fix }) => fix),
+    ...[...explanations.values()].map(({ fix }) => fix),
   ];
   expect(overflowingProse(wrapProse(texts.map((text) => `  fix: ${text}`).join('\n'), 80))).toEqual([]);
 });

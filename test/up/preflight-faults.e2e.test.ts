@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { checks, type Finding } from '../../src/k3s/preflight/finding.ts';
+import { checkNames as checks } from '../../src/k3s/preflight/all-checks.ts';
+import type { Finding } from '../../src/k3s/preflight/finding.ts';
 import { type Lab, on, startLab, untilListening } from './lab.ts';
 
 /**

@@ -3,8 +3,8 @@ import { type FleetError, usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
 import { indent } from '../../core/wording.ts';
 import { allVariables, type VariableInfo, variableInfo } from '../../k3s/inventory/variables.ts';
-import { explanations } from '../../k3s/preflight/explanations.ts';
-import { checks } from '../../k3s/preflight/finding.ts';
+import { checkNames, explanations } from '../../k3s/preflight/all-checks.ts';
+import type { Explanation } from '../../k3s/preflight/define-check.ts';
 import type { Palette } from '../../ui/color.ts';
 import { checkText, errorText } from '../../ui/explanation-text.ts';
 import { paragraph } from '../../ui/paragraphs.ts';
@@ -32,22 +32,23 @@ export const explain: RunCommand = async ({ arguments: [name], settings, console
     else console.result(text);
     return exit.ok;
   };
-  const showCheck = (check: (typeof checks)[number]): ExitCode =>
-    show({ name: check, ...explanations[check] }, checkText(check, explanations[check], palette));
-  const check = checks.find((one) => one === name);
-  if (check !== undefined) return showCheck(check);
+  const showCheck = (check: string, explanation: Explanation): ExitCode =>
+    show({ name: check, ...explanation }, checkText(check, explanation, palette));
+  const ofCheck = explanations.get(name);
+  if (ofCheck !== undefined) return showCheck(name, ofCheck);
   const info = variableInfo(name);
   if (info !== undefined) return show(info, variableText(info, palette));
   const error = errorCodes.find(({ code }) => code === name.toUpperCase());
   if (error !== undefined) return show(error, errorText(error, palette));
   // `fleet check --all` reports checks as codes.
-  const coded = checks.find((one) => one === name.toLowerCase().replaceAll('_', '-'));
-  if (coded !== undefined) return showCheck(coded);
+  const coded = name.toLowerCase().replaceAll('_', '-');
+  const ofCode = explanations.get(coded);
+  if (ofCode !== undefined) return showCheck(coded, ofCode);
   throw unknownName(name);
 };
 
 function unknownName(name: string): FleetError {
-  const names = [...allVariables().map((one) => one.name), ...checks];
+  const names = [...allVariables().map((one) => one.name), ...checkNames];
   const codes = errorCodes.map(({ code }) => code);
   const near = nearest(name, name === name.toUpperCase() ? [...codes, ...names] : [...names, ...codes]);
   return usageError(nothingToExplain({ name, isCommand: findCommand(name) !== undefined, near }));

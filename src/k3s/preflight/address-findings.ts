@@ -1,6 +1,11 @@
 import { isIP } from 'node:net';
 import { type Network, parseNetwork } from '../../core/ip.ts';
+import { oncePer } from '../../core/once-per.ts';
+import { commaParts } from '../../core/words.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
+import { clusterCidrStrings, clusterNetworks } from '../node/cluster-networks.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { k3sSetting } from '../node/written-settings.ts';
 import { cidrText } from '../rules/cidr.ts';
 import {
   type NetworkProblem,
@@ -11,38 +16,66 @@ import {
 import { networkProblems } from '../rules/networks.ts';
 import { addressText, clashOf, freeValue, missingFamilies } from '../rules/node-addresses.ts';
 import { isInAllocatedSubnet } from '../rules/pod-networks.ts';
-import { type Found, isFresh, type PreflightHost, runs } from './finding.ts';
-import { lacksIpv6 } from './ipv6-findings.ts';
+import type { CheckQueries } from './check-query.ts';
+import { type CheckedHost, configQueries, isFresh, runs } from './checked-host.ts';
+import { defineCheck } from './define-check.ts';
+import { routesInto } from './facts/routes-into.ts';
+import type { Problem } from './finding.ts';
+import { ipv6Queries, lacksIpv6 } from './ipv6-findings.ts';
 
-/** Checks the cluster networks against each other and against the addresses and routes of the hosts. */
-export function addressFindings(hosts: readonly PreflightHost[]): readonly Found[] {
-  const server = hosts.find(({ role, networks }) => role === 'server' && networks !== undefined) ?? hosts[0];
-  const settings = server?.networks;
-  if (server === undefined || settings === undefined) return [];
-  const taken = hosts.flatMap((host) => networksInUse(host));
-  const hasRun = hosts.some((host) => host.role === 'server' && runs(host));
-  const found = (host: string, problem: NetworkProblem): Found => ({
-    severity: problem.harm === 'doubt' || hasRun ? 'warning' : 'error',
-    check: 'networks',
-    host,
-    evidence: `${problem.setting} ${problem.because}`,
-    fix: networkFixText(settings, problem, hasRun),
-  });
-  const problems = networkProblems(settings, taken);
-  return [
-    ...problems.map((problem) => found(server.host, problem)),
-    ...(problems.some(({ harm }) => harm === 'start')
-      ? []
-      : hosts.flatMap((host) =>
-          clashes(host, settings, hosts, taken).map((problem) => found(host.host, problem)),
-        )),
-  ];
+const queries = {
+  ...configQueries,
+  ...ipv6Queries,
+  routes: (_node, host) => routesInto(clusterCidrStrings(host)),
+} satisfies CheckQueries;
+
+type RoutedHost = CheckedHost<typeof queries>;
+
+export const networksCheck = defineCheck({
+  name: 'networks',
+  seen: "The network for pods (`cluster-cidr`) or for services (`service-cidr`) has no room for all nodes, overlaps the other one, or contains the host's address, its gateway, its DNS server, or a network that it has a route to. An error if a new cluster would not work, else a warning.",
+  why: 'Each node gets a pod subnet, allocated from the start of the network. A host whose address is in such a subnet is cut off from the others. Pods cannot reach other machines with an address in the network. A node without a subnet runs no pods.',
+  fix: 'Set `cluster_cidr` or `service_cidr` to a network that nothing else uses, before the cluster is created. It cannot be changed later.',
+  onRunningNode: 'warning',
+  queries,
+  judgeAll(hosts) {
+    const server = hosts.find(({ role }) => role === 'server') ?? hosts[0];
+    if (server === undefined) return [];
+    const settings = networkSettingsOf(server);
+    const taken = hosts.flatMap((host) => networksInUse(host));
+    const hasRun = hosts.some((host) => host.role === 'server' && runs(host));
+    const found = (host: string, problem: NetworkProblem): Problem => ({
+      severity: problem.harm === 'doubt' || hasRun ? 'warning' : 'error',
+      host,
+      evidence: `${problem.setting} ${problem.because}`,
+      fix: networkFixText(settings, problem, hasRun),
+    });
+    const problems = networkProblems(settings, taken);
+    return [
+      ...problems.map((problem) => found(server.host, problem)),
+      ...(problems.some(({ harm }) => harm === 'start')
+        ? []
+        : hosts.flatMap((host) =>
+            clashes(host, settings, hosts, taken).map((problem) => found(host.host, problem)),
+          )),
+    ];
+  },
+});
+
+/** The cluster networks. For a server, config.yaml on the host counts too. */
+export function networkSettingsOf(host: CheckedHost<typeof configQueries>): NetworkSettings {
+  return clusterNetworks(host.node, host.fleet, host.config?.text, host.facts);
 }
 
+/** The node IPs, if the inventory sets them. */
+export const nodeIpsOf = oncePer((node: K3sNodeView): readonly string[] =>
+  commaParts(k3sSetting(node, 'node-ip') ?? node.settings.nodeIp ?? ''),
+);
+
 function clashes(
-  host: PreflightHost,
+  host: RoutedHost,
   settings: NetworkSettings,
-  hosts: readonly PreflightHost[],
+  hosts: readonly RoutedHost[],
   taken: readonly Network[],
 ): readonly NetworkProblem[] {
   const networks = networksOf(settings);
@@ -95,15 +128,17 @@ function isPodInterface(name: string): boolean {
 }
 
 /** The addresses that k3s uses: those in `node-ip`, or else those of the default routes. */
-function nodeAddresses({ nodeIps, facts }: PreflightHost): readonly string[] {
-  if (nodeIps !== undefined && nodeIps.length > 0) return nodeIps;
+function nodeAddresses({ node, facts }: RoutedHost): readonly string[] {
+  const nodeIps = nodeIpsOf(node);
+  if (nodeIps.length > 0) return nodeIps;
   const routes = [facts.defaultIpv4?.address, facts.defaultIpv6?.address].filter((one) => one !== undefined);
   const first = facts.addresses.find((one) => one.scope === 'global' && !isInnerInterface(one.interface));
   return routes.length > 0 || first === undefined ? routes : [first.address];
 }
 
 /** Without `node-ip`, k3s takes an address of each family that the host has. */
-function nodeFamilies({ nodeIps = [], facts }: PreflightHost): readonly Pick<Network, 'version'>[] {
+function nodeFamilies({ node, facts }: RoutedHost): readonly Pick<Network, 'version'>[] {
+  const nodeIps = nodeIpsOf(node);
   if (nodeIps.length > 0) return nodeIps.flatMap((text) => parseNetwork(text) ?? []);
   return facts.addresses
     .filter(({ scope, interface: name }) => scope === 'global' && !isInnerInterface(name))
@@ -111,7 +146,7 @@ function nodeFamilies({ nodeIps = [], facts }: PreflightHost): readonly Pick<Net
 }
 
 /** The networks in use around a host, which a suggested CIDR must avoid. */
-function networksInUse({ facts, routes = [] }: PreflightHost): readonly Network[] {
+function networksInUse({ facts, routes = [] }: RoutedHost): readonly Network[] {
   return [
     ...facts.addresses
       .filter((one) => !isPodInterface(one.interface))

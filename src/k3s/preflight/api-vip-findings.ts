@@ -1,48 +1,91 @@
 import { firstOf, type Network, parseNetwork, sizeOf } from '../../core/ip.ts';
+import { vipResponders } from '../api-vip/facts/api-vip.ts';
+import { type VipNetwork, vipNetwork } from '../api-vip/facts/vip-network.ts';
 import { hasVirtualAddress } from '../api-vip/keepalived-files.ts';
 import { vipSourceAddress } from '../api-vip/source-address.ts';
+import { type VipService, vipService, vipUnneeded } from '../facts/keepalived.ts';
+import { readOnlySystem } from '../facts/preflight.ts';
+import { virtualAddresses } from '../node/api-address.ts';
+import { addressOf, type K3sNodeView } from '../node/node.ts';
+import { k3sSetting } from '../node/written-settings.ts';
 import { readApiVip } from '../rules/api-vip.ts';
 import { apiVipFix } from '../rules/api-vip-fix.ts';
 import { cidrText, normalAddresses } from '../rules/cidr.ts';
 import { networksOf } from '../rules/network-settings.ts';
 import { addressText, clashOf } from '../rules/node-addresses.ts';
-import { error, type Found, type PreflightHost, warning } from './finding.ts';
+import { networkSettingsOf, nodeIpsOf } from './address-findings.ts';
+import type { CheckQueries } from './check-query.ts';
+import { type CheckedHost, configQueries } from './checked-host.ts';
+import { defineCheck } from './define-check.ts';
+import { error, type Problem, warning } from './finding.ts';
+
+const hasVip = ({ cluster }: K3sNodeView): boolean => virtualAddresses(cluster).length > 0;
+
+export const vipQueries = {
+  vipService: (node) => (hasVip(node) ? vipService : vipUnneeded),
+  vipNetwork: (node) => (hasVip(node) ? vipNetwork : vipUnneeded),
+  vipAnswering: (node) =>
+    hasVip(node) ? vipResponders(virtualAddresses(node.cluster).map(normalAddresses)) : vipUnneeded,
+} satisfies CheckQueries;
+
+interface VipFacts {
+  readonly service: VipService;
+  readonly network: VipNetwork;
+  /** See `vipResponders`. */
+  readonly answering: ReadonlyMap<string, string>;
+}
+
+/** `undefined` without virtual IPs, or if a query has no result. */
+export function vipOf(host: CheckedHost<typeof vipQueries>): VipFacts | undefined {
+  const { vipService: service, vipNetwork: network, vipAnswering: answering } = host;
+  return service && network && answering && { service, network, answering };
+}
+
+const queries = { ...configQueries, ...vipQueries, isReadOnly: readOnlySystem };
+
+type VipHost = CheckedHost<typeof queries>;
 
 /**
  * Virtual IPs that the servers cannot share. These are errors even on a running cluster: `fleet up` would restart its servers for nothing.
  */
-export function apiVipFindings(hosts: readonly PreflightHost[]): readonly Found[] {
-  const servers = hosts.filter(({ role }) => role === 'server');
-  const [first] = servers;
-  const texts = first?.apiVip ?? [];
-  if (first === undefined || texts.length === 0) return [];
-  const found = (evidence: string): Found => error('api-vip', first.host, evidence, apiVipFix);
-  const read = readApiVip(texts);
-  if ('error' in read) return [found(read.error.message)];
-  const { addresses } = read;
-  const problems = addresses.flatMap((address) => {
-    const problem = clusterConflict(address, hosts) ?? externalConflict(address, hosts, servers);
-    return problem === undefined ? [] : [found(`api_vip: ${addressText(address)} ${problem}`)];
-  });
-  return [
-    ...problems,
-    ...(problems.length > 0
-      ? []
-      : servers.flatMap((server) => addresses.flatMap((one) => subnetFindings(server, one)))),
-    ...servers.flatMap(keepalivedFindings),
-  ];
-}
+export const apiVipCheck = defineCheck({
+  name: 'api-vip',
+  seen: 'The servers cannot share the address in `api_vip`: another machine has it, it is the address of a node, it is in the pod or service network, a server has no network that it belongs to, or the k3s of a server serves its API only at another address (`bind-address`). Or a server has neither keepalived nor a way to install it.',
+  why: 'The virtual IP moves to a running server, whose network card then answers for it. That works only in a network that all servers are directly connected to, and for an address that nobody else uses.',
+  fix: 'Choose a free address in the network of the servers, outside the DHCP range. Many clouds ignore addresses that they have not assigned: use their load balancer there, and `api_endpoint`.',
+  onRunningNode: 'error',
+  queries,
+  judgeAll(hosts) {
+    const servers = hosts.filter(({ role }) => role === 'server');
+    const [first] = servers;
+    if (first === undefined || !hasVip(first.node)) return [];
+    const found = (evidence: string): Problem => error(first.host, evidence, apiVipFix);
+    const read = readApiVip(virtualAddresses(first.node.cluster));
+    if ('error' in read) return [found(read.error.message)];
+    const { addresses } = read;
+    const problems = addresses.flatMap((address) => {
+      const problem = clusterConflict(address, hosts) ?? externalConflict(address, hosts, servers);
+      return problem === undefined ? [] : [found(`api_vip: ${addressText(address)} ${problem}`)];
+    });
+    return [
+      ...problems,
+      ...(problems.length > 0
+        ? []
+        : servers.flatMap((server) => addresses.flatMap((one) => subnetFindings(server, one)))),
+      ...servers.flatMap(keepalivedFindings),
+    ];
+  },
+});
 
 /** The conflict, if the cluster already uses the address. */
-function clusterConflict(address: Network, hosts: readonly PreflightHost[]): string | undefined {
+function clusterConflict(address: Network, hosts: readonly VipHost[]): string | undefined {
   const text = addressText(address);
-  const settings = hosts.find(({ networks }) => networks !== undefined)?.networks;
-  const clash = settings && clashOf(networksOf(settings), address);
+  const clash = hosts[0] && clashOf(networksOf(networkSettingsOf(hosts[0])), address);
   if (clash !== undefined)
     return `is in the ${clash.setting === 'cluster-cidr' ? 'pod' : 'service'} network (${cidrText(clash.network)})`;
   const owner = hosts.find(
-    ({ address: written, nodeIps = [], facts }) =>
-      [written ?? '', ...nodeIps].some((one) => normalAddresses(one) === text) ||
+    ({ inventoryHost, node, facts }) =>
+      [addressOf(inventoryHost), ...nodeIpsOf(node)].some((one) => normalAddresses(one) === text) ||
       facts.addresses.some((one) => one.address === text && one.prefixLength < 32),
   );
   return owner === undefined ? undefined : `is already the address of ${owner.host}`;
@@ -51,24 +94,26 @@ function clusterConflict(address: Network, hosts: readonly PreflightHost[]): str
 /** The conflict, if a machine outside the cluster answers at the address. */
 function externalConflict(
   address: Network,
-  hosts: readonly PreflightHost[],
-  servers: readonly PreflightHost[],
+  hosts: readonly VipHost[],
+  servers: readonly VipHost[],
 ): string | undefined {
   const text = addressText(address);
-  const responders = servers.map(({ vip }) => vip?.answering.get(text));
+  const responders = servers.map((server) => vipOf(server)?.answering.get(text));
   const foreignMac = responders.find((one) => one !== undefined && one !== 'own');
   const isOurs = hosts.some(
     ({ facts }) => foreignMac !== undefined && [...facts.macs.values()].includes(foreignMac),
   );
   if (foreignMac === undefined || isOurs || responders.includes('own')) return undefined;
   // A server that was excluded from the run, or is unreachable, may hold the virtual IP.
-  const isShared = servers.some(({ vip }) => hasVirtualAddress(vip?.service.config, text));
-  if (isShared && servers.length < (servers[0]?.serverCount ?? 0)) return undefined;
+  const isShared = servers.some((server) => hasVirtualAddress(vipOf(server)?.service.config, text));
+  if (isShared && servers.length < (servers[0]?.node.servers.length ?? 0)) return undefined;
   return `is taken by another machine (${foreignMac})`;
 }
 
 /** Checks that the address is a usable host address in a subnet of the server. */
-function subnetFindings({ host, vip }: PreflightHost, address: Network): readonly Found[] {
+function subnetFindings(server: VipHost, address: Network): readonly Problem[] {
+  const { host } = server;
+  const vip = vipOf(server);
   if (vip === undefined) return [];
   const text = addressText(address);
   const carrier = vipSourceAddress(text, vip.network.addresses, '');
@@ -77,7 +122,6 @@ function subnetFindings({ host, vip }: PreflightHost, address: Network): readonl
     const has = vip.network.addresses.map((one) => `${one.address}/${one.prefix}`).join(', ');
     return [
       error(
-        'api-vip',
         host,
         `api_vip: ${text} is in none of its networks (${has || 'it has none'})`,
         'Set api_vip to a free address in a network that all servers share. In clouds without such a network, use a load balancer and api_endpoint.',
@@ -92,38 +136,31 @@ function subnetFindings({ host, vip }: PreflightHost, address: Network): readonl
     : subnet.version === 4
       ? 'address'
       : 'subnet-router anycast address';
-  return [
-    error('api-vip', host, `api_vip: ${text} is the ${what} of the network ${cidrText(subnet)}`, apiVipFix),
-  ];
+  return [error(host, `api_vip: ${text} is the ${what} of the network ${cidrText(subnet)}`, apiVipFix)];
 }
 
 /** Checks that a server can run keepalived, and serves its API at the address. */
-function keepalivedFindings({
-  host,
-  facts,
-  vip,
-  apiVip = [],
-  bindAddress,
-  isReadOnly,
-  isOffline,
-}: PreflightHost): readonly Found[] {
+function keepalivedFindings(server: VipHost): readonly Problem[] {
+  const { host, node, facts, isReadOnly } = server;
+  const vip = vipOf(server);
+  const bindAddress = k3sSetting(node, 'bind-address');
   if (vip === undefined) return [];
-  const found: Found[] = [];
+  const found: Problem[] = [];
   if (bindAddress !== undefined && !['0.0.0.0', '::'].includes(bindAddress))
     found.push(
       error(
-        'api-vip',
         host,
         `its k3s serves the API only at ${bindAddress} (bind-address), and not at api_vip`,
         'Remove bind-address from its configuration, or api_vip.',
       ),
     );
-  const hasKubeVip = apiVip.some((address) => vip.network.kubeVip.includes(normalAddresses(address)));
+  const hasKubeVip = virtualAddresses(node.cluster).some((address) =>
+    vip.network.kubeVip.includes(normalAddresses(address)),
+  );
   if (hasKubeVip) return found;
   if (vip.service.init !== 'systemd')
     found.push(
       error(
-        'api-vip',
         host,
         'api_vip needs systemd, which the host does not run',
         'Use servers with systemd, or a load balancer and api_endpoint.',
@@ -132,7 +169,6 @@ function keepalivedFindings({
   else if (vip.service.program === '' && (facts.packageManager === undefined || isReadOnly === true))
     found.push(
       error(
-        'api-vip',
         host,
         'api_vip needs keepalived, which is missing and which fleet cannot install here',
         isReadOnly === true
@@ -140,10 +176,9 @@ function keepalivedFindings({
           : 'Install keepalived by hand.',
       ),
     );
-  else if (vip.service.program === '' && isOffline === true)
+  else if (vip.service.program === '' && node.settings.airgapDir !== undefined)
     found.push(
       warning(
-        'api-vip',
         host,
         'api_vip needs keepalived, which is missing and not in airgap_dir',
         'fleet up installs it from the package repositories of the host: make sure that they have it, or install it first.',

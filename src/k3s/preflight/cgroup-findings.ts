@@ -1,50 +1,79 @@
 import { listed } from '../../core/words.ts';
 import { controllerFix, missingControllers, noController } from '../host/cgroups.ts';
-import type { CgroupBoot } from '../host/facts/cgroup-boot.ts';
+import { type CgroupBoot, cgroupBoot } from '../host/facts/cgroup-boot.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';
-import { autoFixed, error, type Found, type PreflightHost } from './finding.ts';
+import type { CheckedHost } from './checked-host.ts';
+import { defineCheck } from './define-check.ts';
+import { autoFixed, error, type Problem } from './finding.ts';
 
-/** Whether cgroups are mounted and have the controllers that k3s needs. */
-export function cgroupFindings(observed: PreflightHost): readonly Found[] {
-  const { facts, setup } = observed;
-  const boot: CgroupBoot = observed.boot ?? {
-    memory: facts.cgroupMemory || facts.cgroupVersion === undefined,
-    ...{ file: undefined, line: '', ubootScript: undefined, startedWith: facts.kernelCommandLine },
-  };
-  if (boot.memory && setup !== undefined && !runsKubelet(setup.desired)) return [];
-  return [...mounts(observed.host, boot), ...controllers(observed, boot)];
+const queries = { boot: cgroupBoot };
+
+const cgroupsCheck = defineCheck({
+  name: 'cgroups',
+  seen: 'No cgroups are mounted, or the controller `pids` is missing, or with cgroup v2 `cpu` or `cpuset`. Not checked on servers with `disable-agent`.',
+  why: 'k3s exits on startup. A new Alpine mounts no cgroups until its service `cgroups` starts, and containers get only the controllers that their host delegates.',
+  fix: '`fleet up` starts and enables the service of Alpine. Remove the controller from `cgroup_disable` on the kernel command line, or boot a kernel that has it. For a container, delegate it on the host.',
+  onRunningNode: 'warning',
+  queries,
+  judge(observed) {
+    const boot = bootOf(observed);
+    if (boot.memory && !runsKubelet(observed.setup.desired)) return [];
+    return [...mounts(observed.host, boot), ...(boot.memory ? controllers(observed, boot) : [])];
+  },
+});
+
+const cgroupMemoryCheck = defineCheck({
+  name: 'cgroup-memory',
+  seen: 'The kernel has no cgroup controller `memory`.',
+  why: 'k3s does not start without it. The firmware of Raspberry Pis turns it off.',
+  fix: 'On a Raspberry Pi set `allow_reboot: true`: `fleet up` then edits cmdline.txt and reboots. Elsewhere add `cgroup_enable=cpuset cgroup_memory=1 cgroup_enable=memory` to the kernel command line and reboot.',
+  onRunningNode: 'warning',
+  queries,
+  judge(observed) {
+    const boot = bootOf(observed);
+    return boot.memory ? [] : controllers(observed, boot);
+  },
+});
+
+export const cgroupChecks = [cgroupsCheck, cgroupMemoryCheck];
+
+function bootOf({ boot, facts }: CheckedHost<typeof queries>): CgroupBoot {
+  const memory = facts.cgroupMemory || facts.cgroupVersion === undefined;
+  return (
+    boot ?? {
+      memory,
+      file: undefined,
+      line: '',
+      ubootScript: undefined,
+      startedWith: facts.kernelCommandLine,
+    }
+  );
 }
 
-function mounts(host: string, { unmounted }: CgroupBoot): readonly Found[] {
+function mounts(host: string, { unmounted }: CgroupBoot): readonly Problem[] {
   if (unmounted === undefined) return [];
   const evidence = 'no cgroups are mounted at /sys/fs/cgroup';
   if (unmounted.serviceMounts !== undefined)
-    return [autoFixed('cgroups', host, evidence, 'it starts and enables the service cgroups')];
+    return [autoFixed(host, evidence, 'it starts and enables the service cgroups')];
   const fix = 'Mount them (mount -t cgroup2 none /sys/fs/cgroup), and add that mount to /etc/fstab.';
-  return [error('cgroups', host, evidence, fix)];
+  return [error(host, evidence, fix)];
 }
 
 /** The firmware of Raspberry Pis disables controllers. fleet can enable them, but only with a reboot. */
-function controllers({ host, facts, preparation }: PreflightHost, boot: CgroupBoot): readonly Found[] {
+function controllers({ host, facts, preparation }: CheckedHost, boot: CgroupBoot): readonly Problem[] {
   const missing = missingControllers(boot);
   if (missing.length === 0) return [];
-  const check = boot.memory ? 'cgroups' : 'cgroup-memory';
   const evidence = `${noController(missing)}${facts.piModel === '' ? '' : ` (${facts.piModel})`}`;
   const { file, line, byHand } = controllerFix(boot, missing);
   if (file === undefined) {
     const isContainer = facts.container !== '' && facts.container !== 'wsl';
     const delegate = `Let the host of this container delegate ${listed(missing)} to it. If that host lacks it too: ${byHand}`;
-    return [error(check, host, evidence, isContainer ? delegate : byHand)];
+    return [error(host, evidence, isContainer ? delegate : byHand)];
   }
   if (boot.memory && boot.hasK3s === true)
-    return [error(check, host, evidence, `Change the line in ${file} to this one and reboot: ${line}`)];
-  if (preparation?.allowReboot !== true) return [error(check, host, evidence, byHand)];
+    return [error(host, evidence, `Change the line in ${file} to this one and reboot: ${line}`)];
+  if (!preparation.allowReboot) return [error(host, evidence, byHand)];
   return [
-    autoFixed(
-      check,
-      host,
-      evidence,
-      `it enables the controller in ${file} and reboots the host (allow_reboot)`,
-    ),
+    autoFixed(host, evidence, `it enables the controller in ${file} and reboots the host (allow_reboot)`),
   ];
 }

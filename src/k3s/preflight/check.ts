@@ -1,13 +1,16 @@
 import { hostFacts } from '../../ansible/facts/host.ts';
 import { viewOf } from '../../engine/step.ts';
+import type { K3sNodeView } from '../node/node.ts';
 import { askRelease } from '../node/queries.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, selectedNodes } from '../operation/loaded-cluster.ts';
-import { type QueryResult, queryHosts } from '../operation/query-hosts.ts';
+import { queryHosts } from '../operation/query-hosts.ts';
 import { parseVersion } from '../rules/version.ts';
-import { preflight } from './all-findings.ts';
-import { explained, type Finding } from './finding.ts';
-import { downloadSources, type PreflightResults, preflightFacts, preflightHost } from './host-queries.ts';
+import { allChecks } from './all-checks.ts';
+import { type CheckQuery, factOf } from './check-query.ts';
+import { checkedHost } from './checked-host.ts';
+import type { Finding } from './finding.ts';
+import { queriesOf, runChecks } from './run-checks.ts';
 
 /** Finds problems that would make k3s fail or hang. Changes nothing. */
 export async function checkHosts(
@@ -17,9 +20,16 @@ export async function checkHosts(
   const { fleet } = loaded;
   const hosts = selectedNodes(loaded);
   const [first] = hosts;
-  const [queried, sources, release] = await Promise.all([
-    queryHosts(loaded, context, hosts, (host) => preflightFacts(viewOf(host, fleet))),
-    first === undefined ? [] : downloadSources(viewOf(first, fleet)).read(),
+  const queries = [...queriesOf(allChecks)];
+  const [queried, ofControl, release] = await Promise.all([
+    queryHosts(loaded, context, hosts, (host) =>
+      Object.fromEntries(
+        queries.flatMap(([name, query]) =>
+          'onControl' in query ? [] : [[name, factOf(query, viewOf(host, fleet))]],
+        ),
+      ),
+    ),
+    first && controlResults(queries, nodeViewOf(loaded, first)),
     // If the channel cannot be resolved, only the requirements of its version stay unchecked: `outside` reports unreachable URLs.
     first &&
       askRelease(nodeViewOf(loaded, first))
@@ -29,26 +39,23 @@ export async function checkHosts(
   const reachable = queried.flatMap(({ host, facts, result }) => {
     // A host may have its own k3s_version.
     const version = parseVersion(nodeViewOf(loaded, host).settings.k3sVersion) ?? release;
-    return preflightHost(host, fleet, facts as PreflightResults, result.durationMs, version) ?? [];
+    const results = { ...facts, ...ofControl };
+    return checkedHost(host, fleet, results, { askedMs: result.durationMs, release: version }) ?? [];
   });
-  const findings = [
-    ...queried.flatMap(({ result }) => accessFindings(result)),
-    ...preflight(reachable, sources),
-  ];
+  const unreachable = queried.flatMap(({ result }) => {
+    const error = result.errorOf(hostFacts);
+    return error === undefined ? [] : [{ host: result.host, error }];
+  });
+  const findings = runChecks(allChecks, reachable, unreachable);
   return { hosts: hosts.length, findings: loaded.options.redactor.maskDeep(findings, () => 'own') };
 }
 
-/** A host that cannot be reached as root becomes a finding, with the error of the connection. */
-function accessFindings(result: QueryResult): readonly Finding[] {
-  const error = result.errorOf(hostFacts);
-  if (error === undefined) return [];
-  return [
-    explained({
-      severity: 'error',
-      check: 'access',
-      host: result.host,
-      evidence: `${error.code}: ${error.message}`,
-      fix: error.fix ?? 'Log in manually to find the cause.',
-    }),
-  ];
+async function controlResults(
+  queries: readonly (readonly [string, CheckQuery])[],
+  node: K3sNodeView,
+): Promise<Readonly<Record<string, unknown>>> {
+  const results = queries.map(async ([name, query]) =>
+    'onControl' in query ? [[name, await query.onControl(node).read()]] : [],
+  );
+  return Object.fromEntries((await Promise.all(results)).flat());
 }

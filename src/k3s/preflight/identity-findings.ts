@@ -1,53 +1,152 @@
 import { groupBy } from '../../core/grouping.ts';
+import { oncePer } from '../../core/once-per.ts';
+import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
+import { preparedHostName } from '../host/preparation.ts';
+import { nodeNameOf, observedNodeName } from '../node/node.ts';
+import { nameToPin, newNodeAdvice } from '../node/registered-name.ts';
 import { isSet } from '../rules/effective-setting.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';
 import { nodeNameProblem } from '../rules/node-name.ts';
-import { autoFixed, type Check, error, type Found, isFresh, type PreflightHost } from './finding.ts';
+import { perNode } from './check-query.ts';
+import { type CheckedHost, configQueries, isFresh } from './checked-host.ts';
+import { defineCheck } from './define-check.ts';
+import { autoFixed, error, type Problem, warning } from './finding.ts';
 
-/** Reports duplicate node names, machine IDs, product UUIDs and MAC addresses. */
-export function identityFindings(hosts: readonly PreflightHost[]): readonly Found[] {
-  return [
-    ...nodeNames(hosts),
-    ...duplicateFindings(
+const queries = {
+  ...configQueries,
+  identity: perNode(({ settings }) => nodeIdentity(settings.k3sServerLocation)),
+};
+
+type NamedHost = CheckedHost<typeof queries>;
+
+/** Duplicate names after host preparation are errors. Duplicates that preparation removes are warnings. */
+const nodeNameCheck = defineCheck({
+  name: 'node-name',
+  seen: 'Two hosts would have the same node name: from their host names, from `hostname` in the inventory, or from `node-name` in their k3s configuration. Or Kubernetes does not accept a name: it allows only letters, digits, `-` and `.`. Or a host that has joined would register under another name.',
+  why: 'k3s refuses the second one ("Node password rejected, duplicate hostname"), or it replaces the first one. A node with an invalid name never registers. A second Node leaves pods and local volumes on the first.',
+  fix: 'Set `hostname: "{{ inventory_hostname }}"`, and `fleet up` renames hosts that have not joined yet. Or use `hostnamectl set-hostname`, or set `node-name`. fleet keeps the Node name of a renamed host, unless `node-name` has another one.',
+  onRunningNode: 'warning',
+  queries,
+  judgeAll(hosts) {
+    const later = hostsByIdentity(hosts, (host) => namesOf(host).preparedName);
+    const now = hostsByIdentity(hosts, (host) => namesOf(host).nodeName);
+    return hosts.flatMap((host): readonly Problem[] => {
+      const { nodeName, preparedName: name, nameFrom } = namesOf(host);
+      const duplicates = others(later, name, host);
+      if (duplicates.length > 0)
+        return [
+          error(
+            host.host,
+            evidenceOf('node-name', name, duplicates),
+            nodeNameFix(nameFrom, [host, ...duplicates]),
+          ),
+        ];
+      const duplicatesNow = others(now, nodeName, host);
+      if (duplicatesNow.length === 0 || name === nodeName) return [];
+      return [
+        autoFixed(
+          host.host,
+          evidenceOf('node-name', nodeName, duplicatesNow),
+          `it changes the host name to ${name} (hostname)`,
+        ),
+      ];
+    });
+  },
+});
+
+const machineIdCheck = defineCheck({
+  name: 'machine-id',
+  seen: 'Two hosts have the same /etc/machine-id.',
+  why: 'They are clones. DHCP servers may give them the same address, and logs, storage and monitoring confuse them.',
+  fix: 'On all but one run `rm /etc/machine-id && systemd-machine-id-setup`, then reboot.',
+  onRunningNode: 'warning',
+  judgeAll: (hosts) =>
+    duplicateFindings(
       hosts,
       'machine-id',
-      'error',
+      error,
       ({ facts }) => facts.machineId,
       'They are clones: run rm /etc/machine-id && systemd-machine-id-setup on all but one, then reboot.',
     ),
-    ...duplicateFindings(
+});
+
+const productUuidCheck = defineCheck({
+  name: 'product-uuid',
+  seen: 'Two machines have the same firmware UUID. A warning; containers are not compared.',
+  why: 'Storage and cloud drivers identify machines by it.',
+  fix: 'Let the hypervisor give each virtual machine its own UUID.',
+  onRunningNode: 'warning',
+  judgeAll: (hosts) =>
+    duplicateFindings(
       hosts,
       'product-uuid',
-      'warning',
+      warning,
       ({ facts }) => (facts.container === '' ? facts.productUuid : ''),
       'They are clones: let the hypervisor give each virtual machine its own UUID.',
     ),
-    ...duplicateFindings(
+});
+
+const macCheck = defineCheck({
+  name: 'mac',
+  seen: 'The network cards of the default routes of two hosts have the same MAC address.',
+  why: 'Switches send packets to whichever host they heard last, so connections stall at random.',
+  fix: 'Give each virtual machine a network card with its own address.',
+  onRunningNode: 'warning',
+  judgeAll: (hosts) =>
+    duplicateFindings(
       hosts,
       'mac',
-      'error',
+      error,
       macOf,
       'They are clones: give each virtual machine a network card with its own address. Machines with the same address lose packets.',
     ),
-  ];
+});
+
+export const duplicateChecks = [nodeNameCheck, machineIdCheck, productUuidCheck, macCheck];
+
+export const registrationCheck = nodeNameCheck.variant({
+  onRunningNode: 'error',
+  queries,
+  judge: (host, hosts) => [...invalidNodeName(host), ...renamedNode(host, hosts)],
+});
+
+interface NodeNames {
+  /** The Kubernetes node name before host preparation. */
+  readonly nodeName: string;
+  readonly preparedName: string;
+  /**
+   * The source of `preparedName`: the host itself, `hostname` in the inventory, or `node-name` for k3s. `registration` if the host is
+   * registered under a name that neither its host name nor the inventory gives it.
+   */
+  readonly nameFrom: 'host' | 'hostname' | 'node-name' | 'registration';
+  readonly identity: NodeIdentity;
+  /** The host name after host preparation. */
+  readonly hostName: string;
 }
 
+const namesOf = oncePer((host: NamedHost): NodeNames => {
+  const { node, facts, identity = { inUse: facts.hostname, onDisk: '', hasHostnamectl: false } } = host;
+  const hostName = preparedHostName(host.inventoryHost, node, identity, host.service);
+  const nodeName = observedNodeName(node, identity);
+  const preparedName = nodeNameOf(node, hostName);
+  if (identity.registered !== undefined && nodeName !== preparedName)
+    return { nodeName, preparedName: nodeName, nameFrom: 'registration', identity, hostName };
+  const isConfigured = nodeNameOf(node, 'one') === nodeNameOf(node, 'other');
+  const nameFrom = isConfigured ? 'node-name' : hostName === host.preparation.hostname ? 'hostname' : 'host';
+  return { nodeName, preparedName, nameFrom, identity, hostName };
+});
+
 /** An error also while k3s runs, because it runs without ever registering such a node. */
-export function invalidNodeName({
-  host,
-  nodeName,
-  preparedName = nodeName,
-  nameFrom,
-  setup,
-}: PreflightHost): readonly Found[] {
-  const isUnused = setup !== undefined && !runsKubelet(setup.desired);
+function invalidNodeName(observed: NamedHost): readonly Problem[] {
+  const { host, setup } = observed;
+  const { preparedName, nameFrom } = namesOf(observed);
+  const isUnused = !runsKubelet(setup.desired);
   // A config file on the host may name the node, too.
-  const isNamedOnHost = nameFrom !== 'node-name' && setup !== undefined && isSet('node-name', setup.desired);
+  const isNamedOnHost = nameFrom !== 'node-name' && isSet('node-name', setup.desired);
   const problem = isUnused || isNamedOnHost ? undefined : nodeNameProblem(preparedName);
   if (problem === undefined) return [];
   return [
     error(
-      'node-name',
       host,
       `the node name ${JSON.stringify(preparedName)} ${problem.because}`,
       nameFrom === 'node-name'
@@ -58,54 +157,30 @@ export function invalidNodeName({
 }
 
 /** Reports a host that would register as a second Node, and a renamed clone, which must not keep the name of its original. */
-export function renamedNode(observed: PreflightHost, hosts: readonly PreflightHost[]): readonly Found[] {
-  const { host, nodeName, pin, newNodeAdvice } = observed;
-  if (typeof pin === 'object') return [error('node-name', host, pin.because, pin.fix)];
-  if (newNodeAdvice !== undefined && hosts.some((other) => other !== observed && other.nodeName === nodeName))
+function renamedNode(observed: NamedHost, hosts: readonly NamedHost[]): readonly Problem[] {
+  const { host, node, config, parts, written, installation: there } = observed;
+  const { nodeName, nameFrom, identity, hostName } = namesOf(observed);
+  const name = { ...identity, inUse: hostName };
+  const pin =
+    config && parts && written && there && nameToPin(node, { config, parts, written, name, there }, 'up');
+  if (typeof pin === 'object') return [error(host, pin.because, pin.fix)];
+  if (
+    nameFrom === 'registration' &&
+    hosts.some((other) => other !== observed && namesOf(other).nodeName === nodeName)
+  )
     return [
       error(
-        'node-name',
         host,
         `it is registered as ${nodeName}, the node name of another host`,
-        newNodeAdvice,
+        newNodeAdvice(node, identity),
       ),
     ];
   if (pin === undefined) return [];
   const evidence = `it is the node ${pin}, and k3s could register a second node at its next start`;
-  return [autoFixed('node-name', host, evidence, `it sets node-name: ${pin}`)];
+  return [autoFixed(host, evidence, `it sets node-name: ${pin}`)];
 }
 
-/** Duplicate names after host preparation are errors. Duplicates that preparation removes are warnings. */
-function nodeNames(hosts: readonly PreflightHost[]): readonly Found[] {
-  const laterName = ({ nodeName, preparedName = nodeName }: PreflightHost): string => preparedName;
-  const later = hostsByIdentity(hosts, laterName);
-  const now = hostsByIdentity(hosts, ({ nodeName }) => nodeName);
-  return hosts.flatMap((host): readonly Found[] => {
-    const name = laterName(host);
-    const duplicates = others(later, name, host);
-    if (duplicates.length > 0)
-      return [
-        error(
-          'node-name',
-          host.host,
-          evidenceOf('node-name', name, duplicates),
-          nodeNameFix(host, [host, ...duplicates]),
-        ),
-      ];
-    const duplicatesNow = others(now, host.nodeName, host);
-    if (duplicatesNow.length === 0 || name === host.nodeName) return [];
-    return [
-      autoFixed(
-        'node-name',
-        host.host,
-        evidenceOf('node-name', host.nodeName, duplicatesNow),
-        `it changes the host name to ${name} (hostname)`,
-      ),
-    ];
-  });
-}
-
-function nodeNameFix({ nameFrom }: PreflightHost, hosts: readonly PreflightHost[]): string {
+function nodeNameFix(nameFrom: NodeNames['nameFrom'], hosts: readonly CheckedHost[]): string {
   if (nameFrom === 'node-name')
     return 'Its configuration sets node-name: use a different value for each host, or remove it, so that each node has the name of its host.';
   if (nameFrom === 'hostname')
@@ -117,40 +192,40 @@ function nodeNameFix({ nameFrom }: PreflightHost, hosts: readonly PreflightHost[
 }
 
 function duplicateFindings(
-  hosts: readonly PreflightHost[],
-  check: Check,
-  severity: Found['severity'],
-  identityOf: (host: PreflightHost) => string,
+  hosts: readonly CheckedHost[],
+  what: string,
+  report: typeof error,
+  identityOf: (host: CheckedHost) => string,
   fix: string,
-): readonly Found[] {
+): readonly Problem[] {
   const byIdentity = hostsByIdentity(hosts, identityOf);
   return hosts.flatMap((host) => {
     const value = identityOf(host);
     const duplicates = others(byIdentity, value, host);
     if (value === '' || duplicates.length === 0) return [];
-    return [{ severity, check, host: host.host, evidence: evidenceOf(check, value, duplicates), fix }];
+    return [report(host.host, evidenceOf(what, value, duplicates), fix)];
   });
 }
 
-type HostsByIdentity = ReadonlyMap<string, readonly PreflightHost[]>;
+type HostsByIdentity = ReadonlyMap<string, readonly CheckedHost[]>;
 
-function hostsByIdentity(
-  hosts: readonly PreflightHost[],
-  identityOf: (host: PreflightHost) => string,
+function hostsByIdentity<Host extends CheckedHost>(
+  hosts: readonly Host[],
+  identityOf: (host: Host) => string,
 ): HostsByIdentity {
   return new Map(groupBy(hosts, identityOf).map((group) => [identityOf(group[0]), group]));
 }
 
-function others(byIdentity: HostsByIdentity, value: string, host: PreflightHost): readonly PreflightHost[] {
+function others(byIdentity: HostsByIdentity, value: string, host: CheckedHost): readonly CheckedHost[] {
   return (byIdentity.get(value) ?? []).filter((other) => other !== host);
 }
 
-function evidenceOf(check: Check, value: string, duplicates: readonly PreflightHost[]): string {
-  return `${check} ${value} is also used by ${duplicates.map(({ host }) => host).join(', ')}`;
+function evidenceOf(what: string, value: string, duplicates: readonly CheckedHost[]): string {
+  return `${what} ${value} is also used by ${duplicates.map(({ host }) => host).join(', ')}`;
 }
 
 /** The address of the network card that the node uses. */
-function macOf({ facts }: PreflightHost): string {
+function macOf({ facts }: CheckedHost): string {
   const mac = facts.macs.get(facts.defaultIpv4?.interface ?? facts.defaultIpv6?.interface ?? '') ?? '';
   return mac === '00:00:00:00:00:00' ? '' : mac;
 }

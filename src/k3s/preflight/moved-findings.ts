@@ -1,14 +1,23 @@
 import { quorumOf } from '../rules/quorum.ts';
-import { error, type Found, type PreflightHost } from './finding.ts';
+import { defineCheck } from './define-check.ts';
+import { movedMember } from './facts/member-address.ts';
+import { error } from './finding.ts';
 
-/** Servers that no longer have the address of their etcd member: k3s would never finish starting. */
-export function movedFindings(hosts: readonly PreflightHost[]): readonly Found[] {
-  const moved = hosts.filter((host) => host.moved !== undefined);
-  return moved.map(({ host, moved: member, serverCount = 1 }) => {
-    const from = member?.from ?? '';
-    return error('moved-server', host, movedEvidence(from), movedFix(host, from, serverCount, moved.length));
-  });
-}
+export const movedServerCheck = defineCheck({
+  name: 'moved-server',
+  seen: 'A server with embedded etcd no longer has the address of its etcd member, for example a new one from DHCP after a reboot.',
+  why: 'k3s compares the two on startup and hangs if they differ. Agents, and servers without etcd, take a new address by themselves.',
+  fix: 'With three or more servers run `fleet remove HOST` and then `fleet up`: it joins again. A single server takes its new address with `k3s server --cluster-reset`, then `timeout 120 k3s server --disable-network-policy`, while its service is stopped. Reserve the addresses of servers in DHCP.',
+  onRunningNode: 'error',
+  queries: { moved: ({ settings }) => movedMember(settings.k3sServerLocation) },
+  judgeAll(hosts) {
+    const moved = hosts.filter((host) => host.moved !== undefined);
+    return moved.map(({ host, moved: member, node }) => {
+      const from = member?.from ?? '';
+      return error(host, movedEvidence(from), movedFix(host, from, node.servers.length, moved.length));
+    });
+  },
+});
 
 export function movedEvidence(from: string): string {
   return `its address has changed: etcd knows it at ${from}, which the host no longer has, so k3s cannot start`;

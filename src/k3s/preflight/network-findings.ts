@@ -1,249 +1,261 @@
 import { isIP } from 'node:net';
+import type { ControlFact } from '../../engine/fact.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
+import { hostProxy, listeners } from '../facts/preflight.ts';
+import { addressOf, endpointUrl, type K3sNodeView } from '../node/node.ts';
 import { containsNetwork } from '../rules/network-needs.ts';
-import type { SourceReached } from './facts/sources.ts';
-import { autoFixed, error, type Found, isFresh, type PreflightHost, runs, warning } from './finding.ts';
-
-/** Connectivity problems between the nodes, and to external services. */
-export function networkFindings(
-  hosts: readonly PreflightHost[],
-  sources: readonly SourceReached[],
-): readonly Found[] {
-  return [
-    ...hosts.flatMap((host) => [...proxyFindings(host), ...routeFindings(host), ...names(host)]),
-    ...mtuFindings(hosts),
-    ...pathMtuFindings(hosts),
-    ...apiFindings(hosts),
-    ...ways(hosts),
-    ...downloadFindings(hosts, sources),
-  ];
-}
+import { type CheckedHost, isFresh, runs } from './checked-host.ts';
+import { byHost, byRank, defineCheck } from './define-check.ts';
+import { type SourceReached, sourcesReached } from './facts/sources.ts';
+import { autoFixed, error, type Problem, warning } from './finding.ts';
+import { apiOf, environmentOf, ipAddressesOf, needsOf, probeTarget, reachQueries } from './reach-targets.ts';
 
 /**
  * Only if a server runs, since nothing answers before the first start. If `api_endpoint` is the address of a server,
  * that one must run. Servers that are managed elsewhere must always answer.
  */
-function apiFindings(hosts: readonly PreflightHost[]): readonly Found[] {
-  const servers = hosts.filter(({ role }) => role === 'server');
-  const isElsewhere = hosts.some(({ serverCount }) => serverCount === 0);
-  if (!isElsewhere && !servers.some(runs)) return [];
-  return hosts.flatMap(({ host, api }) => {
-    const server = servers.find((one) => one.host === api?.server);
-    if (api?.state !== 'closed' || (server !== undefined && !runs(server))) return [];
-    const evidence = `it cannot reach ${api.url}${isElsewhere ? '' : ', though a server runs'}`;
-    if (server?.opensPorts === true && server.facts.firewalls.length > 0)
+const apiEndpointCheck = defineCheck({
+  name: 'api-endpoint',
+  seen: 'A server runs, but an agent cannot connect to `api_endpoint`.',
+  why: 'The agent would retry forever, and its service would hang while it starts.',
+  fix: 'Check `api_endpoint`, the load balancer that it names, and the firewalls in between (`manage_firewall: check`).',
+  onRunningNode: 'warning',
+  queries: reachQueries,
+  judgeAll(hosts) {
+    const servers = hosts.filter(({ role }) => role === 'server');
+    const isElsewhere = hosts.some(({ node }) => node.servers.length === 0);
+    if (!isElsewhere && !servers.some(runs)) return [];
+    return hosts.flatMap(({ host, role, node, apiPort }) => {
+      if (role === 'server' || apiPort !== 'closed') return [];
+      const server = servers.find((one) => one.host === apiOf(node).server);
+      if (server !== undefined && !runs(server)) return [];
+      const evidence = `it cannot reach ${endpointUrl(node)}${isElsewhere ? '' : ', though a server runs'}`;
+      if (server !== undefined && opensPorts(server))
+        return [
+          autoFixed(host, evidence, `it opens the port in the firewall of ${server.host} (manage_firewall)`),
+        ];
       return [
-        autoFixed(
-          'api-endpoint',
+        error(
           host,
           evidence,
-          `it opens the port in the firewall of ${server.host} (manage_firewall)`,
+          'Check api_endpoint, name resolution on the host, and the firewalls in between (manage_firewall: true opens those of the servers).',
         ),
       ];
-    return [
-      error(
-        'api-endpoint',
-        host,
-        evidence,
-        'Check api_endpoint, name resolution on the host, and the firewalls in between (manage_firewall: true opens those of the servers).',
-      ),
-    ];
-  });
+    });
+  },
+});
+
+/** Whether the host has a firewall in which fleet will open the ports itself. */
+function opensPorts({ node, facts }: CheckedHost): boolean {
+  return node.settings.manageFirewall === true && facts.firewalls.length > 0;
 }
 
 /**
  * A proxy that would also receive requests inside of the cluster. Variables in the inventory take precedence over those
  * of the host.
  */
-function proxyFindings(observed: PreflightHost): readonly Found[] {
-  const { host, environment, unproxied } = observed;
-  const value = (name: string): string | undefined =>
-    environment
-      .flatMap((one) => (one.toUpperCase().startsWith(`${name}=`) ? [one.slice(name.length + 1)] : []))
-      .at(-1);
-  const inherited = isFresh(observed) ? observed.proxy : undefined;
-  const isInInventory = value('HTTP_PROXY') !== undefined || value('HTTPS_PROXY') !== undefined;
-  if (!isInInventory && inherited?.isSet !== true) return [];
-  const exempt =
-    value('NO_PROXY')
-      ?.split(',')
-      .map((word) => word.trim())
-      .filter((word) => word !== '') ??
-    inherited?.spared ??
-    [];
-  const missing = unproxied
-    .flat()
-    .filter(
+const proxyCheck = defineCheck({
+  name: 'proxy',
+  seen: 'k3s uses a proxy, and NO_PROXY lacks the networks of the pods, the services or the nodes. The proxy comes from `extra_service_envs`, from `extra_install_envs`, or from the environment of the host, which the install script copies.',
+  why: 'Requests inside of the cluster go to the proxy, which cannot reach it: webhooks, `kubectl logs` and joining nodes hang.',
+  fix: 'Set NO_PROXY in `extra_service_envs`. The finding contains the complete value.',
+  onRunningNode: 'warning',
+  queries: { proxy: hostProxy },
+  judge(observed) {
+    const { host, node } = observed;
+    const value = (name: string): string | undefined =>
+      environmentOf(node.settings)
+        .flatMap((one) => (one.toUpperCase().startsWith(`${name}=`) ? [one.slice(name.length + 1)] : []))
+        .at(-1);
+    const inherited = isFresh(observed) ? observed.proxy : undefined;
+    const isInInventory = value('HTTP_PROXY') !== undefined || value('HTTPS_PROXY') !== undefined;
+    if (!isInInventory && inherited?.isSet !== true) return [];
+    const exempt =
+      value('NO_PROXY')
+        ?.split(',')
+        .map((word) => word.trim())
+        .filter((word) => word !== '') ??
+      inherited?.spared ??
+      [];
+    const { pods, services } = needsOf(observed.inventoryHost, observed.fleet);
+    const missing = [...pods, ...services, ...ipAddressesOf(node.cluster.nodes)].filter(
       (network) => !exempt.some((word) => word === '*' || word === network || containsNetwork(word, network)),
     );
-  if (missing.length === 0) return [];
-  const desired = [...new Set([...exempt, '127.0.0.1', ...missing, '.svc', '.cluster.local'])].join(',');
-  const from = isInInventory ? '' : ' that is set system-wide';
-  return [
-    error(
-      'proxy',
-      host,
-      `its k3s goes through a proxy${from}, and NO_PROXY lacks ${missing.join(', ')}`,
-      `Add to extra_service_envs: NO_PROXY=${desired}.`,
-    ),
-  ];
-}
-
-function routeFindings({ host, facts, service }: PreflightHost): readonly Found[] {
-  if (facts.defaultIpv4 !== undefined || facts.defaultIpv6 !== undefined || service?.state !== 'absent')
-    return [];
-  return [
-    warning(
-      'default-route',
-      host,
-      'it has no default route, which k3s needs to find its own address',
-      'Set node_ip and flannel_iface for it. If it has only one address, fleet does this itself.',
-    ),
-  ];
-}
-
-/** Whether the host has working DNS servers, and can resolve the names that it needs. */
-function names({ host, facts, reached, names: needed }: PreflightHost): readonly Found[] {
-  const found: Found[] = [];
-  if (facts.nameServers.length === 0) {
-    found.push(
-      warning(
-        'dns',
+    if (missing.length === 0) return [];
+    const desired = [...new Set([...exempt, '127.0.0.1', ...missing, '.svc', '.cluster.local'])].join(',');
+    const from = isInInventory ? '' : ' that is set system-wide';
+    return [
+      error(
         host,
-        '/etc/resolv.conf lists no DNS server',
-        'Pods use the DNS servers of their node: add one to the file (nameserver 10.0.0.1).',
+        `its k3s goes through a proxy${from}, and NO_PROXY lacks ${missing.join(', ')}`,
+        `Add to extra_service_envs: NO_PROXY=${desired}.`,
       ),
-    );
-  }
-  for (const [probe, end] of reached?.ways ?? []) {
-    const [kind, subject = ''] = probe.split(' ');
-    if (kind === 'dns' && end !== 'open' && end !== 'unknown')
-      found.push(
-        warning(
-          'name-server',
-          host,
-          `its DNS server ${subject} ${end === 'silent' ? 'does not answer' : 'rejects queries'}`,
-          'Pods use the DNS servers of their node, and images are fetched by name: correct /etc/resolv.conf, or open port 53/udp.',
-        ),
-      );
-    const name = needed?.get(subject);
-    if (kind !== 'name' || (end !== 'refused' && end !== 'elsewhere') || (needed && !name)) continue;
-    const report = name?.isVital === false ? warning : error;
-    const address = reached?.heard?.get(subject);
-    found.push(
-      end === 'refused'
-        ? report(
-            'name',
-            host,
-            `it cannot resolve ${subject}`,
-            'Repair its name resolution, or use an address in the inventory. For the names of nodes set hosts_entries: true.',
-          )
-        : report(
-            'name',
-            host,
-            `it finds ${subject}${name === undefined ? '' : ` (${name.what})`} only through mDNS or another NSS module, but k3s uses only /etc/hosts and DNS`,
-            name === undefined || name.isServer === true
-              ? `Set hosts_entries: true, so that fleet up writes the addresses of all nodes to /etc/hosts. Or use its address in the inventory (ansible_host, api_endpoint)${address === undefined ? '' : `: ${address}`}.`
-              : `Use its address in place of the name, or add it to /etc/hosts on the nodes${address === undefined ? '' : `: ${address} ${subject}`}.`,
-          ),
-    );
-  }
-  return found;
-}
+    ];
+  },
+});
+
+const defaultRouteCheck = defineCheck({
+  name: 'default-route',
+  seen: 'The host has no default route. A warning, only on hosts without k3s.',
+  why: 'k3s uses the address of the default route as its own, and exits if there is none.',
+  fix: 'Set `node_ip` and `flannel_iface` for the host. If it has only one address, fleet does this itself.',
+  onRunningNode: 'warning',
+  judge({ host, facts, service }) {
+    if (facts.defaultIpv4 !== undefined || facts.defaultIpv6 !== undefined || service?.state !== 'absent')
+      return [];
+    return [
+      warning(
+        host,
+        'it has no default route, which k3s needs to find its own address',
+        'Set node_ip and flannel_iface for it. If it has only one address, fleet does this itself.',
+      ),
+    ];
+  },
+});
+
+export const routingChecks = [proxyCheck, defaultRouteCheck];
 
 /** The MTU of the network card that the node uses. */
-function mtuOf({ facts }: PreflightHost): number | undefined {
+function mtuOf({ facts }: CheckedHost): number | undefined {
   const name = facts.defaultIpv4?.interface ?? facts.defaultIpv6?.interface;
   return name === undefined || isInnerInterface(name) ? undefined : facts.mtus.get(name);
 }
 
 /** Nodes with a higher MTU than others, which lose their large packets. */
-function mtuFindings(hosts: readonly PreflightHost[]): readonly Found[] {
-  const known = hosts.flatMap((host) => mtuOf(host) ?? []);
-  const smallest = Math.min(...known);
-  return hosts.flatMap((host): readonly Found[] => {
-    const mtu = mtuOf(host);
-    if (mtu === undefined) return [];
-    if (mtu < 1330) {
-      return [
-        error(
-          'mtu',
-          host.host,
-          `its MTU is ${mtu}: pods would be left with less than 1280`,
-          'Raise the MTU of its interface. The usual value is 1500.',
-        ),
-      ];
-    }
-    if (mtu === smallest) return [];
-    return [
-      warning(
-        'mtu',
-        host.host,
-        `its MTU is ${mtu}, but other nodes have ${smallest}`,
-        'Set the same MTU on all nodes of a network: otherwise large packets between them are lost.',
-      ),
-    ];
-  });
-}
-
-/** Paths with a smaller MTU than the interfaces at both ends. `mtuFindings` reports differing interfaces. */
-function pathMtuFindings(hosts: readonly PreflightHost[]): readonly Found[] {
-  const byName = new Map(hosts.map((host) => [host.host, host]));
-  return hosts.flatMap(({ host, reached, ways: targets }) => {
-    if (reached?.isNew !== true) return [];
-    return [...reached.paths].flatMap(([address, { size, end, by }]): readonly Found[] => {
-      const peer = targets.get(`path ${address}`)?.host;
-      const other = peer === undefined ? undefined : byName.get(peer);
-      if (end === 'open' || peer === undefined || peer === host) return [];
-      if (other !== undefined && (mtuOf(other) ?? size) < size) return [];
-      const where = `${peer} (${address})`;
-      if (end === 'lost')
+const mtuCheck = defineCheck({
+  name: 'mtu',
+  seen: 'The MTU of the network card is below 1330 (an error), or higher than that of other nodes (a warning).',
+  why: 'flannel needs 50 to 80 bytes of each packet, and IPv6 at least 1280. If nodes differ, large packets between them are lost: connections open, and then hang.',
+  fix: 'Set the same MTU on all nodes of a network.',
+  onRunningNode: 'warning',
+  judgeAll(hosts) {
+    const known = hosts.flatMap((host) => mtuOf(host) ?? []);
+    const smallest = Math.min(...known);
+    return hosts.flatMap((host): readonly Problem[] => {
+      const mtu = mtuOf(host);
+      if (mtu === undefined) return [];
+      if (mtu < 1330) {
         return [
           error(
-            'path-mtu',
-            host,
-            `packets of ${size} bytes, which its interface sends, are lost on the way to ${where}, small ones arrive (tried by ${by})`,
-            `Give the interfaces of all nodes the MTU of the path (ping -M do -s 1372 ${address} tries 1400), or let ICMP "fragmentation needed" through.`,
+            host.host,
+            `its MTU is ${mtu}: pods would be left with less than 1280`,
+            'Raise the MTU of its interface. The usual value is 1500.',
           ),
         ];
+      }
+      if (mtu === smallest) return [];
       return [
         warning(
-          'path-mtu',
-          host,
-          `the path MTU to ${where} is ${end}, but its interface has MTU ${size}`,
-          `Give the interfaces of all nodes the MTU ${end}: otherwise the packets of pods are fragmented.`,
+          host.host,
+          `its MTU is ${mtu}, but other nodes have ${smallest}`,
+          'Set the same MTU on all nodes of a network: otherwise large packets between them are lost.',
         ),
       ];
     });
-  });
-}
+  },
+});
+
+/** Paths with a smaller MTU than the interfaces at both ends. `mtu` reports differing interfaces. */
+const pathMtuCheck = defineCheck({
+  name: 'path-mtu',
+  seen: 'Packets as large as the network card sends do not reach a server, although small ones do (an error); or a router reports a smaller path MTU (a warning). The finding says whether `ping` or a datagram was used.',
+  why: 'A tunnel, a VPN or a switch in between has a smaller MTU: TLS handshakes and image pulls hang although all ports are open.',
+  fix: 'Give the network cards of all nodes the MTU of the path, or let ICMP "fragmentation needed" through. `ping -M do -s 1372 ADDRESS` sends packets of 1400 bytes.',
+  onRunningNode: 'warning',
+  queries: reachQueries,
+  judgeAll(hosts) {
+    const byName = new Map(hosts.map((host) => [host.host, host]));
+    return hosts.flatMap(({ host, node, reached }) => {
+      if (reached?.isNew !== true) return [];
+      return [...reached.paths].flatMap(([address, { size, end, by }]): readonly Problem[] => {
+        const peer = node.cluster.servers.findLast((server) => addressOf(server) === address)?.name;
+        const other = peer === undefined ? undefined : byName.get(peer);
+        if (end === 'open' || peer === undefined || peer === host) return [];
+        if (other !== undefined && (mtuOf(other) ?? size) < size) return [];
+        const where = `${peer} (${address})`;
+        if (end === 'lost')
+          return [
+            error(
+              host,
+              `packets of ${size} bytes, which its interface sends, are lost on the way to ${where}, small ones arrive (tried by ${by})`,
+              `Give the interfaces of all nodes the MTU of the path (ping -M do -s 1372 ${address} tries 1400), or let ICMP "fragmentation needed" through.`,
+            ),
+          ];
+        return [
+          warning(
+            host,
+            `the path MTU to ${where} is ${end}, but its interface has MTU ${size}`,
+            `Give the interfaces of all nodes the MTU ${end}: otherwise the packets of pods are fragmented.`,
+          ),
+        ];
+      });
+    });
+  },
+});
+
+const queries = { ...reachQueries, listeners };
+
+const tcpPortCheck = defineCheck({
+  name: 'tcp-port',
+  seen: 'A port of another node does not answer, or a firewall rejects the connection: 6443 and 10250, 2379 and 2380 between servers, 5001 with the embedded registry. A port that is only unused refuses the connection at once and is not reported.',
+  why: 'Nodes do not join, etcd finds no quorum, and `kubectl logs` and metrics hang.',
+  fix: 'Set `manage_firewall: true` for the firewalls of the nodes. Open security groups and routers by hand.',
+  onRunningNode: 'warning',
+  queries,
+  judgeAll: (hosts) => blockedPorts(hosts, 'tcp'),
+});
+
+const udpPortCheck = defineCheck({
+  name: 'udp-port',
+  seen: 'Port 8472 (VXLAN), or 51820 and 51821 (WireGuard), of another node does not answer. A warning, because UDP gives no certain answer.',
+  why: 'Pods on different nodes cannot reach each other or the cluster DNS, although all nodes are Ready.',
+  fix: 'Set `manage_firewall: true` for the firewalls of the nodes. Open security groups and routers by hand.',
+  onRunningNode: 'warning',
+  queries,
+  judgeAll: (hosts) => blockedPorts(hosts, 'udp'),
+});
+
+const outsideCheck = defineCheck({
+  name: 'outside',
+  seen: 'The machine that runs fleet cannot reach `artifact_url` or `k3s_install_url`; or, with `binary_source: node`, a node cannot reach `artifact_url`.',
+  why: 'k3s is downloaded from there.',
+  fix: 'Allow the connection, set a proxy (HTTPS_PROXY here, `extra_service_envs` for nodes), set `artifact_url` to a mirror, or use `airgap_dir`.',
+  onRunningNode: 'warning',
+  queries,
+  judgeAll: (hosts) => blockedPorts(hosts, 'outside'),
+});
 
 /**
- * Ports of other nodes that a new node cannot reach. Without a firewall, an unused port refuses the connection at once.
+ * Ports that a new node cannot reach. Without a firewall, an unused port refuses the connection at once.
+ * @param kind the protocol for ports of other nodes, or `outside` for targets that are not in the inventory
  */
-function ways(hosts: readonly PreflightHost[]): readonly Found[] {
+function blockedPorts(
+  hosts: readonly CheckedHost<typeof queries>[],
+  kind: 'tcp' | 'udp' | 'outside',
+): readonly Problem[] {
   const byName = new Map(hosts.map((host) => [host.host, host]));
-  return hosts.flatMap(({ host, reached, ways: targets }) => {
+  return hosts.flatMap(({ host, node, fleet, reached }) => {
     if (reached?.isNew !== true) return [];
-    return [...reached.ways].flatMap(([probe, end]): readonly Found[] => {
-      const target = targets.get(probe);
+    return [...reached.ways].flatMap(([probe, end], rank): readonly Problem[] => {
+      if (end !== 'silent' && end !== 'forbidden') return [];
+      const target = probeTarget(node, fleet, probe);
       const peer = target?.host === undefined ? undefined : byName.get(target.host);
-      if (target === undefined || target.host === host || (end !== 'silent' && end !== 'forbidden'))
-        return [];
+      if (target === undefined || target.host === host) return [];
       // A host that does not answer fleet either is reported as unreachable.
       if (target.host !== undefined && peer === undefined) return [];
       const [protocol = '', address = '', port = ''] = probe.split(' ');
+      if (kind !== (target.host === undefined ? 'outside' : protocol)) return [];
       const name = isIP(address) !== 0 && target.host !== undefined ? `${target.host} (${address})` : address;
       // fleet will open its own firewall later. A used UDP port does not answer either.
-      if (peer?.opensPorts === true && peer.facts.firewalls.length > 0) return [];
-      const isTaken = peer?.listeners.some((one) => one.protocol === 'udp' && one.port === Number(port));
+      if (peer !== undefined && opensPorts(peer)) return [];
+      const isTaken = peer?.listeners?.some((one) => one.protocol === 'udp' && one.port === Number(port));
       if (protocol === 'udp' && end === 'silent' && (peer?.reached?.isNew !== true || isTaken === true))
         return [];
       return [
         {
           severity: protocol === 'udp' ? 'warning' : 'error',
-          check: target.host === undefined ? 'outside' : protocol === 'udp' ? 'udp-port' : 'tcp-port',
           host,
+          rank,
           evidence: `${port}/${protocol} of ${name} (${target.what}) ${end === 'forbidden' ? 'is refused by a firewall' : 'does not answer'}`,
           fix:
             target.host === undefined
@@ -256,22 +268,40 @@ function ways(hosts: readonly PreflightHost[]): readonly Found[] {
 }
 
 /** Download URLs that this machine cannot reach, reported only for the first node that needs them. */
-function downloadFindings(
-  hosts: readonly PreflightHost[],
-  sources: readonly SourceReached[],
-): readonly Found[] {
-  const first = hosts.find(({ reached }) => reached?.isNew === true);
-  if (first === undefined) return [];
-  return sources.flatMap(({ url, proxy, failure }): readonly Found[] => {
-    if (failure === undefined) return [];
-    const what = proxy === undefined ? url : `the proxy ${proxy} on the way to ${url}`;
-    return [
-      error(
-        'outside',
-        first.host,
-        `the machine that runs fleet, which downloads k3s for the nodes, cannot reach ${what}: ${failure}`,
-        'Allow the connection, set HTTPS_PROXY, set artifact_url and k3s_install_url to a mirror, or use airgap_dir.',
-      ),
-    ];
-  });
+const downloadCheck = outsideCheck.variant({
+  onRunningNode: 'warning',
+  queries: { ...reachQueries, sources: { onControl: downloadSources } },
+  judgeAll(hosts) {
+    const first = hosts.find(({ reached }) => reached?.isNew === true);
+    if (first?.sources === undefined) return [];
+    return first.sources.flatMap(({ url, proxy, failure }): readonly Problem[] => {
+      if (failure === undefined) return [];
+      const what = proxy === undefined ? url : `the proxy ${proxy} on the way to ${url}`;
+      return [
+        error(
+          first.host,
+          `the machine that runs fleet, which downloads k3s for the nodes, cannot reach ${what}: ${failure}`,
+          'Allow the connection, set HTTPS_PROXY, set artifact_url and k3s_install_url to a mirror, or use airgap_dir.',
+        ),
+      ];
+    });
+  },
+});
+
+/** The URLs from which this machine downloads k3s for the nodes, and whether it reaches them. */
+function downloadSources({ settings }: K3sNodeView): ControlFact<readonly SourceReached[]> {
+  const urls = [
+    ...(settings.binarySource === 'control' ? [settings.artifactUrl] : []),
+    ...(settings.k3sInstallScript === undefined ? [settings.k3sInstallUrl] : []),
+  ].filter((url) => /^https?:/.test(url) && URL.canParse(url));
+  return sourcesReached(settings.airgapDir === undefined ? [...new Set(urls)] : []);
 }
+
+/** Connectivity problems between the nodes, and to external services. */
+export const connectivityChecks = [
+  mtuCheck,
+  pathMtuCheck,
+  apiEndpointCheck,
+  byHost(byRank(tcpPortCheck, udpPortCheck, outsideCheck)),
+  downloadCheck,
+];

@@ -1,11 +1,15 @@
 import { commaParts, listed } from '../../core/words.ts';
-import type { Listener } from '../facts/preflight.ts';
+import { type Listener, listeners } from '../facts/preflight.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
+import { clusterCharts } from '../node/cluster-charts.ts';
 import { componentFlags } from '../rules/component-settings.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';
 import type { Role } from '../rules/paths.ts';
-import { error, type Found, isFresh, type PreflightHost, warning } from './finding.ts';
+import { type CheckedHost, isFresh } from './checked-host.ts';
+import { defineCheck } from './define-check.ts';
+import { error, type Problem, warning } from './finding.ts';
+import { needsOf } from './reach-targets.ts';
 
 interface LocalPort {
   readonly port: number;
@@ -39,70 +43,79 @@ function localPorts(role: Role, sources: SettingSources, hasEtcd: boolean): read
   ];
 }
 
-/**
- * Ports that other programs use, and that k3s needs or takes over.
- * @param server a server of the cluster, if one was queried: its config files may have settings that the inventory lacks
- */
-export function portFindings(host: PreflightHost, server: PreflightHost | undefined): readonly Found[] {
-  const state = host.service?.state;
-  if (state === 'active' || state === 'activating') return [];
-  return [...conflicts(host), ...(isFresh(host) ? takeovers(host, server) : [])];
-}
-
-function conflicts({ host, role, listeners, openings, setup }: PreflightHost): readonly Found[] {
-  const local = setup === undefined ? [] : localPorts(role, setup.desired, setup.hasEtcd);
-  return listeners.flatMap(({ protocol, port, program, boundTo }): readonly Found[] => {
-    const needed =
-      openings.find((one) => one.protocol === protocol && one.first <= port && port <= one.last) ??
-      local.find(
-        (one) => protocol === 'tcp' && one.port === port && (boundTo !== 'external' || one.isPublic),
-      );
-    if (needed === undefined) return [];
-    const owner = program === '' ? 'a program' : program;
-    const list = protocol === 'tcp' ? 'ss -ltnp' : 'ss -lunp';
-    return [
-      error(
-        'port',
-        host,
-        `${owner} listens on ${port}/${protocol}, which k3s needs (${needed.what})`,
-        `Stop ${program === '' ? `it (${list} shows the process)` : program}, or move it to another port.`,
-      ),
-    ];
-  });
-}
+const portCheck = defineCheck({
+  name: 'port',
+  seen: 'Another program listens on a TCP or UDP port that k3s needs, and k3s does not run. Leftovers of a stopped k3s (pods, network devices) are ignored.',
+  why: 'k3s exits when it starts, or the pod network does not come up (for example because of another VXLAN on 8472).',
+  fix: 'Stop the program or move it to another port. `ss -ltnp` and `ss -lunp` show which one it is.',
+  onRunningNode: 'warning',
+  queries: { listeners },
+  judge({ host, role, inventoryHost, fleet, service, setup, listeners: found = [] }) {
+    if (service?.state === 'active' || service?.state === 'activating') return [];
+    const { openings } = needsOf(inventoryHost, fleet);
+    const local = localPorts(role, setup.desired, setup.hasEtcd);
+    return found.flatMap(({ protocol, port, program, boundTo }): readonly Problem[] => {
+      const needed =
+        openings.find((one) => one.protocol === protocol && one.first <= port && port <= one.last) ??
+        local.find(
+          (one) => protocol === 'tcp' && one.port === port && (boundTo !== 'external' || one.isPublic),
+        );
+      if (needed === undefined) return [];
+      const owner = program === '' ? 'a program' : program;
+      const list = protocol === 'tcp' ? 'ss -ltnp' : 'ss -lunp';
+      return [
+        error(
+          host,
+          `${owner} listens on ${port}/${protocol}, which k3s needs (${needed.what})`,
+          `Stop ${program === '' ? `it (${list} shows the process)` : program}, or move it to another port.`,
+        ),
+      ];
+    });
+  },
+});
 
 /** Kubernetes redirects these ports with firewall rules, so no program gets an error. */
-function takeovers(host: PreflightHost, server: PreflightHost | undefined): readonly Found[] {
-  if (host.setup === undefined) return [];
-  const cluster = server?.setup?.desired ?? host.setup.ofServer;
-  const exposed = host.listeners.filter(
-    ({ protocol, boundTo }) => protocol === 'tcp' && boundTo !== 'loopback',
-  );
-  return [...ingressPorts(host, exposed, cluster), ...nodePorts(host, exposed, cluster)];
-}
+const takeoverCheck = defineCheck({
+  name: 'port-takeover',
+  seen: 'A program listens on 80 or 443 while Traefik and ServiceLB are on, or on a port in the range of NodePort Services. A warning, only on hosts without k3s.',
+  why: 'Kubernetes redirects such ports with firewall rules on every node. The program continues to listen and reports no error, but its clients reach the cluster.',
+  fix: 'Set `disable: [traefik]` or `disable: [servicelb]` in `server_config_yaml`, or move the program to other ports. For NodePorts, set `service-node-port-range`.',
+  onRunningNode: 'warning',
+  queries: { listeners },
+  judge(host, hosts) {
+    if (!isFresh(host)) return [];
+    // The config files of a server may have settings that the inventory lacks.
+    const cluster = hosts.find(({ role }) => role === 'server')?.setup.desired ?? host.setup.ofServer;
+    const exposed = (host.listeners ?? []).filter(
+      ({ protocol, boundTo }) => protocol === 'tcp' && boundTo !== 'loopback',
+    );
+    return [...ingressPorts(host, exposed, cluster), ...nodePorts(host, exposed, cluster)];
+  },
+});
+
+export const portChecks = [portCheck, takeoverCheck];
 
 /** Charts whose Service has the type LoadBalancer and the ports 80 and 443 by default. */
 const ingressCharts: readonly string[] = ['ingress-nginx', 'nginx-ingress', 'traefik'];
 
 /** @see https://docs.k3s.io/networking/networking-services#service-load-balancer */
 function ingressPorts(
-  { host, setup, charts = [] }: PreflightHost,
+  { host, node, setup }: CheckedHost,
   exposed: readonly Listener[],
   cluster: SettingSources | undefined,
-): readonly Found[] {
+): readonly Problem[] {
   const web = exposed.filter(({ port }) => port === 80 || port === 443);
   const disabled = [
     ...commaParts((cluster && effectiveSetting('disable', cluster)) ?? ''),
-    ...(setup?.replaced ?? []),
+    ...setup.replaced,
   ];
   if (web.length === 0 || disabled.includes('servicelb')) return [];
   const hasTraefik = !disabled.includes('traefik');
-  const chart = ingressCharts.find((name) => hasChart(charts, name));
+  const chart = ingressCharts.find((name) => hasChart(clusterCharts(node), name));
   if (!hasTraefik && chart === undefined) return [];
   const ingress = hasTraefik ? 'Traefik' : `the chart ${chart}`;
   return [
     warning(
-      'port-takeover',
       host,
       `${listenersText(web)}; ServiceLB will redirect that traffic to ${ingress}${cluster === undefined ? ', unless the servers disable one of them' : ''}`,
       hasTraefik
@@ -113,17 +126,16 @@ function ingressPorts(
 }
 
 function nodePorts(
-  { host }: PreflightHost,
+  { host }: CheckedHost,
   exposed: readonly Listener[],
   cluster: SettingSources | undefined,
-): readonly Found[] {
+): readonly Problem[] {
   const range = (cluster && effectiveSetting('service-node-port-range', cluster)) ?? '30000-32767';
   const [first = 0, last = 0] = range.split('-').map(Number);
   const inRange = exposed.filter(({ port }) => first <= port && port <= last);
   if (inRange.length === 0) return [];
   return [
     warning(
-      'port-takeover',
       host,
       `${listenersText(inRange)}, in the range of NodePorts (${range}); a Service that gets the same port takes over its traffic`,
       'Set service-node-port-range in server_config_yaml to a range without it, or move the program to another port.',

@@ -1,5 +1,5 @@
 import { scaled } from '../../core/timeout-factor.ts';
-import { askControl, type EachQuery, type Queries } from '../../engine/fact.ts';
+import { askControl, type Queries } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, refuse, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { askNodes, companions } from '../host/companions.ts';
@@ -7,22 +7,18 @@ import { finalRelease } from '../node/coming-releases.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease } from '../node/queries.ts';
 import type { K3sVersion } from '../rules/version.ts';
-import { preflight } from './all-findings.ts';
+import { allChecks } from './all-checks.ts';
+import { factOf } from './check-query.ts';
+import { checkedHost } from './checked-host.ts';
 import { overrideBlocksChange, preflightWarnings } from './error-codes.ts';
-import type { SourceReached } from './facts/sources.ts';
 import { evidenceOf, type Finding, fixesOf } from './finding.ts';
-import {
-  downloadSources,
-  type OwnFacts,
-  ownFacts,
-  type PreflightResults,
-  preflightFacts,
-  preflightHost,
-} from './host-queries.ts';
+import { queriesOf, runChecks } from './run-checks.ts';
+import { overrideCheck } from './service-findings.ts';
 
-/** The query results, by node name. */
-type Results = { readonly [Name in keyof PreflightResults]: ReadonlyMap<string, unknown> };
-type Observed = Results & { readonly sources: readonly SourceReached[]; readonly release: K3sVersion };
+/** By query name: a map from node name to result, or the result of the control node. */
+type Observed = { readonly [query: string]: unknown; readonly release: K3sVersion };
+
+const queries = [...queriesOf(allChecks)];
 
 /** The time that a busy small board may take to answer. A run does not measure it. */
 const slowQueryMs = scaled(8000);
@@ -38,29 +34,23 @@ export const k3sPreflightStep = nodeStep<Observed>({
   readsOnly: true,
   look(node, host): Queries<Observed> {
     const nodes = companions(host);
-    const own = ownFacts(host.name, host.fleet);
-    const queries = Object.fromEntries(
-      Object.entries(preflightFacts(host)).map(([name, fact]) => [
-        name,
-        askNodes<unknown>(
-          nodes,
-          fact,
-          name in own ? (other) => ownFacts(other, host.fleet)[name as keyof OwnFacts] : undefined,
-        ),
-      ]),
-    ) as { readonly [Name in keyof Results]: EachQuery<ReadonlyMap<string, unknown>> };
-    return { ...queries, sources: askControl(downloadSources(host)), release: askRelease(node) };
+    const asked = queries.map(([name, query]) => {
+      if ('onControl' in query) return [name, askControl(query.onControl(node))];
+      const factFor = 'perNode' in query ? (other: string) => query.perNode(other, host.fleet) : undefined;
+      return [name, askNodes(nodes, factOf(query, host), factFor)];
+    });
+    return { ...Object.fromEntries(asked), release: askRelease(node) };
   },
   plan(observed, _node, host): Plan<Observed> {
     // `k3s_install` warns about overrides. They do not stop a plan that is only made to report drift.
     const isReportedLater = ({ check, severity }: Finding): boolean =>
-      check === 'override' && (severity === 'warning' || host.vars.get('reports_drift') === true);
+      check === overrideCheck.name && (severity === 'warning' || host.vars.get('reports_drift') === true);
     const all = findingsOf(observed, host).filter(
       (finding) => finding.host === host.name && !isReportedLater(finding),
     );
     const own = all.filter(({ isMended }) => isMended !== true);
     const errors = own.filter(({ severity }) => severity === 'error');
-    if (errors.length > 0 && errors.every(({ check }) => check === 'override'))
+    if (errors.length > 0 && errors.every(({ check }) => check === overrideCheck.name))
       return refuseWith(overrideBlocksChange({ findings: errors }));
     if (errors.length > 0) return refuse(evidenceOf(errors), fixesOf(errors));
     if (own.length === 0) {
@@ -84,12 +74,12 @@ interface CachedFindings {
 const findingsCache = new WeakMap<Host, CachedFindings>();
 
 /** The findings for the whole cluster. They are calculated once for all nodes, as long as the query results are the same. */
-function findingsOf({ sources, release: next, ...results }: Observed, host: HostView): readonly Finding[] {
+function findingsOf({ release: next, ...results }: Observed, host: HostView): readonly Finding[] {
   const release = finalRelease(host, next);
   const nodes = companions(host);
   const [first] = nodes;
   if (first === undefined) return [];
-  const inputs = [sources, release, nodes, ...Object.values(results)];
+  const inputs = [release, nodes, ...Object.values(results)];
   const last = findingsCache.get(first);
   if (last?.inputs.every((one, index) => isSame(one, inputs[index]))) {
     // The next node probably gets these very maps, which are compared at once.
@@ -97,12 +87,13 @@ function findingsOf({ sources, release: next, ...results }: Observed, host: Host
     return last.findings;
   }
   const hosts = nodes.flatMap((node) => {
-    const own = Object.entries(results).map(([query, of]) => [query, of.get(node.name)]);
-    return (
-      preflightHost(node, host.fleet, Object.fromEntries(own) as PreflightResults, slowQueryMs, release) ?? []
-    );
+    const own = queries.map(([name, query]) => [
+      name,
+      'onControl' in query ? results[name] : (results[name] as ReadonlyMap<string, unknown>).get(node.name),
+    ]);
+    return checkedHost(node, host.fleet, Object.fromEntries(own), { askedMs: slowQueryMs, release }) ?? [];
   });
-  const findings = preflight(hosts, sources);
+  const findings = runChecks(allChecks, hosts);
   findingsCache.set(first, { inputs, findings });
   return findings;
 }

@@ -1,15 +1,27 @@
 import { isIP } from 'node:net';
+import { tcpPort } from '../../ansible/facts/port.ts';
 import { oncePer } from '../../core/once-per.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { type FirewallNeeds, firewallNeeds, type ResolvedOpening } from '../host/firewall-needs.ts';
 import type { Cluster } from '../inventory/cluster.ts';
-import { balancedEndpoint, listenPortOf, mayHaveKeptPort } from '../node/api-address.ts';
+import { balancedEndpoint, endpointPort, listenPortOf, mayHaveKeptPort } from '../node/api-address.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
-import type { ReachTargets } from './facts/reach.ts';
+import type { CheckQueries } from './check-query.ts';
+import { lookupS, type ReachTargets, reachOf } from './facts/reach.ts';
 import { hostAndPort } from './facts/sources.ts';
-import type { ProbeTarget } from './finding.ts';
 import { type NeededName, neededNames } from './needed-names.ts';
+
+const connectTimeoutS = 2;
+
+/** The connectivity tests, and whether the address of the API answers. */
+export const reachQueries = {
+  reached: (node, { fleet }) => reachOf(targetsOf(node, fleet)),
+  apiPort(node) {
+    const { address } = apiOf(node);
+    return tcpPort(address, endpointPort(node), connectTimeoutS + (isIP(address) === 0 ? lookupS : 0));
+  },
+} satisfies CheckQueries;
 
 export const ipAddressesOf = oncePer((hosts: readonly Host[]): readonly string[] =>
   hosts.map((host) => addressOf(host)).filter((address) => isIP(address) !== 0),
@@ -35,6 +47,33 @@ export function apiOf({ settings, cluster }: K3sNodeView): {
   };
 }
 
+/** The names and addresses at which this cluster's API is reached. */
+export function endpointsOf({ settings, cluster }: K3sNodeView): readonly string[] {
+  return [
+    ...(settings.apiEndpoint === undefined ? [] : [settings.apiEndpoint]),
+    ...cluster.servers.flatMap((server) => [addressOf(server), server.name]),
+    '127.0.0.1',
+    'localhost',
+  ];
+}
+
+/** The target of a connection test. */
+interface ProbeTarget {
+  readonly what: string;
+  /** The inventory name of the target; `undefined` if it is not in the inventory. */
+  readonly host: string | undefined;
+}
+
+/** @param probe a key of `Reached.ways`: `tcp 10.0.0.1 6443` */
+export function probeTarget(node: K3sNodeView, fleet: Fleet, probe: string): ProbeTarget | undefined {
+  return ringOf(node.cluster, fleet).ways.get(probe) ?? serverWaysOf(node, fleet).get(probe);
+}
+
+const serverWaysOf = oncePer((node: K3sNodeView, fleet: Fleet): ReadonlyMap<string, ProbeTarget> => {
+  const used = serverTargetsOf(node, fleet).filter(({ from }) => from === 'nodes' || node.role === 'server');
+  return new Map(used.map(wayOf));
+});
+
 interface Target extends ProbeTarget {
   readonly protocol: 'tcp' | 'udp';
   readonly address: string;
@@ -43,7 +82,7 @@ interface Target extends ProbeTarget {
   readonly from: 'nodes' | 'servers';
 }
 
-export function targetsOf(node: K3sNodeView, fleet: Fleet): ReachTargets {
+function targetsOf(node: K3sNodeView, fleet: Fleet): ReachTargets {
   const { settings, cluster } = node;
   const targets = serverTargetsOf(node, fleet);
   const servers = cluster.servers.map((server) => addressOf(server));
@@ -77,7 +116,7 @@ export function neededNamesOf(node: K3sNodeView, fleet: Fleet): readonly NeededN
 }
 
 /** The targets that a new node must reach: all ports of the servers. */
-export function serverTargetsOf(node: K3sNodeView, fleet: Fleet): readonly Target[] {
+function serverTargetsOf(node: K3sNodeView, fleet: Fleet): readonly Target[] {
   const { servers } = node.cluster;
   const [first] = servers;
   if (first === undefined) return [];
@@ -93,7 +132,7 @@ export function serverTargetsOf(node: K3sNodeView, fleet: Fleet): readonly Targe
 }
 
 /** The ports that agents open for other nodes: the kubelet and the pod network. Each node tests the next one. */
-export const ringOf = oncePer(({ agents }: Cluster, fleet: Fleet): Ring => {
+const ringOf = oncePer(({ agents }: Cluster, fleet: Fleet): Ring => {
   const [first] = agents;
   const openings = first === undefined ? [] : needsOf(first, fleet).openings;
   const opened = openings.filter(({ group }) => group === 'nodes');
@@ -111,7 +150,7 @@ interface Ring {
 }
 
 /** A target under the key that its result has in `Reached.ways`. */
-export function wayOf({ protocol, address, port, what, host }: Target): readonly [string, ProbeTarget] {
+function wayOf({ protocol, address, port, what, host }: Target): readonly [string, ProbeTarget] {
   return [`${protocol} ${address} ${port}`, { what, host }];
 }
 

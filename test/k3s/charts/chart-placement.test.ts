@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import type { HostFacts } from '../../../src/ansible/facts/host.ts';
 import { clusterNeeds } from '../../../src/k3s/airgap/desired-images.ts';
 import type { ChartFiles } from '../../../src/k3s/charts/chart-files.ts';
 import { valuesOf } from '../../../src/k3s/charts/chart-values.ts';
@@ -7,9 +6,9 @@ import type { InstalledCharts } from '../../../src/k3s/charts/facts/installed-ch
 import { k3sHelmChartsStep } from '../../../src/k3s/charts/helm-charts.ts';
 import type { Values } from '../../../src/k3s/inventory/charts/merged-values.ts';
 import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
-import { chartFindings } from '../../../src/k3s/preflight/chart-findings.ts';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
+import { chartCheck } from '../../../src/k3s/preflight/chart-findings.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
+import { findingsOf } from '../preflight/checked-host.ts';
 import { type AnyPlan, actionsIn, decided, type Nodes, nodesOf } from '../rules/inventory-of.ts';
 
 /** What the known charts get, or are refused for, because of the cluster that they run in. */
@@ -146,27 +145,33 @@ describe('Rancher', () => {
 });
 
 describe('the preflight checks', () => {
-  async function findings(chart: unknown, ...hosts: readonly Vars[]): Promise<readonly string[]> {
-    const { charts } = settingsOf((await nodesOf({ vars: { charts: [chart] } }))('s1'));
-    const complete = hosts.map(({ architecture = 'x86_64', ...more }, index) => ({
-      host: `n${index + 1}`,
-      charts,
-      facts: { architecture, addresses: [] } as Partial<HostFacts>,
+  interface Node {
+    readonly architecture?: string;
+    readonly isServer?: true;
+    readonly vars?: Vars;
+    readonly answers?: Vars;
+    readonly release?: string;
+  }
+
+  /** The nodes are agents unless stated otherwise, and are shown as `n1`, `n2` …. */
+  async function findings(chart: unknown, ...nodes: readonly Node[]): Promise<readonly string[]> {
+    const hosts = nodes.map(({ architecture = 'x86_64', isServer, ...more }, index) => ({
+      name: `${isServer ? 's' : 'a'}${index + 1}`,
+      facts: { architecture, addresses: [] },
       ...more,
     }));
-    return chartFindings(complete as unknown as readonly PreflightHost[]).map(
-      ({ severity, host }) => `${severity} ${host}`,
-    );
+    const all = await findingsOf(chartCheck, hosts, { charts: [chart] });
+    return all.map(({ severity, host }) => `${severity} n${host.slice(1)}`);
   }
   const arm = { architecture: 'armv7l' };
-  const running = { service: { state: 'active' } };
+  const running = { answers: { service: { state: 'active' } } };
 
-  test.each<[string, readonly Vars[], readonly string[]]>([
+  test.each<[string, readonly Node[], readonly string[]]>([
     ['a new node', [{}, arm], ['error n2']],
     ['a 32-bit system on a 64-bit processor', [{ architecture: 'armv8l' }], ['error n1']],
     ['a node that runs', [running, { ...arm, ...running }], ['warning n2']],
-    ['a cluster without other nodes', [{ ...arm, ...running, role: 'server', serverCount: 1 }], ['error n1']],
-    ['a tainted node', [{}, { ...arm, taints: [{ key: 'a', value: '', effect: 'NoSchedule' }] }], []],
+    ['a cluster without other nodes', [{ ...arm, ...running, isServer: true }], ['error n1']],
+    ['a tainted node', [{}, { ...arm, vars: { node_taints: ['a:NoSchedule'] } }], []],
     ['64-bit ARM', [{ architecture: 'aarch64' }], []],
   ])('Longhorn on ARM: %s', async (_, hosts, expected) => {
     expect(await findings('longhorn', ...hosts)).toEqual(expected);
@@ -178,8 +183,8 @@ describe('the preflight checks', () => {
     ['v1.36.1+k3s1', 'warning n1'],
   ])('BGP with an old MetalLB on Kubernetes 1.36, where %s is installed', async (installed, expected) => {
     const host = {
-      release: mustParseVersion('v1.36.3+k3s1'),
-      installed: installed && mustParseVersion(installed),
+      release: 'v1.36.3+k3s1',
+      answers: { binary: { version: installed && mustParseVersion(installed) } },
     };
     expect(await findings({ ...bgp, version: '0.15.3' }, host)).toEqual([expected]);
   });

@@ -6,11 +6,9 @@ import { raw } from '../../../src/core/shell.ts';
 import { k3sCgroupMountsStep } from '../../../src/k3s/host/cgroup-mounts.ts';
 import { k3sCgroupsStep } from '../../../src/k3s/host/cgroups.ts';
 import { cgroupBoot } from '../../../src/k3s/host/facts/cgroup-boot.ts';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { releaseFindings } from '../../../src/k3s/preflight/release-findings.ts';
-import { parseVersion } from '../../../src/k3s/rules/version.ts';
+import { releaseChecks } from '../../../src/k3s/preflight/release-findings.ts';
 import { MovedRoot } from '../node/moved-root.ts';
-import { type CheckedHost, findingsFor } from '../preflight/checked-host.ts';
+import { type CheckedHost, findingsFor, findingsOf } from '../preflight/checked-host.ts';
 import { actionsIn, decided, nodesOf, scriptsIn, writtenBy } from '../rules/inventory-of.ts';
 
 type Files = Readonly<Record<string, string>>;
@@ -147,12 +145,12 @@ describe('a host without mounted cgroups', () => {
       { ...openrc('hybrid'), '/etc/conf.d/cgroups': 'rc_cgroup_mode=unified\n' },
       false,
     ],
-  ])('is judged by the version that it would mount: %s', (_, files, isV1) => {
+  ])('is judged by the version that it would mount: %s', async (_, files, isV1) => {
     const host = machine(files);
     const facts = host.ask(hostFacts);
     expect(facts.cgroupVersion).toBeUndefined();
-    const observed = { host: 'a1', facts, boot: host.ask(cgroupBoot), release: parseVersion('v1.36.3+k3s1') };
-    expect(releaseFindings([observed as PreflightHost]).map(({ check }) => check)).toEqual(
+    const observed = { name: 'a1', facts, answers: { boot: host.ask(cgroupBoot) }, release: 'v1.36.3+k3s1' };
+    expect((await findingsOf(releaseChecks, [observed])).map(({ check }) => check)).toEqual(
       isV1 ? ['cgroup-v1'] : [],
     );
   });

@@ -4,9 +4,9 @@ import { parseAddresses } from '../../../src/ansible/facts/host-network.ts';
 import { parseSysctlFiles } from '../../../src/ansible/facts/sysctl-files.ts';
 import { ipv6Switches } from '../../../src/k3s/host/facts/ipv6-switches.ts';
 import { k3sIpv6Step } from '../../../src/k3s/host/ipv6.ts';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { ipv6Findings } from '../../../src/k3s/preflight/ipv6-findings.ts';
+import { ipv6Check } from '../../../src/k3s/preflight/ipv6-findings.ts';
 import { clausesOf } from '../../ansible/steps/planned.ts';
+import { findingsOf } from '../preflight/checked-host.ts';
 import { type AnyPlan, actionsIn, decided, nodesOf } from '../rules/inventory-of.ts';
 
 /** Clusters with IPv6 networks on hosts where IPv6 is off. */
@@ -96,13 +96,13 @@ test.each([
     [expect.stringMatching(/^warning .*kube-proxy/)],
   ],
   ['not in the kernel', none, [], ['error its kernel runs without IPv6 (ipv6.disable=1)']],
-])('fleet check: %s', (_name, ipv6, addresses, expected) => {
+])('fleet check: %s', async (_name, ipv6, addresses, expected) => {
   const lines = [
     'eth0 inet 10.0.0.1/24 scope global',
     ...addresses.map((one) => `eth0 inet6 ${one}/64 scope global`),
   ];
   const facts = { addresses: parseAddresses(lines.map((line) => `2: ${line}`)) } as Partial<HostFacts>;
-  const found = ipv6Findings({ host: 's1', ipv6, facts } as PreflightHost);
+  const found = await findingsOf(ipv6Check, [{ name: 's1', facts, answers: { ipv6 } }]);
   expect(
     found.map(({ severity, evidence }) => `${severity} ${evidence.replace(/, and the cluster .*/, '')}`),
   ).toEqual(expected);

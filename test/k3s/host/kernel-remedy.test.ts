@@ -6,9 +6,9 @@ import { parseHostFacts } from '../../../src/ansible/facts/host.ts';
 import type { KernelModuleState } from '../../../src/ansible/facts/kernel-module.ts';
 import { type InstalledKernels, installedKernels } from '../../../src/k3s/host/facts/installed-kernels.ts';
 import { k3sKernelPackagesStep } from '../../../src/k3s/host/kernel-packages.ts';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { kernelFindings } from '../../../src/k3s/preflight/kernel-findings.ts';
+import { kernelModulesCheck } from '../../../src/k3s/preflight/kernel-findings.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
+import { findingsOf } from '../preflight/checked-host.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 const [old, newer, newest] = ['55.9.1.el10_0', '55.12.1.el10_0', '124.8.1.el10_1'].map(
@@ -100,8 +100,11 @@ test.each<[string, Case, string | RegExp, string]>([
           ? `${plan.because} ${plan.fix}`
           : plan.verdict;
     expect(outcome).toEqual(typeof expected === 'string' ? expected : expect.stringMatching(expected));
-    const checked = { ...observed, isOffline, preparation: { allowReboot } } as unknown as PreflightHost;
-    expect(kernelFindings(checked).map((one) => (one.isMended ? 'fixed' : one.severity))).toEqual([severity]);
+    const vars = { allow_reboot: allowReboot, airgap_dir: isOffline ? '/srv/k3s' : undefined };
+    // While k3s runs, an error would be a warning.
+    const answers = { ...observed, service: { state: isNode ? 'inactive' : 'absent' } };
+    const found = await findingsOf(kernelModulesCheck, [{ name: 's1', answers }], vars);
+    expect(found.map((one) => (one.isMended ? 'fixed' : one.severity))).toEqual([severity]);
   },
 );
 

@@ -6,21 +6,16 @@ import { planPackages } from '../../../src/ansible/steps/package-change.ts';
 import { k3sAirgapSelinuxStep } from '../../../src/k3s/airgap/selinux.ts';
 import { selinuxPolicy } from '../../../src/k3s/host/facts/selinux-policy.ts';
 import { k3sSelinuxStep } from '../../../src/k3s/host/selinux.ts';
-import { ownFacts, type PreflightResults } from '../../../src/k3s/preflight/host-queries.ts';
 import { MovedRoot } from '../node/moved-root.ts';
-import { findingsFor } from '../preflight/checked-host.ts';
+import { type Answers, factNamed, findingsFor } from '../preflight/checked-host.ts';
 import { type AnyPlan, decided, nodesOf } from '../rules/inventory-of.ts';
 
 type Files = Readonly<Record<string, string>>;
 type Vars = Record<string, unknown>;
 
-async function findings(
-  host: MovedRoot,
-  vars: Vars = {},
-  more: Partial<PreflightResults> = {},
-): Promise<readonly string[]> {
+async function findings(host: MovedRoot, vars: Vars = {}, more: Answers = {}): Promise<readonly string[]> {
   const { os, selinux, packageManager } = host.ask(hostFacts);
-  const { security } = ownFacts('s1', (await nodesOf({ vars }))('s1').fleet);
+  const security = factNamed('security', (await nodesOf({ vars }))('s1'));
   const answers = { policy: host.ask(selinuxPolicy), security: host.ask(security), ...more };
   const all = await findingsFor({ vars, facts: { os, selinux, packageManager }, answers });
   return all
@@ -255,7 +250,7 @@ allow perm=open all : all
   });
 
   test('only warns on a node that runs', async () => {
-    const server = { state: 'active' } as PreflightResults['server'];
+    const server = { state: 'active' };
     expect(await findings(new MovedRoot({ ...rocky, ...running }), {}, { server })).toEqual(
       matching(/^warning/),
     );

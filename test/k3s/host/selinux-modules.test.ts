@@ -4,9 +4,8 @@ import { raw } from '../../../src/core/shell.ts';
 import { k3sAirgapSelinuxStep } from '../../../src/k3s/airgap/selinux.ts';
 import { selinuxPolicy } from '../../../src/k3s/host/facts/selinux-policy.ts';
 import { k3sSelinuxStep } from '../../../src/k3s/host/selinux.ts';
-import type { PreflightResults } from '../../../src/k3s/preflight/host-queries.ts';
 import { SelinuxHost } from '../node/selinux-host.ts';
-import { findingsFor } from '../preflight/checked-host.ts';
+import { type Answers, findingsFor } from '../preflight/checked-host.ts';
 import { type AnyPlan, actionsIn, decided, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 
 const notLoaded = {
@@ -85,7 +84,7 @@ describe('check', () => {
   const domain = { domain: 'spc_t', needsRestart: false };
   const labels = [{ path: '/usr/local/bin/k3s', type: 'lib_t', desiredType: 'container_runtime_exec_t' }];
 
-  test.each<[string, Partial<PreflightResults>, readonly RegExp[]]>([
+  test.each<[string, Answers, readonly RegExp[]]>([
     ['nothing on a healthy node', { policy: loaded }, []],
     [
       'a module',

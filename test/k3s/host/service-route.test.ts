@@ -3,9 +3,9 @@ import { type HostFacts, parseHostFacts } from '../../../src/ansible/facts/host.
 import { type ServiceRoutes, serviceRoutes } from '../../../src/k3s/host/facts/service-routes.ts';
 import { k3sServiceRouteStep } from '../../../src/k3s/host/service-route.ts';
 import { routeServiceText } from '../../../src/k3s/host/service-route-files.ts';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { serviceRouteFindings } from '../../../src/k3s/preflight/service-route-findings.ts';
+import { serviceRouteCheck } from '../../../src/k3s/preflight/service-route-findings.ts';
 import { clausesOf } from '../../ansible/steps/planned.ts';
+import { findingsOf } from '../preflight/checked-host.ts';
 import { actionsIn, decided, nodesOf, settled } from '../rules/inventory-of.ts';
 
 const facts: HostFacts = parseHostFacts({
@@ -92,16 +92,14 @@ test.each<[string, string | undefined, readonly string[], RegExp]>([
   ['no route', undefined, [], /no route to the service network 10.43.0.0\/16.*fleet up will fix this/],
   ['a black hole', undefined, [gateway, `blackhole ${usual}`], /ip route delete blackhole 10.43.0.0\/16/],
   ["a network in the server's config.yaml", '10.96.0.0/12', [], /Set "service_cidr: 10.96.0.0\/12"/],
-])('the finding for %s', (_, services, routes, expected) => {
-  const host = {
-    host: 's1',
-    role: 'server',
-    facts,
-    networks: { services },
-    serviceNetworks: [usual],
+])('the finding for %s', async (_, services, routes, expected) => {
+  const answers = {
+    config: { text: services === undefined ? '' : `service-cidr: ${services}` },
     serviceRoutes: routesOf({ [usual]: routes }),
-  } as unknown as PreflightHost;
-  const found = serviceRouteFindings([host]).map(({ evidence, fix }) => `${evidence} ${fix}`);
+  };
+  const found = (await findingsOf(serviceRouteCheck, [{ name: 's1', facts, answers }])).map(
+    ({ evidence, fix }) => `${evidence} ${fix}`,
+  );
   expect(found.join('\n')).toMatch(expected);
 });
 

@@ -3,10 +3,10 @@ import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { overrideNotice, overridesOf } from '../../../src/k3s/node/overrides.ts';
 import { runsOtherVersion, staleFlagsNotice } from '../../../src/k3s/node/running-process.ts';
 import { overridingTokens } from '../../../src/k3s/node/written-token.ts';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { serviceFindings } from '../../../src/k3s/preflight/service-findings.ts';
+import { serviceChecks } from '../../../src/k3s/preflight/service-findings.ts';
 import { meansTheSame } from '../../../src/k3s/rules/config-text.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
+import { findingsOf } from '../preflight/checked-host.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 import { running, serverNode } from '../rules/seen-of.ts';
 import { execStart, type Files, hostWithUnit, service } from './host-with-unit.ts';
@@ -14,14 +14,12 @@ import { execStart, type Files, hostWithUnit, service } from './host-with-unit.t
 const etc = '/etc/systemd/system/k3s.service.d/a.conf';
 const vendor = '/usr/lib/systemd/system/k3s.service.d/a.conf';
 const part = '/etc/rancher/k3s/config.yaml.d/10-mine.yaml';
-const view = await nodesOf({
-  agents: ['a1'],
-  vars: {
-    extra_server_args: '--disable traefik',
-    extra_service_envs: ['HTTP_PROXY=ours'],
-    server_config_yaml: 'tls-san: [a]\n',
-  },
-});
+const vars = {
+  extra_server_args: '--disable traefik',
+  extra_service_envs: ['HTTP_PROXY=ours'],
+  server_config_yaml: 'tls-san: [a]\n',
+};
+const view = await nodesOf({ agents: ['a1'], vars });
 const node = k3sNode(view('s1'));
 const otherBinary: Files = { [etc]: service('ExecStart=', 'ExecStart=/opt/k3s server --disable traefik') };
 
@@ -85,15 +83,18 @@ describe('a file that overrides the inventory', () => {
     expect(message).not.toContain('hidden');
   });
 
-  test.each<[string, Files, Partial<PreflightHost>, string]>([
+  test.each<[string, Files, { service?: object; release?: string }, string]>([
     ['undoes a new flag', { [etc]: execStart('server') }, {}, 'error'],
     ['adds a flag', { [etc]: execStart('server --disable traefik --debug') }, {}, 'warning'],
     ['is not active yet', otherBinary, { service: { ...running, newerThanStart: [etc] } }, 'error'],
-    ['undoes an upgrade', otherBinary, { release: parseVersion('v1.34.1+k3s1') }, 'error'],
+    ['undoes an upgrade', otherBinary, { release: 'v1.34.1+k3s1' }, 'error'],
     ['starts another binary', otherBinary, {}, 'warning'],
-  ])('and %s', (_name, files, more, severity) => {
-    const host = { host: 's1', overrides: found(files), installed: parseVersion('v1.33.4+k3s1'), ...more };
-    expect(serviceFindings(host as PreflightHost)).toMatchObject([{ severity }]);
+  ])('and %s', async (_name, files, { service, release }, severity) => {
+    const binary = { version: parseVersion('v1.33.4+k3s1') };
+    const answers = { installation: hostWithUnit(files).there, binary, service };
+    expect(await findingsOf(serviceChecks, [{ name: 's1', answers, release }], vars)).toMatchObject([
+      { severity },
+    ]);
   });
 
   test('keeps a token from being rotated', () => {

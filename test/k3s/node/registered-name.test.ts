@@ -6,9 +6,9 @@ import { configPartsFolder } from '../../../src/k3s/facts/kept.ts';
 import { certifiedNodeName, type NodeIdentity, nodeIdentity } from '../../../src/k3s/facts/node-identity.ts';
 import { k3sHostNameStep } from '../../../src/k3s/host/host-name.ts';
 import { pinNodeName } from '../../../src/k3s/node/registered-name.ts';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { renamedNode } from '../../../src/k3s/preflight/identity-findings.ts';
+import { registrationCheck } from '../../../src/k3s/preflight/identity-findings.ts';
 import { configPath } from '../../../src/k3s/rules/paths.ts';
+import { findingsOf } from '../preflight/checked-host.ts';
 import { actionsIn, decided, nodesOf, settled } from '../rules/inventory-of.ts';
 import { running } from '../rules/seen-of.ts';
 import { execStart, type Files, hostWithUnit, service } from './host-with-unit.ts';
@@ -138,10 +138,14 @@ describe('the node s1', () => {
     expect(settled(...(await inputs({ name: renamed, args: { name: 's1' } }))).verdict).toBe('unchanged');
   });
 
-  test('does not pass its name to a renamed clone', () => {
-    const clone = { host: 's2', nodeName: 's1', pin: 's1', newNodeAdvice: 'advice' } as PreflightHost;
-    expect(renamedNode(clone, [clone])).toMatchObject([{ isMended: true }]);
-    expect(renamedNode(clone, [{ nodeName: 's1' } as PreflightHost, clone])).toMatchObject([
+  test('does not pass its name to a renamed clone', async () => {
+    const identity = { inUse: 's2', onDisk: 's2', hasHostnamectl: true, registered: 's1' };
+    const clone = {
+      name: 's2',
+      answers: { identity, installation: hostWithUnit({}).there, service: running },
+    };
+    expect(await findingsOf(registrationCheck, [clone])).toMatchObject([{ isMended: true }]);
+    expect(await findingsOf(registrationCheck, [{ name: 's1' }, clone])).toMatchObject([
       { severity: 'error' },
     ]);
   });

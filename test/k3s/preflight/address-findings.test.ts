@@ -1,10 +1,8 @@
 import { expect, test } from 'vitest';
-import type { HostFacts } from '../../../src/ansible/facts/host.ts';
 import { parseAddresses } from '../../../src/ansible/facts/host-network.ts';
-import { addressFindings } from '../../../src/k3s/preflight/address-findings.ts';
+import { networksCheck } from '../../../src/k3s/preflight/address-findings.ts';
 import { parseRoutesInto } from '../../../src/k3s/preflight/facts/routes-into.ts';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { networkSettings } from '../../../src/k3s/rules/network-settings.ts';
+import { findingsOf, type TestHost } from './checked-host.ts';
 
 interface Observed {
   /** `k3s server` runs, is installed, or is not there. */
@@ -16,11 +14,10 @@ interface Observed {
   readonly nameServers?: readonly string[];
   readonly routes?: string;
   readonly nodeIps?: readonly string[];
-  readonly nodes?: number;
 }
 
 /** A host as far as these checks look at it: eth0 with the default route, and more. */
-function host(name: string, address: string, observed: Observed = {}): PreflightHost {
+function host(name: string, address: string, observed: Observed = {}): TestHost {
   const { service = 'absent', args = '', gateway = '192.168.1.1', nameServers = ['192.168.1.1'] } = observed;
   const lines = [`eth0 inet ${address}/24 scope global`, ...(observed.addresses ?? [])];
   const facts = {
@@ -28,25 +25,14 @@ function host(name: string, address: string, observed: Observed = {}): Preflight
     defaultIpv4: { interface: 'eth0', gateway, address },
     defaultIpv6: undefined,
     nameServers: [...nameServers],
-  } as Partial<HostFacts> as HostFacts;
+  };
+  const vars = { extra_server_args: args, node_ip: observed.nodeIps?.join(',') };
   return {
-    host: name,
-    role: name.startsWith('s') ? 'server' : 'agent',
+    name,
+    vars,
     facts,
-    service: { state: service },
-    nodeIps: observed.nodeIps ?? [],
-    routes: parseRoutesInto(observed.routes ?? ''),
-    networks: networkSettings(
-      { args: args.split(' ').filter((word) => word !== ''), env: new Map(), configs: [] },
-      {
-        variables: { pods: undefined, services: undefined, nodeIp: undefined },
-        configName: 'server_config_yaml',
-        nodes: observed.nodes ?? 2,
-        version: undefined,
-        family: 4,
-      },
-    ),
-  } as Partial<PreflightHost> as PreflightHost;
+    answers: { service: { state: service }, routes: parseRoutesInto(observed.routes ?? '') },
+  };
 }
 
 const flannel = `10.42.0.0/24 dev cni0 proto kernel scope link src 10.42.0.1
@@ -54,7 +40,7 @@ const flannel = `10.42.0.0/24 dev cni0 proto kernel scope link src 10.42.0.1
 10.42.2.0/24 via 192.168.1.12 dev eth0
 `;
 
-test.each<[string, readonly PreflightHost[], readonly string[]]>([
+test.each<[string, readonly TestHost[], readonly string[]]>([
   ['other networks', [host('s1', '192.168.1.11'), host('a1', '192.168.1.12')], []],
   [
     'a home network in the default of pods',
@@ -139,11 +125,14 @@ test.each<[string, readonly PreflightHost[], readonly string[]]>([
   ],
   [
     'too few parts for all nodes',
-    [host('s1', '192.168.1.11', { args: '--cluster-cidr=10.42.0.0/24' })],
+    [
+      host('s1', '192.168.1.11', { args: '--cluster-cidr=10.42.0.0/24' }),
+      { name: 'a1', isUnreachable: true },
+    ],
     ['error s1 cluster-cidr is 10.42.0.0/24, with room for 1 of 2 nodes: each needs a /24'],
   ],
-])('%s', (_what, hosts, expected) => {
-  const found = addressFindings(hosts);
+])('%s', async (_what, hosts, expected) => {
+  const found = await findingsOf(networksCheck, hosts);
   expect(found.map(({ severity, host: name, evidence }) => `${severity} ${name} ${evidence}`)).toEqual(
     expected,
   );
@@ -155,8 +144,8 @@ test.each<[string, readonly PreflightHost[], readonly string[]]>([
     );
 });
 
-test('the network in the advice is free on all hosts', () => {
+test('the network in the advice is free on all hosts', async () => {
   const vpn = { routes: '10.44.0.0/16 dev wg0 scope link\n' };
-  const [found] = addressFindings([host('s1', '10.42.0.5'), host('a1', '10.142.0.6', vpn)]);
+  const [found] = await findingsOf(networksCheck, [host('s1', '10.42.0.5'), host('a1', '10.142.0.6', vpn)]);
   expect(found?.fix).toContain('"cluster_cidr: 172.28.0.0/16"');
 });

@@ -1,19 +1,14 @@
 import { expect, test } from 'vitest';
-import type { HostFacts } from '../../../src/ansible/facts/host.ts';
 import { parseAddresses } from '../../../src/ansible/facts/host-network.ts';
-import { settingsOf } from '../../../src/k3s/inventory/settings.ts';
-import { chartFindings } from '../../../src/k3s/preflight/chart-findings.ts';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
-import { nodesOf } from '../rules/inventory-of.ts';
+import { chartCheck } from '../../../src/k3s/preflight/chart-findings.ts';
+import { findingsOf, type TestHost } from './checked-host.ts';
 
 /** The addresses of MetalLB, compared with what the hosts have. */
 
 async function found(
   entry: Readonly<Record<string, unknown>>,
-  more: Partial<PreflightHost> = {},
+  more: Partial<TestHost> = {},
 ): Promise<readonly string[]> {
-  const { charts } = settingsOf((await nodesOf({ vars: { charts: [{ name: 'metallb', ...entry }] } }))('s1'));
   const lines = [
     'eth0 inet 192.168.1.11/24 scope global',
     // kube-vip gives such addresses to hosts.
@@ -23,9 +18,9 @@ async function found(
   const facts = {
     addresses: parseAddresses(lines.map((line, index) => `${index + 2}: ${line}`)),
     defaultIpv4: { interface: 'eth0', gateway: '192.168.1.1', address: '192.168.1.11' },
-  } as Partial<HostFacts> as HostFacts;
-  const host = { host: 's1', facts, charts, ...more } as Partial<PreflightHost> as PreflightHost;
-  return chartFindings([host]).map(({ severity, evidence }) => `${severity}: ${evidence}`);
+  };
+  const host = { name: 's1', facts, vars: { charts: [{ name: 'metallb', ...entry }] }, ...more };
+  return (await findingsOf(chartCheck, [host])).map(({ severity, evidence }) => `${severity}: ${evidence}`);
 }
 
 const chart = 'the chart metallb has';
@@ -59,15 +54,14 @@ test.each<[string, Readonly<Record<string, unknown>>, readonly string[]]>([
 
 test('a Rancher that refuses the release to which a channel leads', async () => {
   const vars = { charts: [{ name: 'rancher', hostname: 'r.home.org', version: '2.14.4' }] };
-  const { charts } = settingsOf((await nodesOf({ vars }))('s1'));
-  const release = mustParseVersion('v1.36.3+k3s1');
-  expect(await found({ addresses: '192.168.1.80' }, { charts, release })).toEqual([
+  const release = 'v1.36.3+k3s1';
+  expect(await found({ addresses: '192.168.1.80' }, { vars, release })).toEqual([
     'error: the chart rancher 2.14.4 refuses Kubernetes 1.36 and newer, and k3s would be v1.36.3+k3s1',
   ]);
 });
 
 test('a kernel without iSCSI', async () => {
-  expect(await found({ addresses: '192.168.1.80' }, { iscsi: 'missing' })).toEqual([
+  expect(await found({ addresses: '192.168.1.80' }, { answers: { iscsi: 'missing' } })).toEqual([
     expect.stringMatching(/^error: the kernel has no iscsi_tcp/),
   ]);
 });

@@ -1,10 +1,23 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { stringify } from 'yaml';
 import { noContent } from '../../../src/ansible/facts/file.ts';
 import { type HostFacts, parseHostFacts } from '../../../src/ansible/facts/host.ts';
-import { preflight } from '../../../src/k3s/preflight/all-findings.ts';
+import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
+import type { Fact } from '../../../src/engine/fact.ts';
+import type { Fleet } from '../../../src/engine/fleet.ts';
+import { type HostView, viewOf } from '../../../src/engine/step.ts';
+import { allChecks } from '../../../src/k3s/preflight/all-checks.ts';
+import { factOf } from '../../../src/k3s/preflight/check-query.ts';
+import { checkedHost } from '../../../src/k3s/preflight/checked-host.ts';
+import type { CheckList } from '../../../src/k3s/preflight/define-check.ts';
 import type { Finding } from '../../../src/k3s/preflight/finding.ts';
-import { ownFacts, type PreflightResults, preflightHost } from '../../../src/k3s/preflight/host-queries.ts';
+import { queriesOf, runChecks } from '../../../src/k3s/preflight/run-checks.ts';
+import { parseVersion } from '../../../src/k3s/rules/version.ts';
 import { runIn } from '../../ansible/steps/here.ts';
-import { type Nodes, nodesOf } from '../rules/inventory-of.ts';
+import type { Nodes } from '../rules/inventory-of.ts';
+import { stopped } from '../rules/seen-of.ts';
 
 const factsText = (name: string): string => `===os
 ID=debian
@@ -39,13 +52,95 @@ export function factsOf(name: string): HostFacts {
   return parseHostFacts({ stdout: factsText(name), stderr: '', code: 0 });
 }
 
+/** Query results, by the names under which the checks declare them. */
+export type Answers = Readonly<Record<string, unknown>>;
+
+/** Servers are `s1`, `s2` … at 10.0.0.1, 10.0.0.2 …, agents `a1` … at 10.0.1.1 …. */
+export interface TestHost {
+  readonly name: string;
+  readonly vars?: Nodes['vars'];
+  /** `service` is the result for the service of the host's role. Default: k3s is not installed. */
+  readonly answers?: Answers | ((host: HostView) => Answers) | undefined;
+  /** In place of those of `factsOf`. */
+  readonly facts?: Partial<HostFacts> | undefined;
+  /** The desired version. */
+  readonly release?: string | undefined;
+  /** The host is only in the inventory. */
+  readonly isUnreachable?: boolean;
+}
+
+const isServer = ({ name }: TestHost): boolean => name.startsWith('s');
+
+async function fleetOf(hosts: readonly TestHost[], vars: Nodes['vars']): Promise<Fleet> {
+  const group = (members: readonly TestHost[], net: number) => ({
+    hosts: Object.fromEntries(
+      members.map(({ name, vars }) => [name, { ansible_host: `10.0.${net}.${name.slice(1)}`, ...vars }]),
+    ),
+  });
+  const servers = hosts.some(isServer) ? hosts.filter(isServer) : [{ name: 's1' }];
+  const children = {
+    server: group(servers, 0),
+    agent: group(
+      hosts.filter((host) => !isServer(host)),
+      1,
+    ),
+  };
+  const folder = mkdtempSync(join(tmpdir(), 'fleet-inventory-'));
+  try {
+    const path = join(folder, 'inventory.yml');
+    writeFileSync(
+      path,
+      stringify({ k3s_cluster: { children, vars: { k3s_version: 'v1.33.4+k3s1', ...vars } } }),
+    );
+    return await loadFleet({ sources: [path] });
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** The findings of some checks for the hosts of a real inventory. Without a server among them, it also has the unreachable `s1`. */
+export async function findingsOf(
+  checks: CheckList,
+  hosts: readonly TestHost[],
+  vars: Nodes['vars'] = {},
+): Promise<readonly Finding[]> {
+  const fleet = await fleetOf(hosts, vars);
+  const queries = queriesOf(checks);
+  const checked = hosts.flatMap((one) => {
+    const { name, answers = {}, facts, release = '', isUnreachable } = one;
+    const host = fleet.hosts.get(name);
+    if (host === undefined || isUnreachable) return [];
+    const { service = { ...stopped, state: 'absent' }, ...own } =
+      typeof answers === 'function' ? answers(viewOf(host, fleet)) : answers;
+    const undeclared = Object.keys(own).filter((query) => !queries.has(query));
+    if (undeclared.length > 0) throw new Error(`no check declares ${undeclared.join(', ')}`);
+    const results = {
+      facts: { ...factsOf(name), ...facts },
+      [isServer(one) ? 'server' : 'agent']: service,
+      config: noContent,
+      parts: [],
+      written: new Map(),
+      ...own,
+    };
+    return checkedHost(host, fleet, results, { askedMs: 300, release: parseVersion(release) }) ?? [];
+  });
+  return runChecks(checks, checked);
+}
+
+/** The fact that a query of the checks reads on a host. */
+export function factNamed(name: string, host: HostView): Fact<unknown> {
+  const query = queriesOf(allChecks).get(name);
+  if (query === undefined || 'onControl' in query) throw new Error(`no check queries ${name} on hosts`);
+  return factOf(query, host);
+}
+
 export interface CheckedHost extends Nodes {
   /** Default: `s1`. */
   readonly on?: string;
-  readonly answers?: Partial<PreflightResults>;
+  readonly answers?: Answers;
   readonly facts?: Partial<HostFacts>;
   /** The answers of `s1`, if it is checked together with another host. */
-  readonly server?: Partial<PreflightResults>;
+  readonly server?: Answers;
 }
 
 /** The findings for a host without k3s. Its files and programs are those of this machine, where the real script looks for them. */
@@ -54,29 +149,21 @@ export async function findingsFor({
   answers,
   facts,
   server,
-  ...nodes
+  servers = ['s1'],
+  agents = on === 'a1' ? ['a1'] : [],
+  vars,
 }: CheckedHost): Promise<readonly Finding[]> {
-  const views = await nodesOf({ agents: on === 'a1' ? ['a1'] : [], ...nodes });
-  const checked = (name: string, own: Partial<PreflightResults>) => {
-    const { fleet } = views(name);
-    const { unmet } = ownFacts(name, fleet);
-    const all = {
-      server: { state: 'absent' },
-      agent: { state: 'absent' },
-      config: noContent,
-      parts: [],
-      written: new Map(),
-      unmet: unmet.parse(runIn('dash', unmet.sh)),
-      ...own,
-    } as PreflightResults;
-    const host = fleet.hosts.get(name);
-    return (host && preflightHost(host, fleet, all, 100)) ?? [];
+  const withUnmet = (own: Answers | undefined) => (host: HostView) => {
+    const unmet = factNamed('unmet', host);
+    return { unmet: unmet.parse(runIn('dash', unmet.sh)), ...own };
   };
-  const hosts = [
-    server === undefined ? [] : checked('s1', { facts: factsOf('s1'), ...server }),
-    checked(on, { facts: { ...factsOf(on), ...facts }, ...answers }),
-  ];
-  return preflight(hosts.flat()).filter(({ host }) => host === on);
+  const hosts = [...servers, ...agents].map(
+    (name): TestHost =>
+      name === on
+        ? { name, facts, answers: withUnmet(answers) }
+        : { name, answers: withUnmet(server), isUnreachable: name !== 's1' || server === undefined },
+  );
+  return (await findingsOf(allChecks, hosts, vars)).filter(({ host }) => host === on);
 }
 
 /** `error file: it has no …` for each finding. */

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { raw } from '../../../src/core/shell.ts';
 import { movedMember } from '../../../src/k3s/preflight/facts/member-address.ts';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { movedFindings } from '../../../src/k3s/preflight/moved-findings.ts';
+import { movedServerCheck } from '../../../src/k3s/preflight/moved-findings.ts';
 import { runIn } from '../../ansible/steps/here.ts';
+import { findingsOf } from './checked-host.ts';
 
 const record = (name: string, address: string): string =>
   `\0\x01{"id":75,"peerURLs":["https://${address}:2380"],"name":"${name}-b2eb37ab"}\0`;
@@ -53,18 +53,14 @@ describe('an etcd member', () => {
 });
 
 describe('the way out', () => {
-  const fixes = (serverCount: number, moved: number): readonly string[] =>
-    movedFindings(
-      Array.from(
-        { length: serverCount },
-        (_, index) =>
-          ({
-            host: `server-${index + 1}`,
-            serverCount,
-            moved: index < moved ? { from: `10.0.0.${index + 1}` } : undefined,
-          }) as PreflightHost,
-      ),
-    ).map(({ fix }) => fix);
+  const fixes = async (serverCount: number, moved: number) => {
+    const servers = Array.from({ length: serverCount }, (_, index) => ({
+      name: `server-${index + 1}`,
+      vars: { ansible_host: `10.0.9.${index + 1}` },
+      answers: { moved: index < moved ? { from: `10.0.0.${index + 1}` } : undefined },
+    }));
+    return (await findingsOf(movedServerCheck, servers)).map(({ fix }) => fix);
+  };
 
   it.each<[number, number, RegExp]>([
     [3, 1, /^Run fleet remove server-1, then fleet up/],
@@ -72,8 +68,8 @@ describe('the way out', () => {
     [3, 2, /^Without 2 of 3 servers etcd has no quorum.*10\.0\.0\.1 again/],
     [2, 1, /^Without 1 of 2 servers etcd has no quorum/],
     [1, 1, /10\.0\.0\.1 again.*k3s server --cluster-reset; timeout 120 k3s server --disable-network-policy/],
-  ])('of %i servers with %i that moved works in that state', (servers, moved, fix) => {
-    const all = fixes(servers, moved);
+  ])('of %i servers with %i that moved works in that state', async (servers, moved, fix) => {
+    const all = await fixes(servers, moved);
     expect(all).toHaveLength(moved);
     expect(all[0]).toMatch(fix);
   });

@@ -6,12 +6,12 @@ import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { raw } from '../../../src/core/shell.ts';
 import { k3sHostsStep, withBlock } from '../../../src/k3s/host/hosts.ts';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { lookupChecks } from '../../../src/k3s/preflight/dns-findings.ts';
 import { parseReached, reachOf } from '../../../src/k3s/preflight/facts/reach.ts';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { type NeededName, neededNames } from '../../../src/k3s/preflight/needed-names.ts';
-import { networkFindings } from '../../../src/k3s/preflight/network-findings.ts';
+import { neededNames } from '../../../src/k3s/preflight/needed-names.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import { decided, type Nodes, nodesOf } from '../rules/inventory-of.ts';
+import { findingsOf } from './checked-host.ts';
 
 const nothing = {
   tcp: [],
@@ -103,43 +103,28 @@ describe('the names that k3s must resolve', () => {
 });
 
 describe('a name that k3s will not find', () => {
-  const found = (name: NeededName | undefined, isNew = true): readonly string[] => {
-    const host = {
-      host: 'a1',
-      facts: { nameServers: ['10.0.0.53'], mtus: new Map() },
-      environment: [],
-      unproxied: [],
-      service: { state: 'inactive' },
-      ways: new Map(),
-      names: new Map(name === undefined ? [] : [['pi.local', name]]),
-      reached: {
-        isNew,
-        ways: new Map([['name pi.local', 'elsewhere']]),
-        heard: new Map([['pi.local', '192.168.1.17']]),
-        paths: new Map(),
-      },
-    } as unknown as PreflightHost;
-    return networkFindings([host], []).map(({ severity, check, fix }) => `${severity} ${check}: ${fix}`);
-  };
-  const server: NeededName = {
-    name: 'pi.local',
-    what: 'a server',
-    isServer: true,
-    isVital: true,
-    from: 'nodes',
+  const found = async (vars: Nodes['vars'], isNew = true) => {
+    const reached = {
+      isNew,
+      ways: new Map([['name pi.local', 'elsewhere']]),
+      heard: new Map([['pi.local', '192.168.1.17']]),
+      paths: new Map(),
+    };
+    const all = await findingsOf(lookupChecks, [{ name: 'a1', answers: { reached } }], vars);
+    return all.map(({ severity, check, fix }) => `${severity} ${check}: ${fix.replace(/ More: .*/, '')}`);
   };
 
-  it.each([true, false])('stops the run if it is a server, on a new host or not (%j)', (isNew) => {
-    expect(found(server, isNew)).toEqual([
+  it.each([true, false])('stops the run if it is a server, on a new host or not (%j)', async (isNew) => {
+    expect(await found({ api_endpoint: 'pi.local' }, isNew)).toEqual([
       expect.stringMatching(/^error name: Set hosts_entries: true, .*ansible_host.*: 192\.168\.1\.17\.$/),
     ]);
   });
 
-  it('is a warning if k3s starts without it, and nothing if this node does not need it', () => {
-    expect(found({ name: 'pi.local', what: 'a registry', isVital: false, from: 'nodes' })).toEqual([
+  it('is a warning if k3s starts without it, and nothing if this node does not need it', async () => {
+    expect(await found({ agent_config_yaml: 'system-default-registry: pi.local' })).toEqual([
       expect.stringMatching(/^warning name: Use its address .*\/etc\/hosts .*: 192\.168\.1\.17 pi\.local\.$/),
     ]);
-    expect(found(undefined)).toEqual([]);
+    expect(await found({ server_config_yaml: 'datastore-endpoint: postgres://pi.local/k3s' })).toEqual([]);
   });
 });
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { type HostFacts, parseHostFacts } from '../../../src/ansible/facts/host.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import { freeSpace, hostProxy, otherKubernetes, parseListeners } from '../../../src/k3s/facts/preflight.ts';
-import { preflight } from '../../../src/k3s/preflight/all-findings.ts';
+import { allChecks } from '../../../src/k3s/preflight/all-checks.ts';
 import {
   type FreshReach,
   type PathFound,
@@ -10,7 +10,7 @@ import {
   type Reach,
 } from '../../../src/k3s/preflight/facts/reach.ts';
 import type { SourceReached } from '../../../src/k3s/preflight/facts/sources.ts';
-import type { PreflightHost, ProbeTarget } from '../../../src/k3s/preflight/finding.ts';
+import { type Answers, factsOf, findingsOf, type TestHost } from './checked-host.ts';
 
 /** The findings for single faults. */
 
@@ -39,6 +39,7 @@ const well: HostFacts = {
   ...parseHostFacts({ stdout: answer, stderr: '', code: 0 }),
   nameServers: ['10.0.0.254'],
   defaultIpv4: eth0,
+  addresses: factsOf('n').addresses,
   mtus: new Map([['eth0', 1500]]),
 };
 const running = { state: 'active' } as InUse;
@@ -47,46 +48,36 @@ const absent = { state: 'absent' } as InUse;
 
 function host(
   name: string,
-  more: Partial<PreflightHost> = {},
+  { vars, ...answers }: Answers & Pick<TestHost, 'vars'> = {},
   facts: Partial<HostFacts> = {},
-): PreflightHost {
+): TestHost {
   return {
-    host: name,
-    role: name.startsWith('s') ? 'server' : 'agent',
-    nodeName: name,
+    name,
+    vars,
     facts: {
       ...well,
+      hostname: name,
       machineId: `id-${name}`,
       productUuid: `uuid-${name}`,
       macs: new Map([['eth0', `52:54:00:00:00:${name}`]]),
       ...facts,
     },
-    service: stopped,
-    freeKiB: 50 * 1024 * 1024,
-    listeners: [{ protocol: 'tcp', port: 22, program: 'sshd' }],
-    openings: [
-      { what: 'API', group: 'clients', sources: ['any'], protocol: 'tcp', first: 6443, last: 6443 },
-      { what: 'etcd', group: 'servers', sources: [], protocol: 'tcp', first: 2379, last: 2380 },
-      { what: 'flannel vxlan', group: 'nodes', sources: [], protocol: 'udp', first: 8472, last: 8472 },
-    ],
-    api: undefined,
-    askedMs: 300,
-    others: { found: [], follows: undefined },
-    time: { active: ['chronyd'], installed: ['chronyd'], guest: false },
-    iptables: { version: '1.8.9', flavour: 'nf_tables' },
-    prefersBundled: undefined,
-    proxy: { isSet: false, spared: [] },
-    isReadOnly: false,
-    reached: undefined,
-    ways: new Map(),
-    unproxied: ['10.42.0.0/16', '10.43.0.0/16', '10.0.0.1', '10.0.0.2'],
-    environment: [],
-    endpoints: ['10.0.0.1', 's1', '127.0.0.1'],
-    opensPorts: false,
-    ...more,
+    answers: {
+      service: stopped,
+      freeKiB: 50 * 1024 * 1024,
+      listeners: [{ protocol: 'tcp', port: 22, program: 'sshd' }],
+      others: { found: [], follows: undefined },
+      time: { active: ['chronyd'], installed: ['chronyd'], guest: false },
+      iptables: { version: '1.8.9', flavour: 'nf_tables' },
+      proxy: { isSet: false, spared: [] },
+      isReadOnly: false,
+      ...answers,
+    },
   };
 }
 
+const away = (name: string): TestHost => ({ name, isUnreachable: true });
+const preflight = (hosts: readonly TestHost[]) => findingsOf(allChecks, hosts);
 const card = (mac: string) => new Map([['eth0', mac]]);
 const reached = (
   ways: Readonly<Record<string, Reach>>,
@@ -96,23 +87,16 @@ const reached = (
   ways: new Map(Object.entries(ways)),
   paths: new Map(Object.entries(paths)),
 });
-const toServer: ReadonlyMap<string, ProbeTarget> = new Map([
-  ['tcp 10.0.0.1 6443', { what: 'API', host: 's1' }],
-  ['tcp 10.0.0.1 2379', { what: 'etcd', host: 's1' }],
-  ['udp 10.0.0.1 8472', { what: 'flannel vxlan', host: 's1' }],
-  ['tcp mirror.example.org 443', { what: 'artifact_url', host: undefined }],
-  ['path 10.0.0.1', { what: 'packets', host: 's1' }],
-]);
 
-const found = (...hosts: readonly PreflightHost[]) =>
-  preflight(hosts).map((one) => `${one.severity} ${one.host} ${one.check}: ${one.evidence}`);
+const found = async (...hosts: readonly TestHost[]) =>
+  (await preflight(hosts)).map((one) => `${one.severity} ${one.host} ${one.check}: ${one.evidence}`);
 
 describe('preflight', () => {
-  const rows: [string, readonly PreflightHost[], readonly string[]][] = [
+  const rows: [string, readonly TestHost[], readonly string[]][] = [
     ['all is well', [host('s1'), host('a1')], []],
     [
       'the same host name',
-      [host('s1'), host('s2', { nodeName: 's1' })],
+      [host('s1'), host('s2', {}, { hostname: 's1' })],
       [
         'error s1 node-name: node-name s1 is also used by s2',
         'error s2 node-name: node-name s1 is also used by s1',
@@ -171,6 +155,7 @@ describe('preflight', () => {
             { protocol: 'udp', port: 8472, program: 'openvpn' },
           ],
         }),
+        away('s2'),
       ],
       [
         'error s1 port: nginx listens on 6443/tcp, which k3s needs (API)',
@@ -185,25 +170,14 @@ describe('preflight', () => {
     ],
     [
       'an API that is not reached',
-      [
-        host('s1', { service: running }),
-        host('a1', { api: { url: 'https://10.0.0.1:6443', state: 'closed' } }),
-      ],
+      [host('s1', { service: running }), host('a1', { apiPort: 'closed' })],
       ['error a1 api-endpoint: it cannot reach https://10.0.0.1:6443, though a server runs'],
     ],
-    [
-      'an API that is not there yet',
-      [host('s1'), host('a1', { api: { url: 'https://x', state: 'closed' } })],
-      [],
-    ],
+    ['an API that is not there yet', [host('s1'), host('a1', { apiPort: 'closed' })], []],
     ['a reboot', [host('s1', {}, { rebootPending: true })], ['warning s1 reboot: a reboot is pending']],
     [
       'an API whose own server is the one that is down',
-      [
-        host('s1'),
-        host('s2', { service: running }),
-        host('a1', { api: { url: 'https://10.0.0.1:6443', state: 'closed', server: 's1' } }),
-      ],
+      [host('s1'), host('s2', { service: running }), host('a1', { apiPort: 'closed' })],
       [],
     ],
     [
@@ -229,12 +203,21 @@ describe('preflight', () => {
     ['an agent of this one', [host('a1', { others: { found: [], follows: 'https://10.0.0.1:6443' } })], []],
     [
       'a proxy for everything',
-      [host('s1', { environment: ['HTTPS_PROXY=http://proxy:3128', 'NO_PROXY=10.42.0.0/16,.corp'] })],
+      [
+        host('s1', {
+          vars: { extra_service_envs: ['HTTPS_PROXY=http://proxy:3128', 'NO_PROXY=10.42.0.0/16,.corp'] },
+        }),
+        away('s2'),
+      ],
       ['error s1 proxy: its k3s goes through a proxy, and NO_PROXY lacks 10.43.0.0/16, 10.0.0.1, 10.0.0.2'],
     ],
     [
       'a proxy that is kept out of the cluster',
-      [host('s1', { environment: ['https_proxy=http://proxy:3128', 'no_proxy=10.0.0.0/8'] })],
+      [
+        host('s1', {
+          vars: { extra_service_envs: ['https_proxy=http://proxy:3128', 'no_proxy=10.0.0.0/8'] },
+        }),
+      ],
       [],
     ],
     [
@@ -259,7 +242,12 @@ describe('preflight', () => {
     ],
     [
       'a name that does not resolve',
-      [host('a1', { reached: reached({ 'name k3s.example.org': 'refused', 'name s1': 'open' }) })],
+      [
+        host('a1', {
+          vars: { api_endpoint: 'k3s.example.org' },
+          reached: reached({ 'name k3s.example.org': 'refused', 'name s1': 'open' }),
+        }),
+      ],
       ['error a1 name: it cannot resolve k3s.example.org'],
     ],
     [
@@ -283,15 +271,12 @@ describe('preflight', () => {
       [
         host('s1'),
         host('a1', {
-          ways: toServer,
           reached: reached({}, { '10.0.0.1': { size: 1500, end: 'lost', by: 'ping' } }),
         }),
         host('a2', {
-          ways: toServer,
           reached: reached({}, { '10.0.0.1': { size: 1500, end: 1400, by: 'datagram' } }),
         }),
         host('a3', {
-          ways: toServer,
           reached: reached({}, { '10.0.0.1': { size: 1500, end: 'open', by: 'ping' } }),
         }),
       ],
@@ -306,7 +291,7 @@ describe('preflight', () => {
         host('s1'),
         host(
           'a1',
-          { ways: toServer, reached: reached({}, { '10.0.0.1': { size: 9000, end: 'lost', by: 'ping' } }) },
+          { reached: reached({}, { '10.0.0.1': { size: 9000, end: 'lost', by: 'ping' } }) },
           { mtus: new Map([['eth0', 9000]]) },
         ),
       ],
@@ -316,12 +301,16 @@ describe('preflight', () => {
       'a proxy that the host has for everybody',
       [
         host('s1', { service: absent, proxy: { isSet: true, spared: ['10.0.0.0/8'] } }),
-        host('a1', { service: absent, proxy: { isSet: true, spared: ['10.42.0.0/16'] } }),
-        host('a2', { proxy: { isSet: true, spared: [] } }),
+        host('a1', {
+          vars: { ansible_host: '10.0.0.2' },
+          service: absent,
+          proxy: { isSet: true, spared: ['10.42.0.0/16'] },
+        }),
+        host('a2', { vars: { ansible_host: 'a2.lan' }, proxy: { isSet: true, spared: [] } }),
         host('a3', {
           service: absent,
           proxy: { isSet: true, spared: [] },
-          environment: ['NO_PROXY=10.0.0.0/8'],
+          vars: { ansible_host: 'a3.lan', extra_service_envs: ['NO_PROXY=10.0.0.0/8'] },
         }),
       ],
       [
@@ -354,11 +343,14 @@ describe('preflight', () => {
       [
         host('s1', { service: absent, iptables: { version: '1.8.4', flavour: 'nf_tables' } }),
         host('a1', { iptables: { version: '1.8.4', flavour: 'nf_tables' } }),
-        host('a2', { iptables: { version: '1.8.4', flavour: 'nf_tables' }, prefersBundled: false }),
+        host('a2', {
+          iptables: { version: '1.8.4', flavour: 'nf_tables' },
+          vars: { agent_config_yaml: 'prefer-bundled-bin: false' },
+        }),
         host('a3', {
           service: absent,
           iptables: { version: '1.8.4', flavour: 'nf_tables' },
-          prefersBundled: true,
+          vars: { agent_config_yaml: 'prefer-bundled-bin: true' },
         }),
         host('a4', { service: absent, iptables: { version: '1.8.5', flavour: 'nf_tables' } }),
       ],
@@ -382,7 +374,6 @@ describe('preflight', () => {
       [
         host('s1', { reached: reached({}) }),
         host('s2', {
-          ways: toServer,
           reached: reached({
             'tcp 10.0.0.1 2379': 'silent',
             'tcp 10.0.0.1 6443': 'refused',
@@ -397,19 +388,19 @@ describe('preflight', () => {
     ],
     [
       'whoever is away: that is told of the host itself, not of those that look for it',
-      [host('s2', { ways: toServer, reached: reached({ 'tcp 10.0.0.1 6443': 'silent' }) })],
+      [away('s1'), host('s2', { reached: reached({ 'tcp 10.0.0.1 6443': 'silent' }) })],
       [],
     ],
     [
       'a firewall that says no',
-      [host('s1'), host('a1', { ways: toServer, reached: reached({ 'tcp 10.0.0.1 6443': 'forbidden' }) })],
+      [host('s1'), host('a1', { reached: reached({ 'tcp 10.0.0.1 6443': 'forbidden' }) })],
       ['error a1 tcp-port: 6443/tcp of s1 (10.0.0.1) (API) is refused by a firewall'],
     ],
     [
       'a firewall that fleet opens later',
       [
-        host('s1', { opensPorts: true }, { firewalls: ['ufw'] }),
-        host('a1', { ways: toServer, reached: reached({ 'tcp 10.0.0.1 6443': 'silent' }) }),
+        host('s1', { vars: { manage_firewall: true } }, { firewalls: ['ufw'] }),
+        host('a1', { reached: reached({ 'tcp 10.0.0.1 6443': 'silent' }) }),
       ],
       [],
     ],
@@ -417,7 +408,7 @@ describe('preflight', () => {
       'vxlan that is in use',
       [
         host('s1', { service: running, reached: { isNew: false } }),
-        host('a1', { ways: toServer, reached: reached({ 'udp 10.0.0.1 8472': 'silent' }) }),
+        host('a1', { reached: reached({ 'udp 10.0.0.1 8472': 'silent' }) }),
       ],
       [],
     ],
@@ -425,14 +416,21 @@ describe('preflight', () => {
       'vxlan of somebody else, who is found there',
       [
         host('s1', { reached: reached({}), listeners: [{ protocol: 'udp', port: 8472, program: 'x' }] }),
-        host('a1', { ways: toServer, reached: reached({ 'udp 10.0.0.1 8472': 'silent' }) }),
+        host('a1', { reached: reached({ 'udp 10.0.0.1 8472': 'silent' }) }),
       ],
       ['error s1 port: x listens on 8472/udp, which k3s needs (flannel vxlan)'],
     ],
     [
       'no way out',
-      [host('a1', { ways: toServer, reached: reached({ 'tcp mirror.example.org 443': 'silent' }) })],
-      ['error a1 outside: 443/tcp of mirror.example.org (artifact_url) does not answer'],
+      [
+        host('a1', {
+          vars: { binary_source: 'node', artifact_url: 'https://mirror.example.org/k3s' },
+          reached: reached({ 'tcp mirror.example.org 443': 'silent' }),
+        }),
+      ],
+      [
+        'error a1 outside: 443/tcp of mirror.example.org (artifact_url, with binary_source: node) does not answer',
+      ],
     ],
     [
       'what runs is no reason to stop',
@@ -443,11 +441,11 @@ describe('preflight', () => {
       ],
     ],
   ];
-  test.each(rows)('%s', (_name, hosts, desired) => expect(found(...hosts)).toEqual(desired));
+  test.each(rows)('%s', async (_name, hosts, desired) => expect(await found(...hosts)).toEqual(desired));
 
-  test('every finding says what to do and where it is explained', () => {
+  test('every finding says what to do and where it is explained', async () => {
     for (const [, hosts] of rows)
-      for (const { fix, docs, check } of preflight(hosts)) {
+      for (const { fix, docs, check } of await preflight(hosts)) {
         expect(fix).toMatch(new RegExp(`^[A-Zk].+\\. More: fleet explain ${check}\\.$`));
         expect(docs).toBe(`docs/reference/preflight.md#${check}`);
       }
@@ -455,12 +453,11 @@ describe('preflight', () => {
 });
 
 describe('what fleet up mends', () => {
-  const rowsOf = (...hosts: readonly PreflightHost[]) =>
-    preflight(hosts).map(({ host: name, check, severity, isMended, fix }) => ({
+  const rowsOf = async (...hosts: readonly TestHost[]) =>
+    (await preflight(hosts)).map(({ host: name, check, severity, isMended, fix }) => ({
       what: `${severity} ${name} ${check}${isMended === true ? ', mended' : ''}`,
       fix,
     }));
-  const nothing = { hostname: undefined, timeSync: false, allowReboot: false };
   const line = 'console=tty1 cgroup_disable=memory';
   const boot = {
     memory: false,
@@ -473,12 +470,12 @@ describe('what fleet up mends', () => {
   const noService = { active: [], installed: [], guest: false };
   const late = { clockS: well.clockS - 3600 };
 
-  test.each<[string, readonly PreflightHost[], readonly [string, string][]]>([
+  test.each<[string, readonly TestHost[], readonly [string, string][]]>([
     [
       'equal names that hostname ends',
       [
-        host('s1', { nodeName: 'pi', preparedName: 's1', service: absent }),
-        host('a1', { nodeName: 'pi', preparedName: 'a1', service: absent }),
+        host('s1', { vars: { hostname: 's1' }, service: absent }, { hostname: 'pi' }),
+        host('a1', { vars: { hostname: 'a1' }, service: absent }, { hostname: 'pi' }),
       ],
       [
         ['warning s1 node-name, mended', 'fleet up will fix this: it changes the host name to s1 (hostname)'],
@@ -488,16 +485,16 @@ describe('what fleet up mends', () => {
     [
       'only one is renamed',
       [
-        host('s1', { nodeName: 'pi', preparedName: 'pi', service: running }),
-        host('a1', { nodeName: 'pi', preparedName: 'a1', service: absent }),
+        host('s1', { service: running }, { hostname: 'pi' }),
+        host('a1', { vars: { hostname: 'a1' }, service: absent }, { hostname: 'pi' }),
       ],
       [['warning a1 node-name, mended', 'a1 (hostname)']],
     ],
     [
       'hostname gives one name to both',
       [
-        host('s1', { preparedName: 'pi', nameFrom: 'hostname', service: absent }),
-        host('a1', { preparedName: 'pi', nameFrom: 'hostname', service: absent }),
+        host('s1', { vars: { hostname: 'pi' }, service: absent }),
+        host('a1', { vars: { hostname: 'pi' }, service: absent }),
       ],
       [
         ['error s1 node-name', 'The inventory sets hostname: use a different value for each host'],
@@ -506,7 +503,10 @@ describe('what fleet up mends', () => {
     ],
     [
       'equal names without the setting',
-      [host('s1', { nodeName: 'pi', service: absent }), host('a1', { nodeName: 'pi', service: absent })],
+      [
+        host('s1', { service: absent }, { hostname: 'pi' }),
+        host('a1', { service: absent }, { hostname: 'pi' }),
+      ],
       [
         ['error s1 node-name', 'Set hostname: "{{ inventory_hostname }}" in the inventory'],
         ['error a1 node-name', 'Set hostname: "{{ inventory_hostname }}" in the inventory'],
@@ -514,7 +514,7 @@ describe('what fleet up mends', () => {
     ],
     [
       'a Pi that may be rebooted',
-      [host('a1', { boot, preparation: { ...nothing, allowReboot: true } }, pi)],
+      [host('a1', { boot, vars: { allow_reboot: true } }, pi)],
       [
         [
           'warning a1 cgroup-memory, mended',
@@ -524,7 +524,7 @@ describe('what fleet up mends', () => {
     ],
     [
       'a Pi that may not',
-      [host('a1', { boot, preparation: nothing }, pi)],
+      [host('a1', { boot }, pi)],
       [['error a1 cgroup-memory', 'Set allow_reboot: true, or change the line']],
     ],
     [
@@ -532,7 +532,7 @@ describe('what fleet up mends', () => {
       [
         host(
           'a1',
-          { boot: { ...boot, file: undefined, line: '' }, preparation: { ...nothing, allowReboot: true } },
+          { boot: { ...boot, file: undefined, line: '' }, vars: { allow_reboot: true } },
           { cgroupMemory: false },
         ),
       ],
@@ -545,7 +545,7 @@ describe('what fleet up mends', () => {
           'a1',
           {
             boot: { ...boot, startedWith: 'quiet cgroup_enable=memory' },
-            preparation: { ...nothing, allowReboot: true },
+            vars: { allow_reboot: true },
           },
           pi,
         ),
@@ -554,11 +554,7 @@ describe('what fleet up mends', () => {
     ],
     [
       'a clock that time_sync sets',
-      [
-        host('s1'),
-        host('a1', { time: noService, preparation: { ...nothing, timeSync: true } }, late),
-        host('a2'),
-      ],
+      [host('s1'), host('a1', { time: noService, vars: { time_sync: true } }, late), host('a2')],
       [
         ['warning a1 clock, mended', 'it lets a time service set the clock'],
         ['warning a1 time-sync, mended', 'it installs one (time_sync)'],
@@ -566,18 +562,14 @@ describe('what fleet up mends', () => {
     ],
     [
       'a wrong clock without the setting',
-      [host('s1'), host('a1', { preparation: nothing }, late), host('a2')],
+      [host('s1'), host('a1', {}, late), host('a2')],
       [['error a1 clock', 'Set time_sync: true']],
     ],
     [
       'the clock of a container, which fleet cannot set',
       [
         host('s1'),
-        host(
-          'a1',
-          { time: { ...noService, guest: true }, preparation: { ...nothing, timeSync: true } },
-          late,
-        ),
+        host('a1', { time: { ...noService, guest: true }, vars: { time_sync: true } }, late),
         host('a2'),
       ],
       [['error a1 clock', 'run a time service there']],
@@ -585,8 +577,8 @@ describe('what fleet up mends', () => {
     [
       'of two clocks the one that this machine doubts',
       [
-        host('s1', { clock: { fromS: -0.2, toS: 1 }, preparation: nothing }),
-        host('a1', { clock: { fromS: -3601, toS: -3599 }, preparation: nothing }, late),
+        host('s1', { clock: { fromS: -0.2, toS: 1 } }),
+        host('a1', { clock: { fromS: -3601, toS: -3599 } }, late),
       ],
       [['error a1 clock', 'Set time_sync: true']],
     ],
@@ -601,29 +593,30 @@ describe('what fleet up mends', () => {
     [
       'an API behind a firewall that fleet opens',
       [
-        host('s1', { service: running, opensPorts: true }, { firewalls: ['ufw'] }),
-        host('a1', { api: { url: 'https://10.0.0.1:6443', state: 'closed', server: 's1' } }),
+        host('s1', { service: running, vars: { manage_firewall: true } }, { firewalls: ['ufw'] }),
+        host('a1', { apiPort: 'closed' }),
       ],
       [['warning a1 api-endpoint, mended', 'it opens the port in the firewall of s1 (manage_firewall)']],
     ],
-  ])('%s', (_name, hosts, desired) => {
-    const observed = rowsOf(...hosts);
+  ])('%s', async (_name, hosts, desired) => {
+    const observed = await rowsOf(...hosts);
     expect(observed.map(({ what }) => what)).toEqual(desired.map(([what]) => what));
     for (const [index, [, fix]] of desired.entries()) expect(observed[index]?.fix).toContain(fix);
   });
 });
 
-test('the machine that runs fleet cannot reach a download address', () => {
+test('the machine that runs fleet cannot reach a download address', async () => {
   const url = 'https://mirror.example.org/k3s';
   const sources: readonly SourceReached[] = [
     { url, proxy: undefined, failure: 'getaddrinfo ENOTFOUND mirror.example.org' },
     { url, proxy: '10.0.0.9:3128', failure: 'no answer within 2 s' },
     { url: 'https://get.example.org', proxy: undefined, failure: undefined },
   ];
-  const fresh = host('a1', { reached: reached({}) });
+  const fresh = host('a1', { reached: reached({}), sources });
+  const installed = host('s1', { reached: { isNew: false }, sources });
   const machine = 'the machine that runs fleet, which downloads k3s for the nodes, cannot reach';
   expect(
-    preflight([host('s1', { reached: { isNew: false } }), fresh], sources).map(
+    (await preflight([installed, fresh])).map(
       ({ host: name, check, evidence }) => `${name} ${check}: ${evidence}`,
     ),
   ).toEqual([
@@ -631,7 +624,7 @@ test('the machine that runs fleet cannot reach a download address', () => {
     `a1 outside: ${machine} the proxy 10.0.0.9:3128 on the way to ${url}: no answer within 2 s`,
   ]);
   // No node needs it.
-  expect(preflight([host('s1', { reached: { isNew: false } })], sources)).toEqual([]);
+  expect(await preflight([installed])).toEqual([]);
 });
 
 test('who listens', () => {

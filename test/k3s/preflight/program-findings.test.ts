@@ -1,23 +1,24 @@
 import { expect, test } from 'vitest';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { programFindings } from '../../../src/k3s/preflight/program-findings.ts';
+import { basicProgramsCheck } from '../../../src/k3s/preflight/program-findings.ts';
+import { findingsOf, type TestHost } from './checked-host.ts';
 
-const compressing = (hasEtcd: boolean): object => ({
-  setup: { hasEtcd, desired: { args: [], env: new Map(), configs: [{ 'etcd-snapshot-compress': true }] } },
+const compressing = (hasEtcd: boolean) => ({
+  vars: { server_config_yaml: `etcd-snapshot-compress: true\ncluster-init: ${hasEtcd}` },
 });
 
-test.each<[readonly string[], object, RegExp]>([
+test.each<[readonly string[], Partial<TestHost>, RegExp]>([
   [['gzip', 'curl', 'wget'], {}, /^$/],
   [['find', 'xargs'], {}, /^error: it has no find or xargs, .* Install the package findutils\.$/],
   [['ip'], {}, /^warning: it has no ip,/],
-  [['gzip'], { charts: [{}] }, /^error: .*charts/],
-  [['gzip'], { charts: [{}], role: 'agent' }, /^$/],
+  [['gzip'], { vars: { charts: ['longhorn'] } }, /^error: .*charts/],
+  [['gzip'], { vars: { charts: ['longhorn'] }, name: 'a1' }, /^$/],
   [['gzip'], compressing(false), /^error: .*etcd-snapshot-compress/],
   [['gzip'], compressing(true), /^$/],
-  [['curl'], { downloadsBinary: true }, /^$/],
-  [['curl', 'wget'], { downloadsBinary: true }, /^error: .*binary_source: control/],
-])('a host without %j and with %j', (missingPrograms, more, expected) => {
-  const host = { host: 's1', role: 'server', missingPrograms, ...more } as PreflightHost;
-  const found = programFindings(host).map(({ severity, evidence, fix }) => `${severity}: ${evidence} ${fix}`);
+  [['curl'], { vars: { binary_source: 'node' } }, /^$/],
+  [['curl', 'wget'], { vars: { binary_source: 'node' } }, /^error: .*binary_source: control/],
+])('a host without %j and with %j', async (missingPrograms, { vars, name = 's1' }, expected) => {
+  const found = (await findingsOf(basicProgramsCheck, [{ name, answers: { missingPrograms } }], vars)).map(
+    ({ severity, evidence, fix }) => `${severity}: ${evidence} ${fix.replace(/ More: .*/, '')}`,
+  );
   expect(found.join('\n')).toMatch(expected);
 });

@@ -4,17 +4,16 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type HostFacts, parseHostFacts } from '../../../src/ansible/facts/host.ts';
 import { allowsCgroupV1 } from '../../../src/k3s/preflight/facts/cgroup-v1.ts';
-import type { PreflightHost } from '../../../src/k3s/preflight/finding.ts';
-import { preflightFacts } from '../../../src/k3s/preflight/host-queries.ts';
 import { k3sPreflightStep } from '../../../src/k3s/preflight/preflight-step.ts';
-import { releaseFindings } from '../../../src/k3s/preflight/release-findings.ts';
+import { releaseChecks } from '../../../src/k3s/preflight/release-findings.ts';
 import { isOlderKernel } from '../../../src/k3s/preflight/rules/release-needs.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import { decided, nodesOf } from '../rules/inventory-of.ts';
+import { findingsOf, type TestHost } from './checked-host.ts';
 
-const found = (facts: Partial<HostFacts>, more: Partial<PreflightHost>): readonly string[] =>
-  releaseFindings([{ host: 'a1', facts, ...more } as PreflightHost]).map(
+const found = async (facts: Partial<HostFacts>, more: Partial<TestHost>) =>
+  (await findingsOf(releaseChecks, [{ name: 'a1', facts, ...more }])).map(
     ({ severity, check, evidence }) => `${severity} ${check}: ${evidence}`,
   );
 
@@ -33,21 +32,23 @@ describe('cgroup v1', () => {
     ['v1.36.3+k3s1', 'v1.35.2+k3s1', false, 1, false],
   ])(
     '%s on a host with %j, allowed %j, cgroup v%j: refused %j',
-    (desired, there, allows, version, isRefused) => {
+    async (desired, there, allows, version, isRefused) => {
       const host = {
-        release: mustParseVersion(desired),
-        installed: there === undefined ? undefined : mustParseVersion(there),
-        allowsCgroupV1: allows,
-        service: { state: there === undefined ? 'absent' : 'active' } as PreflightHost['service'],
+        release: desired,
+        answers: {
+          binary: there === undefined ? undefined : { version: mustParseVersion(there) },
+          allowsCgroupV1: allows,
+          service: { state: there === undefined ? 'absent' : 'active' },
+        },
       };
-      expect(found({ cgroupVersion: version, kernel: '6.1.0' }, host)).toEqual(
+      expect(await found({ cgroupVersion: version, kernel: '6.1.0' }, host)).toEqual(
         isRefused ? [refused(desired)] : [],
       );
     },
   );
 
-  it('is not judged while the release is unknown', () => {
-    expect(found({ cgroupVersion: 1, kernel: '6.1.0' }, {})).toEqual([]);
+  it('is not judged while the release is unknown', async () => {
+    expect(await found({ cgroupVersion: 1, kernel: '6.1.0' }, {})).toEqual([]);
   });
 
   it.skipIf(existsSync('/sys/fs/cgroup/cgroup.controllers')).each([
@@ -83,7 +84,7 @@ describe('an upgrade through several releases', () => {
         iptables: { version: '1.8.9', flavour: 'nf_tables' },
       };
       const observed = Object.fromEntries(
-        Object.keys(preflightFacts(host)).map((name) => [name, new Map([['s1', answers[name]]])]),
+        Object.keys(k3sPreflightStep.look({}, host)).map((name) => [name, new Map([['s1', answers[name]]])]),
       );
       return decided(
         k3sPreflightStep,
@@ -100,11 +101,16 @@ describe('an upgrade through several releases', () => {
 });
 
 describe('the kernel', () => {
-  it('must know what kube-proxy needs for nftables', () => {
-    expect(found({ cgroupVersion: 2, kernel: '5.4.0-200-generic' }, { usesNftables: true })).toEqual([
+  it('must know what kube-proxy needs for nftables', async () => {
+    expect(
+      await found(
+        { cgroupVersion: 2, kernel: '5.4.0-200-generic' },
+        { vars: { agent_config_yaml: 'kube-proxy-arg: [proxy-mode=nftables]' } },
+      ),
+    ).toEqual([
       'error kernel: its kernel 5.4.0-200-generic is older than 5.13, which kube-proxy needs for proxy-mode=nftables',
     ]);
-    expect(found({ cgroupVersion: 2, kernel: '5.4.0' }, { usesNftables: false })).toEqual([]);
+    expect(await found({ cgroupVersion: 2, kernel: '5.4.0' }, {})).toEqual([]);
   });
 
   it.each([

@@ -1,0 +1,91 @@
+import { contentOf } from '../../ansible/facts/file.ts';
+import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
+import type { Fleet, Host } from '../../engine/fleet.ts';
+import { viewOf } from '../../engine/step.ts';
+import { installedBinary } from '../facts/binary.ts';
+import { configParts } from '../facts/config-parts.ts';
+import { type InUse, inUse } from '../facts/in-use.ts';
+import { installation } from '../facts/installation.ts';
+import { writtenFiles } from '../facts/written-files.ts';
+import { type Preparation, preparationOf } from '../host/preparation.ts';
+import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { configPath, type Role } from '../rules/paths.ts';
+import type { K3sVersion } from '../rules/version.ts';
+import { type CheckQueries, perNode, type ResultsOf } from './check-query.ts';
+import { type HostSetup, hostSetup } from './host-setup.ts';
+
+/** What a check sees of a reachable host: the part that all checks share, and the results of its own queries. */
+export type CheckedHost<Queries = unknown> = CommonView & ResultsOf<Queries>;
+
+interface CommonView {
+  readonly host: string;
+  readonly role: Role;
+  readonly node: K3sNodeView;
+  readonly inventoryHost: Host;
+  readonly fleet: Fleet;
+  /** The host preparation that the inventory allows before k3s is installed. */
+  readonly preparation: Preparation;
+  readonly facts: HostFacts;
+  readonly service: InUse | undefined;
+  /** The k3s settings, from the inventory and from the config files on the host. */
+  readonly setup: HostSetup;
+  /** The desired version; `undefined` if the channel could not be resolved. */
+  readonly release: K3sVersion | undefined;
+  readonly installed: K3sVersion | undefined;
+  /** How long connecting and querying took. The clock was read at some time in between. */
+  readonly askedMs: number;
+}
+
+/** The config files and the unit of k3s. */
+export const configQueries = {
+  config: contentOf(configPath),
+  parts: configParts,
+  written: writtenFiles,
+  installation: perNode(({ role, settings }) => installation(role, settings.systemdDir)),
+};
+
+export const commonQueries = {
+  facts: hostFacts,
+  server: ({ settings }) => inUse('server', settings.systemdDir),
+  agent: ({ settings }) => inUse('agent', settings.systemdDir),
+  binary: installedBinary,
+  ...configQueries,
+} satisfies CheckQueries;
+
+/** Combines the query results of a node with its inventory settings; `undefined` if the node is unreachable. */
+export function checkedHost(
+  inventoryHost: Host,
+  fleet: Fleet,
+  results: Partial<ResultsOf<typeof commonQueries>>,
+  run: Pick<CommonView, 'askedMs' | 'release'>,
+): CheckedHost | undefined {
+  const { facts, server, agent, config, parts, written } = results;
+  if (facts === undefined) return undefined;
+  const node = k3sNode(viewOf(inventoryHost, fleet));
+  const [own, other] = node.role === 'server' ? [server, agent] : [agent, server];
+  return {
+    ...results,
+    ...run,
+    host: inventoryHost.name,
+    role: node.role,
+    node,
+    inventoryHost,
+    fleet,
+    preparation: preparationOf(inventoryHost),
+    facts,
+    // If only the service of the other role runs, the ports in use belong to k3s too.
+    service: other?.state === 'active' && own?.state !== 'active' ? other : own,
+    setup: hostSetup(node, config && parts && written && { config, parts, written }, results.installation),
+    installed: results.binary?.version,
+  };
+}
+
+/** Whether the k3s service is active. */
+export function runs({ service }: CheckedHost): boolean {
+  return service?.state === 'active';
+}
+
+/** Whether k3s is not installed on the host. */
+export function isFresh({ service }: CheckedHost): boolean {
+  return service === undefined || service.state === 'absent';
+}
