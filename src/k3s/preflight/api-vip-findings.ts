@@ -120,13 +120,10 @@ function subnetFindings(server: VipHost, address: Network): readonly Problem[] {
   const subnet = carrier && parseNetwork(`${carrier.address}/${carrier.prefix}`);
   if (subnet === undefined) {
     const has = vip.network.addresses.map((one) => `${one.address}/${one.prefix}`).join(', ');
-    return [
-      error(
-        host,
-        `api_vip: ${text} is in none of its networks (${has || 'it has none'})`,
-        'Set api_vip to a free address in a network that all servers share. In clouds without such a network, use a load balancer and api_endpoint.',
-      ),
-    ];
+    const evidence = `api_vip: ${text} is in none of its networks (${has || 'it has none'})`;
+    const fix =
+      'Set api_vip to a free address in a network that all servers share. In clouds without such a network, use a load balancer and api_endpoint.';
+    return [error(host, evidence, fix)];
   }
   const isFirst = address.value === firstOf(subnet);
   const isLast = address.version === 4 && address.value === firstOf(subnet) + sizeOf(subnet) - 1n;

@@ -99,13 +99,9 @@ function poolConflicts({ chart, range }: Pool, host: CheckedHost): readonly Prob
     return network !== undefined && isWithin(rangeOf(network), range);
   });
   if (taken === undefined) return [];
-  return [
-    error(
-      host.host,
-      `the chart ${chart} has ${rangeText(range)}, and would give ${taken[0]}, ${taken[1]}, to a Service`,
-      'Give it free addresses that nothing else uses and no DHCP server hands out.',
-    ),
-  ];
+  const evidence = `the chart ${chart} has ${rangeText(range)}, and would give ${taken[0]}, ${taken[1]}, to a Service`;
+  const fix = 'Give it free addresses that nothing else uses and no DHCP server hands out.';
+  return [error(host.host, evidence, fix)];
 }
 
 /** In layer 2 mode, an address is reachable only within its subnet. */
@@ -115,13 +111,10 @@ function unreachable({ chart, range }: Pool, hosts: readonly CheckedHost[]): rea
     .flatMap(subnetAddresses)
     .flatMap(({ address, prefixLength }) => parseNetwork(`${address}/${prefixLength}`) ?? []);
   if (first === undefined || networks.some((network) => isWithin(range, rangeOf(network)))) return [];
-  return [
-    warning(
-      first.host,
-      `the chart ${chart} has ${rangeText(range)}, which is outside the subnets of the nodes: other machines cannot reach these addresses`,
-      'Choose addresses of the network that the nodes are in. Or add a route to them on your router, or set mode: bgp.',
-    ),
-  ];
+  const evidence = `the chart ${chart} has ${rangeText(range)}, which is outside the subnets of the nodes: other machines cannot reach these addresses`;
+  const fix =
+    'Choose addresses of the network that the nodes are in. Or add a route to them on your router, or set mode: bgp.';
+  return [warning(first.host, evidence, fix)];
 }
 
 /** Excludes /32 and /128 addresses: they are virtual IPs, such as kube-vip's for Services. */

@@ -36,13 +36,9 @@ const clockCheck = defineCheck({
         return [
           autoFixed(host, evidence, 'it lets a time service set the clock, and waits for it (time_sync)'),
         ];
-      return [
-        error(
-          host,
-          evidence,
-          'Set time_sync: true, and fleet up lets a time service set it. Or run one yourself (systemd-timesyncd, chrony): certificates and etcd need synchronized clocks.',
-        ),
-      ];
+      const fix =
+        'Set time_sync: true, and fleet up lets a time service set it. Or run one yourself (systemd-timesyncd, chrony): certificates and etcd need synchronized clocks.';
+      return [error(host, evidence, fix)];
     });
   },
 });

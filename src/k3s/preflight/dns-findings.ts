@@ -118,13 +118,10 @@ const loopbackResolverCheck = dnsCheck.variant({
     if (effectiveSetting('resolv-conf', desired) !== undefined) return [];
     if (componentFlags('kubelet-arg', desired).has('resolv-conf')) return [];
     const named = [...new Set([...unusable, ...upstreams.filter(isUnusable)])];
-    return [
-      warning(
-        host,
-        `pods cannot reach its DNS server ${named.join(', ')} (loopback or link-local), so k3s gives them 8.8.8.8 instead`,
-        'Write "nameserver ADDRESS", with a DNS server that pods can reach, to a file on the host, and set resolv-conf to that file in server_config_yaml and agent_config_yaml.',
-      ),
-    ];
+    const evidence = `pods cannot reach its DNS server ${named.join(', ')} (loopback or link-local), so k3s gives them 8.8.8.8 instead`;
+    const fix =
+      'Write "nameserver ADDRESS", with a DNS server that pods can reach, to a file on the host, and set resolv-conf to that file in server_config_yaml and agent_config_yaml.';
+    return [warning(host, evidence, fix)];
   },
 });
 

@@ -28,12 +28,8 @@ export const fapolicydCheck = defineCheck({
       !security.trustsK3s &&
       programDirectories.some(({ purpose, path }) => purpose === 'data' && verdictOf(path) === 'denied');
     const rules = blocked.map((path) => `"allow perm=any all : dir=${path}/"`);
-    return [
-      (stopsK3s ? error : warning)(
-        host,
-        `fapolicyd ${stopsK3s ? 'denies' : 'may deny'} the programs of k3s in ${listed(blocked)}`,
-        `Write these lines to /etc/fapolicyd/rules.d/25-k3s.rules, then run systemctl restart fapolicyd: ${rules.join(', ')}.`,
-      ),
-    ];
+    const evidence = `fapolicyd ${stopsK3s ? 'denies' : 'may deny'} the programs of k3s in ${listed(blocked)}`;
+    const fix = `Write these lines to /etc/fapolicyd/rules.d/25-k3s.rules, then run systemctl restart fapolicyd: ${rules.join(', ')}.`;
+    return [(stopsK3s ? error : warning)(host, evidence, fix)];
   },
 });

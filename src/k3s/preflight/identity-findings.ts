@@ -145,15 +145,12 @@ function invalidNodeName(observed: NamedHost): readonly Problem[] {
   const isNamedOnHost = nameFrom !== 'node-name' && isSet('node-name', setup.desired);
   const problem = isUnused || isNamedOnHost ? undefined : nodeNameProblem(preparedName);
   if (problem === undefined) return [];
-  return [
-    error(
-      host,
-      `the node name ${JSON.stringify(preparedName)} ${problem.because}`,
-      nameFrom === 'node-name'
-        ? `Set node-name: ${problem.suggestion}.`
-        : `Set hostname: ${problem.suggestion} for this host in the inventory, and fleet up renames it. Or keep the host name, and set node-name: ${problem.suggestion} in its k3s configuration.`,
-    ),
-  ];
+  const evidence = `the node name ${JSON.stringify(preparedName)} ${problem.because}`;
+  const fix =
+    nameFrom === 'node-name'
+      ? `Set node-name: ${problem.suggestion}.`
+      : `Set hostname: ${problem.suggestion} for this host in the inventory, and fleet up renames it. Or keep the host name, and set node-name: ${problem.suggestion} in its k3s configuration.`;
+  return [error(host, evidence, fix)];
 }
 
 /** Reports a host that would register as a second Node, and a renamed clone, which must not keep the name of its original. */

@@ -41,13 +41,9 @@ const kernelParametersCheck = defineCheck({
     if (!protectsKernelDefaults(setup.desired)) {
       const readOnly = differing.filter(({ isWritable }) => !isWritable);
       if (readOnly.length === 0 || runs(host) || isInUserNamespace(host)) return [];
-      return [
-        error(
-          host.host,
-          `the kubelet needs ${parametersText(readOnly)}, and /proc/sys is read-only`,
-          `${setOnContainerHost(readOnly)} In an unprivileged container, kubelet-arg: [feature-gates=KubeletInUserNamespace=true] also works.`,
-        ),
-      ];
+      const evidence = `the kubelet needs ${parametersText(readOnly)}, and /proc/sys is read-only`;
+      const fix = `${setOnContainerHost(readOnly)} In an unprivileged container, kubelet-arg: [feature-gates=KubeletInUserNamespace=true] also works.`;
+      return [error(host.host, evidence, fix)];
     }
     const evidence = `with protect-kernel-defaults the kubelet needs ${parametersText(differing)}`;
     if (unsettableParameters(differing, host.facts).length === 0)
@@ -68,13 +64,10 @@ const kmsgCheck = defineCheck({
   judge(host) {
     if (!runsKubelet(host.setup.desired)) return [];
     if (host.inContainer?.hasKmsg !== false || isInUserNamespace(host)) return [];
-    return [
-      error(
-        host.host,
-        'it has no /dev/kmsg that can be opened, and the kubelet does not start without it',
-        'Pass the device into the container, or write "L /dev/kmsg - - - - /dev/console" to /etc/tmpfiles.d/kmsg.conf and run systemd-tmpfiles --create. In an unprivileged container set kubelet-arg: [feature-gates=KubeletInUserNamespace=true].',
-      ),
-    ];
+    const evidence = 'it has no /dev/kmsg that can be opened, and the kubelet does not start without it';
+    const fix =
+      'Pass the device into the container, or write "L /dev/kmsg - - - - /dev/console" to /etc/tmpfiles.d/kmsg.conf and run systemd-tmpfiles --create. In an unprivileged container set kubelet-arg: [feature-gates=KubeletInUserNamespace=true].';
+    return [error(host.host, evidence, fix)];
   },
 });
 

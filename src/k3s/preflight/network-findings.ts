@@ -34,13 +34,9 @@ const apiEndpointCheck = defineCheck({
         return [
           autoFixed(host, evidence, `it opens the port in the firewall of ${server.host} (manage_firewall)`),
         ];
-      return [
-        error(
-          host,
-          evidence,
-          'Check api_endpoint, name resolution on the host, and the firewalls in between (manage_firewall: true opens those of the servers).',
-        ),
-      ];
+      const fix =
+        'Check api_endpoint, name resolution on the host, and the firewalls in between (manage_firewall: true opens those of the servers).';
+      return [error(host, evidence, fix)];
     });
   },
 });
@@ -84,13 +80,9 @@ const proxyCheck = defineCheck({
     if (missing.length === 0) return [];
     const desired = [...new Set([...exempt, '127.0.0.1', ...missing, '.svc', '.cluster.local'])].join(',');
     const from = isInInventory ? '' : ' that is set system-wide';
-    return [
-      error(
-        host,
-        `its k3s goes through a proxy${from}, and NO_PROXY lacks ${missing.join(', ')}`,
-        `Add to extra_service_envs: NO_PROXY=${desired}.`,
-      ),
-    ];
+    const evidence = `its k3s goes through a proxy${from}, and NO_PROXY lacks ${missing.join(', ')}`;
+    const fix = `Add to extra_service_envs: NO_PROXY=${desired}.`;
+    return [error(host, evidence, fix)];
   },
 });
 
@@ -103,13 +95,9 @@ const defaultRouteCheck = defineCheck({
   judge({ host, facts, service }) {
     if (facts.defaultIpv4 !== undefined || facts.defaultIpv6 !== undefined || service?.state !== 'absent')
       return [];
-    return [
-      warning(
-        host,
-        'it has no default route, which k3s needs to find its own address',
-        'Set node_ip and flannel_iface for it. If it has only one address, fleet does this itself.',
-      ),
-    ];
+    const evidence = 'it has no default route, which k3s needs to find its own address';
+    const fix = 'Set node_ip and flannel_iface for it. If it has only one address, fleet does this itself.';
+    return [warning(host, evidence, fix)];
   },
 });
 
@@ -135,22 +123,15 @@ const mtuCheck = defineCheck({
       const mtu = mtuOf(host);
       if (mtu === undefined) return [];
       if (mtu < 1330) {
-        return [
-          error(
-            host.host,
-            `its MTU is ${mtu}: pods would be left with less than 1280`,
-            'Raise the MTU of its interface. The usual value is 1500.',
-          ),
-        ];
+        const evidence = `its MTU is ${mtu}: pods would be left with less than 1280`;
+        const fix = 'Raise the MTU of its interface. The usual value is 1500.';
+        return [error(host.host, evidence, fix)];
       }
       if (mtu === smallest) return [];
-      return [
-        warning(
-          host.host,
-          `its MTU is ${mtu}, but other nodes have ${smallest}`,
-          'Set the same MTU on all nodes of a network: otherwise large packets between them are lost.',
-        ),
-      ];
+      const evidence = `its MTU is ${mtu}, but other nodes have ${smallest}`;
+      const fix =
+        'Set the same MTU on all nodes of a network: otherwise large packets between them are lost.';
+      return [warning(host.host, evidence, fix)];
     });
   },
 });
@@ -181,13 +162,9 @@ const pathMtuCheck = defineCheck({
               `Give the interfaces of all nodes the MTU of the path (ping -M do -s 1372 ${address} tries 1400), or let ICMP "fragmentation needed" through.`,
             ),
           ];
-        return [
-          warning(
-            host,
-            `the path MTU to ${where} is ${end}, but its interface has MTU ${size}`,
-            `Give the interfaces of all nodes the MTU ${end}: otherwise the packets of pods are fragmented.`,
-          ),
-        ];
+        const evidence = `the path MTU to ${where} is ${end}, but its interface has MTU ${size}`;
+        const fix = `Give the interfaces of all nodes the MTU ${end}: otherwise the packets of pods are fragmented.`;
+        return [warning(host, evidence, fix)];
       });
     });
   },
@@ -277,13 +254,10 @@ const downloadCheck = outsideCheck.variant({
     return first.sources.flatMap(({ url, proxy, failure }): readonly Problem[] => {
       if (failure === undefined) return [];
       const what = proxy === undefined ? url : `the proxy ${proxy} on the way to ${url}`;
-      return [
-        error(
-          first.host,
-          `the machine that runs fleet, which downloads k3s for the nodes, cannot reach ${what}: ${failure}`,
-          'Allow the connection, set HTTPS_PROXY, set artifact_url and k3s_install_url to a mirror, or use airgap_dir.',
-        ),
-      ];
+      const evidence = `the machine that runs fleet, which downloads k3s for the nodes, cannot reach ${what}: ${failure}`;
+      const fix =
+        'Allow the connection, set HTTPS_PROXY, set artifact_url and k3s_install_url to a mirror, or use airgap_dir.';
+      return [error(first.host, evidence, fix)];
     });
   },
 });

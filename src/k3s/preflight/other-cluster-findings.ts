@@ -49,15 +49,11 @@ const otherClusterCheck = defineCheck({
     if (caChecksum !== undefined && clusterCas.has(caChecksum)) return [];
     const isForeign = caChecksum !== undefined && clusterCas.size > 0;
     const removalAdvice = `take ${host} out of this inventory, or drain it and remove it from that cluster first (fleet remove ${quote(host)}, with the inventory of that cluster)`;
-    return [
-      warning(
-        host,
-        `its k3s agent connects to ${others?.follows}, which is not an address of this cluster${isForeign ? ', and trusts another CA' : ''}`,
-        isForeign
-          ? `It belongs to another cluster: ${removalAdvice}.`
-          : `Nothing to do if that is a removed server or a former api_endpoint: fleet up gives the agent a current address. If it is another cluster, ${removalAdvice}.`,
-      ),
-    ];
+    const evidence = `its k3s agent connects to ${others?.follows}, which is not an address of this cluster${isForeign ? ', and trusts another CA' : ''}`;
+    const fix = isForeign
+      ? `It belongs to another cluster: ${removalAdvice}.`
+      : `Nothing to do if that is a removed server or a former api_endpoint: fleet up gives the agent a current address. If it is another cluster, ${removalAdvice}.`;
+    return [warning(host, evidence, fix)];
   },
 });
 

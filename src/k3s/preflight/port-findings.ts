@@ -63,13 +63,9 @@ const portCheck = defineCheck({
       if (needed === undefined) return [];
       const owner = program === '' ? 'a program' : program;
       const list = protocol === 'tcp' ? 'ss -ltnp' : 'ss -lunp';
-      return [
-        error(
-          host,
-          `${owner} listens on ${port}/${protocol}, which k3s needs (${needed.what})`,
-          `Stop ${program === '' ? `it (${list} shows the process)` : program}, or move it to another port.`,
-        ),
-      ];
+      const evidence = `${owner} listens on ${port}/${protocol}, which k3s needs (${needed.what})`;
+      const fix = `Stop ${program === '' ? `it (${list} shows the process)` : program}, or move it to another port.`;
+      return [error(host, evidence, fix)];
     });
   },
 });
@@ -114,15 +110,11 @@ function ingressPorts(
   const chart = ingressCharts.find((name) => hasChart(clusterCharts(node), name));
   if (!hasTraefik && chart === undefined) return [];
   const ingress = hasTraefik ? 'Traefik' : `the chart ${chart}`;
-  return [
-    warning(
-      host,
-      `${listenersText(web)}; ServiceLB will redirect that traffic to ${ingress}${cluster === undefined ? ', unless the servers disable one of them' : ''}`,
-      hasTraefik
-        ? 'To keep the ports, set disable: [traefik] in server_config_yaml, or disable: [servicelb] to keep Traefik on NodePorts. Or move the program to other ports.'
-        : 'To keep the ports, set disable: [servicelb] in server_config_yaml, or give the Service of the chart other ports.',
-    ),
-  ];
+  const evidence = `${listenersText(web)}; ServiceLB will redirect that traffic to ${ingress}${cluster === undefined ? ', unless the servers disable one of them' : ''}`;
+  const fix = hasTraefik
+    ? 'To keep the ports, set disable: [traefik] in server_config_yaml, or disable: [servicelb] to keep Traefik on NodePorts. Or move the program to other ports.'
+    : 'To keep the ports, set disable: [servicelb] in server_config_yaml, or give the Service of the chart other ports.';
+  return [warning(host, evidence, fix)];
 }
 
 function nodePorts(
@@ -134,13 +126,10 @@ function nodePorts(
   const [first = 0, last = 0] = range.split('-').map(Number);
   const inRange = exposed.filter(({ port }) => first <= port && port <= last);
   if (inRange.length === 0) return [];
-  return [
-    warning(
-      host,
-      `${listenersText(inRange)}, in the range of NodePorts (${range}); a Service that gets the same port takes over its traffic`,
-      'Set service-node-port-range in server_config_yaml to a range without it, or move the program to another port.',
-    ),
-  ];
+  const evidence = `${listenersText(inRange)}, in the range of NodePorts (${range}); a Service that gets the same port takes over its traffic`;
+  const fix =
+    'Set service-node-port-range in server_config_yaml to a range without it, or move the program to another port.';
+  return [warning(host, evidence, fix)];
 }
 
 /** `nginx listens on 80/tcp and 443/tcp`. */

@@ -14,13 +14,13 @@ import { type NeededName, neededNames } from './needed-names.ts';
 
 const connectTimeoutS = 2;
 
-/** The connectivity tests, and whether the address of the API answers. */
+/** Whether the address of the API answers, and the connectivity tests. */
 export const reachQueries = {
-  reached: (node, { fleet }) => reachOf(targetsOf(node, fleet)),
   apiPort(node) {
     const { address } = apiOf(node);
     return tcpPort(address, endpointPort(node), connectTimeoutS + (isIP(address) === 0 ? lookupS : 0));
   },
+  reached: (node, { fleet }) => reachOf(targetsOf(node, fleet)),
 } satisfies CheckQueries;
 
 export const ipAddressesOf = oncePer((hosts: readonly Host[]): readonly string[] =>

@@ -21,13 +21,9 @@ const cgroupV1Check = defineCheck({
       facts.init === 'openrc'
         ? 'rc_cgroup_mode="unified" in /etc/rc.conf'
         : 'systemd.unified_cgroup_hierarchy=1 on the kernel command line';
-    return [
-      error(
-        host,
-        `it ${facts.cgroupVersion === 1 ? 'has' : 'would mount'} cgroup v1, on which the kubelet of ${release.text} does not start`,
-        `Boot it with cgroup v2 (${setting}, or a newer system). Or let the kubelet start anyway: kubelet-arg: ["${cgroupV1Argument}"] in server_config_yaml and agent_config_yaml.`,
-      ),
-    ];
+    const evidence = `it ${facts.cgroupVersion === 1 ? 'has' : 'would mount'} cgroup v1, on which the kubelet of ${release.text} does not start`;
+    const fix = `Boot it with cgroup v2 (${setting}, or a newer system). Or let the kubelet start anyway: kubelet-arg: ["${cgroupV1Argument}"] in server_config_yaml and agent_config_yaml.`;
+    return [error(host, evidence, fix)];
   },
 });
 
@@ -40,13 +36,9 @@ export const kernelCheck = defineCheck({
   judge({ host, node, facts }) {
     const usesNftables = k3sSetting(node, 'kube-proxy-arg')?.includes('proxy-mode=nftables');
     if (usesNftables !== true || !isOlderKernel(facts.kernel, nftablesKernel)) return [];
-    return [
-      error(
-        host,
-        `its kernel ${facts.kernel} is older than ${nftablesKernel}, which kube-proxy needs for proxy-mode=nftables`,
-        'Install a newer kernel, or remove proxy-mode=nftables from kube-proxy-arg.',
-      ),
-    ];
+    const evidence = `its kernel ${facts.kernel} is older than ${nftablesKernel}, which kube-proxy needs for proxy-mode=nftables`;
+    const fix = 'Install a newer kernel, or remove proxy-mode=nftables from kube-proxy-arg.';
+    return [error(host, evidence, fix)];
   },
 });
 

@@ -19,13 +19,9 @@ const binaryPathCheck = defineCheck({
     if (command === undefined || installed !== undefined) return [];
     const { program, commandPath } = command;
     if (program === binaryPath || !basename(program).startsWith('k3s')) return [];
-    return [
-      error(
-        host,
-        `${commandPath} starts ${program}, but fleet manages k3s at ${binaryPath}`,
-        `Copy it on the host: cp -p ${quote(program)} ${binaryPath}. Then fleet up installs a unit for that path and restarts k3s.`,
-      ),
-    ];
+    const evidence = `${commandPath} starts ${program}, but fleet manages k3s at ${binaryPath}`;
+    const fix = `Copy it on the host: cp -p ${quote(program)} ${binaryPath}. Then fleet up installs a unit for that path and restarts k3s.`;
+    return [error(host, evidence, fix)];
   },
 });
 

@@ -41,13 +41,9 @@ export const serviceRouteCheck = defineCheck({
             : [];
         const hasDefault = (network.includes(':') ? facts.defaultIpv6 : facts.defaultIpv4) !== undefined;
         if (hasDefault || serviceRoutes === undefined) return [];
-        return [
-          warning(
-            host,
-            `it has no default route, and needs a route to the service network ${network}, which is not in the inventory`,
-            `Set "service_cidr: ${configured?.join(',')}": fleet up then adds the route if it is missing.`,
-          ),
-        ];
+        const evidence = `it has no default route, and needs a route to the service network ${network}, which is not in the inventory`;
+        const fix = `Set "service_cidr: ${configured?.join(',')}": fleet up then adds the route if it is missing.`;
+        return [warning(host, evidence, fix)];
       });
     });
   },
