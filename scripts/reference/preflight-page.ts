@@ -1,20 +1,9 @@
 import { explanations } from '../../src/k3s/preflight/all-checks.ts';
 import { fence, page, table } from './markdown.ts';
 
-/** The order of the first sections. Checks that are not named here follow, in the order of their findings. */
-const firstSections: readonly string[] =
-  `access system architecture init read-only-system node-name override binary-path machine-id product-uuid mac clock
-time-sync cgroup-memory cgroups selinux fapolicyd cgroup-v1 kernel memory disk reboot iptables port port-takeover
-interface address file program mount kernel-parameters kmsg other-kubernetes other-cluster moved-server default-route
-kernel-modules basic-programs service-route dns name-server name proxy networks ipv6 api-vip mtu path-mtu api-endpoint
-tcp-port udp-port chart-needs outside`.split(/\s+/);
-
-const positionOf = (name: string): number =>
-  firstSections.includes(name) ? firstSections.indexOf(name) : firstSections.length;
-
 /** docs/reference/preflight.md */
 export function preflightPage(): string {
-  const sections = [...explanations].toSorted(([one], [other]) => positionOf(one) - positionOf(other));
+  const sections = [...explanations].toSorted(([one], [other]) => (one < other ? -1 : 1));
   return page('Checks before k3s starts', 'src/k3s/preflight/all-checks.ts', [
     '`fleet check` looks for known reasons why a cluster does not start, hangs or fails later. It changes nothing. `fleet up` makes the same checks before it changes anything: an error stops it. On nodes that already run k3s, errors count as warnings.',
     fence(

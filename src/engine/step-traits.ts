@@ -1,6 +1,6 @@
 /** What built-in steps declare for the code around them, which never knows a step by its name. */
 
-/** How Ansible treats a module besides running it. */
+/** How playbooks treat a step besides running it. Most of this is the behaviour of Ansible's modules. */
 export interface ModuleTraits {
   readonly args?: {
     /** They become variables or text, where `1.0` is not 1. */

@@ -129,7 +129,7 @@ export interface Step<Args extends TSchema, Observed> {
    * Default: it may restart k3s.
    */
   readonly nodeEffect?: NodeEffect | readonly [NodeEffect, ...NodeEffect[]];
-  /** For built-in steps that are modules of Ansible. */
+  /** For built-in steps that playbooks treat specially. */
   readonly module?: ModuleTraits;
   /** Present on fleet's own steps for k3s. */
   readonly k3s?: K3sTraits;
