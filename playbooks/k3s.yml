@@ -31,8 +31,8 @@
       k3s_drain:
     - name: Activate k3s' SELinux policy
       k3s_policy_boot:
-        allow_reboot: "{{ allow_reboot | default(false) }}"
-        reboot_timeout: "{{ reboot_timeout | default(600) }}"
+        allow_reboot: "{{ lookup('setting', 'allow_reboot') }}"
+        reboot_timeout: "{{ lookup('setting', 'reboot_timeout') }}"
     - name: k3s binary
       k3s_binary:
     - name: Unit, environment and scripts

@@ -2,11 +2,11 @@
 
 - name: Package lists
   package_lists:
-    wanted: "{{ system_upgrade | default(false) | bool }}"
+    wanted: "{{ lookup('setting', 'system_upgrade') | bool }}"
 - name: Newest packages
   system_upgrade:
-    wanted: "{{ system_upgrade | default(false) | bool }}"
-    reboot_timeout: "{{ reboot_timeout | default(600) }}"
+    wanted: "{{ lookup('setting', 'system_upgrade') | bool }}"
+    reboot_timeout: "{{ lookup('setting', 'reboot_timeout') }}"
 - name: Host name
   k3s_host_name:
     name: "{{ hostname | default('') }}"
@@ -17,23 +17,23 @@
     name: "{{ timezone | default('') }}"
 - name: Clock
   k3s_time_sync:
-    wanted: "{{ time_sync | default(false) | bool }}"
+    wanted: "{{ lookup('setting', 'time_sync') | bool }}"
 - name: Mounts of cgroups
   k3s_cgroup_mounts:
 - name: Memory cgroups
   k3s_cgroups:
-    allow_reboot: "{{ allow_reboot | default(false) }}"
-    reboot_timeout: "{{ reboot_timeout | default(600) }}"
+    allow_reboot: "{{ lookup('setting', 'allow_reboot') }}"
+    reboot_timeout: "{{ lookup('setting', 'reboot_timeout') }}"
 - name: Swap
   swap:
-    state: "{{ 'restored' if swap | default('off') in ['keep', 'limited'] or swap | default(false) | bool else 'off' }}"
+    state: "{{ 'restored' if lookup('setting', 'swap') in ['keep', 'limited'] or lookup('setting', 'swap') | bool else 'off' }}"
 - name: Swap for pods
   k3s_kubelet_swap:
   register: swap_settings
 - name: Packages with kernel modules
   k3s_kernel_packages:
-    allow_reboot: "{{ allow_reboot | default(false) }}"
-    reboot_timeout: "{{ reboot_timeout | default(600) }}"
+    allow_reboot: "{{ lookup('setting', 'allow_reboot') }}"
+    reboot_timeout: "{{ lookup('setting', 'reboot_timeout') }}"
 - name: Kernel modules
   kernel_module:
     name: "{{ item }}"
@@ -75,8 +75,8 @@
     repo_key: "{{ selinux_repo_key | default(omit) }}"
 - name: SELinux policy of k3s from airgap_dir
   k3s_airgap_selinux:
-    allow_reboot: "{{ allow_reboot | default(false) }}"
-    reboot_timeout: "{{ reboot_timeout | default(600) }}"
+    allow_reboot: "{{ lookup('setting', 'allow_reboot') }}"
+    reboot_timeout: "{{ lookup('setting', 'reboot_timeout') }}"
   when: airgap_dir | default('', true) | string | length > 0
 - name: Programs for the volumes of Longhorn
   k3s_longhorn:
@@ -88,4 +88,4 @@
   k3s_keepalived:
 - name: Firewall
   k3s_firewall:
-    api_clients: "{{ firewall_api_clients | default(['any']) }}"
+    api_clients: "{{ lookup('setting', 'firewall_api_clients') }}"

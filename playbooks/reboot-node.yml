@@ -17,7 +17,7 @@
         reboot: true
     - name: Reboot
       reboot:
-        reboot_timeout: "{{ reboot_timeout | default(600) }}"
+        reboot_timeout: "{{ lookup('setting', 'reboot_timeout') }}"
     - name: Node is ready
       k3s_ready:
 - name: Uncordon the node

@@ -1,7 +1,7 @@
 # `fleet repair`: the part of `fleet up` that cleans up after interrupted runs.
 
 - name: Repair
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free

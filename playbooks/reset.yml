@@ -2,7 +2,7 @@
 # does not remove because other programs may use them.
 
 - name: Cluster
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -14,7 +14,7 @@
       run_once: true
 
 - name: Agents
-  hosts: "{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -22,7 +22,7 @@
     - import: uninstall.yml
 
 - name: Servers
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -31,7 +31,7 @@
 
 # Last, and not at all if a server failed: until then the context is needed to reach the remaining servers.
 - name: kubectl on this machine
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: linear

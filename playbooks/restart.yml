@@ -2,7 +2,7 @@
 # at a time. With `rollout_in_place` no node joins or changes its version, and the first failure ends the run.
 
 - name: Servers and agents
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: rolling

@@ -2,7 +2,7 @@
 # `restore_lost` there was no cluster before, and a start of k3s would bootstrap a new one.
 
 - name: Earlier databases
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -14,7 +14,7 @@
     # Only a snapshot of SQLite is unpacked.
     - name: Remove the unpacked snapshot
       file:
-        path: "{{ k3s_server_location | default('/var/lib/rancher/k3s') }}/server/db-unpacked-by-fleet"
+        path: "{{ lookup('setting', 'k3s_server_location') }}/server/db-unpacked-by-fleet"
         state: absent
 
 # The restore gave this server the token of the snapshot.
@@ -31,7 +31,7 @@
         from: "{{ restore_target }}"
 
 - name: Quorum
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -41,7 +41,7 @@
       k3s_quorum:
 
 - name: Servers
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: rolling

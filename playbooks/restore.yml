@@ -14,7 +14,7 @@
       block:
         - name: Check that the folder has the files for every node
           k3s_airgap:
-            allow_reboot: "{{ allow_reboot | default(false) }}"
+            allow_reboot: "{{ lookup('setting', 'allow_reboot') }}"
           when: airgap_dir | default('', true) | string | length > 0
         - name: Check the k3s release
           k3s_release:
@@ -55,8 +55,8 @@
           k3s_membership:
         - name: Activate k3s' SELinux policy
           k3s_policy_boot:
-            allow_reboot: "{{ allow_reboot | default(false) }}"
-            reboot_timeout: "{{ reboot_timeout | default(600) }}"
+            allow_reboot: "{{ lookup('setting', 'allow_reboot') }}"
+            reboot_timeout: "{{ lookup('setting', 'reboot_timeout') }}"
         - name: k3s binary
           k3s_binary:
         - name: Unit, environment and scripts
@@ -64,7 +64,7 @@
 
 # All servers must be stopped before any database is changed.
 - name: Stop all servers
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -79,7 +79,7 @@
 
 # Before the restore itself, so that servers that boot in between cannot form the old cluster again.
 - name: Move the databases of the other servers aside
-  hosts: "{{ server_group | default('server') }}:!{{ restore_target }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:!{{ restore_target }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -121,7 +121,7 @@
       k3s_keep:
 
 - name: The other servers join, one at a time
-  hosts: "{{ server_group | default('server') }}:!{{ restore_target }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:!{{ restore_target }}"
   gather_facts: false
   become: true
   strategy: rolling
@@ -161,7 +161,7 @@
 
 # The Nodes of the agents in the snapshot can be outdated or missing.
 - name: Agents join the restored cluster
-  hosts: "{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: rolling
@@ -180,7 +180,7 @@
           k3s_hosts:
         - name: Firewall
           k3s_firewall:
-            api_clients: "{{ firewall_api_clients | default(['any']) }}"
+            api_clients: "{{ lookup('setting', 'firewall_api_clients') }}"
         - name: Use the address of the new server
           k3s_restore_address:
             target: "{{ restore_target }}"
@@ -194,7 +194,7 @@
       k3s_keep:
 
 - name: All servers vote
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -204,7 +204,7 @@
 
 # The kubeconfigs still have certificates from before the restore.
 - name: kubectl on the servers
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -213,7 +213,7 @@
       k3s_user_kubectl:
 
 - name: kubectl on this machine
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free

@@ -4,7 +4,7 @@
 # next run uses the same CAs.
 
 - name: Checks
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -48,7 +48,7 @@
 # A server can exit while another one restarts ("leaderelection lost"). With the old token it could not start again, and
 # without a quorum neither could the others.
 - name: Every server has the new token before the first restart
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -68,7 +68,7 @@
     - import: rotated-node.yml
 
 - name: The other servers and the agents
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}:!{{ rotate_on }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}:!{{ rotate_on }}"
   gather_facts: false
   become: true
   strategy: rolling
@@ -78,7 +78,7 @@
     - import: rotated-node.yml
 
 - name: kubectl on the servers
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -87,7 +87,7 @@
       k3s_user_kubectl:
 
 - name: kubectl on this machine
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free

@@ -2,7 +2,7 @@
 # again; then the agents; then the kubeconfigs, which contain a certificate.
 
 - name: Servers and agents
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: rolling
@@ -15,11 +15,11 @@
     - name: New certificates
       k3s_certificates:
     - name: kubectl for the login user
-      when: inventory_hostname in (groups[server_group | default('server')] | default([]))
+      when: inventory_hostname in (groups[lookup('setting', 'server_group')] | default([]))
       k3s_user_kubectl:
 
 - name: kubectl on this machine
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free

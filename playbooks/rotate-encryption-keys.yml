@@ -13,7 +13,7 @@
       k3s_encryption_rotatable:
 
 - name: Node names
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -39,7 +39,7 @@
       k3s_encryption_begun:
 
 - name: Servers that do not encrypt yet, one at a time
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: rolling
@@ -75,7 +75,7 @@
         state: restarted
 
 - name: The other servers, one at a time
-  hosts: "{{ server_group | default('server') }}:!{{ rotate_on }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:!{{ rotate_on }}"
   gather_facts: false
   become: true
   strategy: rolling

@@ -2,7 +2,7 @@
 # time. Each agent gets it before its restart. After an interruption the next run uses the same token.
 
 - name: Checks
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -33,7 +33,7 @@
 # A server can exit while another one restarts ("leaderelection lost"). With the old token it could not start again, and
 # without a quorum neither could the others.
 - name: Every server has the new token before the first restart
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -53,7 +53,7 @@
     - import: rotated-node.yml
 
 - name: The other servers and the agents
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}:!{{ rotate_on }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}:!{{ rotate_on }}"
   gather_facts: false
   become: true
   strategy: rolling

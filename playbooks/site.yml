@@ -5,7 +5,7 @@
 # shows the errors of every node.
 
 - name: Airgap folder
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -13,13 +13,13 @@
   steps:
     - name: Check that the folder has the files for every node
       k3s_airgap:
-        allow_reboot: "{{ allow_reboot | default(false) }}"
+        allow_reboot: "{{ lookup('setting', 'allow_reboot') }}"
       when: airgap_dir | default('', true) | string | length > 0
 
 # Errors from `fleet check` stop the run here, before any change. Before the first play that changes anything, fleet also checks
 # that there is a safe order for the rolling play below.
 - name: Checks
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -56,10 +56,10 @@
       k3s_kubeconfig:
         state: free
       run_once: true
-      when: inventory_hostname in (groups[server_group | default('server')] | default([]))
+      when: inventory_hostname in (groups[lookup('setting', 'server_group')] | default([]))
 
 - name: Prepare every node
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -70,7 +70,7 @@
 
 # Long transfers are finished on all nodes before the first restart, so that no node waits for them with k3s stopped.
 - name: Releases
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -84,7 +84,7 @@
 
 # On a new server this play also runs while k3s unpacks itself.
 - name: Scheduled snapshots
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -95,7 +95,7 @@
 
 # The state of the cluster decides the order of the nodes, to keep its quorum and API. `fleet plan` shows the order and the reasons.
 - name: Servers and agents
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: rolling
@@ -104,7 +104,7 @@
 
 # Tasks that query the API come first: its facts are still fresh, and changing files on the nodes invalidates them.
 - name: Nodes
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -118,7 +118,7 @@
       run_once: true
 
 - name: Files of charts and manifests
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -133,7 +133,7 @@
       run_once: true
 
 - name: Servers
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -146,7 +146,7 @@
 
 # Only clients use the virtual IP, so it is set up after the nodes. It is removed from hosts that are no longer servers.
 - name: Virtual address of the API
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -160,7 +160,7 @@
       k3s_api_vip_deprecated:
 
 - name: kubectl on this machine
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -171,7 +171,7 @@
       tags: kubeconfig
 
 - name: Charts and manifests
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -190,7 +190,7 @@
 
 # After the charts and manifests, which may bring the network plugin.
 - name: Cluster DNS
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free

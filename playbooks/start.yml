@@ -1,7 +1,7 @@
 # `fleet start`: all servers at the same time, because one of three cannot become ready alone; then the agents.
 
 - name: All servers at the same time
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -14,7 +14,7 @@
         state: started
 
 - name: Servers are ready
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -23,7 +23,7 @@
       k3s_ready:
 
 - name: Agents
-  hosts: "{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free

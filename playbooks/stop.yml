@@ -2,7 +2,7 @@
 # hosts boot.
 
 - name: Agents
-  hosts: "{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free
@@ -13,7 +13,7 @@
         pods: "{{ stop_pods | default(false) }}"
 
 - name: Servers
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: free

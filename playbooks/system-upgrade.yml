@@ -2,7 +2,7 @@
 # `agent_batch` of them at a time. Run it with `fleet play system-upgrade.yml`.
 
 - name: Servers and agents
-  hosts: "{{ server_group | default('server') }}:{{ agent_group | default('agent') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: rolling

@@ -1,7 +1,7 @@
 # `fleet upgrade`: checks the cluster, then runs the same plays as `fleet up` with the new version.
 
 - name: Checks before the upgrade
-  hosts: "{{ server_group | default('server') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: linear

@@ -8,6 +8,7 @@ import { hasPolicyPackage } from '../k3s/host/selinux-obstacles.ts';
 import type { Chart } from '../k3s/inventory/charts/chart.ts';
 import { clusterOf, clustersOf } from '../k3s/inventory/cluster.ts';
 import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
+import { settingOf } from '../k3s/inventory/variables.ts';
 import type { OperationContext } from '../k3s/operation/context.ts';
 import type { LoadedCluster } from '../k3s/operation/loaded-cluster.ts';
 import { queryHosts } from '../k3s/operation/query-hosts.ts';
@@ -58,8 +59,7 @@ export async function needsOfInventory(
   const clusters = named.filter((cluster) => cluster.nodes.some(({ name }) => limited.has(name)));
   const nodes = clusters.flatMap((cluster) => cluster.nodes).filter(({ name }) => limited.has(name));
   const servers = clusters.flatMap((cluster) => cluster.nodes.slice(0, 1));
-  const values = new Map([...servers, ...nodes].map((host) => [host.name, new SettingValues(host)]));
-  const textOf = (host: Host, name: string): string | undefined => values.get(host.name)?.text(name)?.trim();
+  const textOf = (host: Host, name: string): string | undefined => new SettingValues(host).text(name)?.trim();
   const textsOf = (name: string, hosts: readonly Host[] = servers): readonly string[] => [
     ...new Set(hosts.flatMap((host) => textOf(host, name) ?? [])),
   ];
@@ -72,12 +72,12 @@ export async function needsOfInventory(
     versions: textsOf('k3s_version', nodes),
     clusters: servers.map((host) => ({
       charts: chartsOf(host),
-      manifests: values.get(host.name)?.list('extra_manifests') ?? [],
+      manifests: settingOf(host, 'extra_manifests'),
       host: { ...viewOf(host, fleet), decrypt },
     })),
-    registries: registriesOf(nodes, values),
+    registries: registriesOf(nodes),
     packages: [
-      ...(servers.some((host) => values.get(host.name)?.list('api_vip') !== undefined)
+      ...(servers.some((host) => settingOf(host, 'api_vip').length > 0)
         ? ['keepalived (servers, for api_vip)']
         : []),
       ...(charts.some(isLonghorn)
@@ -119,14 +119,11 @@ async function hostProperties(
 }
 
 /** Mirrors and logins of all clusters together. */
-function registriesOf(
-  hosts: readonly Host[],
-  values: ReadonlyMap<string, SettingValues>,
-): RegistriesFile | undefined {
+function registriesOf(hosts: readonly Host[]): RegistriesFile | undefined {
   const name = 'registries_config_yaml';
   const texts = new Map(
     hosts.flatMap((host) => {
-      const text = values.get(host.name)?.yaml(name);
+      const text = settingOf(host, name);
       return text === undefined ? [] : [[text, host.vars.where(name)] as const];
     }),
   );

@@ -8,7 +8,7 @@ import type { WebOptions } from '../engine/http/web-retry.ts';
 import type { ClusterNeeds } from '../k3s/airgap/desired-images.ts';
 import type { AirgapBundle } from '../k3s/facts/airgap-bundle.ts';
 import { bundleOf } from '../k3s/facts/airgap-inspection.ts';
-import { variableInfo } from '../k3s/inventory/variables.ts';
+import { defaultOf } from '../k3s/inventory/variables.ts';
 import { note, type OperationContext, type OperationNotice } from '../k3s/operation/context.ts';
 import type { LoadedCluster } from '../k3s/operation/loaded-cluster.ts';
 import { type ImageName, imagesInList, imageText, parseImageName } from '../k3s/rules/image-name.ts';
@@ -128,8 +128,8 @@ async function pullRequest(
   web: WebOptions,
 ): Promise<PullRequest> {
   const { upgradePath, registriesFile } = options;
-  const url = (variable: string): string =>
-    inventory?.text(variable) ?? String(variableInfo(variable)?.default);
+  const url = (variable: 'channels_url' | 'artifact_url' | 'k3s_install_url'): string =>
+    inventory?.text(variable) ?? defaultOf(variable);
   const folder = options.folder ?? inventory?.folder ?? defaultFolder;
   const before = await bundleOf(folder);
 

@@ -9,10 +9,10 @@ import { expandHome } from '../core/local-system.ts';
 import { kept } from '../core/once-per.ts';
 import { ifReadable } from '../core/or-else.ts';
 import type { Host } from '../engine/fleet.ts';
-import { SettingValues } from '../engine/hosts/setting-values.ts';
 import { type Cluster, clustersOf } from '../k3s/inventory/cluster.ts';
 import { noCluster } from '../k3s/inventory/no-cluster.ts';
 import { validateFleet } from '../k3s/inventory/validate.ts';
+import { settingOf } from '../k3s/inventory/variables.ts';
 import { confined, readInventory } from '../k3s/load/read-inventory.ts';
 import type { InventoryOptions } from '../k3s/operation/loaded-cluster.ts';
 import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
@@ -173,7 +173,7 @@ function memberOf(
   const { where = { file: inventory } } = fleet.groups.get(cluster.name) ?? {};
   const plain = {
     name: cluster.name,
-    labels: (first && ifReadable(() => new SettingValues(first).dict('cluster_labels'))) ?? {},
+    labels: (first && ifReadable(() => settingOf(first, 'cluster_labels'))) ?? {},
     inventory,
     otherNames: first === undefined ? [] : otherNamesOf(first),
     where,

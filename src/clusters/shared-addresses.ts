@@ -2,8 +2,8 @@ import { isIP } from 'node:net';
 import type { Place, Problem } from '../core/errors.ts';
 import { groupBy } from '../core/grouping.ts';
 import { ifReadable } from '../core/or-else.ts';
+import { commaParts } from '../core/words.ts';
 import { connectionSettingsOf } from '../engine/hosts/connection-settings.ts';
-import { SettingValues } from '../engine/hosts/setting-values.ts';
 import type { Chart } from '../k3s/inventory/charts/chart.ts';
 import {
   type AddressRange,
@@ -13,7 +13,7 @@ import {
 import type { Cluster } from '../k3s/inventory/cluster.ts';
 import { apiEndpointOf } from '../k3s/inventory/settings.ts';
 import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
-import { variableInfo } from '../k3s/inventory/variables.ts';
+import { defaultOf, settingOf } from '../k3s/inventory/variables.ts';
 import { isLoopback } from '../k3s/node/api-address.ts';
 import { type ClaimSubject, clustersOverlap } from './error-codes.ts';
 import { routeTo } from './shared-machines.ts';
@@ -31,7 +31,6 @@ export function claimsOf({ nodes, servers }: Cluster, inventory: string): readon
   const [first] = nodes;
   if (first === undefined) return [];
   const route = routeTo(first);
-  const values = new SettingValues(first);
   const whereOf = (variable: string, host = first): Place =>
     host.vars.where(variable) ?? host.where ?? { file: inventory };
   const ranges = (subjects: readonly ClaimSubject[], where: Place): readonly Claim[] =>
@@ -42,7 +41,7 @@ export function claimsOf({ nodes, servers }: Cluster, inventory: string): readon
     });
   const nodeClaims = nodes.flatMap((host) => {
     const login = ifReadable(() => connectionSettingsOf(host))?.ansible_host ?? host.name;
-    const addresses = new Set([login, ...(ifReadable(() => new SettingValues(host).list('node_ip')) ?? [])]);
+    const addresses = new Set([login, ...commaParts(ifReadable(() => settingOf(host, 'node_ip')) ?? '')]);
     return ranges(
       [...addresses]
         .filter((one) => isIP(one) !== 0)
@@ -50,9 +49,9 @@ export function claimsOf({ nodes, servers }: Cluster, inventory: string): readon
       whereOf('ansible_host', host),
     );
   });
-  const context = ifReadable(() => values.text('cluster_context'));
-  const vips = ifReadable(() => values.list('api_vip')) ?? [];
-  const { host: endpoint, port = 6443 } = ifReadable(() => apiEndpointOf(values)) ?? {};
+  const context = ifReadable(() => settingOf(first, 'cluster_context'));
+  const vips = ifReadable(() => settingOf(first, 'api_vip')) ?? [];
+  const { host: endpoint, port = defaultOf('api_port') } = ifReadable(() => apiEndpointOf(first)) ?? {};
   // Agents whose servers are managed elsewhere share an endpoint on purpose.
   const hasEndpoint = servers.length > 0 && endpoint !== undefined && !isLoopback(endpoint);
   const named = (kind: 'api_endpoint' | 'cluster_context', value: string, scope: string): Claim => ({
@@ -74,9 +73,9 @@ export function claimsOf({ nodes, servers }: Cluster, inventory: string): readon
     ...(hasEndpoint && !vips.includes(endpoint)
       ? [named('api_endpoint', `${endpoint.toLowerCase()}:${port}`, route)]
       : []),
-    ...(servers.length === 0 || context === undefined || context === variableInfo('cluster_context')?.default
+    ...(servers.length === 0 || context === undefined || context === defaultOf('cluster_context')
       ? []
-      : [named('cluster_context', context, ifReadable(() => values.text('kubeconfig')) ?? '')]),
+      : [named('cluster_context', context, ifReadable(() => settingOf(first, 'kubeconfig')) ?? '')]),
   ];
 }
 

@@ -4,7 +4,7 @@ import { resolveVersions } from '../airgap/releases.ts';
 import { cacheFolder } from '../core/cache-folder.ts';
 import { usageError } from '../core/errors.ts';
 import { bundleOf } from '../k3s/facts/airgap-inspection.ts';
-import { variableInfo } from '../k3s/inventory/variables.ts';
+import { defaultOf } from '../k3s/inventory/variables.ts';
 import type { K3sArch } from '../k3s/rules/version.ts';
 import { bundleWithoutK3s } from './error-codes.ts';
 
@@ -34,12 +34,11 @@ export async function cachedRelease(
     before?.files.some((file) => file.version === version && file.arch === arch && file.kind === 'images') ===
     true;
   if (has(desired)) return { folder, version: desired };
-  const url = (variable: string): string => String(variableInfo(variable)?.default);
   const options = {
     fix: 'Check the network and HTTPS_PROXY, then run the same command again: the download resumes. Or fetch k3s elsewhere with fleet airgap pull, and pass the directory with --from.',
     onRetry: listener.onNote,
   };
-  const versions = await resolveVersions([desired], false, url('channels_url'), options);
+  const versions = await resolveVersions([desired], false, defaultOf('channels_url'), options);
   const version = versions[0]?.text ?? desired;
   if (has(version)) return { folder, version };
   listener.onNote(`Fetching k3s ${version} into the cache`);
@@ -49,8 +48,8 @@ export async function cachedRelease(
       folder,
       versions,
       architectures: [arch],
-      artifactUrl: url('artifact_url'),
-      installScript: url('k3s_install_url'),
+      artifactUrl: defaultOf('artifact_url'),
+      installScript: defaultOf('k3s_install_url'),
       atOnce: 4,
     },
     options,

@@ -18,6 +18,7 @@ import { installScript } from '../k3s/facts/install-script.ts';
 import type { Cluster } from '../k3s/inventory/cluster.ts';
 import { SharedFindings } from '../k3s/inventory/shared-findings.ts';
 import { chartsOf } from '../k3s/inventory/techno-tim/merged-charts.ts';
+import { settingOf } from '../k3s/inventory/variables.ts';
 import {
   airgapManifests,
   localManifests,
@@ -106,15 +107,11 @@ async function errorsOf(
   }
 }
 
-function textOf(host: Host, variable: string): string | undefined {
-  return host.vars.has(variable) ? ifReadable(() => new SettingValues(host).text(variable)) : undefined;
-}
-
 function filesOfNode(host: Host, view: HostView, isConfined: boolean): readonly LocalFile[] {
   const files: LocalFile[] = [];
-  const script = textOf(host, 'k3s_install_script');
+  const script = ifReadable(() => settingOf(host, 'k3s_install_script'));
   if (script !== undefined && !/^https?:/.test(script)) {
-    const sha256 = textOf(host, 'k3s_install_sha256')?.trim().toLowerCase();
+    const sha256 = ifReadable(() => settingOf(host, 'k3s_install_sha256'));
     const { read } = installScript({ from: script, ...(sha256 === undefined ? {} : { sha256 }) });
     files.push({
       variable: 'k3s_install_script',
@@ -123,8 +120,8 @@ function filesOfNode(host: Host, view: HostView, isConfined: boolean): readonly 
       check: noErrors(read),
     });
   }
-  const airgap = textOf(host, 'airgap_dir');
-  const release = parseVersion(textOf(host, 'k3s_version') ?? '')?.text;
+  const airgap = ifReadable(() => settingOf(host, 'airgap_dir'));
+  const release = parseVersion(ifReadable(() => settingOf(host, 'k3s_version')) ?? '')?.text;
   if (airgap !== undefined)
     files.push({
       variable: 'airgap_dir',
@@ -139,7 +136,7 @@ function filesOfNode(host: Host, view: HostView, isConfined: boolean): readonly 
     });
   // With --no-programs, as in a pull request check, SSH keys are not available.
   for (const variable of isConfined ? [] : ['ansible_ssh_private_key_file', 'ansible_private_key_file']) {
-    const key = textOf(host, variable);
+    const key = ifReadable(() => new SettingValues(host).text(variable));
     // ssh fills in tokens such as %h.
     if (key === undefined || /[%$]/.test(key)) continue;
     files.push({
@@ -154,7 +151,7 @@ function filesOfNode(host: Host, view: HostView, isConfined: boolean): readonly 
 }
 
 function filesOfServer(host: Host, view: HostView, isConfined: boolean): readonly LocalFile[] {
-  const manifests = (ifReadable(() => new SettingValues(host).list('extra_manifests')) ?? []).map(
+  const manifests = (ifReadable(() => settingOf(host, 'extra_manifests')) ?? []).map(
     (named): LocalFile => ({
       variable: 'extra_manifests',
       named,
@@ -162,7 +159,7 @@ function filesOfServer(host: Host, view: HostView, isConfined: boolean): readonl
       check: async () => (await localManifests([named], view).read()).flatMap(manifestErrors),
     }),
   );
-  const caDir = textOf(host, 'ca_dir');
+  const caDir = ifReadable(() => settingOf(host, 'ca_dir'));
   if (caDir === undefined) return manifests;
   const candidates = candidatesFor(caDir, view.searchPath, 'files');
   return [

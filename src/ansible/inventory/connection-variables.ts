@@ -1,14 +1,14 @@
-import { Type } from '@sinclair/typebox';
-import { type About, flag, hostKeyChecking, number, text } from './variable-kinds.ts';
+import { type About, flag, hostKeyChecking, number, oneOf, text } from './variable-kinds.ts';
 
 const scope = 'connection';
 
-const option = (description: string, more: Partial<Parameters<typeof text>[0]> = {}) =>
-  text({ scope, description, ...more });
+const option = (description: string, more: Partial<About> = {}) => text({ scope, description, ...more });
 const password = (description: string) => text({ scope, secret: true, description });
 const seconds = (description: string) => number({ scope, minimum: 1, example: 30, description });
+const transport = (description: string, more: Partial<About> = {}) =>
+  oneOf(['ssh2', 'openssh'])({ scope, description, ...more });
 const hostKeys = (description: string, more: Partial<About> = {}) =>
-  Type.Union([hostKeyChecking()], { scope, description, ...more });
+  hostKeyChecking({ scope, description, ...more });
 
 /** Ansible's variables for connecting to a host and becoming root there. */
 export const connectionVariables = {
@@ -18,19 +18,18 @@ export const connectionVariables = {
   ansible_port: number({ scope, minimum: 1, maximum: 65535, default: 22, description: 'The SSH port.' }),
   ansible_user: option('The login user.', { example: 'debian' }),
   // Only checked for nodes: other machines may need a connection that fleet does not have.
-  ansible_connection: text({
+  ansible_connection: oneOf([
+    'ssh',
+    'openssh',
+    'local',
+    'smart',
+    'paramiko',
+    'paramiko_ssh',
+    'ansible.builtin.ssh',
+    'ansible.builtin.local',
+    'ansible.builtin.paramiko_ssh',
+  ])({
     scope: 'node',
-    choices: [
-      'ssh',
-      'openssh',
-      'local',
-      'smart',
-      'paramiko',
-      'paramiko_ssh',
-      'ansible.builtin.ssh',
-      'ansible.builtin.local',
-      'ansible.builtin.paramiko_ssh',
-    ],
     default: 'ssh',
     description:
       'How to reach the host: `ssh`, `local` for this machine, `openssh` for the system’s ssh program.',
@@ -41,10 +40,14 @@ export const connectionVariables = {
   ansible_ssh_pass: password('Another name for ansible_password.'),
   ansible_ssh_password: password('Another name for ansible_password.'),
   ansible_become: flag({ scope, description: 'Whether to become another user (root) after logging in.' }),
-  ansible_become_method: option('How to become another user.', {
-    choices: ['sudo', 'doas', 'su', 'ansible.builtin.sudo', 'community.general.doas', 'ansible.builtin.su'],
-    default: 'sudo',
-  }),
+  ansible_become_method: oneOf([
+    'sudo',
+    'doas',
+    'su',
+    'ansible.builtin.sudo',
+    'community.general.doas',
+    'ansible.builtin.su',
+  ])({ scope, description: 'How to become another user.', default: 'sudo' }),
   ansible_become_user: option('The user to become.', { default: 'root' }),
   ansible_become_password: password('The password for becoming another user.'),
   ansible_become_pass: password('Another name for ansible_become_password.'),
@@ -63,9 +66,9 @@ export const connectionVariables = {
   ),
   ansible_ssh_timeout: seconds('The connection timeout in seconds.'),
   ansible_timeout: seconds('Another name for ansible_ssh_timeout.'),
-  ssh_transport: option(
+  ssh_transport: transport(
     '`ssh2`: only the built-in SSH client. `openssh`: the `ssh` program, which is slower, and supports more, such as GSSAPI. If it is not set, fleet tries the built-in client first, and then `ssh` if you have a certificate or a FIDO key.',
-    { choices: ['ssh2', 'openssh'], example: 'openssh' },
+    { example: 'openssh' },
   ),
-  fleet_ssh_transport: option('Another name for ssh_transport.', { choices: ['ssh2', 'openssh'] }),
+  fleet_ssh_transport: transport('Another name for ssh_transport.'),
 };

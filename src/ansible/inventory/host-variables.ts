@@ -37,6 +37,7 @@ export type Implied = (name: string, vars: HostVariables) => WrittenValue | unde
 export interface SharedVariables {
   readonly normalizeValue: NormalizeValue;
   readonly implied: Implied;
+  readonly defaultOf: TemplateScope['defaultOf'];
   /** Variables that Ansible provides, such as `hostvars`, `groups` and `inventory_hostname`, and known facts. */
   magic(host: string | undefined, name: string): unknown;
   /** The value of `ansible_host` for a host that does not set it. */
@@ -97,6 +98,7 @@ export class HostVariables implements Variables {
         included: (names, from) => this.#included(names, from),
         render: (name, variables) => this.#renderNamed(name, variables),
       },
+      defaultOf: shared.defaultOf,
       lookups: shared.lookups,
       control: shared.control,
     };

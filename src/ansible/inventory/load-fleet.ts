@@ -52,6 +52,8 @@ export interface LoadOptions {
   readonly cwd?: string;
   readonly normalizeValue?: NormalizeValue;
   readonly implied?: Implied;
+  /** The defaults of `lookup('setting')`. */
+  readonly defaultOf?: (name: string) => unknown;
   readonly files?: InventoryFiles;
   /** The files and environment variables that templates may access. */
   readonly control?: ControlMachine;
@@ -127,6 +129,7 @@ export async function loadFleet(options: LoadOptions): Promise<LoadedFleet> {
     plainTexts: objects?.plainTexts,
     normalizeValue: options.normalizeValue ?? ((_name, value) => value),
     implied: options.implied ?? (() => undefined),
+    defaultOf: options.defaultOf,
     playbookFolder,
     lookups: lookupsOf(control, [playbookFolder], reader.vault),
     vault: reader.vault,

@@ -33,6 +33,7 @@ export interface FleetParts extends PlaybookParts {
   readonly plainTexts?: ReadonlySet<string>;
   readonly normalizeValue: NormalizeValue;
   readonly implied: Implied;
+  readonly defaultOf: SharedVariables['defaultOf'];
   readonly vault: Vault;
   /** The files on the control node that templates may check. */
   readonly control: ControlMachine;
@@ -274,6 +275,7 @@ class FleetVariables implements SharedVariables {
   readonly lookups: ReadonlyMap<string, Lookup>;
   readonly normalizeValue: NormalizeValue;
   readonly implied: Implied;
+  readonly defaultOf: SharedVariables['defaultOf'];
   readonly control: ControlMachine;
   readonly factsGathered: boolean;
   readonly plainTexts: ReadonlySet<string> | undefined;
@@ -289,6 +291,7 @@ class FleetVariables implements SharedVariables {
     this.control = parts.control;
     this.normalizeValue = parts.normalizeValue;
     this.implied = parts.implied;
+    this.defaultOf = parts.defaultOf;
     this.plainTexts = parts.plainTexts;
     this.factsGathered = parts.facts !== undefined;
     this.lookups = new Map<string, Lookup>([

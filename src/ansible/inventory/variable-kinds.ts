@@ -1,115 +1,220 @@
-import { Type } from '@sinclair/typebox';
+import { type SchemaOptions, type TSchema, Type } from '@sinclair/typebox';
+import type { SettingValues } from '../../engine/hosts/setting-values.ts';
+import { deepFreeze } from './deep-freeze.ts';
 
 /** The machines that use a variable. It is checked only there. */
 export type VariableScope = 'connection' | 'node' | 'server' | 'agent' | 'control';
 
-export interface About {
+/** @returns `undefined` if the variable is not set @throws FleetError for an invalid value */
+type Reader<Value> = (values: SettingValues, name: string) => Value;
+
+/** What the entry of a variable declares, besides its kind. */
+export interface About<Value = unknown, Default = unknown, Setting = string | false | undefined> {
   readonly description: string;
   readonly scope: VariableScope;
-  readonly default?: unknown;
+  readonly default?: Default;
   readonly example?: unknown;
   /** Whether the value must not be shown. */
   readonly secret?: boolean;
   readonly minimum?: number;
   readonly maximum?: number;
+  /**
+   * Its field in `settingsOf`, if that is not its name in camel case (with an `S` for seconds). With `false` it has none, and only
+   * `settingOf` reads it, so that a value which cannot be templated fails only the code that needs it.
+   */
+  readonly setting?: Setting;
+  /** Replaces the reader of the kind, for a value with its own syntax. Inventory validation reports its errors. */
+  readonly read?: Reader<Value>;
+  /** The key of k3s' configuration that gets the setting, unless that is the default. So the default must be that of k3s. */
+  readonly k3sKey?: string;
+  /** The role whose nodes get `k3sKey`, if it is narrower than `scope`. */
+  readonly k3sRole?: 'server' | 'agent';
 }
 
-/** One line of text, or a number. */
-export function text(about: About & { readonly choices?: readonly string[] }) {
-  const { choices, ...rest } = about;
-  return Type.Union([Type.String(choices === undefined ? {} : { enum: [...choices] }), Type.Number()], rest);
+/** An entry in a table of variables. `Unit` ends the name of its setting. */
+export interface Variable<
+  Value = unknown,
+  Default = unknown,
+  Setting = string | false | undefined,
+  Unit = string,
+> extends About<unknown, Default, Setting> {
+  /** For validation and editors. `fleet explain --output json` prints it. */
+  readonly schema: TSchema;
+  readonly default: Default;
+  readonly unit: Unit;
+  /** The typed and frozen value, or else the default. */
+  readonly valueIn: Reader<Value>;
 }
 
-/** Text of several lines, or a dict that is converted to YAML. */
-export function yamlText(about: About) {
-  return Type.Union([Type.String(), Type.Record(Type.String(), Type.Unknown())], about);
-}
+/** Makes the entries of one kind. */
+type Kind<OfKind, Unit = ''> = <
+  Value = OfKind,
+  const Default = undefined,
+  const Setting extends string | false | undefined = undefined,
+>(
+  about: About<Value, Default, Setting>,
+) => NoInfer<Variable<undefined extends Default ? Value : Exclude<Value, undefined>, Default, Setting, Unit>>;
 
-/** A whole number, also written as text. */
-export function number(about: About) {
-  const { minimum, maximum, ...rest } = about;
-  const bounds = {
-    minimum,
-    maximum,
+function kind<Value, const Unit extends string = ''>(
+  schemaOf: (annotations: SchemaOptions) => TSchema,
+  readKind: Reader<Value>,
+  unit?: Unit,
+): Kind<Value, Unit> {
+  const entry = (about: About): Variable => {
+    const { setting: _setting, read = readKind, k3sKey: _key, k3sRole: _role, ...annotations } = about;
+    return {
+      ...about,
+      default: deepFreeze(about.default),
+      schema: schemaOf(annotations),
+      unit: unit ?? '',
+      valueIn: (values, name) => deepFreeze(read(values, name)) ?? about.default,
+    };
   };
-  return Type.Union([Type.Integer(bounds), Type.String({ pattern: '^[0-9]+$' })], rest);
-}
-
-/** A time in seconds, also written with units: `5m`. */
-export function seconds(about: About) {
-  const { minimum, ...rest } = about;
-  return Type.Union(
-    [Type.Integer({ minimum }), Type.String({ pattern: '^\\s*(?:[0-9.]+ *[A-Za-z]* *)+$' })],
-    { ...rest, reading: 'seconds' },
-  );
-}
-
-/** A number from 1, or a percentage. */
-export function amount(about: About) {
-  return Type.Union([Type.Integer({ minimum: 1 }), Type.String({ pattern: '^[1-9][0-9]*%?$' })], about);
-}
-
-/** A boolean in any spelling of Ansible. */
-export function flag(about: About) {
-  return Type.Union(
-    [
-      Type.Boolean(),
-      Type.String({
-        pattern: '^(?:[Yy]es|[Nn]o|[Tt]rue|[Ff]alse|[Oo]n|[Oo]ff|YES|NO|TRUE|FALSE|ON|OFF|y|n|0|1)$',
-      }),
-      Type.Integer({ minimum: 0, maximum: 1 }),
-    ],
-    about,
-  );
-}
-
-/** A boolean as for `flag`, or one of some words. */
-export function flagOr(words: readonly string[], about: About) {
-  return Type.Union([...flag(about).anyOf, Type.String({ enum: [...words] })], about);
-}
-
-/** A list of words, or one string with all of them. */
-export function list(about: About) {
-  return Type.Union(
-    [Type.Array(Type.Union([Type.String(), Type.Number(), Type.Boolean()])), Type.String()],
-    about,
-  );
-}
-
-/** Names or addresses: a list, or one string with all of them. */
-export function words(about: About) {
-  return Type.Union(list(about).anyOf, { ...about, reading: 'words' });
-}
-
-/** Environment variables: `NAME=value` strings, or a dict. */
-export function assignments(about: About) {
-  const dict = Type.Record(Type.String(), scalar);
-  return Type.Union([Type.Array(Type.Union([Type.String(), dict])), dict, Type.String()], {
-    ...about,
-    reading: 'assignments',
-  });
-}
-
-/** Labels or taints: one string with all of them, a list of strings or dicts, or a dict. */
-export function marks(about: About) {
-  const dict = Type.Record(Type.String(), Type.Unknown());
-  return Type.Union(
-    [Type.Array(Type.Union([Type.String(), Type.Number(), Type.Boolean(), dict])), dict, Type.String()],
-    about,
-  );
-}
-
-/** Arguments of a command: a string or a list. */
-export function args(about: About) {
-  return Type.Union([Type.String(), Type.Number(), Type.Array(Type.String())], about);
+  return entry as Kind<Value, Unit>;
 }
 
 export const scalar = Type.Union([Type.String(), Type.Number(), Type.Boolean(), Type.Null()]);
+const anyDict = Type.Record(Type.String(), Type.Unknown());
+
+/** One line of text, or a number. */
+export const text = kind(
+  (about) => Type.Union([Type.String(), Type.Number()], about),
+  (values, name) => values.text(name),
+);
+
+/** Reads text without the blanks around it. */
+export const trimmed: Reader<string | undefined> = (values, name) => values.text(name)?.trim();
+
+/** One of some words. */
+export function oneOf<const Word extends string>(choices: readonly Word[]): Kind<Word | undefined> {
+  return kind(
+    (about) => Type.Union([Type.String({ enum: choices }), Type.Number()], about),
+    (values, name) => values.choice(name, choices),
+  );
+}
+
+/** Text of several lines, or a dict that is converted to YAML. */
+export const yamlText = kind(
+  (about) => Type.Union([Type.String(), anyDict], about),
+  (values, name) => values.yaml(name),
+);
+
+/** A whole number, also written as text. */
+export const number = kind(
+  ({ minimum, maximum, ...rest }) =>
+    Type.Union([Type.Integer({ minimum, maximum }), Type.String({ pattern: '^[0-9]+$' })], rest),
+  (values, name) => values.number(name),
+);
+
+/** A time in seconds, also written with units: `5m`. */
+export const seconds = kind(
+  ({ minimum, ...rest }) =>
+    Type.Union([Type.Integer({ minimum }), Type.String({ pattern: '^\\s*(?:[0-9.]+ *[A-Za-z]* *)+$' })], {
+      ...rest,
+      reading: 'seconds',
+    }),
+  (values, name) => values.number(name),
+  'S',
+);
+
+/** A number from 1, or a percentage: `3` or `25%`. */
+export const amount = kind(
+  (about) => Type.Union([Type.Integer({ minimum: 1 }), Type.String({ pattern: '^[1-9][0-9]*%?$' })], about),
+  trimmed,
+);
+
+const flagForms = [
+  Type.Boolean(),
+  Type.String({
+    pattern: '^(?:[Yy]es|[Nn]o|[Tt]rue|[Ff]alse|[Oo]n|[Oo]ff|YES|NO|TRUE|FALSE|ON|OFF|y|n|0|1)$',
+  }),
+  Type.Integer({ minimum: 0, maximum: 1 }),
+];
+
+/** A boolean in any spelling of Ansible. */
+export const flag = kind(
+  (about) => Type.Union(flagForms, about),
+  (values, name) => values.flag(name),
+);
+
+/** A boolean as for `flag`, or one of some words. */
+export function flagOr<const Word extends string>(
+  choices: readonly Word[],
+): Kind<Word | boolean | undefined> {
+  return kind(
+    (about) => Type.Union([...flagForms, Type.String({ enum: choices })], about),
+    (values, name) => values.wordOrFlag(name, choices),
+  );
+}
+
+const listForms = [Type.Array(Type.Union([Type.String(), Type.Number(), Type.Boolean()])), Type.String()];
+
+/** A list of words, or one string with all of them. */
+export const list = kind(
+  (about) => Type.Union(listForms, about),
+  (values, name) => values.list(name),
+);
+
+/** Names or addresses: a list, or one string with all of them. */
+export const words = kind(
+  (about) => Type.Union(listForms, { ...about, reading: 'words' }),
+  (values, name) => values.list(name),
+);
+
+/** Reads a list as one string with commas. */
+export const joined: Reader<string | undefined> = (values, name) => values.list(name)?.join(',');
+
+/** A dict of single values, which are read as strings. */
+export function dictOf(value: TSchema): Kind<Readonly<Record<string, string>> | undefined> {
+  return kind(
+    (about) => Type.Record(Type.String(), value, { reading: 'dict', ...about }),
+    (values, name) => values.dict(name),
+  );
+}
+
+const scalars = Type.Record(Type.String(), scalar);
+
+/** Environment variables: `NAME=value` strings, or a dict. They are read as such strings. */
+export const assignments = kind(
+  (about) =>
+    Type.Union([Type.Array(Type.Union([Type.String(), scalars])), scalars, Type.String()], {
+      ...about,
+      reading: 'assignments',
+    }),
+  (values, name) => values.list(name),
+);
+
+const untyped: Reader<unknown> = ({ host }, name) => host.vars.get(name);
+
+/** Labels or taints: one string with all of them, a list of strings or dicts, or a dict. */
+export const marks = kind(
+  (about) =>
+    Type.Union(
+      [
+        Type.Array(Type.Union([Type.String(), Type.Number(), Type.Boolean(), anyDict])),
+        anyDict,
+        Type.String(),
+      ],
+      about,
+    ),
+  untyped,
+);
+
+/** A list of dicts. A name may replace a dict. */
+export const dicts = kind((about) => Type.Array(Type.Union([anyDict, Type.String()]), about), untyped);
+
+/** Arguments of a command: a string or a list. */
+export const args = kind(
+  (about) => Type.Union([Type.String(), Type.Number(), Type.Array(Type.String())], about),
+  (values, name) => values.args(name),
+);
 
 /** Whether and how host keys are checked: a boolean or a word. */
-export function hostKeyChecking() {
-  return Type.Union([
-    Type.Boolean(),
-    Type.String({ pattern: '^(?:[Yy]es|[Nn]o|[Tt]rue|[Ff]alse|accept-new|ask|off|on)$' }),
-  ]);
-}
+export const hostKeyChecking = kind(
+  (about) =>
+    Type.Union(
+      [Type.Boolean(), Type.String({ pattern: '^(?:[Yy]es|[Nn]o|[Tt]rue|[Ff]alse|accept-new|ask|off|on)$' })],
+      about,
+    ),
+  (values, name) => values.text(name),
+);

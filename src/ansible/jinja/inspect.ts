@@ -61,16 +61,14 @@ export function inspect(tree: Block | Expression, outer: ReadonlySet<string> = n
         : [];
     }),
     variables: new Set(
-      nodes.flatMap((node) => (node.kind === 'name' && !locals.has(node.name) ? node.name : [])),
+      nodes.flatMap((node) =>
+        node.kind === 'name' && !locals.has(node.name) ? node.name : constantTerm(node, 'setting'),
+      ),
     ),
     facts: new Map(nodes.flatMap(factOf)),
     locals,
     included: nodes.flatMap((node) => ('file' in node ? (constantText(node.file) ?? []) : [])),
-    lookedUp: nodes.flatMap((node) =>
-      lookupOf(node) === 'template' && node.kind === 'call'
-        ? (constantText(node.args.positional[1]?.value) ?? [])
-        : [],
-    ),
+    lookedUp: nodes.flatMap((node) => constantTerm(node, 'template')),
   };
 }
 
@@ -105,6 +103,12 @@ function lookupOf(node: Expression | Statement): string | undefined {
     return undefined;
   const name = constantText(node.args.positional[0]?.value);
   return name === undefined ? undefined : withoutCollection(name);
+}
+
+/** The first term of a call of this lookup, if it is a constant. */
+function constantTerm(node: Expression | Statement, lookup: string): string | readonly never[] {
+  if (node.kind !== 'call' || lookupOf(node) !== lookup) return [];
+  return constantText(node.args.positional[1]?.value) ?? [];
 }
 
 function unknown(

@@ -27,6 +27,8 @@ export interface TemplateScope {
   /** The value of a variable before templating. */
   raw?(name: string): unknown;
   names?(): readonly string[];
+  /** The default of one of fleet's variables. Only `lookup('setting')` sees it. */
+  defaultOf?(name: string): unknown;
   /** Whether a result stays a string although it reads like a list, a dict or a boolean. */
   isPlainText?(value: unknown): boolean;
   readonly templates?: TemplateFiles;
@@ -178,7 +180,9 @@ export class ScopeContext implements EvaluationContext {
   }
 
   #run(name: string, terms: readonly unknown[], options: NamedArguments): readonly unknown[] {
-    if (name === 'vars') return terms.map((term) => this.#variable(toText(term), options));
+    if (name === 'vars') return terms.map((term) => this.#variable(toText(term), options.get('default')));
+    if (name === 'setting')
+      return terms.map(toText).map((term) => this.#variable(term, this.scope.defaultOf?.(term)));
     if (name === 'random_string') return [randomString(options)];
     if (name === 'password') return terms.flat().map((term) => unstoredPassword(toText(term), options));
     if (name === 'varnames') return terms.flat().flatMap((term) => this.#namesMatching(toText(term)));
@@ -216,10 +220,10 @@ export class ScopeContext implements EvaluationContext {
     return (this.scope.names?.() ?? []).filter((name) => firstMatch(regex, name) !== null);
   }
 
-  /** `lookup('vars', name)`. */
-  #variable(name: string, options: NamedArguments): unknown {
+  /** `lookup('vars', name)` and `lookup('setting', name)`. */
+  #variable(name: string, fallback: unknown): unknown {
     const value = this.name(name, 0);
-    return value instanceof Undefined && options.has('default') ? options.get('default') : defined(value);
+    return value instanceof Undefined && fallback !== undefined ? fallback : defined(value);
   }
 }
 

@@ -54,7 +54,7 @@ function templatedParts(written: unknown): readonly Part[] | undefined {
 }
 
 /** In fleet's own playbooks these variables mean a group, also if a host has the same name. */
-const ROLE_GROUP = /^\{\{\s*(?:server|agent)_group\b/;
+const ROLE_GROUP = /^\{\{ lookup\('setting', '(?:server|agent)_group'\)/;
 
 function termsOfPart(
   context: Context,

@@ -1,4 +1,5 @@
 import { exampleMinor, exampleVersion } from '../../k3s/rules/example-version.ts';
+import { officialInstallUrl } from '../../k3s/rules/paths.ts';
 import type { Flag } from '../flags.ts';
 import type { Argument, CatalogueEntry } from './entry.ts';
 
@@ -41,7 +42,7 @@ const pullFlags = [
   { flags: '--channels-url <url>', description: 'URL of the k3s channel server.' },
   {
     flags: '--install-script <path or url>',
-    description: 'Path or URL of the k3s install script. Default: https://get.k3s.io.',
+    description: `Path or URL of the k3s install script. Default: ${officialInstallUrl}.`,
     completes: 'file',
   },
   {

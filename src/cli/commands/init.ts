@@ -15,7 +15,7 @@ import {
   parseMachine,
   serverCountProblem,
 } from '../../k3s/inventory/first-inventory.ts';
-import { variableInfo } from '../../k3s/inventory/variables.ts';
+import { defaultOf } from '../../k3s/inventory/variables.ts';
 import { parseChannels, releaseOn } from '../../k3s/rules/channels.ts';
 import { isChannel } from '../../k3s/rules/version.ts';
 import type { RunCommand } from '../command.ts';
@@ -85,7 +85,7 @@ async function pinned(
   flags: OwnFlags,
 ): Promise<{ readonly version: string; readonly note?: string }> {
   if (!isChannel(version)) return { version };
-  const url = flags.text('channelsUrl') ?? String(variableInfo('channels_url')?.default);
+  const url = flags.text('channelsUrl') ?? defaultOf('channels_url');
   try {
     const text = await new Web({ attempts: 1, deadlineMs: channelDeadlineMs }).text(url);
     const exact = releaseOn(parseChannels(text, url), version).text;

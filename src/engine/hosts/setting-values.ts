@@ -59,6 +59,12 @@ export class SettingValues {
     throw this.#typeError(name, 'yes or no');
   }
 
+  /** One of `words`, or else the value as a boolean. */
+  wordOrFlag<Word extends string>(name: string, words: readonly Word[]): Word | boolean | undefined {
+    const text = this.text(name)?.trim();
+    return words.find((word) => word === text) ?? this.flag(name);
+  }
+
   /** A list, or a comma-separated string. */
   list(name: string): readonly string[] | undefined {
     return this.#strings(name, this.host.vars.get(name));

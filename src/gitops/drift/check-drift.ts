@@ -10,7 +10,7 @@ import { fileNameFor } from '../../engine/events/run-id.ts';
 import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { uniqueName } from '../../k3s/inventory/unique-names.ts';
-import { variableInfo } from '../../k3s/inventory/variables.ts';
+import { defaultOf } from '../../k3s/inventory/variables.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import type { OperationContext } from '../../k3s/operation/context.ts';
 import type { LoadedCluster } from '../../k3s/operation/loaded-cluster.ts';
@@ -39,7 +39,7 @@ export async function checkDrift(
   const unique = uniqueName(loaded.fleet, loaded.cluster());
   const { clusterContext } = settingsOf(firstNodeOf(loaded.cluster()));
   // Clusters without their own `cluster_context` share the default.
-  const name = clusterContext === variableInfo('cluster_context')?.default ? unique : clusterContext;
+  const name = clusterContext === defaultOf('cluster_context') ? unique : clusterContext;
   const path = reportFile ?? join(driftFolder, `${fileNameFor(unique)}.json`);
   const report = await readReport(path);
   const {

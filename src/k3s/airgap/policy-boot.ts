@@ -1,13 +1,14 @@
-import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
 import { selinuxPolicy, withLoaded } from '../host/facts/selinux-policy.ts';
 import { k3sStep } from '../node/k3s-step.ts';
+import { rebootTimeout } from '../host/reboot-timeout.ts';
 import { policyReboot, rebootForPolicy, transactionalProblem } from './selinux.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag('Whether the host may be rebooted. Default false.'),
-  reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
+  reboot_timeout: rebootTimeout,
 });
 
 /** A separate step, so that nodes with k3s reboot one after the other. */

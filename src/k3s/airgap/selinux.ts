@@ -1,7 +1,7 @@
 import { dirname } from 'node:path/posix';
 import { inEnglish } from '../../ansible/facts/english.ts';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
-import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { waitForPackageLockScript } from '../../ansible/steps/package-scripts.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
@@ -17,6 +17,7 @@ import {
   selinuxPolicy,
   withLoaded,
 } from '../host/facts/selinux-policy.ts';
+import { rebootDeadlineMs, rebootTimeout } from '../host/reboot-timeout.ts';
 import { loadActions, planLoading, touchedByPolicy } from '../host/selinux-modules.ts';
 import { hasPolicyPackage, installerOf, readOnlyNotice, withoutPolicy } from '../host/selinux-obstacles.ts';
 import { k3sStep } from '../node/k3s-step.ts';
@@ -28,7 +29,7 @@ const args = argumentsOf([], {
   allow_reboot: flag(
     'If the root file system is read-only, installs the packages for the next boot and reboots the host. Default false: only reports that a reboot is needed.',
   ),
-  reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
+  reboot_timeout: rebootTimeout,
 });
 
 interface Observed {
@@ -149,11 +150,11 @@ export const k3sAirgapSelinuxStep = k3sStep<typeof args, Observed>({
 });
 
 /** The reboot that makes the policy take effect. */
-export function policyReboot(timeoutS = 600): Reboot {
+export function policyReboot(timeoutS: number | undefined): Reboot {
   return {
     kind: 'reboot',
     because: "k3s' SELinux policy is installed for the next boot",
-    deadlineMs: timeoutS * 1000,
+    deadlineMs: rebootDeadlineMs(timeoutS),
   };
 }
 

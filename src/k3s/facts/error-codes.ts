@@ -3,6 +3,7 @@ import { fileUnreadable } from '../../core/error-codes.ts';
 import { quote } from '../../core/shell.ts';
 import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
 import { exampleVersion } from '../rules/example-version.ts';
+import { officialInstallUrl } from '../rules/paths.ts';
 
 export const airgapDirUnreadable = declareError('AIRGAP_DIR', {
   explanation: 'The directory in airgap_dir does not exist on the control node, or cannot be listed.',
@@ -92,6 +93,6 @@ export const installScriptTooLarge = installScriptChecksumDiffers.variant({
 
 export const installScriptUnreadable = fileUnreadable.variant({
   message: ({ path }: { path: string }) => `cannot read the k3s install script ${path}`,
-  fix: 'Save https://get.k3s.io there, or correct k3s_install_script.',
+  fix: `Save ${officialInstallUrl} there, or correct k3s_install_script.`,
   example: { path: 'files/k3s-install.sh' },
 });

@@ -1,4 +1,4 @@
-import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { listed } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
@@ -9,12 +9,13 @@ import { rootFile } from '../node/root-files.ts';
 import { writtenSettings } from '../node/written-settings.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';
 import { type CgroupBoot, cgroupBoot } from './facts/cgroup-boot.ts';
+import { rebootDeadlineMs, rebootTimeout } from './reboot-timeout.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag(
     'Edits the kernel command line of a Raspberry Pi and reboots it. Default false: only reports what to do.',
   ),
-  reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
+  reboot_timeout: rebootTimeout,
 });
 
 /** Kernel options for Raspberry Pis, whose firmware turns the controller off. */
@@ -60,7 +61,7 @@ export const k3sCgroupsStep = k3sStep({
     const reboot: Action = {
       kind: 'reboot',
       because: `the kernel must start with the cgroup controller ${listed(lacking)}`,
-      deadlineMs: (args.reboot_timeout ?? 600) * 1000,
+      deadlineMs: rebootDeadlineMs(args.reboot_timeout),
     };
     const [first = reboot, ...rest] = [
       ...edits.map(({ subject, after }): Action => ({ ...rootFile(subject, after, '0755'), backup: true })),

@@ -10,9 +10,9 @@ import { ask, askControl, askStable, type ControlFact, type Fact } from '../../e
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { airgapFolder, installScriptIn } from '../facts/airgap-folder.ts';
 import { installScript } from '../facts/install-script.ts';
-import { officialInstallUrl } from '../inventory/download-variables.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
 import { k3sStep } from '../node/k3s-step.ts';
+import { officialInstallUrl } from '../rules/paths.ts';
 import { cloudRoutesRemain } from './error-codes.ts';
 
 const args = argumentsOf([], {

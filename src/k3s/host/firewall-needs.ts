@@ -5,6 +5,7 @@ import type { Fleet, Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, viewOf } from '../../engine/step.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
 import type { Cluster } from '../inventory/cluster.ts';
+import { defaultOf } from '../inventory/variables.ts';
 import { keptPort, listenPortOf, virtualAddresses } from '../node/api-address.ts';
 import { clusterCharts } from '../node/cluster-charts.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
@@ -57,7 +58,7 @@ export function firewallNeeds(
   addresses: ReportedAddresses,
   ports: ReadonlyMap<string, Content | undefined> = new Map(),
 ): FirewallNeeds | { readonly because: string; readonly fix: string } {
-  const clients = networksOf(apiClients ?? ['any']);
+  const clients = networksOf(apiClients ?? defaultOf('firewall_api_clients'));
   if (typeof clients === 'string')
     return {
       because: `api_clients contains ${clients}, which is not an address`,

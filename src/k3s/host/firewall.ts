@@ -11,6 +11,7 @@ import {
   ufwFiltersIpv6,
   ufwSupportsVrrp,
 } from '../facts/firewall.ts';
+import { defaultOf } from '../inventory/variables.ts';
 import { askKeptPorts, virtualAddresses } from '../node/api-address.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
@@ -37,7 +38,9 @@ const args = argumentsOf([], {
     ['present', 'absent'],
     'present (the default): follows manage_firewall; absent: removes all rules that fleet added.',
   ),
-  api_clients: list('Addresses and networks that may reach the API, besides the nodes. Default any.'),
+  api_clients: list(
+    `Addresses and networks that may reach the API, besides the nodes. Default ${defaultOf('firewall_api_clients')}.`,
+  ),
 });
 
 /** Unmanaged rules are never changed. fleet's rules contain its name, so that they can be removed. */

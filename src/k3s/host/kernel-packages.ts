@@ -1,7 +1,7 @@
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { type KernelModuleState, kernelModule } from '../../ansible/facts/kernel-module.ts';
 import { type PackageState, packages } from '../../ansible/facts/package.ts';
-import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
@@ -11,13 +11,14 @@ import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
 import { type InstalledKernels, installedKernels } from './facts/installed-kernels.ts';
 import { kernelRemedy } from './kernel-remedy.ts';
+import { rebootDeadlineMs, rebootTimeout } from './reboot-timeout.ts';
 import { planRequiredPackages } from './required-packages.ts';
 
 const args = argumentsOf([], {
   allow_reboot: flag(
     'Reboots a host without k3s if only another kernel can have the modules. Default false.',
   ),
-  reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
+  reboot_timeout: rebootTimeout,
 });
 
 const installPackages = 'install the kernel module packages';
@@ -65,7 +66,7 @@ export const k3sKernelPackagesStep = k3sStep<typeof args, Observed>({
     const reboot: Action = {
       kind: 'reboot',
       because: 'the kernel that runs is no longer the installed one',
-      deadlineMs: (args.reboot_timeout ?? 600) * 1000,
+      deadlineMs: rebootDeadlineMs(args.reboot_timeout),
     };
     if (remedy.install.length === 0)
       return change(because, [reboot], { does: ['reboot into the new kernel'], touches: 'everything' });

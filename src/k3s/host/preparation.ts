@@ -1,7 +1,7 @@
 import type { Host } from '../../engine/fleet.ts';
-import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
+import { settingOf } from '../inventory/variables.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { whyNotRename } from './host-name.ts';
 
@@ -15,12 +15,11 @@ export interface Preparation {
 }
 
 export function preparationOf(host: Pick<Host, 'name' | 'vars'>): Preparation {
-  const values = new SettingValues(host as Host);
   return {
-    hostname: values.text('hostname')?.trim(),
-    timeSync: values.flag('time_sync') === true,
-    allowReboot: values.flag('allow_reboot') === true,
-    systemUpgrade: values.flag('system_upgrade') === true,
+    hostname: settingOf(host, 'hostname'),
+    timeSync: settingOf(host, 'time_sync'),
+    allowReboot: settingOf(host, 'allow_reboot'),
+    systemUpgrade: settingOf(host, 'system_upgrade'),
   };
 }
 

@@ -6,7 +6,7 @@ import {
   rebootReasonTexts,
 } from '../../ansible/facts/reboot-needed.ts';
 import { type SystemUpgrades, systemUpgrades } from '../../ansible/facts/system-upgrades.ts';
-import { argumentsOf, flag, whole } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { repositoriesSkipped } from '../../ansible/steps/error-codes.ts';
 import { waitForPackages } from '../../ansible/steps/package-wait.ts';
 import { allUpToDate, upgradeAllScripts } from '../../ansible/steps/upgrade-all.ts';
@@ -17,6 +17,7 @@ import { ask, type Queries } from '../../engine/fact.ts';
 import { change, defineStep, type Plan, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { hasBinary } from '../facts/traces.ts';
 import { systemUpgradeWaits } from './error-codes.ts';
+import { rebootDeadlineMs, rebootTimeout } from './reboot-timeout.ts';
 
 const args = argumentsOf([], {
   wanted: flag('Whether the step does anything. Default true.'),
@@ -26,7 +27,7 @@ const args = argumentsOf([], {
   reboot: flag(
     'Whether the host is rebooted afterwards. Default true. With false, the step `reboot_needed` reports the pending reboot.',
   ),
-  reboot_timeout: whole('Seconds that the reboot may take. Default 600.', { minimum: 1 }),
+  reboot_timeout: rebootTimeout,
 });
 
 const upgradeAll = 'upgrade all packages';
@@ -91,7 +92,7 @@ ${upgradeAllScripts[manager]}`,
     const reboot: Action = {
       kind: 'reboot',
       because: 'its packages were upgraded',
-      deadlineMs: (args.reboot_timeout ?? 600) * 1000,
+      deadlineMs: rebootDeadlineMs(args.reboot_timeout),
     };
     const because = packages.length === 0 ? rebootReasonTexts.upgraded : `${many} can be upgraded`;
     const [first = reboot, ...rest]: readonly Action[] = [

@@ -17,6 +17,7 @@ import {
 } from './error-codes.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { variableProblem } from './variable-problem.ts';
+import { settingOf } from './variables.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 export function checkAddressForms(
@@ -72,14 +73,14 @@ export function checkEndpointPort(servers: readonly WrittenNode[], findings: Sha
   const addressOf = ({ host }: WrittenNode): string | undefined =>
     ifReadable(() => connectionSettingsOf(host).ansible_host);
   for (const node of servers) {
-    const { host, values } = node;
-    const endpoint = parseApiEndpoint(ifReadable(() => values.text('api_endpoint'))?.trim() ?? '');
+    const { host } = node;
+    const endpoint = parseApiEndpoint(ifReadable(() => settingOf(host, 'api_endpoint')) ?? '');
     if ('because' in endpoint || !endpoint.isUrl || endpoint.port !== undefined) continue;
     if (host.vars.has('api_port') || effectiveSetting('https-listen-port', sourcesOf(node)) !== undefined)
       continue;
     const serverAddresses = [
       ...servers.flatMap((one) => [one.host.name, addressOf(one)]),
-      ...(ifReadable(() => values.list('api_vip')) ?? []),
+      ...(ifReadable(() => settingOf(host, 'api_vip')) ?? []),
     ];
     if (!serverAddresses.includes(endpoint.host)) continue;
     findings.report('error', variableProblem(host, 'api_endpoint', endpointWithoutPort()));

@@ -28,6 +28,7 @@ import { checkK3sSettings } from './settings-check.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { checkTechnoTim } from './techno-tim/check.ts';
 import { variableProblem } from './variable-problem.ts';
+import { settingOf } from './variables.ts';
 import { sourcesOf, type WrittenNode, writtenNode } from './written-node.ts';
 
 /** Checks the nodes of a cluster together, and their settings against what their k3s release accepts. */
@@ -108,7 +109,7 @@ function checkServerCount(
 
 /** Set by `use_external_database`, or by `datastore-endpoint` in flags, config file or environment. */
 function hasExternalDatastore(node: WrittenNode): boolean {
-  if (ifReadable(() => node.values.flag('use_external_database')) === true) return true;
+  if (ifReadable(() => settingOf(node.host, 'use_external_database')) === true) return true;
   return effectiveSetting('datastore-endpoint', sourcesOf(node)) !== undefined;
 }
 
@@ -129,19 +130,15 @@ function checkVersionSet(fleet: Fleet, cluster: Cluster, findings: SharedFinding
 
 /** Reports settings that the node's k3s release does not accept. */
 function checkSettings(node: WrittenNode, findings: SharedFindings): void {
-  const { host, role, values } = node;
+  const { host, role } = node;
   checkK3sSettings(host, role, findings);
-  const version = parseVersion(ifReadable(() => values.text('k3s_version'))?.trim() ?? '');
+  const version = parseVersion(ifReadable(() => settingOf(host, 'k3s_version')) ?? '');
   if (version !== undefined) checkEmbeddedRegistry(node, version, findings);
 }
 
-function checkEmbeddedRegistry(
-  { host, values }: WrittenNode,
-  version: K3sVersion,
-  findings: SharedFindings,
-): void {
-  if (ifReadable(() => values.flag('embedded_registry')) !== true) return;
-  const registries = ifReadable(() => values.yaml('registries_config_yaml'));
+function checkEmbeddedRegistry({ host }: WrittenNode, version: K3sVersion, findings: SharedFindings): void {
+  if (ifReadable(() => settingOf(host, 'embedded_registry')) !== true) return;
+  const registries = ifReadable(() => settingOf(host, 'registries_config_yaml'));
   const registryProblem = whyNoEmbeddedRegistry(version, registries);
   if (registryProblem === undefined) return;
   const { because: reason, fix: correction } = registryProblem;

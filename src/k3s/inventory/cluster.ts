@@ -8,6 +8,7 @@ import { clusterAmbiguous, clusterUnknown, groupMixesClusters, serverNeeded } fr
 import { inventoryName, isGeneric } from './inventory-name.ts';
 import { hasLikelyServers, noCluster } from './no-cluster.ts';
 import { isOfTechnoTim } from './techno-tim/values.ts';
+import { defaultOf } from './variables.ts';
 
 /** One k3s cluster of an inventory. */
 export interface Cluster {
@@ -26,7 +27,7 @@ export interface Cluster {
 const DEFAULT_NAME = 'k3s_cluster';
 
 /** The name and kubeconfig context of a cluster that nothing else names, as in k3s-ansible. */
-export const defaultClusterName = 'k3s-ansible';
+export const defaultClusterName = defaultOf('cluster_context');
 
 /**
  * The clusters of an inventory. Hosts belong to different clusters if `server_group` or `agent_group` differ, or if their servers
@@ -137,8 +138,8 @@ function findClusters(fleet: Fleet): readonly Cluster[] {
       servers: Object.freeze(ownServers.map((node) => node.host)),
       agents: Object.freeze(agents.map((node) => node.host)),
       nodes: Object.freeze([...new Set(inside.map((node) => node.host))]),
-      serverGroup: members[0]?.serverGroup ?? 'server',
-      agentGroup: members[0]?.agentGroup ?? 'agent',
+      serverGroup: members[0]?.serverGroup ?? defaults.serverGroup,
+      agentGroup: members[0]?.agentGroup ?? defaults.agentGroup,
     };
     return Object.freeze(cluster);
   });
@@ -168,12 +169,12 @@ type RoleGroups = Pick<Cluster, 'serverGroup' | 'agentGroup'>;
 function defaultGroups(fleet: Fleet): RoleGroups {
   const hostsOf = (group: string): readonly string[] => fleet.groups.get(group)?.hosts ?? [];
   const masters = hostsOf('master');
-  const isOld = hostsOf('server').length === 0 && masters.length > 0;
+  const isOld = hostsOf(defaultOf('server_group')).length === 0 && masters.length > 0;
   const isMaster = (name: string): boolean =>
     hostsOf(DEFAULT_NAME).includes(name) || isOfTechnoTim(fleet.hosts.get(name)?.vars ?? fleet.vars);
   return isOld && masters.every(isMaster)
     ? { serverGroup: 'master', agentGroup: 'node' }
-    : { serverGroup: 'server', agentGroup: 'agent' };
+    : { serverGroup: defaultOf('server_group'), agentGroup: defaultOf('agent_group') };
 }
 
 function nodeOf(host: Host, defaults: RoleGroups): readonly Node[] {

@@ -1,14 +1,21 @@
-import { Type } from '@sinclair/typebox';
-import { flagOr, number, scalar, seconds, text } from '../../ansible/inventory/variable-kinds.ts';
+import {
+  dictOf,
+  flagOr,
+  number,
+  oneOf,
+  scalar,
+  seconds,
+  text,
+  trimmed,
+} from '../../ansible/inventory/variable-kinds.ts';
 import { exampleMinor } from '../rules/example-version.ts';
-
-/** Where k3s publishes its install script. */
-export const officialInstallUrl = 'https://get.k3s.io';
+import { officialInstallUrl } from '../rules/paths.ts';
+import { uploadRateInvalid } from './error-codes.ts';
+import { variableProblem } from './variable-problem.ts';
 
 /** Where k3s, its images and its packages come from, and how they reach the nodes. */
 export const downloadVariables = {
-  extra_install_envs: Type.Record(Type.String(), scalar, {
-    reading: 'dict',
+  extra_install_envs: dictOf(scalar)({
     scope: 'node',
     default: {},
     description: 'Environment variables for the install script of k3s.',
@@ -20,8 +27,9 @@ export const downloadVariables = {
       'A local directory with k3s, its images and the install script. With it, nothing is downloaded.',
     example: './airgap',
   }),
-  airgap_spread: flagOr(['auto'], {
+  airgap_spread: flagOr(['auto'])({
     scope: 'node',
+    read: (values, name) => (values.wordOrFlag(name, ['auto']) === false ? 'off' : 'auto'),
     default: 'auto',
     description:
       'Whether nodes pass large files from airgap_dir on to each other. `auto`: with three or more nodes, files of 16 MiB or more are sent once and passed from node to node. `false`: this machine sends the files to every node.',
@@ -34,6 +42,14 @@ export const downloadVariables = {
   }),
   upload_rate: text({
     scope: 'node',
+    read(values, name) {
+      const value = trimmed(values, name);
+      if (value === undefined || value === '') return undefined;
+      const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)\s*([kKmMgG]?)(?:B(?:\/s)?)?$/.exec(value) ?? [];
+      const rate = Number(amount) * 1000 ** ['', 'k', 'm', 'g'].indexOf(unit.toLowerCase());
+      if (rate >= 1) return rate;
+      throw variableProblem(values.host, name, uploadRateInvalid({ value }));
+    },
     description:
       'The limit for sending files to all nodes together, in bytes per second; `k`, `M` and `G` stand for thousands, millions and billions.',
     example: '10M',
@@ -50,9 +66,8 @@ export const downloadVariables = {
     default: 'https://update.k3s.io/v1-release/channels',
     description: `The URL of the channel server, which resolves a channel or minor version (\`stable\`, \`${exampleMinor}\`) to a k3s version.`,
   }),
-  binary_source: text({
+  binary_source: oneOf(['control', 'node'])({
     scope: 'node',
-    choices: ['control', 'node'],
     default: 'control',
     description:
       'Whether this machine downloads k3s and sends it to the nodes (`control`), or every node downloads it (`node`).',
@@ -69,6 +84,7 @@ export const downloadVariables = {
   }),
   k3s_install_sha256: text({
     scope: 'node',
+    read: (values, name) => trimmed(values, name)?.toLowerCase(),
     description: 'The sha256 that the install script must have.',
   }),
   download_timeout: seconds({
@@ -79,12 +95,14 @@ export const downloadVariables = {
   }),
   selinux_repo_url: text({
     scope: 'node',
+    setting: false,
     description:
       "The package repository for k3s' SELinux policy, used on hosts with SELinux. Default: Rancher's repository for the system.",
     example: 'https://mirror.example.org/k3s/el9',
   }),
   selinux_repo_key: text({
     scope: 'node',
+    setting: false,
     description: "The public key for the packages of selinux_repo_url. Default: Rancher's key.",
     example: 'https://mirror.example.org/k3s/public.key',
   }),

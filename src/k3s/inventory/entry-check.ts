@@ -4,7 +4,6 @@ import type { FleetError } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import { withSecretsRevealed } from '../../core/secret.ts';
 import type { Host } from '../../engine/fleet.ts';
-import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import { splitAssignment } from '../rules/env-file.ts';
 import { entryProblem, firstErrors, listErrors } from './entry-problems.ts';
 import {
@@ -18,6 +17,7 @@ import { parseMaintenanceWindow } from './maintenance-window.ts';
 import { markErrors } from './node-marks.ts';
 import { parsePause, pausePoints } from './rollout-pauses.ts';
 import { variableName } from './variable-problem.ts';
+import { settingOf } from './variables.ts';
 
 /** The errors in the entries of a list or dict whose entries have a special syntax. None for any other variable. */
 export function entryErrors(host: Host, name: string): readonly FleetError[] {
@@ -59,7 +59,7 @@ function pauseErrors(host: Host): readonly FleetError[] {
     if (typeof pause === 'object' && pause !== null) return undefined;
     const value = String(pause ?? '');
     if (parsePause(value) === undefined) return pauseMalformed({ value, isKey: false });
-    const canary = ifReadable(() => new SettingValues(host).list('canary') ?? []);
+    const canary = ifReadable(() => settingOf(host, 'canary'));
     return point === 'canary' && canary?.length === 0 ? pauseWithoutCanary() : undefined;
   };
   const pauses = Object.entries(asDict(withSecretsRevealed(host.vars.get('pause_after'))));

@@ -1,8 +1,8 @@
-import { flag, flagOr, seconds, text, words } from '../../ansible/inventory/variable-kinds.ts';
+import { flag, flagOr, seconds, text, trimmed, words } from '../../ansible/inventory/variable-kinds.ts';
 
 /** Variables for host preparation: firewall, swap, names, clock, reboots. */
 export const machineVariables = {
-  manage_firewall: flagOr(['check'], {
+  manage_firewall: flagOr(['check'])({
     scope: 'node',
     default: false,
     description:
@@ -10,13 +10,16 @@ export const machineVariables = {
   }),
   firewall_api_clients: words({
     scope: 'server',
+    setting: false,
     default: ['any'],
     description:
       'With manage_firewall, the addresses and networks that may reach the API, in addition to the nodes.',
     example: ['10.0.0.0/8'],
   }),
-  swap: flagOr(['keep', 'limited'], {
+  swap: flagOr(['keep', 'limited'])({
     scope: 'node',
+    setting: 'swapLimited',
+    read: (values, name) => trimmed(values, name) === 'limited',
     default: 'off',
     description:
       'Whether swap is switched off permanently (`off`), stays as it is (`keep`), or stays and may be used by burstable pods (`limited`, which needs cgroup v2). With `keep` and `limited`, swap that fleet has switched off is switched on again.',
@@ -24,6 +27,7 @@ export const machineVariables = {
   }),
   allow_reboot: flag({
     scope: 'node',
+    setting: false,
     default: false,
     description:
       "Whether fleet may reboot a host to prepare it for k3s. Three cases need it: a Raspberry Pi without memory cgroups, a read-only root file system (MicroOS, SLE Micro) that gets k3s' SELinux policy from airgap_dir, and a new host whose running kernel lost its modules in an upgrade. Hosts that already run k3s are rebooted one after the other.",
@@ -36,12 +40,15 @@ export const machineVariables = {
   }),
   system_upgrade: flag({
     scope: 'node',
+    setting: false,
     default: false,
     description:
       'Whether fleet upgrades all packages of a host and reboots it before it installs k3s. Hosts that already run k3s are not changed: use `fleet play system-upgrade.yml` for them.',
   }),
   hostname: text({
     scope: 'node',
+    setting: false,
+    read: trimmed,
     description:
       'The new host name of the host. If it is not set, the name is not changed. sudo looks the name up, and waits if no DNS server answers: hosts_entries prevents that.',
     example: '{{ inventory_hostname }}',
@@ -53,11 +60,13 @@ export const machineVariables = {
   }),
   timezone: text({
     scope: 'node',
+    setting: false,
     description: 'The time zone of the host. If it is not set, the time zone is not changed.',
     example: 'Europe/Berlin',
   }),
   time_sync: flag({
     scope: 'node',
+    setting: false,
     default: false,
     description:
       'Whether fleet installs and starts a time service on hosts that run none, and lets it set a clock that differs from those of the other nodes.',

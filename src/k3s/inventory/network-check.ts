@@ -22,8 +22,8 @@ import { parseVersion } from '../rules/version.ts';
 import { listErrors } from './entry-problems.ts';
 import { networkInvalid, nodeIpLacksFamily } from './error-codes.ts';
 import type { SharedFindings } from './shared-findings.ts';
-import { podNetworks } from './techno-tim/values.ts';
 import { variableProblem } from './variable-problem.ts';
+import { settingOf } from './variables.ts';
 import { nodeIpOf, sourcesOf, type WrittenNode } from './written-node.ts';
 
 /**
@@ -40,17 +40,15 @@ export function checkNetworks(
   const [server] = servers;
   if (server === undefined) return;
   const nodes = [...servers, ...agents];
-  const variable = (name: string): string | undefined =>
-    ifReadable(() => server.values.list(name))?.join(',');
   const settings = networkSettings(sourcesOf(server), {
     variables: {
-      pods: ifReadable(() => podNetworks(server.values)),
-      services: variable('service_cidr'),
-      nodeIp: variable('node_ip'),
+      pods: ifReadable(() => settingOf(server.host, 'cluster_cidr')),
+      services: ifReadable(() => settingOf(server.host, 'service_cidr')),
+      nodeIp: ifReadable(() => settingOf(server.host, 'node_ip')),
     },
     configName: 'server_config_yaml',
     nodes: nodes.length,
-    version: parseVersion(ifReadable(() => server.values.text('k3s_version'))?.trim() ?? ''),
+    version: parseVersion(ifReadable(() => settingOf(server.host, 'k3s_version')) ?? ''),
   });
   const addresses = nodes.flatMap((node) =>
     addressesOf(node).map((address) => ({ host: node.host.name, address })),

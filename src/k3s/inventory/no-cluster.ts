@@ -2,6 +2,7 @@ import { type FleetError, usageError } from '../../core/errors.ts';
 import { ifReadable } from '../../core/or-else.ts';
 import type { Fleet, Group } from '../../engine/fleet.ts';
 import { inventoryEmpty, serverGroupEmpty } from './error-codes.ts';
+import { defaultOf } from './variables.ts';
 
 /** Names that other tools and people give to the groups of servers and of agents, without a prefix such as `k3s_`. */
 const serverNames = /^(?:masters?|servers?|control_?planes?|controllers?|managers?)$/;
@@ -20,9 +21,10 @@ export function noCluster(fleet: Fleet): FleetError {
   const set = [...fleet.hosts.values()]
     .map(({ vars }) => ifReadable(() => vars.get('server_group')))
     .find((value) => typeof value === 'string' && value !== '');
-  const group = typeof set === 'string' ? set : 'server';
+  const group = typeof set === 'string' ? set : defaultOf('server_group');
   const likely = likelyGroups(fleet);
-  const hasOnlyAgents = likely === undefined && (fleet.groups.get('agent')?.hosts.length ?? 0) > 0;
+  const hasOnlyAgents =
+    likely === undefined && (fleet.groups.get(defaultOf('agent_group'))?.hosts.length ?? 0) > 0;
   return usageError(
     serverGroupEmpty({
       group,

@@ -6,6 +6,7 @@ import { nodeNameProblem } from '../rules/node-name.ts';
 import { hostnameInvalid, nodeNameInvalid, nodeNameTwice } from './error-codes.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { variableName, variableProblem } from './variable-problem.ts';
+import { settingOf } from './variables.ts';
 import { sourcesOf, type WrittenNode } from './written-node.ts';
 
 /** The kernel's limit for a host name. */
@@ -15,10 +16,10 @@ const maxHostNameLength = 64;
 export function checkNodeNames(nodes: readonly WrittenNode[], findings: SharedFindings): void {
   const owners = new Map<string, string>();
   for (const node of nodes) {
-    const { host, values } = node;
+    const { host } = node;
     const report = (variable: string, problem: DeclaredProblem): void =>
       findings.report('error', variableProblem(host, variable, problem), problem.code);
-    const hostname = ifReadable(() => values.text('hostname'))?.trim() || undefined;
+    const hostname = ifReadable(() => settingOf(host, 'hostname')) || undefined;
     const configured = configuredName(node, hostname);
     const hostnameProblem = hostname === undefined ? undefined : nodeNameProblem(hostname);
     // With node-name, the host name only has to be valid for the kernel.

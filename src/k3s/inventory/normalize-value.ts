@@ -4,7 +4,7 @@ import { Secret } from '../../core/secret.ts';
 import { truthOf } from '../../core/truth.ts';
 import { splitAssignment } from '../rules/env-file.ts';
 import { switches } from '../rules/read-flags.ts';
-import { variableSchema } from './variables.ts';
+import { variableNamed } from './variables.ts';
 
 /** The schema fields that allow alternative spellings of a value. */
 interface Spelling {
@@ -18,7 +18,7 @@ interface Spelling {
  * `5 m`, `25 %`, a dict in place of a list of NAME=value. Other values are left to inventory validation.
  */
 export function normalizeValue(name: string, value: unknown): unknown {
-  const schema = variableSchema(name) as Spelling | undefined;
+  const schema = variableNamed(name)?.schema as Spelling | undefined;
   if (schema === undefined || value === undefined || value === null || value === '') return value;
   if (schema.reading === 'assignments') return assignmentsIn(value);
   if (schema.reading === 'dict') return dictIn(value);

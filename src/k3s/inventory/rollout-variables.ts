@@ -1,5 +1,17 @@
 import { Type } from '@sinclair/typebox';
-import { amount, flag, flagOr, list, seconds, words } from '../../ansible/inventory/variable-kinds.ts';
+import {
+  amount,
+  dictOf,
+  flag,
+  flagOr,
+  list,
+  seconds,
+  words,
+} from '../../ansible/inventory/variable-kinds.ts';
+import { parseMaintenanceWindow } from './maintenance-window.ts';
+import { parsePause, type RolloutPauses } from './rollout-pauses.ts';
+
+const drainWords = ['minor', 'servers', 'agents', 'all'] as const;
 
 /** Variables for rollouts to running nodes: order, batch size, timeouts and draining. */
 export const rolloutVariables = {
@@ -60,6 +72,7 @@ export const rolloutVariables = {
   }),
   max_unavailable: amount({
     scope: 'node',
+    setting: false,
     description:
       'How many agents may be unavailable at the same time, including those being changed. If more are, the rollout stops. Default: the value of agent_batch.',
     example: 2,
@@ -71,9 +84,12 @@ export const rolloutVariables = {
       'Hosts that are restarted or upgraded before all others of their role. If one of them fails, no other host is changed.',
     example: ['agent1'],
   }),
-  pause_after: Type.Record(Type.String(), Type.Union([Type.String(), Type.Number(), Type.Null()]), {
-    reading: 'dict',
+  pause_after: dictOf(Type.Union([Type.String(), Type.Number(), Type.Null()]))({
     scope: 'node',
+    read: (values, name): RolloutPauses =>
+      Object.fromEntries(
+        Object.entries(values.dict(name) ?? {}).map(([point, text]) => [point, parsePause(text)]),
+      ),
     default: {},
     description:
       'Pauses in a rollout of restarts and upgrades: after the `canary` hosts, or after the `servers`. A time (`30s`, `10m`, `2h`) waits that long. `ask` asks on a terminal; without a terminal the run ends there, and the next run continues. `ask 10m` asks on a terminal, and waits that long without one.',
@@ -81,19 +97,26 @@ export const rolloutVariables = {
   }),
   maintenance_window: list({
     scope: 'node',
+    setting: 'maintenanceWindows',
+    read: (values, name) => values.list(name)?.flatMap((text) => parseMaintenanceWindow(text) ?? []),
     default: [],
     description:
       'When `up` and `upgrade` may restart or upgrade running nodes: days of the week and hours, with a time zone (default UTC), or a list of these. Outside the windows fleet makes only changes that need no restart, unless you use --now. Nodes that are being changed when a window closes are finished.',
     example: ['Sat 02:00-05:00 Europe/Berlin', 'Mon-Fri 22:00-04:00 Europe/Berlin'],
   }),
-  drain: flagOr(['minor', 'servers', 'agents', 'all'], {
+  drain: flagOr(drainWords)({
     scope: 'node',
+    read(values, name) {
+      const drain = values.wordOrFlag(name, drainWords);
+      return drain === true ? 'all' : drain === false ? 'never' : drain;
+    },
     default: 'minor',
     description:
       'Which upgrades drain the node first. `minor`: when the minor version changes, as Kubernetes recommends; during a patch upgrade the pods keep running. `servers`, `agents`, `all`: before every upgrade of these nodes. `false`: never. fleet also drains a node before a reboot, unless this is `false` or names the other role. Pods stay if no other node can take them.',
   }),
   drain_delete_emptydir: flag({
     scope: 'node',
+    setting: 'drainDeleteEmptyDir',
     default: true,
     description:
       'Whether draining a node may evict pods with emptyDir volumes, which deletes the content of these volumes. With `false`, the metrics-server of k3s blocks every drain.',

@@ -18,15 +18,15 @@ import { settingInVariableInvalid } from './error-codes.ts';
 import { positionInValue } from './position-in-value.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { variableName, variableProblem } from './variable-problem.ts';
+import { settingOf } from './variables.ts';
 
 /** Reports what k3s would refuse, ignore or misread in the settings of a node, with the source position. */
 export function checkK3sSettings(host: Host, role: Role, findings: SharedFindings): void {
-  const values = new SettingValues(host);
-  const release = releaseOf(ifReadable(() => values.text('k3s_version'))?.trim() ?? '');
-  const args = ifReadable(() => values.args(`extra_${role}_args`)) ?? '';
+  const release = releaseOf(ifReadable(() => settingOf(host, 'k3s_version')) ?? '');
+  const args = ifReadable(() => new SettingValues(host).args(`extra_${role}_args`)) ?? '';
   const words = splitLine(args, 'sh')?.words ?? [];
-  const config = ifReadable(() => values.yaml(`${role}_config_yaml`));
-  const registries = ifReadable(() => values.yaml('registries_config_yaml'));
+  const config = ifReadable(() => settingOf(host, `${role}_config_yaml`));
+  const registries = ifReadable(() => settingOf(host, 'registries_config_yaml'));
   const places = {
     args: { name: `extra_${role}_args`, text: args, offsetOf: (index: number) => words[index]?.at ?? 0 },
     config: { name: `${role}_config_yaml`, text: config ?? '', offsetOf: (index: number) => index },

@@ -6,6 +6,7 @@ import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { splitAssignment } from '../rules/env-file.ts';
 import type { Role } from '../rules/paths.ts';
+import { settingOf } from './variables.ts';
 
 /** A node with its k3s settings from the inventory. Invalid variables count as unset. */
 export interface WrittenNode {
@@ -23,16 +24,16 @@ export function writtenNode(host: Host, role: Role): WrittenNode {
     host,
     role,
     values,
-    config: configOf(ifReadable(() => values.yaml(`${role}_config_yaml`))),
+    config: configOf(ifReadable(() => settingOf(host, `${role}_config_yaml`))),
     args: splitWords(args, 'sh') ?? [],
   };
 }
 
 /** Flags, config file and environment. */
-export function sourcesOf({ values, config, args }: WrittenNode): SettingSources {
-  const service = ifReadable(() => values.list('extra_service_envs')) ?? [];
+export function sourcesOf({ host, config, args }: WrittenNode): SettingSources {
+  const service = ifReadable(() => settingOf(host, 'extra_service_envs')) ?? [];
   const env = new Map([
-    ...Object.entries(ifReadable(() => values.dict('extra_install_envs')) ?? {}),
+    ...Object.entries(ifReadable(() => settingOf(host, 'extra_install_envs')) ?? {}),
     ...service.map(splitAssignment).filter((pair) => pair !== undefined),
   ]);
   return { args, env, configs: [config] };
@@ -40,7 +41,5 @@ export function sourcesOf({ values, config, args }: WrittenNode): SettingSources
 
 /** The node's `node-ip`, or else its `node_ip`: addresses separated by commas. */
 export function nodeIpOf(node: WrittenNode): string | undefined {
-  return (
-    effectiveSetting('node-ip', sourcesOf(node)) ?? ifReadable(() => node.values.list('node_ip'))?.join(',')
-  );
+  return effectiveSetting('node-ip', sourcesOf(node)) ?? ifReadable(() => settingOf(node.host, 'node_ip'));
 }

@@ -10,6 +10,7 @@ import { FleetErrors } from '../../core/errors.ts';
 import type { Redactor } from '../../core/secret.ts';
 import { normalizeValue } from '../inventory/normalize-value.ts';
 import { impliedByTechnoTim } from '../inventory/techno-tim/implied.ts';
+import { defaultInTemplates } from '../inventory/variables.ts';
 import type { Decrypt, InventoryOptions } from '../operation/loaded-cluster.ts';
 import { learnSecrets } from './learn-secrets.ts';
 import { playbookFolder, withVarsNearby } from './vars-nearby.ts';
@@ -35,6 +36,7 @@ export async function readInventory(
     sources,
     normalizeValue,
     implied: impliedByTechnoTim,
+    defaultOf: defaultInTemplates,
     extraVars: options.extraVars,
     objects: options.objects,
     vaultIds: options.vaultIds,

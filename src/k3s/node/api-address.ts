@@ -7,6 +7,7 @@ import type { Host } from '../../engine/fleet.ts';
 import { loginAndAddress } from '../../engine/hosts/connection-settings.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
+import { defaultOf } from '../inventory/variables.ts';
 import { clusterWithoutServer } from '../planner/error-codes.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import { configOf } from '../rules/config-text.ts';
@@ -15,7 +16,7 @@ import type { K3sNodeView } from './node-view.ts';
 import { k3sSetting } from './written-settings.ts';
 
 /** The default API port of k3s. */
-const usualPort = 6443;
+const usualPort = defaultOf('api_port');
 
 /**
  * The address at which other nodes reach a host: `ansible_host`, else its inventory name. If SSH goes through a forwarded local

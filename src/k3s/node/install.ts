@@ -22,10 +22,9 @@ import { type InUse, withPlannedInputs } from '../facts/in-use.ts';
 import { installScript } from '../facts/install-script.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
-import { officialInstallUrl } from '../inventory/download-variables.ts';
 import { argsWithoutSecrets, escapedForUnit } from '../rules/command-line.ts';
 import { renderEnvFile } from '../rules/env-file.ts';
-import { binaryPath, configPath, formerAgentUnit, unitName } from '../rules/paths.ts';
+import { binaryPath, configPath, formerAgentUnit, officialInstallUrl, unitName } from '../rules/paths.ts';
 import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
 import type { StartupInput } from '../rules/startup-inputs.ts';
 import { completeEnv, desiredEnv, differingVariables, joinedBy } from './install-environment.ts';
@@ -94,7 +93,7 @@ export const k3sInstallStep = nodeStep<Observed>({
     if (script === undefined) {
       return refuse(
         `airgap_dir ${node.settings.airgapDir} contains no k3s-install.sh`,
-        'Save the install script (https://get.k3s.io) there as k3s-install.sh, or set k3s_install_script to its path.',
+        `Save the install script (${officialInstallUrl}) there as k3s-install.sh, or set k3s_install_script to its path.`,
       );
     }
     const own = observed.servers.get(host.name);

@@ -149,9 +149,10 @@ function fleetConfig(
   add('data-dir');
   // If SELinux is enforcing, containerd must label the containers. @see https://docs.k3s.io/advanced#selinux-support
   if (selinux.inUse === 'enforcing' && !isUserSet('selinux')) desired.selinux = true;
+  if (role === 'server') add('https-listen-port', own['https-listen-port'] ?? keptPort(ports, host.name));
+  // The node's address comes later in the file.
+  for (const key of Object.keys(own)) if (!(key in chosen)) add(key);
   if (role === 'agent') return desired;
-  add('https-listen-port', own['https-listen-port'] ?? keptPort(ports, host.name));
-  for (const key of ['cluster-cidr', 'service-cidr', 'embedded-registry']) add(key);
   const replaced = replacedComponents(node, onDisk);
   if (replaced.length > 0) desired[isUserSet('disable') ? 'disable+' : 'disable'] = replaced;
   const isInstalled = inUse.state !== 'absent';

@@ -1,10 +1,10 @@
 import { commaParts } from '../../core/words.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
-import type { NodeSettings } from '../inventory/settings.ts';
+import { k3sConfigOf, type NodeSettings } from '../inventory/settings.ts';
 import type { WrittenForK3s } from '../rules/check-settings.ts';
 import { effectiveSetting, isSet, type SettingSources } from '../rules/effective-setting.ts';
 import { isKeptByInstallScript, splitAssignment } from '../rules/env-file.ts';
-import { defaultDataFolder, type Role } from '../rules/paths.ts';
+import type { Role } from '../rules/paths.ts';
 import { clusterCharts } from './cluster-charts.ts';
 import type { K3sNodeView } from './node-view.ts';
 
@@ -64,18 +64,9 @@ export function derivedConfig(
   settings: NodeSettings,
   listenPort: number | undefined,
 ): Readonly<Record<string, unknown>> {
-  const { k3sServerLocation, nodeIp, flannelIface, clusterCidr, serviceCidr, embeddedRegistry } = settings;
-  const ofServers = {
-    'https-listen-port': listenPort,
-    'cluster-cidr': clusterCidr,
-    'service-cidr': serviceCidr,
-    'embedded-registry': embeddedRegistry || undefined,
+  return {
+    ...k3sConfigOf(settings, 'node'),
+    ...(listenPort === undefined ? {} : { 'https-listen-port': listenPort }),
+    ...k3sConfigOf(settings, role),
   };
-  const all = {
-    'data-dir': k3sServerLocation === defaultDataFolder ? undefined : k3sServerLocation,
-    'node-ip': nodeIp,
-    'flannel-iface': flannelIface,
-    ...(role === 'server' ? ofServers : {}),
-  };
-  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
 }

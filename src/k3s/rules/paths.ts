@@ -12,6 +12,8 @@ export const kubeletFolder = '/var/lib/kubelet';
 export const registriesPath = `${configFolder}/registries.yaml`;
 export const kubeconfigPath = `${configFolder}/k3s.yaml`;
 export const defaultDataFolder = '/var/lib/rancher/k3s';
+/** Where k3s publishes its install script. */
+export const officialInstallUrl = 'https://get.k3s.io';
 /** Prevents systemd from restarting a server that has just left the cluster. Disappears at the next reboot. */
 export const leavingDropIn = '/run/systemd/system/k3s.service.d/90-fleet-leaving.conf';
 

@@ -5,7 +5,7 @@ import type { Secret } from '../../core/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { uniqueName } from '../inventory/unique-names.ts';
-import { variableInfo } from '../inventory/variables.ts';
+import { defaultOf } from '../inventory/variables.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { tokenFileUnreadable } from './error-codes.ts';
@@ -36,7 +36,7 @@ export function tokenFileOf(
 
 /** Clusters without a `cluster_context` share the default. */
 function nameOf({ clusterContext }: NodeSettings, unique: string): string {
-  const isDefault = clusterContext === variableInfo('cluster_context')?.default;
+  const isDefault = clusterContext === defaultOf('cluster_context');
   return (isDefault ? unique : clusterContext).replaceAll(/[^\p{L}\p{N}_.-]/gu, '_');
 }
 

@@ -7,6 +7,7 @@ import type { LoadedFleet } from '../../../src/ansible/inventory/loaded-fleet.ts
 import { bundledPlaybook } from '../../../src/ansible/playbook/bundled.ts';
 import { compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
 import { projectSteps } from '../../../src/k3s/all-steps/project-steps.ts';
+import { defaultInTemplates } from '../../../src/k3s/inventory/variables.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { load } from '../inventory/files-in-memory.ts';
 
@@ -29,7 +30,10 @@ const names = [
 /** From a program, because in a file brackets mean a range. */
 function fleetWith(odd: string): Promise<LoadedFleet> {
   const groups = { server: ['s1', odd, 's2'], agent: ['a1'], _meta: { hostvars: {} } };
-  return load({ '/inv/hosts': () => JSON.stringify(groups) }, { sources: ['/inv/hosts'] });
+  return load(
+    { '/inv/hosts': () => JSON.stringify(groups) },
+    { sources: ['/inv/hosts'], defaultOf: defaultInTemplates },
+  );
 }
 
 async function hostsOfPlays(

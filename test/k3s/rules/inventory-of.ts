@@ -8,6 +8,7 @@ import { reveal } from '../../../src/core/secret.ts';
 import { describeAction } from '../../../src/engine/actions/action-text.ts';
 import type { Task } from '../../../src/engine/play.ts';
 import type { AnyStep, HostView, Plan } from '../../../src/engine/step.ts';
+import { defaultInTemplates } from '../../../src/k3s/inventory/variables.ts';
 import { summarizeChange } from '../../../src/k3s/operation/summarize-change.ts';
 
 /** The secret that no plan may show. */
@@ -40,7 +41,7 @@ export async function nodesOf({
         },
       }),
     );
-    const fleet = await loadFleet({ sources: [path] });
+    const fleet = await loadFleet({ sources: [path], defaultOf: defaultInTemplates });
     return (name) => {
       const host = fleet.hosts.get(name);
       if (host === undefined) throw new Error(`no host ${name}`);

@@ -65,8 +65,8 @@ export class PlaybookValues {
 }
 
 /** `cluster_cidr`. In a techno-tim inventory it takes effect only if the k3s arguments use it. */
-export function podNetworks(values: SettingValues): string | undefined {
-  return isOfTechnoTim(values.host.vars) ? undefined : values.list('cluster_cidr')?.join(',');
+export function podNetworks(values: SettingValues, name: string): string | undefined {
+  return isOfTechnoTim(values.host.vars) ? undefined : values.list(name)?.join(',');
 }
 
 /**
@@ -74,12 +74,12 @@ export function podNetworks(values: SettingValues): string | undefined {
  * only servers can run pods, and its job tolerates only the new name. Existing nodes keep their taints.
  * @see https://docs.k3s.io/helm
  */
-export function serverArguments(values: SettingValues): string {
-  const written = values.args('extra_server_args') ?? '';
+export function serverArguments(values: SettingValues, name: string): string | undefined {
+  const written = values.args(name);
   const { vars } = values.host;
-  const hasCustomCni = ['calico_iface', 'cilium_iface'].some((name) => vars.has(name));
+  const hasCustomCni = ['calico_iface', 'cilium_iface'].some((one) => vars.has(one));
   return hasCustomCni && isOfTechnoTim(vars)
-    ? written.replaceAll(
+    ? written?.replaceAll(
         'node-role.kubernetes.io/master=true:',
         'node-role.kubernetes.io/control-plane=true:',
       )

@@ -11,6 +11,7 @@ import { type NodeSettings, settingsOf } from '../../settings.ts';
 import type { SharedFindings } from '../../shared-findings.ts';
 import { mergedCharts } from '../../techno-tim/merged-charts.ts';
 import { variableProblem } from '../../variable-problem.ts';
+import { settingOf } from '../../variables.ts';
 import { nodeIpOf, sourcesOf, type WrittenNode } from '../../written-node.ts';
 import type { Chart } from '../chart.ts';
 import { chartConflict, chartNotDict, chartsNotList } from '../error-codes.ts';
@@ -30,7 +31,7 @@ export function checkCharts(
   const charts = chartsIn(server.host, findings);
   const settings = ifReadable(() => settingsOf(server.host));
   if (charts.length === 0 || settings === undefined) return;
-  const release = parseVersion(ifReadable(() => server.values.text('k3s_version'))?.trim() ?? '');
+  const release = parseVersion(ifReadable(() => settingOf(server.host, 'k3s_version')) ?? '');
   const problems = chartProblems(charts, {
     release,
     disabled: disabledComponents(server.config, server.args),

@@ -1,6 +1,7 @@
 import { stringify } from 'yaml';
 import { Secret, secretsIn, withSecretsAs, withSecretsRevealed } from '../../../../core/secret.ts';
 import type { Host } from '../../../../engine/fleet.ts';
+import { defaultOf } from '../../variables.ts';
 import type { ChartEntry, KnownChart } from '../chart-entry.ts';
 import { mergedValues, type Values } from '../merged-values.ts';
 
@@ -70,7 +71,7 @@ function nodeCount(server: Host): number {
   const groups = server.vars.get('groups') as Readonly<Record<string, readonly string[]>> | undefined;
   const named = ['server_group', 'agent_group'].map((name) => server.vars.get(name));
   // master and node are the groups of older inventories.
-  const names = [...named, 'server', 'agent', 'master', 'node'];
+  const names = [...named, defaultOf('server_group'), defaultOf('agent_group'), 'master', 'node'];
   const hosts = names.flatMap((name) => (typeof name === 'string' ? (groups?.[name] ?? []) : []));
   return Math.max(1, new Set(hosts).size);
 }
