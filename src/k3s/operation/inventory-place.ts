@@ -8,6 +8,7 @@ import type { Host } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { positionInValue } from '../inventory/position-in-value.ts';
+import { settingOf } from '../inventory/variables.ts';
 import { rolledBack, startFailed } from '../node/error-codes.ts';
 import { binaryPath, configPath, type Role, registriesPath } from '../rules/paths.ts';
 
@@ -115,7 +116,7 @@ function causeOfRefusal(error: FleetError, host: Host, role: Role, usesVersion: 
   const { settings, version, url } = subjectOf(error) ?? {};
   if (settings !== undefined) return placeOfSettings(settings, sourcesOf(host, role), host);
   // It may be a minor version, and a URL has `%2B` for the plus sign.
-  const written = ifReadable(() => new SettingValues(host).text('k3s_version'))?.split('+')[0];
+  const written = ifReadable(() => settingOf(host, 'k3s_version'))?.split('+')[0];
   return usesVersion && written !== undefined && (version ?? url)?.includes(written)
     ? { variable: 'k3s_version' }
     : undefined;

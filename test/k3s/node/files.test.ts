@@ -255,6 +255,35 @@ describe('how a node joins its cluster', () => {
     expect(text.includes('10.0.0.1')).toBe(isNamed);
   });
 
+  it('keeps the order of its keys, because k3s restarts if the file differs', async () => {
+    const vars = {
+      embedded_registry: true,
+      flannel_iface: 'eth1',
+      node_ip: '10.0.0.1',
+      service_cidr: '10.9.0.0/16',
+      cluster_cidr: '10.8.0.0/16',
+      api_port: 7443,
+      k3s_server_location: '/data',
+    };
+    const linesOf = async (host: string) => {
+      const plan = await planFor(host, { agents: ['a1'], vars }, all(wiped), undefined, 'enforcing');
+      return writtenBy(plan, fleetConfigPath).text.trimEnd().split('\n').slice(1);
+    };
+    const [first, last] = [
+      ['data-dir: /data', 'selinux: true'],
+      ['node-ip: 10.0.0.1', 'flannel-iface: eth1'],
+    ];
+    expect(await linesOf('a1')).toEqual([...first, ...last]);
+    expect(await linesOf('s1')).toEqual([
+      ...first,
+      'https-listen-port: 7443',
+      'cluster-cidr: 10.8.0.0/16',
+      'service-cidr: 10.9.0.0/16',
+      'embedded-registry: true',
+      ...last,
+    ]);
+  });
+
   it('enables SELinux in k3s if it is enforcing, on servers and agents, unless the user has set it', async () => {
     const contentOf = async (host: string, nodes: Nodes, mode: SelinuxMode) =>
       JSON.stringify(await planFor(host, nodes, all(wiped), undefined, mode));
