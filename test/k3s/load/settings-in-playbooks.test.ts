@@ -102,12 +102,11 @@ test("a user's playbook sees fleet's defaults only through the lookup", () => {
           - lookup('setting', 'drain_timeout') == 7
           - reboot_timeout | default(30) == 30
           - swap is undefined and 'swap' not in vars and 'swap' not in hostvars.s1
-        success_msg: all are true
 `,
   );
   const { code, out, err } = fleet(['play', 'own.yml', '-i', 'hosts', '--check'], { cwd });
   expect(code, err).toBe(0);
-  expect(out).toContain('all are true');
+  expect(out).toContain('1 checked');
 });
 
 test('the lookup fails for an unset variable without a default, and keeps a secret', async () => {
