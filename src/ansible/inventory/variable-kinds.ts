@@ -25,7 +25,7 @@ export interface About<Value = unknown, Default = unknown, Setting = string | fa
   readonly setting?: Setting;
   /** Replaces the reader of the kind, for a value with its own syntax. Inventory validation reports its errors. */
   readonly read?: Reader<Value>;
-  /** The key of k3s' configuration that gets the setting, unless that is the default. So the default must be that of k3s. */
+  /** The key of k3s' configuration that gets its field of `settingsOf`, unless that is the default, which must be that of k3s. */
   readonly k3sKey?: string;
   /** The role whose nodes get `k3sKey`, if it is narrower than `scope`. */
   readonly k3sRole?: 'server' | 'agent';

@@ -8,7 +8,7 @@ import {
   seconds,
   words,
 } from '../../ansible/inventory/variable-kinds.ts';
-import { parseMaintenanceWindow } from './maintenance-window.ts';
+import { type MaintenanceWindow, parseMaintenanceWindow } from './maintenance-window.ts';
 import { parsePause, type RolloutPauses } from './rollout-pauses.ts';
 
 const drainWords = ['minor', 'servers', 'agents', 'all'] as const;
@@ -98,7 +98,8 @@ export const rolloutVariables = {
   maintenance_window: list({
     scope: 'node',
     setting: 'maintenanceWindows',
-    read: (values, name) => values.list(name)?.flatMap((text) => parseMaintenanceWindow(text) ?? []),
+    read: (values, name): readonly MaintenanceWindow[] | undefined =>
+      values.list(name)?.flatMap((text) => parseMaintenanceWindow(text) ?? []),
     default: [],
     description:
       'When `up` and `upgrade` may restart or upgrade running nodes: days of the week and hours, with a time zone (default UTC), or a list of these. Outside the windows fleet makes only changes that need no restart, unless you use --now. Nodes that are being changed when a window closes are finished.',

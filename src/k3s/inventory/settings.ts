@@ -63,11 +63,7 @@ function readSettings(host: Host) {
     entryErrors(host, name),
   );
   if (error !== undefined) throw error;
-  const ofEntries = Object.fromEntries(
-    fields.map(({ name, field, valueIn }) => [field, valueIn(values, name)]),
-  ) as EntrySettings;
-  return Object.freeze({
-    ...ofEntries,
+  const settings = {
     /** Reading it throws `K3S_VERSION_MISSING` if it is not set, because removing k3s needs no version. */
     get k3sVersion() {
       if (version === undefined) throw usageError({ ...versionMissingOnHost(), host: host.name });
@@ -84,10 +80,14 @@ function readSettings(host: Host) {
     get charts() {
       return chartsOf(host);
     },
-    maxUnavailable: settingOf(host, 'max_unavailable') ?? ofEntries.agentBatch,
+    maxUnavailable: settingOf(host, 'max_unavailable') ?? settingOf(host, 'agent_batch'),
     /** Combined from all levels of the inventory. */
     nodeMarks: nodeMarksOf(host),
-  });
+  };
+  // In place, because a spread beside getters is several times slower.
+  for (const { name, field, valueIn } of fields)
+    (settings as Record<string, unknown>)[field] = valueIn(values, name);
+  return Object.freeze(settings as typeof settings & EntrySettings);
 }
 
 /** In the order of the table, switches last. The order must not change: k3s restarts if its file differs. */

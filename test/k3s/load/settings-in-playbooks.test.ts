@@ -48,7 +48,7 @@ function inventoryWith(vars: object, extraVars: readonly string[] = []) {
   };
   return readInventory({
     sources: [join(emptyFolder(), 'hosts.yml')],
-    objects: { inventory: { all: { children, vars } } },
+    objects: { inventory: { all: { children, vars } }, plainTexts: new Set() },
     extraVars,
     redactor: new Redactor(),
   });
