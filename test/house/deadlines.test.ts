@@ -31,7 +31,7 @@ const unscaledTimers: Readonly<Record<string, string>> = {
 };
 
 /** Commands in these files are advice or examples for users. */
-const isText = /^cli\/(catalogue\/|flags|settings|parse)|preflight\/(explanations|moved-findings)/;
+const isText = /^cli\/(catalogue\/|flags|settings|parse)|preflight\/moved-findings/;
 
 const read = (file: string): string => readFileSync(join(source, file), 'utf8');
 

@@ -284,7 +284,10 @@ export class Evaluator {
 
   /** Calls a function. `caller` has the content of `{% call %}`. */
   call(callee: Expression, given: Arguments, frame: Frame, at: number, caller?: Callable): unknown {
-    const target = this.value(callee, frame);
+    const found = this.value(callee, frame);
+    // An inventory variable named `lookup` must not break fleet's own playbooks, which call the function.
+    const isHidden = callee.kind === 'name' && callee.name === 'lookup' && !isCallable(found);
+    const target = isHidden ? this.context.global(callee.name, at) : found;
     const { args, named } = this.#arguments(given, frame);
     if (caller !== undefined) named.set('caller', caller);
     const callable = target instanceof RecursiveLoop ? target.again : defined(target);

@@ -2,8 +2,8 @@ import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
 import { selinuxPolicy, withLoaded } from '../host/facts/selinux-policy.ts';
-import { k3sStep } from '../node/k3s-step.ts';
 import { rebootTimeout } from '../host/reboot-timeout.ts';
+import { k3sStep } from '../node/k3s-step.ts';
 import { policyReboot, rebootForPolicy, transactionalProblem } from './selinux.ts';
 
 const args = argumentsOf([], {

@@ -5,6 +5,7 @@ import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { type FirewallNeeds, firewallNeeds, type ResolvedOpening } from '../host/firewall-needs.ts';
 import type { Cluster } from '../inventory/cluster.ts';
+import { defaultOf } from '../inventory/variables.ts';
 import { balancedEndpoint, endpointPort, listenPortOf, mayHaveKeptPort } from '../node/api-address.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import type { CheckQueries } from './check-query.ts';
@@ -120,7 +121,7 @@ function serverTargetsOf(node: K3sNodeView, fleet: Fleet): readonly Target[] {
   const { servers } = node.cluster;
   const [first] = servers;
   if (first === undefined) return [];
-  const isPortKnown = node.settings.apiPort === 6443 || !mayHaveKeptPort(node);
+  const isPortKnown = node.settings.apiPort === defaultOf('api_port') || !mayHaveKeptPort(node);
   const apiPort = listenPortOf(k3sNode(viewOf(first, fleet)));
   const openings = needsOf(first, fleet).openings.filter(
     (opening) => isPortKnown || opening.protocol !== 'tcp' || opening.first !== apiPort,

@@ -61,6 +61,7 @@ describe.each<[string, object, string[]?]>([
   ['empty strings', { allow_reboot: '', reboot_timeout: '', swap: '', firewall_api_clients: '' }],
   ['nulls', { allow_reboot: null, reboot_timeout: null, swap: null, firewall_api_clients: null }],
   ['templates', { reboot_timeout: '{{ 60 * 2 }}', allow_reboot: '{{ unknown }}', swap: '{{ true }}' }],
+  ['a variable named lookup', { lookup: { db: '10.0.0.9' } }],
   ['-e', { reboot_timeout: 5 }, ['reboot_timeout=600 system_upgrade=True server_group=east']],
 ])('with %s set', (_what, vars, extraVars) => {
   async function tasksOf(path: string) {

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { componentFlags } from '../../rules/component-settings.ts';
 import { effectiveSetting, type SettingSources } from '../../rules/effective-setting.ts';
+import { defaultDataFolder } from '../../rules/paths.ts';
 
 /** A directory of k3s that a setting can move. Security policies know only its default path. */
 export interface NodeDirectory {
@@ -18,7 +19,7 @@ export function nodeDirectories(sources: SettingSources, dataDirectory: string):
   ): readonly NodeDirectory[] =>
     path?.startsWith('/') ? [{ purpose, defaultPath, path: posix.resolve(path) }] : [];
   return [
-    ...directory('data', '/var/lib/rancher/k3s', effectiveSetting('data-dir', sources) ?? dataDirectory),
+    ...directory('data', defaultDataFolder, effectiveSetting('data-dir', sources) ?? dataDirectory),
     ...directory(
       'kubelet',
       '/var/lib/kubelet',
