@@ -12,10 +12,15 @@ function shown(value: unknown): unknown {
   return copy;
 }
 
-expect.addEqualityTesters([
-  function (actual, expected, testers) {
-    return hasDetails(actual) || hasDetails(expected)
-      ? this.equals(shown(actual), shown(expected), testers)
-      : undefined;
-  },
-]);
+// Test files share a process, and this file is loaded for each. Every copy of the tester would be asked about every compared value.
+const added = Symbol.for('fleet problem equality');
+if (!(added in globalThis)) {
+  Reflect.set(globalThis, added, true);
+  expect.addEqualityTesters([
+    function (actual, expected, testers) {
+      return hasDetails(actual) || hasDetails(expected)
+        ? this.equals(shown(actual), shown(expected), testers)
+        : undefined;
+    },
+  ]);
+}
