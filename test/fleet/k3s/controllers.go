@@ -49,7 +49,8 @@ func (c *controllers) run() {
 			continue
 		}
 		was := leading
-		leading = c.holdLease(leading)
+		// On SQLite there is one server, and k3s turns leader election off (NoLeaderElect in pkg/cluster).
+		leading = c.s.store.name() == "sqlite" || c.holdLease(leading)
 		if !leading {
 			continue
 		}
