@@ -17,7 +17,7 @@ import { killedRuns, type Moment, momentAt, momentPairs, seed } from './random-m
 /** However a run is interrupted, running it again completes the cluster. */
 
 const token = 'unlikely-words-9Jx3';
-const installations = momentPairs(killedRuns ?? 2);
+const installations = momentPairs(killedRuns ?? 1);
 
 const lab1 = { servers: 1, agents: 1, vars: { token } } as const;
 

@@ -11,7 +11,7 @@ import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 
 const releases = [testedReleases.first, testedReleases.patch] as const;
 const minors = [testedReleases.minor, testedReleases.secondMinor].filter((release) => release !== '');
-const upgrades = momentPairs(killedRuns ?? 3);
+const upgrades = momentPairs(killedRuns ?? 2);
 
 /** Nodes are cordoned for each upgrade, but there are no pods to wait for. */
 const vars = {

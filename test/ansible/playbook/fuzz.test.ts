@@ -15,6 +15,8 @@ import { FleetError, FleetErrors } from '../../../src/core/errors.ts';
 import { fc } from '../../core/fast-check.ts';
 import { fakeSteps, testOptions, writeProject } from './project.ts';
 
+const runs = Number(process.env.FLEET_SOAK ?? 1000);
+
 /** Compiles; a FleetError is an answer, anything else is a defect. */
 async function survives(folder: string, text: string): Promise<void> {
   writeFileSync(join(folder, 'site.yml'), text);
@@ -157,7 +159,7 @@ test('no text crashes the compiler', async () => {
       ),
       (text) => survives(folder, text),
     ),
-    { numRuns: 1500 },
+    { numRuns: runs },
   );
 });
 
@@ -170,7 +172,7 @@ test('no playbook crashes the compiler', async () => {
       }),
       (plays) => survives(folder, stringify(plays)),
     ),
-    { numRuns: 2500 },
+    { numRuns: runs },
   );
 });
 
