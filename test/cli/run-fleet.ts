@@ -26,7 +26,8 @@ export const withOwnLock =
 const [program = process.execPath, ...before] = [...withOwnLock, process.execPath, inject('fleetCommand')];
 
 function environment(more: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
-  const { FLEET_DEBUG: _debug, FLEET_INVENTORY: _inventory, ...env } = process.env;
+  // Node parses this machine's extra CAs at each start, in up to 60 ms, and no test reaches a server that they sign.
+  const { FLEET_DEBUG: _debug, FLEET_INVENTORY: _inventory, NODE_EXTRA_CA_CERTS: _cas, ...env } = process.env;
   return { ...env, NO_COLOR: '1', ...more };
 }
 
