@@ -14,7 +14,7 @@ const families = ['rocky', 'opensuse', 'arch', 'alpine'] as const;
 const nodes = new Map<string, StepNode>();
 
 beforeAll(async () => {
-  for (const family of families) nodes.set(family, await StepNode.start(family));
+  for (const family of families) nodes.set(family, await StepNode.start({ family }));
 });
 afterAll(async () => {
   await Promise.all([...nodes.values()].map((node) => node.stop()));

@@ -152,21 +152,26 @@ describe('services', () => {
 });
 
 describe('programs from Debian packages', () => {
-  test('cron', async (context) => {
-    if (!(await node.installs('cron ufw firewalld nftables'))) context.skip();
-    await lands('cron', { name: 'snapshot', job: 'echo "100%" >/dev/null', minute: '0', hour: '3' });
-    await lands('cron', { name: 'snapshot', job: 'true', special_time: 'daily' });
-    expect(await says('crontab -l')).toBe('#Ansible: snapshot\n@daily true');
-    await lands('cron', { name: 'snapshot', state: 'absent' });
-    await lands('cron', { name: 'file', job: 'true', cron_file: 'fleet', user: 'root' });
+  test('cron', async () => {
+    await using host = await StepNode.start({ ansible: true });
+    await host.lands('cron', { name: 'snapshot', job: 'echo "100%" >/dev/null', minute: '0', hour: '3' });
+    await host.lands('cron', { name: 'snapshot', job: 'true', special_time: 'daily' });
+    expect(await host.says('crontab -l')).toBe('#Ansible: snapshot\n@daily true');
+    await host.lands('cron', { name: 'snapshot', state: 'absent' });
+    await host.lands('cron', { name: 'file', job: 'true', cron_file: 'fleet', user: 'root' });
   });
 
-  test('firewalld, running and not', async (context) => {
-    if ((await on('command -v firewall-cmd')).code !== 0) context.skip();
-    await on('systemctl start firewalld');
-    await lands('firewalld', { port: '6443/tcp', permanent: true, immediate: true, state: 'enabled' });
-    await lands('firewalld', { source: '10.42.0.0/16', zone: 'trusted', permanent: true, state: 'enabled' });
-    await lands('firewalld', {
+  test('firewalld, running and not', async () => {
+    await using host = await StepNode.start({ family: 'rocky' });
+    await host.run('systemctl start firewalld');
+    await host.lands('firewalld', { port: '6443/tcp', permanent: true, immediate: true, state: 'enabled' });
+    await host.lands('firewalld', {
+      source: '10.42.0.0/16',
+      zone: 'trusted',
+      permanent: true,
+      state: 'enabled',
+    });
+    await host.lands('firewalld', {
       rich_rule: 'rule family="ipv4" source address="10.0.0.0/8" accept',
       permanent: true,
       immediate: true,
@@ -175,41 +180,43 @@ describe('programs from Debian packages', () => {
     // As people and Ansible's examples write them, not as firewalld lists them.
     const rich_rule =
       "rule  priority=0 family='ipv4' source not address=10.0.0.5/24 log prefix=ssh limit value=3/minute accept port port=22 protocol=tcp";
-    await lands('firewalld', { rich_rule, permanent: true, immediate: true, state: 'enabled' });
-    await lands('firewalld', { rich_rule, permanent: true, immediate: true, state: 'disabled' });
-    expect(await plan('firewalld', { rich_rule: 'rule accept service', state: 'enabled' })).toMatchObject({
+    await host.lands('firewalld', { rich_rule, permanent: true, immediate: true, state: 'enabled' });
+    await host.lands('firewalld', { rich_rule, permanent: true, immediate: true, state: 'disabled' });
+    expect(
+      await host.plan('firewalld', { rich_rule: 'rule accept service', state: 'enabled' }),
+    ).toMatchObject({
       verdict: 'refuse',
       because: expect.stringContaining('INVALID_RULE'),
     });
-    await lands('firewalld', { service: 'ssh', immediate: true, state: 'disabled' });
-    await lands('service', { name: 'firewalld', state: 'stopped', enabled: false });
-    await lands('firewalld', { port: '8472/udp', permanent: true, state: 'enabled' });
-    await lands('firewalld', { port: '6443/tcp', permanent: true, state: 'disabled' });
+    await host.lands('firewalld', { service: 'ssh', immediate: true, state: 'disabled' });
+    await host.lands('service', { name: 'firewalld', state: 'stopped', enabled: false });
+    await host.lands('firewalld', { port: '8472/udp', permanent: true, state: 'enabled' });
+    await host.lands('firewalld', { port: '6443/tcp', permanent: true, state: 'disabled' });
   });
 
-  test('ufw', async (context) => {
-    if ((await on('command -v ufw')).code !== 0) context.skip();
-    await lands('ufw', { rule: 'allow', port: 22, proto: 'tcp' });
-    await lands('ufw', { rule: 'allow', port: 6443, proto: 'tcp', from: '10.0.0.0/24', comment: 'API' });
-    await lands('ufw', { rule: 'allow', src: '10.42.0.0/16' });
+  test('ufw', async () => {
+    await using host = await StepNode.start({ family: 'ubuntu' });
+    await host.lands('ufw', { rule: 'allow', port: 22, proto: 'tcp' });
+    await host.lands('ufw', { rule: 'allow', port: 6443, proto: 'tcp', from: '10.0.0.0/24', comment: 'API' });
+    await host.lands('ufw', { rule: 'allow', src: '10.42.0.0/16' });
     // ufw stores these in another form.
-    await lands('ufw', { rule: 'allow', src: '10.43.0.9/16' });
-    await lands('ufw', { rule: 'allow', src: '2001:DB8:0::5/64', port: '443,80', proto: 'tcp' });
-    await lands('ufw', { rule: 'allow', port: 'smtp', proto: 'tcp' });
-    expect(await plan('ufw', { rule: 'allow', port: 25, proto: 'tcp' })).toMatchObject({
+    await host.lands('ufw', { rule: 'allow', src: '10.43.0.9/16' });
+    await host.lands('ufw', { rule: 'allow', src: '2001:DB8:0::5/64', port: '443,80', proto: 'tcp' });
+    await host.lands('ufw', { rule: 'allow', port: 'smtp', proto: 'tcp' });
+    expect(await host.plan('ufw', { rule: 'allow', port: 25, proto: 'tcp' })).toMatchObject({
       verdict: 'unchanged',
     });
-    expect(await plan('ufw', { rule: 'allow', port: 70000 })).toMatchObject({
+    expect(await host.plan('ufw', { rule: 'allow', port: 70000 })).toMatchObject({
       verdict: 'refuse',
       because: "ufw does not accept the rule: Bad port '70000'",
     });
-    await lands('ufw', { rule: 'allow', port: 'smtp', proto: 'tcp', delete: true });
-    await lands('ufw', { rule: 'allow', port: '80,443', proto: 'tcp' });
-    await lands('ufw', { rule: 'allow', interface: 'eth0', direction: 'in', port: 8472, proto: 'udp' });
-    await lands('ufw', { rule: 'deny', direction: 'out', port: 25 });
-    await lands('ufw', { rule: 'allow', route: true, from_ip: '10.1.0.0/16' });
-    await lands('ufw', { rule: 'allow', interface_in: 'eth0', interface_out: 'cni0', route: true });
-    await lands('ufw', {
+    await host.lands('ufw', { rule: 'allow', port: 'smtp', proto: 'tcp', delete: true });
+    await host.lands('ufw', { rule: 'allow', port: '80,443', proto: 'tcp' });
+    await host.lands('ufw', { rule: 'allow', interface: 'eth0', direction: 'in', port: 8472, proto: 'udp' });
+    await host.lands('ufw', { rule: 'deny', direction: 'out', port: 25 });
+    await host.lands('ufw', { rule: 'allow', route: true, from_ip: '10.1.0.0/16' });
+    await host.lands('ufw', { rule: 'allow', interface_in: 'eth0', interface_out: 'cni0', route: true });
+    await host.lands('ufw', {
       rule: 'allow',
       interface_in: 'eth0',
       interface_out: 'cni0',
@@ -218,34 +225,34 @@ describe('programs from Debian packages', () => {
       port: 80,
       proto: 'tcp',
     });
-    await lands('ufw', { rule: 'deny', interface_in: 'eth0', from_ip: '192.0.2.0/24', log: true });
-    await lands('ufw', { rule: 'limit', port: 2222, protocol: 'tcp', log: true, insert: 1 });
-    expect(await says("ufw show added | sed -n '2p'")).toBe('ufw limit log 2222/tcp');
-    await lands('ufw', {
+    await host.lands('ufw', { rule: 'deny', interface_in: 'eth0', from_ip: '192.0.2.0/24', log: true });
+    await host.lands('ufw', { rule: 'limit', port: 2222, protocol: 'tcp', log: true, insert: 1 });
+    expect(await host.says("ufw show added | sed -n '2p'")).toBe('ufw limit log 2222/tcp');
+    await host.lands('ufw', {
       rule: 'deny',
       interface_in: 'eth0',
       from_ip: '192.0.2.0/24',
       log: true,
       delete: true,
     });
-    await lands('ufw', { default: 'allow', direction: 'routed' });
-    await lands('ufw', { logging: 'medium' });
-    await lands('ufw', { rule: 'deny', direction: 'out', port: 25, delete: true });
-    await lands('ufw', { rule: 'allow', port: 6443, proto: 'tcp', from: '10.0.0.0/24', delete: true });
-    await lands('ufw', { state: 'enabled' });
-    await lands('ufw', { state: 'disabled' });
+    await host.lands('ufw', { default: 'allow', direction: 'routed' });
+    await host.lands('ufw', { logging: 'medium' });
+    await host.lands('ufw', { rule: 'deny', direction: 'out', port: 25, delete: true });
+    await host.lands('ufw', { rule: 'allow', port: 6443, proto: 'tcp', from: '10.0.0.0/24', delete: true });
+    await host.lands('ufw', { state: 'enabled' });
+    await host.lands('ufw', { state: 'disabled' });
   });
 
-  test('nftables', async (context) => {
-    if ((await on('command -v nft')).code !== 0) context.skip();
+  test('nftables', async () => {
+    await using host = await StepNode.start({ family: 'ubuntu' });
     const content =
       'flush ruleset\ntable inet fleet {\n  chain input { type filter hook input priority 0; policy accept; }\n}\n';
-    await lands('nftables', { content, table: 'inet fleet' });
-    await on('nft flush ruleset');
-    await lands('nftables', { content, table: 'inet fleet' });
-    const bad = await plan('nftables', { content: 'nonsense' });
-    await expect(node.perform(bad.verdict === 'change' ? bad.actions : [])).rejects.toThrow();
-    expect(await says('head -n 1 /etc/nftables.conf')).toBe('flush ruleset');
+    await host.lands('nftables', { content, table: 'inet fleet' });
+    await host.run('nft flush ruleset');
+    await host.lands('nftables', { content, table: 'inet fleet' });
+    const bad = await host.plan('nftables', { content: 'nonsense' });
+    await expect(host.perform(bad.verdict === 'change' ? bad.actions : [])).rejects.toThrow();
+    expect(await host.says('head -n 1 /etc/nftables.conf')).toBe('flush ruleset');
   });
 });
 

@@ -6,8 +6,7 @@ import type { ControlFact, Fact } from '../../../src/engine/fact.ts';
 import type { Plan } from '../../../src/engine/step.ts';
 import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
-import type { NodeFamily } from '../../fleet/image.ts';
-import { type FakeFleet, startNodes } from '../../fleet/nodes.ts';
+import { type FakeFleet, type NodesWanted, startNodes } from '../../fleet/nodes.ts';
 import { hostView } from './here.ts';
 
 /** A container in which steps run with real tools, without SSH and the engine. */
@@ -18,12 +17,16 @@ export class StepNode {
     this.#fleet = fleet;
   }
 
-  static async start(family: NodeFamily = 'debian'): Promise<StepNode> {
-    return new StepNode(await startNodes({ servers: 1, family }));
+  static async start(kind: Pick<NodesWanted, 'family' | 'ansible'> = {}): Promise<StepNode> {
+    return new StepNode(await startNodes({ servers: 1, ...kind }));
   }
 
   async stop(): Promise<void> {
     await this.#fleet.stop();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
   }
 
   async run(script: string): Promise<Answer> {
@@ -35,14 +38,6 @@ export class StepNode {
 
   async says(script: string): Promise<string> {
     return (await this.run(script)).stdout.trim();
-  }
-
-  /** Installs Debian packages. False if no mirror can be reached. */
-  async installs(packages: string): Promise<boolean> {
-    const { code } = await this.run(
-      `export DEBIAN_FRONTEND=noninteractive; { timeout 60 apt-get update -q && timeout 240 apt-get install -y -q --no-install-recommends ${packages}; } >/dev/null 2>&1`,
-    );
-    return code === 0;
   }
 
   async plan(name: string, written: unknown): Promise<Plan<Record<string, unknown>>> {

@@ -15,7 +15,7 @@ const places = { dataFolder: data, systemdFolder: '/etc/systemd/system' };
 let node: StepNode;
 
 beforeAll(async () => {
-  node = await StepNode.start('rocky');
+  node = await StepNode.start({ family: 'rocky' });
   await node.run(`mkdir -p /mnt/disk /mnt/volume /opt/seen
 printf '#!/bin/sh\\necho "$@" >>/opt/seen/yum\\n' >/usr/local/sbin/yum && chmod +x /usr/local/sbin/yum`);
 });
