@@ -1,12 +1,13 @@
 import { defineConfig } from 'vitest/config';
 import { LongestFiles, LongestFirst } from './test/fleet/file-durations.ts';
-import { mainJobTests } from './test/fleet/main-job.ts';
 import { testsForLinux } from './test/fleet/needs-linux.ts';
+import { mainJobTests, packagingTests } from './test/fleet/tiers.ts';
 
 const isLinux = process.platform === 'linux' && process.env.FLEET_TEST_PORTABLE === undefined;
 
-/** 1: what `npm test` runs. 2: all other tests, but those of the project `real`. Unset: no test is left out. */
+/** 1: what `npm test` runs. 2: the rest of `.ci/run`. 3: packaging and other control nodes. Unset: no test is left out. */
 const tier = process.env.FLEET_TEST_TIER;
+const testsOfTier = tier === '1' ? mainJobTests : tier === '3' ? packagingTests : undefined;
 
 const setupFiles = ['test/fleet/guard-tests.ts', 'test/fleet/problem-equality.ts'];
 
@@ -24,7 +25,7 @@ export default defineConfig({
         test: {
           name: 'unit',
           setupFiles,
-          include: tier === '2' ? [] : ['test/**/*.test.ts'],
+          include: tier === '2' || tier === '3' ? [] : ['test/**/*.test.ts'],
           exclude: ['test/**/*.{e2e,real}.test.ts', ...(isLinux ? [] : testsForLinux())],
           // Far more than any test needs, here and below: tests must also pass on a busy machine.
           testTimeout: 120_000,
@@ -39,12 +40,12 @@ export default defineConfig({
         test: {
           name: 'e2e',
           setupFiles,
-          include: tier === '1' ? [...mainJobTests] : ['test/**/*.e2e.test.ts'],
-          exclude: tier === '2' ? [...mainJobTests] : [],
+          include: [...(testsOfTier ?? ['test/**/*.e2e.test.ts'])],
+          exclude: tier === '2' ? [...mainJobTests, ...packagingTests] : [],
           testTimeout: 1_200_000,
           hookTimeout: 1_200_000,
-          // Each waits for its nodes a large part of the time: five keep two processors busy.
-          maxWorkers: 5,
+          // Four keep two processors busy. More would only keep more clusters running, each with its heartbeats and polls.
+          maxWorkers: 4,
           // Of concurrent tests in one file: the labs on which test/up/takeover/ plays many seeds.
           maxConcurrency: Number(process.env.FLEET_TEST_LABS ?? 5),
           // Importing testcontainers and the sources anew takes 2 s for each file.

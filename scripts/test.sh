@@ -1,9 +1,10 @@
 #!/bin/sh
 # Runs tests, and installs what they need.
 #
-#   test.sh [ARGUMENT…]          unit tests and the main job on containers; with arguments, what vitest takes them for
-#   test.sh --all [ARGUMENT…]    all tests that need no real k3s
-#   test.sh --real [ARGUMENT…]   those that need one, or hours
+#   test.sh [ARGUMENT…]               unit tests and the main job on containers; with arguments, what vitest takes them for
+#   test.sh --all [ARGUMENT…]         all tests that need no real k3s
+#   test.sh --packaging [ARGUMENT…]   of these, the tests of packaging and of other control nodes
+#   test.sh --real [ARGUMENT…]        those that need a real k3s, or hours
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -17,6 +18,12 @@ case ${1-} in
   shift
   prepare=prepare
   set -- --project unit --project e2e "$@"
+  ;;
+--packaging)
+  shift
+  export FLEET_TEST_TIER=3
+  prepare=
+  set -- --project e2e "$@"
   ;;
 --real)
   shift
@@ -44,9 +51,22 @@ wanted ps procps
 wanted python3 python3
 wanted redis-server redis-server
 wanted sudo sudo
+wanted wget wget
 wanted xz xz-utils
 wanted zstd zstd
 wanted /usr/sbin/sshd openssh-server
+# Elsewhere the tests of these programs are skipped if they are missing: see test/fleet/programs.ts.
+if [ -n "${CI-}" ]; then
+  wanted doas opendoas
+  wanted fish fish
+  wanted ksh ksh
+  wanted mksh mksh
+  wanted systemd-socket-activate systemd
+  wanted unzip unzip
+  wanted zip zip
+  wanted zsh zsh
+  wanted /usr/sbin/locale-gen locales
+fi
 if [ -n "$missing" ]; then
   # Debian starts what it installs, and nobody has asked for an sshd or a Redis on this machine.
   policy=/usr/sbin/policy-rc.d

@@ -33,7 +33,7 @@ jobs:
           npm run --silent fleet -- airgap pull -i "$RUNNER_TEMP/services.yml" --arch amd64 \
             --images traefik/whoami:v1.11,rancher/k3s:v1.36.3-k3s1 --out "$RUNNER_TEMP/k3s"
       # Root builds the disk of the virtual node, and installs QEMU.
-      - run: sudo env "PATH=$PATH" "FLEET_TEST_K3S_DIR=$RUNNER_TEMP/k3s" npm run test:real
+      - run: sudo env "CI=$CI" "PATH=$PATH" "FLEET_TEST_K3S_DIR=$RUNNER_TEMP/k3s" npm run test:real
 
   # A machine with a kernel of its own, as a user would do it: the package installed from a clone, SSH, `latest`.
   machine:

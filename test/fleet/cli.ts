@@ -26,9 +26,9 @@ import {
   testedReleases,
 } from './k3s-artifacts.ts';
 import { keptLabel, removeLabelled } from './leftovers.ts';
-import { mainJobFamilies } from './main-job.ts';
 import { untilBooted } from './node-container.ts';
 import { startNodes } from './nodes.ts';
+import { mainJobFamilies } from './tiers.ts';
 import { startVirtualNode } from './virtual-node.ts';
 
 const [name = '', ...rest] = process.argv.slice(2);
@@ -54,7 +54,7 @@ const usage = `usage: npm run nodes -- COMMAND
       --mount ON_NODE=HERE  a directory of this machine, read-only; as often as you like
   list            what is up
   down            remove these nodes (and nothing else)
-  prepare         build every image and release of the stand-in that test:all uses
+  prepare         build the node images and the releases of the stand-in that test:all uses
       --main-job        only those of npm test
   try-flags       print the flags with which \`fleet try\` needs no download: an image that is built here, and the k3s of the tests
   --dir DIR       with up, list and down: another set of nodes beside the first (default .fleet-nodes)
@@ -241,7 +241,7 @@ async function down(): Promise<void> {
 /** Builds what the tests otherwise build when the first of them needs it. What exists already costs nothing. */
 async function prepare(args: string[]): Promise<void> {
   const { values } = parseArgs({ args, options: { 'main-job': { type: 'boolean', default: false } } });
-  const all = [...nodeFamilies, 'databases', 'keepalived', 'ansible', 'downloads', 'wine'] as const;
+  const all = [...nodeFamilies, 'databases', 'keepalived', 'ansible', 'downloads'] as const;
   const images = async (): Promise<void> => {
     // One after the other: most stand on another one, and the builds take turns anyway.
     for (const image of values['main-job'] ? mainJobFamilies : all) await nodeImage(image);

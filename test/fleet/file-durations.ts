@@ -1,8 +1,8 @@
 /**
  * How long each test file takes: the longest are listed at the end of a run. `FLEET_TEST_RECORD=1 npm run test:all` also records them in
- * `file-durations.json`, from which `vitest.config.ts` takes the order of the files.
+ * `file-durations.json`, from which `vitest.config.ts` takes the order of the files and their shards.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { BaseSequencer, type Reporter, type TestModule, type TestSpecification } from 'vitest/node';
 
@@ -24,16 +24,50 @@ export class LongestFiles implements Reporter {
     const lines = seconds.slice(0, listed).map(([file, each]) => `${String(each).padStart(5)} s  ${file}`);
     process.stdout.write(`\nLongest test files:\n${lines.join('\n')}\n`);
     if (process.env.FLEET_TEST_RECORD !== '1') return;
-    const recorded = seconds.filter(([, each]) => each >= worthRecording);
+    // A run of one tier keeps the durations of the others.
+    const recorded = Object.entries({ ...recordedSeconds(), ...Object.fromEntries(seconds) })
+      .filter(([file, each]) => each >= worthRecording && existsSync(path.join(root, file)))
+      .sort(([a], [b]) => (a < b ? -1 : 1));
     writeFileSync(record, `${JSON.stringify(Object.fromEntries(recorded), null, 2)}\n`);
   }
+}
+
+function recordedSeconds(): Readonly<Record<string, number>> {
+  return JSON.parse(readFileSync(record, 'utf8'));
+}
+
+/**
+ * Divides files among shards of about equal duration: the longest first, each to the shard that has least so far. The result does not
+ * depend on the order of the files, because every shard computes it on a machine of its own.
+ */
+export function shardsOf(
+  files: readonly string[],
+  count: number,
+  seconds: Readonly<Record<string, number>>,
+): string[][] {
+  const secondsOf = (file: string): number => seconds[file] ?? worthRecording;
+  const shards = Array.from({ length: count }, () => ({ files: [] as string[], total: 0 }));
+  for (const file of files.toSorted().sort((a, b) => secondsOf(b) - secondsOf(a))) {
+    const shortest = shards.reduce((a, b) => (b.total < a.total ? b : a));
+    shortest.files.push(file);
+    shortest.total += secondsOf(file);
+  }
+  return shards.map((shard) => shard.files);
 }
 
 /** Starts the files with the longest recorded durations first, so that no worker is left with a long file at the end. */
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const seconds = JSON.parse(readFileSync(record, 'utf8')) as Readonly<Record<string, number>>;
+    const seconds = recordedSeconds();
     const secondsOf = ({ moduleId }: TestSpecification): number => seconds[nameOf(moduleId)] ?? 0;
     return (await super.sort(files)).sort((a, b) => secondsOf(b) - secondsOf(a));
+  }
+
+  /** For vitest's `--shard=INDEX/COUNT`, which counts from 1. */
+  override async shard(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const { index, count } = this.ctx.config.shard ?? { index: 1, count: 1 };
+    const names = files.map(({ moduleId }) => nameOf(moduleId));
+    const own = new Set(shardsOf(names, count, recordedSeconds())[index - 1]);
+    return files.filter(({ moduleId }) => own.has(nameOf(moduleId)));
   }
 }
