@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { completions } from '../../src/cli/commands/complete.ts';
+import { hasProgram } from '../fleet/programs.ts';
 import { emptyFolder, fleet } from './run-fleet.ts';
 
 async function words(...line: string[]): Promise<readonly string[]> {
@@ -34,9 +35,7 @@ describe('completion', () => {
     expect(await words('run', 'server', '--', 'up')).toEqual([]);
   });
 
-  test.each(
-    ['bash', 'zsh', 'fish'].filter((shell) => existsSync(`/bin/${shell}`) || existsSync(`/usr/bin/${shell}`)),
-  )('the script for %s has valid syntax', (shell) => {
+  test.each(['bash', 'zsh', 'fish'].filter(hasProgram))('the script for %s has valid syntax', (shell) => {
     const { code, out } = fleet(['completion', shell]);
     expect(code).toBe(0);
     const script = join(emptyFolder(), 'completion');
@@ -61,7 +60,7 @@ COMP_WORDS=(fleet pl); COMP_CWORD=1; _fleet; printf '%s\\n' "\${COMPREPLY[@]}"`,
     expect(stdout).toBe('plan\nplay\n');
   });
 
-  test.skipIf(!existsSync('/usr/bin/fish'))('works in fish', () => {
+  test.skipIf(!hasProgram('fish'))('works in fish', () => {
     const { out: script } = fleet(['completion', 'fish']);
     const answers = `function fleet; printf 'status\\tThe state\\nstep\\n'; end`;
     const { stdout } = spawnSync('fish', ['-c', `${script}\n${answers}\ncomplete -C 'fleet st'`], {

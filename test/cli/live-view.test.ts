@@ -1,9 +1,10 @@
 import { spawn } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, inject, onTestFinished, test } from 'vitest';
 import { quote } from '../../src/core/shell.ts';
 import { doorAt } from '../fleet/awaited.ts';
+import { hasProgram } from '../fleet/programs.ts';
 import { EmulatedTerminal } from '../ui/emulated-terminal.ts';
 import { emptyFolder, fleet, withOwnLock } from './run-fleet.ts';
 
@@ -39,7 +40,7 @@ function isCursorVisible({ written }: EmulatedTerminal): boolean {
 }
 
 // Runs on this very machine, whose lock only root can take.
-describe.skipIf(process.getuid?.() !== 0 || !existsSync('/usr/bin/script'))('on a terminal', () => {
+describe.skipIf(process.getuid?.() !== 0 || !hasProgram('script'))('on a terminal', () => {
   async function interrupted() {
     const cwd = folderWith('read -r _ < go && touch {{ inventory_hostname }}.done');
     const go = doorAt(join(cwd, 'go'));

@@ -1,12 +1,7 @@
-import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { lines, quote, raw, sh } from '../../src/core/shell.ts';
-import { runIn, shells } from '../ansible/steps/here.ts';
+import { availableShells, runIn } from '../ansible/steps/here.ts';
 import { fc } from './fast-check.ts';
-
-const available = Object.entries(shells)
-  .filter(([, [program = '', ...options]]) => spawnSync(program, [...options, '-c', 'true']).status === 0)
-  .map(([name]) => name);
 
 /** Where quoting goes wrong if it goes wrong anywhere. */
 const awkward = [
@@ -32,7 +27,7 @@ const awkward = [
   '\u0001\u001b[31m\u007f',
 ];
 
-describe.each(available)('a quoted word in %s', (shell) => {
+describe.each(availableShells())('a quoted word in %s', (shell) => {
   it('arrives unchanged', () => {
     for (const word of awkward) expect(runIn(shell, sh`printf '%s' ${word}`).stdout).toBe(word);
   });

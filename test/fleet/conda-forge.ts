@@ -1,13 +1,12 @@
-/** Programs from conda-forge, which are installed once into `.cache/`. */
-import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { repositoryRoot, runCommand } from './docker.ts';
 import { exclusively } from './machine.ts';
+import { hasProgram } from './programs.ts';
 
 export interface CondaEnvironment {
-  /** What to install, if the programs are neither there nor can be fetched. */
+  /** What to install, if the programs are neither there nor can be fetched. @throws instead where `CI` is set */
   needs(): string | undefined;
   /** @returns the directory with the programs */
   provide(): Promise<string>;
@@ -18,7 +17,7 @@ export function condaEnvironment(name: string, packages: readonly string[]): Con
   const prefix = path.join(repositoryRoot, '.cache', name);
   const installed = path.join(prefix, '.installed');
   const needs = (): string | undefined =>
-    existsSync(installed) || spawnSync('micromamba', ['--version']).status === 0
+    existsSync(installed) || hasProgram('micromamba')
       ? undefined
       : `Install micromamba (https://mamba.readthedocs.io), with which these tests get ${packages.join(', ')} from conda-forge.`;
   const install = async (): Promise<void> => {

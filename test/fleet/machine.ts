@@ -2,19 +2,14 @@
  * What the tests need of this machine: programs from Debian, installed where they are missing, and locks between processes.
  */
 import { spawn } from 'node:child_process';
-import { access, constants, mkdir } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { fleetTestDirectory, runCommand } from './docker.ts';
+import { findProgram } from './programs.ts';
 
 /** Makes sure that a program is in PATH, installing the Debian packages for it (told on stderr, with the reason). */
 export async function provideProgram(program: string, debianPackages: string, why: string): Promise<void> {
-  for (const directory of (process.env.PATH ?? '').split(path.delimiter)) {
-    const found = await access(path.join(directory, program), constants.X_OK).then(
-      () => true,
-      () => false,
-    );
-    if (found) return;
-  }
+  if (findProgram(program) !== undefined) return;
   const script = path.join(fleetTestDirectory, 'install-packages.sh');
   const { code } = await runCommand('sh', [script, why, ...debianPackages.split(' ')], { show: true });
   if (code !== 0) throw new Error(`${why}: ${program} is missing, and could not be installed`);

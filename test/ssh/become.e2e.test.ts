@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -7,6 +6,7 @@ import { raw } from '../../src/core/shell.ts';
 import { connect } from '../../src/ssh/connect.ts';
 import type { Become, Connection } from '../../src/ssh/connection.ts';
 import { resolveTarget } from '../../src/ssh/target.ts';
+import { hasProgram } from '../fleet/programs.ts';
 import { haveSshd, ownNapS, type Sshd, startSshd, untilNoneSleeps } from './sshd.ts';
 
 const USER = 'fleet-t-login';
@@ -24,14 +24,6 @@ function sudoers(text: string): void {
 }
 function doasConf(text: string): void {
   writeFileSync(join(sshd.etc, 'doas.conf'), text, { mode: 0o400 });
-}
-function present(tool: string): boolean {
-  try {
-    execFileSync('sh', ['-c', `command -v ${tool}`], { stdio: 'pipe' });
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 beforeAll(async () => {
@@ -67,7 +59,7 @@ describe.skipIf(!haveSshd())('becoming another user with the real programs', () 
     expect(await whoami(undefined)).toEqual(expected(USER));
   });
 
-  describe.skipIf(!present('sudo'))('sudo', () => {
+  describe.skipIf(!hasProgram('sudo'))('sudo', () => {
     test('without a password', async () => {
       sudoers(`${USER} ALL=(ALL) NOPASSWD: ALL\n`);
       expect(await whoami({ method: 'sudo', user: 'root' })).toEqual(expected('root'));
@@ -157,7 +149,7 @@ describe.skipIf(!haveSshd())('becoming another user with the real programs', () 
     });
   });
 
-  describe.skipIf(!present('doas'))('doas', () => {
+  describe.skipIf(!hasProgram('doas'))('doas', () => {
     test('without a password', async () => {
       doasConf(`permit nopass ${USER} as root\n`);
       expect(await whoami({ method: 'doas', user: 'root' })).toEqual(expected('root'));

@@ -6,6 +6,7 @@ import type { Answer } from '../../src/ssh/connection.ts';
 import { batchScript, FrameSplitter, forStdin, newNonce } from '../../src/ssh/frames.ts';
 import { oneLine } from '../../src/ssh/run-script.ts';
 import { fc } from '../core/fast-check.ts';
+import { hasProgram } from '../fleet/programs.ts';
 
 const NONCE = '8d1f3ba0c65e2749fe07b1d94c83a65a';
 
@@ -146,17 +147,7 @@ describe('BatchReader', () => {
   });
 });
 
-const SHELLS = [['dash'], ['bash', '--posix'], ['busybox', 'ash'], ['busybox', 'hush']].filter(
-  ([tool, applet]) => {
-    if (applet === 'hush') return false;
-    try {
-      execFileSync('sh', ['-c', `command -v ${tool}`], { stdio: 'pipe' });
-      return true;
-    } catch {
-      return false;
-    }
-  },
-);
+const SHELLS = [['dash'], ['bash', '--posix'], ['busybox', 'ash']].filter(([tool = '']) => hasProgram(tool));
 
 interface Scripted {
   readonly script: string;

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { raw } from '../../src/core/shell.ts';
 import type { ConnectionSettings } from '../../src/ssh/read-settings.ts';
 import { untilSaid } from '../fleet/awaited.ts';
+import { hasProgram } from '../fleet/programs.ts';
 
 /** Its path in Debian; sshd must be started by its full path. */
 const SSHD = '/usr/sbin/sshd';
@@ -46,7 +47,7 @@ export function haveLocale(locale: string): boolean {
   const [name = ''] = locale.split('.');
   const [language = ''] = name.split('_');
   const catalogues = [name, language].map((each) => `/usr/share/locale/${each}/LC_MESSAGES/Linux-PAM.mo`);
-  return existsSync(`/usr/share/i18n/locales/${name}`) && catalogues.some((path) => existsSync(path));
+  return hasProgram('/usr/sbin/locale-gen') && catalogues.some((path) => existsSync(path));
 }
 
 /** Arguments of unshare(1) to run a command with the users and passwords that stdin lists. */
@@ -67,7 +68,7 @@ exec "$@"`,
 
 /** Whether the tests that need a real server can run here; it takes Debian's openssh-server (`apt-get install openssh-server`). */
 export function haveSshd(): boolean {
-  return existsSync(SSHD) && userInfo().uid === 0;
+  return userInfo().uid === 0 && hasProgram(SSHD);
 }
 
 /** Makes a key pair with ssh-keygen and returns the private key's path. */

@@ -46,7 +46,7 @@ import { type ReachTargets, reachOf } from '../../../src/k3s/preflight/facts/rea
 import { BatchReader } from '../../../src/ssh/batch-reader.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
 import { batchScript, newNonce } from '../../../src/ssh/frames.ts';
-import { runIn, shells, standStill, startOf } from '../steps/here.ts';
+import { availableShells, runIn, standStill, startOf } from '../steps/here.ts';
 
 const folder = mkdtempSync(join(tmpdir(), "fleet facts' $(x)-"));
 const at = (name: string) => join(folder, name);
@@ -174,10 +174,7 @@ function steady(value: unknown): unknown {
   );
 }
 
-const available = Object.keys(shells).filter(
-  (shell) =>
-    spawnSync(shells[shell]?.[0] ?? '', shell === 'busybox' ? ['true'] : ['-c', 'true']).status === 0,
-);
+const available = availableShells();
 
 describe.each(available)('every fact in %s', (shell) => {
   test.each(facts.map((fact) => [fact.key.replace(folder, 'FOLDER'), fact] as const))('%s', (_key, fact) => {

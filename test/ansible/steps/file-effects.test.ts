@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,6 +12,7 @@ import { raw, sh } from '../../../src/core/shell.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
 import { withAbsolutePaths } from '../../../src/engine/tasks/host-paths.ts';
 import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
+import { hasProgram } from '../../fleet/programs.ts';
 import { hostView, runIn, settle } from './here.ts';
 
 /** The file steps on real files. Expected files and results are those of ansible-core 2.18. */
@@ -44,7 +44,7 @@ ln -s gone dangling; install -d -g adm -m 2770 setgid`);
 afterEach(() => vi.unstubAllEnvs());
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-const shells = ['dash', ...(spawnSync('busybox', ['true']).status === 0 ? ['busybox'] : [])];
+const shells = ['dash', 'busybox'].filter(hasProgram);
 
 describe.runIf(process.getuid?.() === 0).each(shells)('in %s', (shell) => {
   /** The registered result of a task. As in the engine, a change must leave nothing to change unless it is imperative. */

@@ -12,6 +12,7 @@ import type { Fleet, Variables } from '../../../src/engine/fleet.ts';
 import type { AnyStep, HostView, Plan } from '../../../src/engine/step.ts';
 import { withAbsolutePaths } from '../../../src/engine/tasks/host-paths.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
+import { hasProgram } from '../../fleet/programs.ts';
 
 /** Runs steps on this machine in temporary folders, with the scripts of the engine but without connections. */
 
@@ -20,6 +21,9 @@ export const shells: Readonly<Record<string, readonly string[]>> = {
   bash: ['bash', '--posix'],
   busybox: ['busybox', 'sh'],
 };
+
+/** The names of those of `shells` that this machine has. */
+export const availableShells = (): string[] => Object.keys(shells).filter(hasProgram);
 
 /** The command that enters the namespaces of `standStill`. */
 let apart: readonly string[] = [];

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import {
   existsSync,
   lstatSync,
@@ -19,7 +18,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vit
 import { Secret } from '../../../src/core/secret.ts';
 import type { AnyStep } from '../../../src/engine/step.ts';
 import { stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
-import { hostView, performHere, planHere, settle, shells } from './here.ts';
+import { availableShells, hostView, performHere, planHere, settle } from './here.ts';
 
 /** Steps on real files in a temporary folder, in every shell. The second run must change nothing. */
 
@@ -43,12 +42,8 @@ function named(name: string): AnyStep {
 }
 
 const isRoot = process.getuid?.() === 0;
-const available = Object.keys(shells).filter(
-  (shell) =>
-    spawnSync(shells[shell]?.[0] ?? '', shell === 'busybox' ? ['true'] : ['-c', 'true']).status === 0,
-);
 
-describe.runIf(isRoot).each(available)('in %s', (shell) => {
+describe.runIf(isRoot).each(availableShells())('in %s', (shell) => {
   /** Runs a step twice: the first run changes something, the second nothing. */
   async function lands(step: string, args: unknown, view = hostView()) {
     const outcome = await settle(named(step), args, shell, view);

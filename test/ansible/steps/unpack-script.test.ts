@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,13 +6,13 @@ import { unpackedArchive } from '../../../src/ansible/facts/unpacked-archive.ts'
 import type { UnpackArgs } from '../../../src/ansible/steps/unarchive-arguments.ts';
 import { unpackScript } from '../../../src/ansible/steps/unpack-script.ts';
 import { raw, type ShellScript, sh } from '../../../src/core/shell.ts';
+import { hasProgram } from '../../fleet/programs.ts';
 import { runIn } from './here.ts';
 
-const has = (program: string): boolean => spawnSync('sh', ['-c', `command -v ${program}`]).status === 0;
 const cases = ['dash', 'busybox']
-  .filter(has)
+  .filter(hasProgram)
   .flatMap((shell) =>
-    ['a.tgz', ...(has('zip') && has('unzip') ? ['a.zip'] : [])].map((name) => [shell, name]),
+    ['a.tgz', ...(['zip', 'unzip'].every(hasProgram) ? ['a.zip'] : [])].map((name) => [shell, name]),
   );
 
 describe.runIf(process.getuid?.() === 0).each(cases)('in %s, %s', (shell, name) => {

@@ -19,11 +19,10 @@ import { sh } from '../../../src/core/shell.ts';
 import type { Write } from '../../../src/engine/action.ts';
 import { scriptOf } from '../../../src/engine/actions/action-script.ts';
 import { fc } from '../../core/fast-check.ts';
+import { hasProgram } from '../../fleet/programs.ts';
 
 const me = { owner: String(userInfo().uid), group: String(userInfo().gid) };
-const shells = ['dash', 'bash', 'busybox sh'].filter(
-  (shell) => spawnSync(shell.split(' ')[0] ?? '', ['--help']).error === undefined,
-);
+const shells = ['dash', 'bash', 'busybox sh'].filter((shell) => hasProgram(shell.split(' ')[0] ?? ''));
 
 let folder: string;
 beforeEach(() => {

@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { proxyFor } from '../../../src/engine/http/proxy.ts';
 import { Web } from '../../../src/engine/http/web.ts';
+import { hasProgram } from '../../fleet/programs.ts';
 import { makeCertificate } from '../../fleet/release-server.ts';
 
 /**
@@ -137,15 +138,8 @@ describe('a proxy is used', () => {
     );
   });
 
-  it('as curl does', async () => {
+  it.runIf(hasProgram('curl'))('as curl does', async () => {
     const curl = promisify(execFile);
-    if (
-      await curl('curl', ['--version']).then(
-        () => false,
-        () => true,
-      )
-    )
-      return;
     for (const [environment, url, isProxied] of rows) {
       const before = asked.length;
       const env = { PATH: process.env.PATH, ...variablesIn(environment) };

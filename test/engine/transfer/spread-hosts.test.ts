@@ -1,7 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import {
-  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -20,6 +19,7 @@ import { noFence } from '../../../src/engine/locks/fence.ts';
 import { uploadFile } from '../../../src/engine/transfer/upload.ts';
 import type { RunOptions } from '../../../src/ssh/connection.ts';
 import { LocalConnection } from '../../../src/ssh/local-connection.ts';
+import { hasProgram } from '../../fleet/programs.ts';
 
 /** Hosts with different programs, all on this machine. Some are sent a file, others fetch it from another host. */
 
@@ -38,7 +38,7 @@ const basics = [
   'mv',
   'sleep',
 ];
-const server = existsSync('/usr/bin/systemd-socket-activate') ? 'systemd-socket-activate' : 'busybox';
+const server = hasProgram('systemd-socket-activate') ? 'systemd-socket-activate' : 'busybox';
 const tools = { any: [server, 'mkdir', 'ln', 'cksum', 'cut', 'curl'], none: [] } as const;
 
 let folder: string;

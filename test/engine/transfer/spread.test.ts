@@ -21,22 +21,13 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { sh } from '../../../src/core/shell.ts';
 import { fetchScript, noToolExit, serveScript } from '../../../src/engine/transfer/file-server-script.ts';
 import { untilEnded, untilSaid } from '../../fleet/awaited.ts';
+import { findProgram, hasProgram } from '../../fleet/programs.ts';
 
 /** Of the server that was started last: each has its own, since some choose their port by it. */
 let secret = 'a5ecret';
 const content = randomBytes(3_000_000);
-/** The tests of programs that this machine lacks are skipped. CI has all of them. */
-const where = (tool: string): string | undefined => {
-  // Any name that begins with its own is BusyBox to BusyBox.
-  const real = { 'busybox-extras': '/usr/bin/busybox' } as Readonly<Record<string, string>>;
-  const found = real[tool];
-  if (found !== undefined && existsSync(found)) return found;
-  try {
-    return execFileSync('sh', ['-c', `command -v ${tool}`], { encoding: 'utf8' }).trim();
-  } catch {
-    return undefined;
-  }
-};
+/** Any name that begins with its own is BusyBox to BusyBox. */
+const programOf = (tool: string): string => (tool === 'busybox-extras' ? 'busybox' : tool);
 const basics = ['sh', 'mkdir', 'ln', 'rm', 'cat', 'sleep', 'cksum', 'cut', 'stat', 'kill', 'mv'];
 
 let folder: string;
@@ -63,7 +54,7 @@ function pathOf(...tools: readonly string[]): string {
   if (existsSync(bin)) return bin;
   mkdirSync(bin);
   for (const tool of [...basics, ...tools]) {
-    const found = where(tool);
+    const found = findProgram(programOf(tool));
     if (found !== undefined) symlinkSync(found, join(bin, tool));
   }
   return bin;
@@ -95,10 +86,10 @@ const isOpen = (port: number, address = '127.0.0.1'): Promise<boolean> =>
     socket.on('error', () => resolve(false));
   });
 
-const servers = ['systemd-socket-activate', 'busybox', 'busybox-extras'].filter(
-  (tool) => where(tool) !== undefined,
+const servers = ['systemd-socket-activate', 'busybox', 'busybox-extras'].filter((tool) =>
+  hasProgram(programOf(tool)),
 );
-const clients = ['curl', 'perl', 'busybox'].filter((tool) => where(tool) !== undefined);
+const clients = ['curl', 'perl', 'busybox'].filter(hasProgram);
 const [firstServer = ''] = servers;
 
 describe.each(servers)('a file served by %s', (tool) => {

@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
@@ -7,17 +7,12 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { lines, sh } from '../../../src/core/shell.ts';
 import type { Upload } from '../../../src/engine/action.ts';
 import { exits, receiveScript, stagedBeside } from '../../../src/engine/transfer/upload-script.ts';
+import { hasProgram } from '../../fleet/programs.ts';
 
 /** The script that receives a file, in every shell that this machine has, as a node's `sh` may be any of them. */
 
 const shells = [['dash'], ['bash', '--posix'], ['busybox', 'sh'], ['mksh'], ['ksh']].filter(
-  ([program = '']) => {
-    try {
-      return execFileSync('sh', ['-c', `command -v ${program}`], { encoding: 'utf8' }) !== '';
-    } catch {
-      return false;
-    }
-  },
+  ([program = '']) => hasProgram(program),
 );
 const takesIn = sh`cat >> "$part" || { rm -f -- "$part"; exit 1; }`;
 const sum = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import {
   mkdirSync,
   mkdtempSync,
@@ -22,18 +21,15 @@ import {
   removeOtherImageBackups,
   restoreImages,
 } from '../../../src/k3s/facts/images.ts';
-import { runIn, shells } from '../../ansible/steps/here.ts';
+import { availableShells, runIn } from '../../ansible/steps/here.ts';
 
 const root = mkdtempSync(join(tmpdir(), "fleet images' $(x)-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 const old = 'v1.33.4+k3s1';
 const next = 'v1.34.1+k3s1';
-const available = Object.entries(shells).filter(
-  ([, [program = '', ...options]]) => spawnSync(program, [...options, '-c', 'true']).status === 0,
-);
 
-describe.each(available)('the archives that a release runs with, in %s', (shell) => {
+describe.each(availableShells())('the archives that a release runs with, in %s', (shell) => {
   const agent = join(root, shell);
   const images = join(agent, 'images');
   const run = (script: ShellScript): void => {

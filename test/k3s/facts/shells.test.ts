@@ -39,6 +39,7 @@ import { hasTraefikValues } from '../../../src/k3s/preflight/upgrade-path.ts';
 import { k3sLeftovers } from '../../../src/k3s/removal/leftovers.ts';
 import { serverAuthorities } from '../../../src/k3s/rotation/facts/authorities.ts';
 import { runIn, shells, standStill } from '../../ansible/steps/here.ts';
+import { hasProgram } from '../../fleet/programs.ts';
 
 const folder = mkdtempSync(join(tmpdir(), "fleet k3s' $(x)-"));
 const at = (...names: string[]) => join(folder, ...names);
@@ -119,9 +120,7 @@ const facts: readonly Fact<unknown>[] = [
 /** They say by their exit status and stderr that the API does not answer. */
 const mayFail = new Set(['k3s:nodes', 'k3s:readyz', agentNode(at('missing')).key, 'k3s:process+k3s:nodes']);
 
-const available = Object.entries(shells).filter(
-  ([, [program = '', ...options]]) => spawnSync(program, [...options, '-c', 'true']).status === 0,
-);
+const available = Object.entries(shells).filter(([shell]) => hasProgram(shell));
 
 /** Everything below a folder with its times, to see that a question changes nothing. */
 function snapshot(): string {

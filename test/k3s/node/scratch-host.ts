@@ -18,8 +18,6 @@ mount -t proc none proc; touch dev/null; mount --bind /dev/null dev/null; echo r
 ln -s /bin/true usr/local/sbin/systemctl; cat > tmp/test
 exec chroot . sh /tmp/test`;
 
-export const hasBusybox = existsSync('/bin/busybox');
-
 /** From here on all small programs, and the shell of `script`, are those of BusyBox. */
 export const useBusybox = 'busybox --install -s /busybox; PATH=/usr/local/sbin:/usr/local/bin:/busybox:$PATH';
 

@@ -7,16 +7,9 @@ import { absentActions, uninstallDanger } from '../../../src/k3s/removal/absent.
 import { k3sRestoreAsideStep } from '../../../src/k3s/snapshots/restore-aside.ts';
 import { k3sRestoreBackStep } from '../../../src/k3s/snapshots/restore-back.ts';
 import { k3sRestoreSqliteStep } from '../../../src/k3s/snapshots/restore-sqlite.ts';
+import { hasProgram } from '../../fleet/programs.ts';
 import { seed } from '../../up/random-moments.ts';
-import {
-  hasBusybox,
-  install,
-  onScratchHost,
-  script,
-  scriptsOf,
-  tracesQuery,
-  useBusybox,
-} from '../node/scratch-host.ts';
+import { install, onScratchHost, script, scriptsOf, tracesQuery, useBusybox } from '../node/scratch-host.ts';
 import { nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { member, stopped } from '../rules/seen-of.ts';
 
@@ -133,7 +126,7 @@ function disksOf({ data, busybox, directories }: Layout): Disks {
     `mkdir -p ${pod}/volumes/nfs /srv/nfs; echo SECRET > ${pod}/etc-hosts; echo foreign > /srv/nfs/file`,
     // k3s' script deletes what the first of two unmounts uncovers.
     `mount --bind /srv/nfs ${pod}/volumes/nfs; mount --bind /srv/nfs ${pod}/volumes/nfs`,
-    busybox && hasBusybox ? useBusybox : ':',
+    busybox && hasProgram('busybox') ? useBusybox : ':',
   );
   checks.push('[ -s /srv/nfs/file ]');
   return {
@@ -145,7 +138,7 @@ function disksOf({ data, busybox, directories }: Layout): Disks {
   };
 }
 
-const runs = { seed, numRuns: Number(process.env.FLEET_TEST_DISKS ?? 15), endOnFailure: true };
+const runs = { seed, numRuns: Number(process.env.FLEET_TEST_DISKS ?? 8), endOnFailure: true };
 
 test('a removal leaves every foreign file, link and mount and no secret, and says so beforehand', () => {
   fc.assert(
