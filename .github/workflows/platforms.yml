@@ -74,7 +74,7 @@ jobs:
           wsl -u root -- sh -c 'umask 077; mkdir -p ~/.ssh; cat >> ~/.ssh/authorized_keys' < ~/.ssh/id_ed25519.pub
           # WSL ends a Linux that no program of Windows uses.
           wsl -u root -- sh -c 'mkdir -p /run/sshd; exec /usr/sbin/sshd -D -p 2222' > sshd.log 2>&1 &
-          for second in $(seq 60); do ssh-keyscan -p 2222 127.0.0.1 | grep -q . && break; sleep 1; done
+          for _ in $(seq 60); do ssh-keyscan -p 2222 127.0.0.1 | grep -q . && break; sleep 1; done
           echo "NODE=root@127.0.0.1:2222" >> "$GITHUB_ENV"
 
       - run: fleet init --server "$NODE" --k3s-version latest
