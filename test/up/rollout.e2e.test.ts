@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ofKind } from './fleet-cli.ts';
@@ -109,5 +109,34 @@ describe('a server and an agent', () => {
     await lab.cli.up({ args: ['--now'] });
     expect((await started())[0]).not.toEqual(before[0]);
     await lab.cli.plan({ expect: 0 });
+  });
+
+  test('a custom step that declares nothing waits for the window, and restarts one node after the other', async () => {
+    await mkdir(path.join(lab.cli.folder, 'steps'));
+    await writeFile(
+      path.join(lab.cli.folder, 'steps', 'bounce.mjs'),
+      `export const steps = ({ defineStep, args, change, sh }) => [defineStep({
+        name: 'k3s_bounce', summary: 'Restarts k3s.', args: args({}), examples: ['- k3s_bounce:'], look: () => ({}),
+        plan: () => change('it is asked for', [
+          { kind: 'run', what: 'restart k3s', script: sh\`systemctl try-restart 'k3s.servic[e]' 'k3s-agent.servic[e]'\` },
+        ], { imperative: true }),
+      })];`,
+    );
+    await writeFile(
+      path.join(lab.cli.folder, 'bounce.yml'),
+      '- {hosts: all, gather_facts: false, strategy: rolling, tasks: [{k3s_bounce: }]}\n',
+    );
+    const play = ['play', 'bounce.yml', '--output', 'json'];
+    const before = await started();
+    const held = await lab.cli.run(play, { expect: 1 });
+    expect(ofKind(held.events, 'run-failed')[0]?.error).toMatchObject({ code: 'OUTSIDE_WINDOW' });
+    expect(await started()).toEqual(before);
+    const { events } = await lab.cli.run([...play, '--now'], { expect: 0 });
+    expect(ofKind(events, 'waves-planned')[0]?.waves).toMatchObject([
+      { hosts: ['server-1'], what: 'run tasks that may restart k3s' },
+      { hosts: ['agent-1'] },
+    ]);
+    expect(ofKind(events, 'wave-started').map(({ hosts }) => hosts)).toEqual([['server-1'], ['agent-1']]);
+    for (const [index, starts] of (await started()).entries()) expect(starts).not.toEqual(before[index]);
   });
 });
