@@ -41,7 +41,7 @@ export interface Check {
   /** @param hosts with the results of `queries` */
   judgeAll(hosts: readonly CheckedHost[], unreachable: readonly UnreachableHost[]): readonly Problem[];
   /** Another situation with the same name and explanation, which has its own queries, severity and place in the list. */
-  variant<Queries extends CheckQueries = Record<never, never>>(judgement: Judgement<Queries>): Check;
+  situation<Queries extends CheckQueries = Record<never, never>>(judgement: Judgement<Queries>): Check;
 }
 
 export function defineCheck<Queries extends CheckQueries = Record<never, never>>(
@@ -49,7 +49,7 @@ export function defineCheck<Queries extends CheckQueries = Record<never, never>>
 ): Check {
   const { name, seen, why, fix } = declaration;
   const explanation = { seen, why, fix };
-  const variant = <Own>(judgement: Judgement<Own>): Check => ({
+  const situation = <Own>(judgement: Judgement<Own>): Check => ({
     name,
     explanation,
     onRunningNode: judgement.onRunningNode,
@@ -60,9 +60,9 @@ export function defineCheck<Queries extends CheckQueries = Record<never, never>>
         ? hosts.flatMap((host) => judgement.judge(host, hosts))
         : judgement.judgeAll(hosts, unreachable);
     },
-    variant,
+    situation,
   });
-  return variant<Queries>(declaration);
+  return situation<Queries>(declaration);
 }
 
 /** Checks in the order of their findings. */

@@ -71,7 +71,7 @@ const nameCheck = defineCheck({
 export const lookupChecks = [dnsCheck, byRank(nameServerCheck, nameCheck)];
 
 /** Debian and cloud-init write the host's own names to /etc/hosts with 127.0.1.1, and clones keep the names of their source. */
-const loopbackNameCheck = nameCheck.variant({
+const loopbackNameCheck = nameCheck.situation({
   onRunningNode: 'warning',
   queries: { ...reachQueries, listeners },
   judge({ host, role, reached, setup, listeners: found = [], apiPort }) {
@@ -105,7 +105,7 @@ function isUnusable(address: string): boolean {
 /**
  * k3s rejects a resolv.conf with any loopback or link-local DNS server. Source: `locateOrGenerateResolvConf` in pkg/agent/config of k3s.
  */
-const loopbackResolverCheck = dnsCheck.variant({
+const loopbackResolverCheck = dnsCheck.situation({
   onRunningNode: 'warning',
   queries: { resolvedUpstreams },
   judge({ host, facts, setup, resolvedUpstreams: upstreams = [] }) {

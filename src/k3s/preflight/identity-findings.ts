@@ -104,7 +104,7 @@ const macCheck = defineCheck({
 
 export const duplicateChecks = [nodeNameCheck, machineIdCheck, productUuidCheck, macCheck];
 
-export const registrationCheck = nodeNameCheck.variant({
+export const registrationCheck = nodeNameCheck.situation({
   onRunningNode: 'error',
   queries,
   judge: (host, hosts) => [...invalidNodeName(host), ...renamedNode(host, hosts)],

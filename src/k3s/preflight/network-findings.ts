@@ -245,7 +245,7 @@ function blockedPorts(
 }
 
 /** Download URLs that this machine cannot reach, reported only for the first node that needs them. */
-const downloadCheck = outsideCheck.variant({
+const downloadCheck = outsideCheck.situation({
   onRunningNode: 'warning',
   queries: { ...reachQueries, sources: { onControl: downloadSources } },
   judgeAll(hosts) {

@@ -82,7 +82,7 @@ const programCheck = defineCheck({
   ],
 });
 
-const moduleCheck = kernelCheck.variant({
+const moduleCheck = kernelCheck.situation({
   onRunningNode: 'error',
   queries,
   judge(host) {

@@ -13,12 +13,12 @@ const source = readdirSync(directory, { recursive: true, encoding: 'utf8' })
   .map((file) => readFileSync(join(directory, file), 'utf8'))
   .join('\n');
 
-test('every declared check has a name of its own and is listed once, like every variant', () => {
+test('every declared check has a name of its own and is listed once, like every situation', () => {
   const declared = [...source.matchAll(/defineCheck\(\{\s*name: '(.+?)'/g)].map(([, name]) => name);
   expect(checkNames.toSorted()).toEqual(declared.toSorted());
   const listed = checksIn(allChecks);
   expect(new Set(listed).size).toBe(listed.length);
-  expect(listed).toHaveLength(declared.length + [...source.matchAll(/Check\.variant\(/g)].length);
+  expect(listed).toHaveLength(declared.length + [...source.matchAll(/Check\.situation\(/g)].length);
 });
 
 test.each([...explanations])('%s is explained in whole sentences, also in the reference', (name, texts) => {

@@ -33,12 +33,12 @@ test('the check declares the severity of its errors on a running node, wherever 
   expect(await summary([strict, lenient])).toEqual([...ofStrict, ...ofLenient]);
 });
 
-test('a variant has the name of its check and its own severity, and a warning never becomes an error', async () => {
-  const variant = failing('one', 'warning').variant({
+test('a situation has the name of its check and its own severity, and a warning never becomes an error', async () => {
+  const situation = failing('one', 'warning').situation({
     onRunningNode: 'error',
     judgeAll: () => [error('s1', 'it fails', 'Fix it.'), warning('s1', 'it is odd', 'Look.')],
   });
-  expect(await summary(variant)).toEqual(['error s1 one', 'warning s1 one']);
+  expect(await summary(situation)).toEqual(['error s1 one', 'warning s1 one']);
 });
 
 test('findings are ordered by check, unless the list says by host or by rank', async () => {
