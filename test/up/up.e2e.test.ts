@@ -152,18 +152,11 @@ describe('one server and two agents', () => {
         'deployments.apps,pods,helmcharts.helm.cattle.io -n kube-system',
         'pods -A -l k8s-app=kube-dns',
         'etcdsnapshotfiles.k3s.cattle.io',
-        'addons.k3s.cattle.io,storageclasses,configmaps -n kube-system',
       ].map(
         (what) =>
           `${binaryPath} kubectl get ${what} -o jsonpath='{range .items[*]}item ${fields}{"\\n"}{end}'`,
       );
-      const missing = [
-        '--raw /apis/longhorn.io/v1beta2/volumes',
-        'helmchartconfig traefik -n kube-system -o jsonpath={.spec}',
-        'plans.upgrade.cattle.io -A -o jsonpath={.items}',
-      ]
-        .map((what) => `${binaryPath} kubectl get ${what} 2>&1; echo "status $?"`)
-        .join('; ');
+      const missing = `${binaryPath} kubectl get --raw /apis/longhorn.io/v1beta2/volumes 2>&1; echo "status $?"`;
       const own = `(${k3sNodes.sh.text}\n) && (${apiReady.sh.text}) && echo && (export HOME=/run/k3s/test; ${lists.join(' && ')}; ${missing})`;
       const ofKubectl = own.replaceAll(`${binaryPath} kubectl`, '/opt/k3s-stand-in/kubectl');
       expect(ofKubectl).not.toBe(own);

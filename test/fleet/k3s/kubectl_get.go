@@ -12,19 +12,16 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 )
 
-// kubectlGet answers the calls of kubectl that installers repeat most, as kubectl does at a tenth of its processor time:
+// kubectlGet answers the two calls of kubectl that installers repeat most, as kubectl does at a tenth of its processor time:
 //
 //	get --raw PATH
 //	get TYPE[,TYPE…] [-n NAMESPACE | -A] -o jsonpath={range .items[*]}…{end}
-//	get TYPE NAME -n kube-system, if there is no such object
-//	get TYPE.GROUP, if there is no such group
 //
-// ok is false for any other call, and for every other failure but a PATH that is not found: then the real kubectl is to run, with its own
+// ok is false for any other call, and for every failure but a PATH that is not found: then the real kubectl is to run, with its own
 // messages.
 func kubectlGet(args []string) (exitCode int, ok bool) {
 	call, ok := parseGet(args)
@@ -39,25 +36,6 @@ func kubectlGet(args []string) (exitCode int, ok bool) {
 	if call.raw != "" {
 		return printRaw(fetchBody(client, server+call.raw))
 	}
-	// kubectl keeps what it discovers, and callers who do not want that in a home must see it.
-	os.MkdirAll(filepath.Join(os.Getenv("HOME"), ".kube", "cache", "discovery"), 0o750)
-	if call.object != "" {
-		body, status := fetchBody(client, server+call.object)
-		// Without the details it is the type that is missing.
-		if status != 404 || !bytes.Contains(body, []byte(`"details":{"group":`)) {
-			return 0, false
-		}
-		return printRaw(body, status)
-	}
-	if call.customType != "" {
-		plural, group, _ := strings.Cut(call.customType, ".")
-		// kubectl also takes the beginning of a group's name.
-		if body, status := fetchBody(client, server+"/apis"); status != 200 || bytes.Contains(body, []byte(`"`+group)) {
-			return 0, false
-		}
-		fmt.Fprintf(os.Stderr, "error: the server doesn't have a resource type %q\n", plural)
-		return 1, true
-	}
 	var printed bytes.Buffer
 	for _, list := range call.lists {
 		body, status := fetchBody(client, server+list)
@@ -65,6 +43,8 @@ func kubectlGet(args []string) (exitCode int, ok bool) {
 			return 0, false
 		}
 	}
+	// kubectl keeps what it discovers, and callers who do not want that in a home must see it.
+	os.MkdirAll(filepath.Join(os.Getenv("HOME"), ".kube", "cache", "discovery"), 0o750)
 	os.Stdout.Write(printed.Bytes())
 	return 0, true
 }
@@ -84,8 +64,6 @@ func printRaw(body []byte, status int) (exitCode int, ok bool) {
 
 type getCall struct {
 	raw, kubeconfig string
-	object          string   // path
-	customType      string   // PLURAL.GROUP
 	lists           []string // path and query of each
 	template        []templatePart
 }
@@ -122,21 +100,8 @@ func parseGet(args []string) (c getCall, ok bool) {
 		return c, strings.Join(words, " ") == "get" && strings.HasPrefix(c.raw, "/") && output+fields+labels == ""
 	}
 	// The default namespace is the kubeconfig's, and -A wins over -n: both are left to kubectl.
-	if len(words) < 2 || words[0] != "get" || allNamespaces && namespace != "" {
+	if len(words) != 2 || words[0] != "get" || allNamespaces && namespace != "" {
 		return c, false
-	}
-	// Of other namespaces kubectl would report if they are missing themselves.
-	if r := builtinByName(words[1]); len(words) == 3 && r != nil && namespace == "kube-system" && fields+labels == "" {
-		c.object = listPath(r, namespace) + "/" + url.PathEscape(words[2])
-		return c, true
-	}
-	if len(words) != 2 {
-		return c, false
-	}
-	// Not PLURAL.VERSION.GROUP, nor several types.
-	if builtinByName(words[1]) == nil && regexp.MustCompile(`^[a-z]+\.[a-uw-z][a-z0-9.-]+$`).MatchString(words[1]) {
-		c.customType = words[1]
-		return c, true
 	}
 	query := url.Values{"fieldSelector": {fields}, "labelSelector": {labels}}.Encode()
 	for _, name := range strings.Split(words[1], ",") {
@@ -150,10 +115,10 @@ func parseGet(args []string) (c getCall, ok bool) {
 	return c, ok
 }
 
-// builtinByName finds the preferred version of "deployments.apps", "deployments" or "deployment"; nil for other names.
+// builtinByName finds the preferred version of "nodes" or "deployments.apps"; nil for other names.
 func builtinByName(name string) *resource {
 	for _, r := range resources {
-		if name == r.qualified() || name == r.plural || name == r.singular {
+		if r.qualified() == name {
 			return r
 		}
 	}
