@@ -6,6 +6,7 @@ import { onTestFinished } from 'vitest';
 import { type CompileOptions, compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
 import type { CompiledPlay } from '../../../src/ansible/playbook/compile-play.ts';
 import type { StepLibrary } from '../../../src/ansible/playbook/step-library.ts';
+import { templateStep } from '../../../src/ansible/steps/template.ts';
 import { asFleetErrors, FleetError } from '../../../src/core/errors.ts';
 import type { Fleet, Host, Variables } from '../../../src/engine/fleet.ts';
 import type { Entry, Task } from '../../../src/engine/play.ts';
@@ -128,7 +129,7 @@ export const fakeSteps: readonly AnyStep[] = [
     state: Type.Optional(Type.Union([Type.Literal('started'), Type.Literal('stopped')])),
     enabled: Type.Optional(Type.Boolean()),
   }),
-  step('template', { src: Type.String(), dest: Type.String() }),
+  { ...step('template', { src: Type.String(), dest: Type.String() }), module: templateStep.module },
   step('ping', {}),
 ];
 

@@ -66,7 +66,7 @@ describe('the summary of a change', () => {
   });
 
   test('keeps the marks of the step if the change has its own words', () => {
-    const task = { step: { name: 'k3s_example', does: hostless('update the charts') } } as Task;
+    const task = { step: { name: 'k3s_example', k3s: {}, does: hostless('update the charts') } } as Task;
     expect(
       summarizeChange({ task, args: {}, change: change('', [run('x')], { does: ['install a'] }) }),
     ).toEqual({
