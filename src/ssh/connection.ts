@@ -40,7 +40,7 @@ export interface BatchOptions {
    * The host sends all output at once after the last script: a hundred small packets cost both ends more than most queries.
    * Only for scripts that leave nothing running, since a process that keeps their output open would delay all of it.
    */
-  readonly gathered?: true;
+  readonly gathered?: boolean;
   readonly signal?: AbortSignal;
 }
 

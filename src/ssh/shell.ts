@@ -133,7 +133,7 @@ class FramedShell implements Shell {
 
 function ignore(): void {}
 
-function composeBatch(host: string, nonce: string, items: readonly Item[], gathered?: true): string {
+function composeBatch(host: string, nonce: string, items: readonly Item[], gathered?: boolean): string {
   try {
     return batchScript(nonce, items, gathered);
   } catch (error) {

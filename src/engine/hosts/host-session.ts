@@ -22,6 +22,9 @@ import { asHostError } from './host-error.ts';
 
 const queryDeadlineMs = 120_000;
 
+/** Gathering the output starts five processes on the host, which cost more than the packets of a few queries. A wait polls one. */
+const gatheredFromQueries = 10;
+
 const reconnectForMs = 60_000;
 const reconnectEveryMs = 1_000;
 
@@ -118,7 +121,7 @@ export class HostSession {
     try {
       const items = facts.map((fact) => this.queryItem(fact));
       const answers = await this.#withReconnect(() =>
-        this.batch(items, { deadlineMs: queryDeadlineMs, gathered: true }),
+        this.batch(items, { deadlineMs: queryDeadlineMs, gathered: items.length >= gatheredFromQueries }),
       );
       return facts.map((fact, index) => this.learn(fact, answers[index], stamp));
     } catch (thrown) {

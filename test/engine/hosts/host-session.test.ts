@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import { raw } from '../../../src/core/shell.ts';
+import { Sessions } from '../../../src/engine/hosts/sessions.ts';
+import { LocalConnection } from '../../../src/ssh/local-connection.ts';
+
+/** Whether a query writes to the stdout of the session's shell, without a process in between. */
+const writesDirectly = (key: string) => ({
+  key,
+  sh: raw('[ /proc/self/fd/1 -ef /proc/$$/fd/1 ]'),
+  parse: ({ code }: { code: number }) => code === 0,
+});
+
+test.runIf(process.platform === 'linux').for([
+  [1, true],
+  [50, false],
+] as const)(
+  'the host sends the output of %i queries directly: %s',
+  async ([count, isDirect], { onTestFinished }) => {
+    const connection = new LocalConnection('a');
+    onTestFinished(() => connection.close());
+    const sessions = new Sessions({ connect: async () => connection, becomeOf: () => undefined }, () => {});
+    const facts = Array.from({ length: count }, (_, index) => writesDirectly(String(index)));
+    const answers = await sessions.of('a', undefined).ask(facts);
+    expect([...answers.values()]).toMatchObject(facts.map(() => ({ value: isDirect })));
+  },
+);
