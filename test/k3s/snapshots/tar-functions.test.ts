@@ -7,11 +7,11 @@ import { readTarFunction, writeTarFunction } from '../../../src/k3s/snapshots/ta
 import { runIn, shells } from '../../ansible/steps/here.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 
-/** Sizes on both sides of a block and of a large read. */
-const files: Readonly<Record<string, Buffer>> = {
-  'state.db': Buffer.alloc(2 * 65_536 + 513, 'data\0\n'),
-  'state.db-wal': Buffer.alloc(0),
-  SHA256SUMS: Buffer.alloc(512, 'sum'),
+/** Sizes on both sides of a block and of a large read. As strings, because vitest takes a second to compare such a Buffer. */
+const files: Readonly<Record<string, string>> = {
+  'state.db': ''.padEnd(2 * 65_536 + 513, 'data\0\n'),
+  'state.db-wal': '',
+  SHA256SUMS: ''.padEnd(512, 'sum'),
 };
 const names = Object.keys(files);
 
@@ -24,7 +24,7 @@ describe.each(Object.keys(shells))('with %s', (shell) => {
     const run = (script: ShellScript) =>
       runIn(shell, sh`${writeTarFunction}\n${readTarFunction}\ncd ${directory} || exit\n${script}`);
     const extracted = () =>
-      Object.fromEntries(readdirSync(out).map((name) => [name, readFileSync(join(out, name))]));
+      Object.fromEntries(readdirSync(out).map((name) => [name, readFileSync(join(out, name), 'latin1')]));
     const tar = (...args: string[]) => execFileSync('tar', args, { cwd: directory, encoding: 'utf8' });
     return { directory, run, extracted, tar };
   }
