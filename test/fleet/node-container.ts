@@ -103,6 +103,8 @@ export class NodeContainer extends GenericContainer {
       CgroupnsMode: 'private',
       RestartPolicy: { Name: restartPolicy },
       Dns: [closedResolver],
+      // Docker does not answer for an unknown name then, and by default each lookup waits 10 s.
+      DnsOptions: ['timeout:1', 'attempts:1'],
     });
     this.withName(settings.containerName)
       .withHostname(settings.hostName)
@@ -249,7 +251,7 @@ function untilBootedScript(deadlineMs: number): string {
     if [ -x /sbin/openrc-run ]; then
       [ "$(cat /run/openrc/softlevel 2>/dev/null)" = default ] && [ ! -e /run/openrc/rc.starting ] && exit 0
     fi
-    state=$(systemctl is-system-running --wait 2>/dev/null)
+    [ ! -S /run/systemd/private ] || state=$(systemctl is-system-running --wait 2>/dev/null)
     case $state in running | degraded | maintenance) echo "$state"; exit 0 ;; esac
     sleep 0.05
   done

@@ -9,7 +9,7 @@ import { type Lab, on, startLab } from './lab.ts';
 /** The state of a machine outside its files: processes, kernel settings and mounts. Except for the network, all nodes share one kernel. */
 const livingState = `systemctl list-units --all --plain --no-legend --type=service,socket,mount,timer | awk '{ print $1, $3, $4 }' | grep -v '^user'
 sysctl -a 2> /dev/null | grep '^net' | grep -vE 'stat|nf_log|random|netdev_rss_key|conntrack_(count|buckets)|\\.tcp_fastopen_key|neigh\\.'
-ls -A /run /tmp | grep -v '^motd.dynamic$'`;
+ls -A /run /tmp`;
 
 type Finished = EventOf<'task-finished'>;
 

@@ -53,6 +53,9 @@ debootstrap --variant=minbase "$suite" "$work/root" "$mirror" >"$work/log" 2>&1 
 rm -rf "$work"/root/usr/share/doc/* "$work"/root/usr/share/man/* "$work"/root/usr/share/info/* "$work"/root/usr/share/locale/* \
   "$work"/root/var/cache/apt/*.bin "$work"/root/var/cache/apt/archives/*.deb "$work"/root/var/lib/apt/lists/* "$work"/root/var/log/*.log
 : >"$work/root/etc/machine-id"
+# Also as there: apt fetches no translations, and dpkg does not flush each file to the disk.
+echo 'Acquire::Languages "none";' >"$work/root/etc/apt/apt.conf.d/no-languages"
+echo force-unsafe-io >"$work/root/etc/dpkg/dpkg.cfg.d/unsafe-io"
 
 mkdir -p "$(dirname "$out")"
 tar -C "$work/root" --numeric-owner --sort=name -c . | gzip -1 >"$out.part"

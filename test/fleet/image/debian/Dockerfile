@@ -17,7 +17,9 @@ RUN sh /tmp/users.sh && rm /tmp/users.sh
 
 # The tests start very many small programs. With its locale in one archive instead of a dozen files, each takes 0.7 ms instead
 # of 1.3. The generators that are removed are for disks, consoles and the kernel's command line, and would run at each daemon-reload.
+# pam_motd starts five programs at each login, for a message that only interactive sessions get.
 RUN localedef --add-to-archive /usr/lib/locale/C.utf8 \
+ && sed -i /pam_motd/d /etc/pam.d/sshd \
  && for name in cryptsetup debug getty gpt-auto hibernate-resume integritysetup run system-update veritysetup; do \
       rm -f "/lib/systemd/system-generators/systemd-$name-generator"; \
     done
