@@ -2,11 +2,22 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { type FilesystemSnapshot, snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
+import { defaultK3sVersion } from '../fleet/k3s-artifacts.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
-import { clusterNodes, type Lab, officeKubeconfig, on, remains, startLab, writeKubeconfig } from './lab.ts';
+import {
+  clusterNodes,
+  doorBefore,
+  type Lab,
+  officeKubeconfig,
+  on,
+  remains,
+  startLab,
+  writeKubeconfig,
+} from './lab.ts';
 import { ReadyzWatch } from './readyz-watch.ts';
+import { expectNothingMoves } from './unchanged-run.ts';
 
-/** Day-2 operations on one cluster: labels, restarts, cold starts, repair, and the removal of nodes until none is left. */
+/** Day-2 operations on one cluster: status, labels, restarts, cold starts, repair, and the removal of nodes until none is left. */
 
 let lab: Lab;
 const fresh = new Map<string, FilesystemSnapshot>();
@@ -85,12 +96,86 @@ async function expectNoTrace(name: string): Promise<void> {
   expect(await on(lab, name, 'pgrep -l "k3s|containerd" || true'), name).toBe('');
 }
 
+test('all are Ready, and each server has a vote in etcd', async () => {
+  const server = {
+    ready: true,
+    roles: expect.arrayContaining(['control-plane', 'etcd']),
+    voter: true,
+    version: defaultK3sVersion,
+    cordoned: false,
+  };
+  const agent = { ready: true, roles: [], voter: undefined, version: defaultK3sVersion, cordoned: false };
+  expect(await clusterNodes(lab.cli, 'lab')).toEqual({
+    'server-1': server,
+    'server-2': server,
+    'server-3': server,
+    'agent-1': agent,
+    'agent-2': agent,
+  });
+});
+
+test('it is one cluster: every server has the same CA', async () => {
+  const sums = await Promise.all(
+    lab.nodes.servers.map((node) =>
+      on(lab, node, 'sha256sum < /var/lib/rancher/k3s/server/tls/server-ca.crt'),
+    ),
+  );
+  expect(new Set(sums).size).toBe(1);
+});
+
+test('up again changes nothing, and plan exits 0', async () => {
+  await expectNothingMoves(lab);
+  await lab.cli.plan({ expect: 0 });
+});
+
+test('status says the same, and that nothing drifted', async () => {
+  const status = await lab.cli.run(['status', '--output', 'json'], { expect: 0 });
+  const { nodes, strangers } = JSON.parse(status.stdout) as {
+    nodes: Record<string, unknown>[];
+    strangers: string[];
+  };
+  expect(strangers).toEqual([]);
+  expect(nodes.map(({ host, role, voter, drift }) => ({ host, role, voter, drift }))).toEqual([
+    ...lab.nodes.servers.map(({ name }) => ({ host: name, role: 'server', voter: true, drift: 0 })),
+    ...lab.nodes.agents.map(({ name }) => ({ host: name, role: 'agent', voter: undefined, drift: 0 })),
+  ]);
+});
+
+test('two runs that begin with different servers and change different nodes see each other', async () => {
+  const door = await doorBefore(lab, 'agent-1', 'k3s-agent');
+  const first = lab.cli.start(['restart', '--yes', '--limit', 'agent-1', '--output', 'json']);
+  await first.until(({ kind }) => kind === 'task-waiting');
+  const inventory = `${lab.nodes.inventoryPath}.elsewhere.yml`;
+  const { address } = lab.nodes.node('server-1');
+  // Nothing listens on port 1.
+  const unreached = `ansible_host: 127.0.0.1\n          ansible_port: 1`;
+  await writeFile(inventory, lab.nodes.inventoryText().replace(`ansible_host: ${address}`, unreached));
+  // agent-1 may be NotReady by now, which must not be the reason for the refusal.
+  const restart = ['restart', '--yes', '--limit', 'agent-2', '-e', 'max_unavailable=2'];
+  const second = await lab.cli.run([...restart, '--output', 'json'], {
+    inventory,
+    expect: 1,
+  });
+  await door.open();
+  expect(endedAs(second.events, 'changed')).toEqual([]);
+  const failed = ofKind(second.events, 'host-failed').find(({ host }) => host === 'agent-2');
+  expect(failed?.error).toMatchObject({
+    code: 'LOCKED',
+    message: expect.stringMatching(`holds the lock on server-2: .*process ${first.pid}\\b`),
+  });
+  const done = await first.ended;
+  expect(done.code, done.stderr).toBe(0);
+  const left = lab.nodes.servers.map((node) =>
+    on(lab, node, 'ls -A /run/fleet | grep -vx last-owner || true'),
+  );
+  expect(await Promise.all(left)).toEqual(['', '', '']);
+});
+
 test('labels and taints: those of groups and of hosts add up, and only what fleet set is taken off', async () => {
   const agent = await marksOf('agent-1');
   expect(agent.labels).toMatchObject({ site: 'home', disk: 'ssd', 'kubernetes.io/os': 'linux' });
   expect(agent.taints).toEqual(['dedicated=db:NoSchedule']);
   expect((await marksOf('agent-2')).labels).toMatchObject({ site: 'home' });
-  await lab.cli.plan({ expect: 0 });
 
   await on(
     lab,

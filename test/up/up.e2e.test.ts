@@ -1,60 +1,24 @@
-import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { apiReady, k3sNodes } from '../../src/k3s/facts/nodes.ts';
 import { binaryPath } from '../../src/k3s/rules/paths.ts';
-import { snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
 import { defaultK3sVersion, realReleases } from '../fleet/k3s-artifacts.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import {
   clusterNodes,
-  doorBefore,
   kubectl,
   type Lab,
   officeKubeconfig,
   on,
   remains,
-  serviceStarts,
   startLab,
   untilListening,
   writeKubeconfig,
 } from './lab.ts';
+import { expectNothingMoves } from './unchanged-run.ts';
 
 /** `up` turns nodes that only have SSH into a running cluster, and a second run changes nothing. */
-
-/** A running k3s writes to its own folders at any time, except for two that only fleet writes to. */
-const isOurs = (difference: string): boolean =>
-  !/ \/var\/(?:lib\/rancher\/k3s\/(?!agent\/images|server\/manifests)|lib\/kubelet\/|log\/)/.test(difference);
-
-/** Where fleet or an install script could write. The rest of /usr takes long to read; plan.e2e.test.ts does. */
-const roots = ['/etc', '/usr/local', '/usr/lib/systemd', '/var', '/root', '/home', '/boot', '/opt'];
-
-/** The state of a node that an `up` with nothing to do must not change. */
-async function stateOf(lab: Lab) {
-  return Promise.all(
-    lab.nodes.nodes.map(async (node) => ({
-      node: node.name,
-      files: await lab.nodes.snapshotFilesystem(node, roots),
-      services: await serviceStarts(lab, node),
-    })),
-  );
-}
-
-async function expectNothingMoves(lab: Lab): Promise<Ended> {
-  const before = await stateOf(lab);
-  const kubeconfig = await stat(lab.cli.kubeconfig);
-  const again = await lab.cli.up();
-  expect(endedAs(again.events, 'changed', 'failed', 'skipped')).toEqual([]);
-  expect(ofKind(again.events, 'run-finished')[0]).toMatchObject({ status: 'unchanged' });
-  const after = await stateOf(lab);
-  for (const [index, { node, files, services }] of before.entries()) {
-    const now = after[index];
-    expect(now?.services, node).toEqual(services);
-    expect(snapshotDifferences(files, now?.files ?? new Map()).filter(isOurs), node).toEqual([]);
-  }
-  expect((await stat(lab.cli.kubeconfig)).mtimeMs).toBe(kubeconfig.mtimeMs);
-  return again;
-}
 
 describe('one server and two agents', () => {
   let lab: Lab;
@@ -212,94 +176,6 @@ printf '%s\\n--\\n%s' "$answer" "$after"`,
     const [finished] = ofKind(again.events, 'run-finished');
     const trips = Object.values(finished?.hosts ?? {}).map(({ roundTrips }) => roundTrips);
     expect(Math.max(...trips)).toBeLessThanOrEqual(3);
-  });
-});
-
-describe('three servers and two agents', () => {
-  let lab: Lab;
-
-  beforeAll(async () => {
-    lab = await startLab({ servers: 3, agents: 2 });
-    await lab.cli.up();
-  });
-
-  afterAll(async () => {
-    await lab?.stop();
-  });
-
-  test('all are Ready, and each server has a vote in etcd', async () => {
-    const server = {
-      ready: true,
-      roles: expect.arrayContaining(['control-plane', 'etcd']),
-      voter: true,
-      version: defaultK3sVersion,
-      cordoned: false,
-    };
-    const agent = { ready: true, roles: [], voter: undefined, version: defaultK3sVersion, cordoned: false };
-    expect(await clusterNodes(lab.cli)).toEqual({
-      'server-1': server,
-      'server-2': server,
-      'server-3': server,
-      'agent-1': agent,
-      'agent-2': agent,
-    });
-  });
-
-  test('it is one cluster: every server has the same CA', async () => {
-    const sums = await Promise.all(
-      lab.nodes.servers.map((node) =>
-        on(lab, node, 'sha256sum < /var/lib/rancher/k3s/server/tls/server-ca.crt'),
-      ),
-    );
-    expect(new Set(sums).size).toBe(1);
-  });
-
-  test('up again changes nothing, and plan exits 0', async () => {
-    await expectNothingMoves(lab);
-    await lab.cli.plan({ expect: 0 });
-  });
-
-  test('status says the same, and that nothing drifted', async () => {
-    const status = await lab.cli.run(['status', '--output', 'json'], { expect: 0 });
-    const { nodes, strangers } = JSON.parse(status.stdout) as {
-      nodes: Record<string, unknown>[];
-      strangers: string[];
-    };
-    expect(strangers).toEqual([]);
-    expect(nodes.map(({ host, role, voter, drift }) => ({ host, role, voter, drift }))).toEqual([
-      ...lab.nodes.servers.map(({ name }) => ({ host: name, role: 'server', voter: true, drift: 0 })),
-      ...lab.nodes.agents.map(({ name }) => ({ host: name, role: 'agent', voter: undefined, drift: 0 })),
-    ]);
-  });
-
-  test('two runs that begin with different servers and change different nodes see each other', async () => {
-    const door = await doorBefore(lab, 'agent-1', 'k3s-agent');
-    const first = lab.cli.start(['restart', '--yes', '--limit', 'agent-1', '--output', 'json']);
-    await first.until(({ kind }) => kind === 'task-waiting');
-    const inventory = `${lab.nodes.inventoryPath}.elsewhere.yml`;
-    const { address } = lab.nodes.node('server-1');
-    // Nothing listens on port 1.
-    const unreached = `ansible_host: 127.0.0.1\n          ansible_port: 1`;
-    await writeFile(inventory, lab.nodes.inventoryText().replace(`ansible_host: ${address}`, unreached));
-    // agent-1 may be NotReady by now, which must not be the reason for the refusal.
-    const restart = ['restart', '--yes', '--limit', 'agent-2', '-e', 'max_unavailable=2'];
-    const second = await lab.cli.run([...restart, '--output', 'json'], {
-      inventory,
-      expect: 1,
-    });
-    await door.open();
-    expect(endedAs(second.events, 'changed')).toEqual([]);
-    const failed = ofKind(second.events, 'host-failed').find(({ host }) => host === 'agent-2');
-    expect(failed?.error).toMatchObject({
-      code: 'LOCKED',
-      message: expect.stringMatching(`holds the lock on server-2: .*process ${first.pid}\\b`),
-    });
-    const done = await first.ended;
-    expect(done.code, done.stderr).toBe(0);
-    const left = lab.nodes.servers.map((node) =>
-      on(lab, node, 'ls -A /run/fleet | grep -vx last-owner || true'),
-    );
-    expect(await Promise.all(left)).toEqual(['', '', '']);
   });
 });
 
