@@ -44,8 +44,8 @@ export default defineConfig({
           exclude: tier === '2' ? [...mainJobTests, ...packagingTests] : [],
           testTimeout: 1_200_000,
           hookTimeout: 1_200_000,
-          // Four keep two processors busy. More would only keep more clusters running, each with its heartbeats and polls.
-          maxWorkers: 4,
+          // Five keep two processors busy. More would only keep more clusters running, each with its heartbeats and polls.
+          maxWorkers: 5,
           // Of concurrent tests in one file: the labs on which test/up/takeover/ plays many seeds.
           maxConcurrency: Number(process.env.FLEET_TEST_LABS ?? 5),
           // Importing testcontainers and the sources anew takes 2 s for each file.

@@ -5,6 +5,7 @@ on:
   pull_request:
 jobs:
   # What .ci/run does on one machine, and the tests of packaging and of other control nodes.
+  # Without FLEET_TEST_REUSE_PROCESS, so that each command of a test starts a new process.
   test:
     name: ${{ matrix.name }}
     strategy:

@@ -1,6 +1,7 @@
 /** What tests start in place of `fleet.js`: the same command, which ends if it dials an address that no test made. */
 import { appendFileSync, readlinkSync, writeSync } from 'node:fs';
 import { guardDials } from '../fleet/dial-guard.ts';
+import { commandLoop, commandLoopFlag } from './command-loop.ts';
 
 /** Set by build-command.ts. */
 declare const TESTS: {
@@ -18,4 +19,5 @@ if (TESTS.networkNamespace === undefined || readlinkSync('/proc/self/ns/net') ==
   });
 }
 
-await import(new URL('fleet.js', import.meta.url).href);
+if (process.argv[2] === commandLoopFlag) await commandLoop(new URL('.', import.meta.url));
+else await import(new URL('fleet.js', import.meta.url).href);

@@ -12,19 +12,15 @@ import path from 'node:path';
 import { Ajv } from 'ajv';
 import { inject } from 'vitest';
 import { type EventKind, eventJsonSchema, type StampedEvent } from '../../src/engine/event.ts';
+import { type CommandOutput, type ProcessSettings, runInReusedProcess } from '../cli/reused-process.ts';
 
 /** An event of one kind, as a line of `--output json` has it. */
 export type EventOf<Kind extends EventKind> = Extract<StampedEvent, { kind: Kind }>;
 
 /** Exit code and output of a command. */
-export interface Ended {
-  /** `null` for one that was killed. */
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
+export interface Ended extends CommandOutput {
   /** The lines of `--output json`; each was checked against the schema that ships. */
   readonly events: readonly StampedEvent[];
-  readonly durationMs: number;
 }
 
 export interface CliOptions {
@@ -50,6 +46,13 @@ const tellsEvents: ReadonlySet<string> = new Set([
   'snapshot restore',
   'rotate',
 ]);
+
+function printsEvents(args: readonly string[]): boolean {
+  const [command = '', action = ''] = args;
+  return args.includes('json') && (tellsEvents.has(command) || tellsEvents.has(`${command} ${action}`));
+}
+
+const reusesProcess = process.env.FLEET_TEST_REUSE_PROCESS === '1';
 
 const isDateTime = (text: string): boolean => /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d+Z$/.test(text);
 const isEvent = new Ajv({ allErrors: true, formats: { 'date-time': isDateTime } }).compile(eventJsonSchema());
@@ -110,7 +113,6 @@ export class FleetProcess {
 
   constructor(child: ChildProcess, isJson: boolean) {
     this.#child = child;
-    const startedAt = Date.now();
     child.stdout?.setEncoding('utf8').on('data', (text: string) => {
       this.#stdout += text;
       if (isJson) this.#readLines();
@@ -131,7 +133,6 @@ export class FleetProcess {
             stdout: this.#stdout,
             stderr: this.#stderr,
             events: this.#events,
-            durationMs: Date.now() - startedAt,
           });
       });
     });
@@ -234,29 +235,35 @@ export class FleetCli {
     return path.join(this.home, '.kube', 'config');
   }
 
+  /** Starts a command in a new process, for a test that watches it or sends it signals. */
   start(args: readonly string[], options: CliOptions = {}): FleetProcess {
+    const child = spawn(process.execPath, [inject('fleetCommand'), ...this.#argv(args, options)], {
+      ...this.#settings(options),
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
+    return new FleetProcess(child, printsEvents(args));
+  }
+
+  #argv(args: readonly string[], { inventory = this.inventory }: CliOptions): readonly string[] {
+    return inventory === null ? args : [...args, '--inventory', inventory];
+  }
+
+  #settings({ env }: CliOptions): ProcessSettings {
     const { PATH, TMPDIR, DOCKER_HOST } = process.env;
-    const child = spawn(
-      process.execPath,
-      [
-        inject('fleetCommand'),
-        ...args,
-        ...(options.inventory === null ? [] : ['--inventory', options.inventory ?? this.inventory]),
-      ],
-      {
-        cwd: this.folder,
-        env: { PATH, TMPDIR, DOCKER_HOST, HOME: this.home, NO_COLOR: '1', ...options.env },
-        stdio: ['ignore', 'pipe', 'pipe'],
-      },
-    );
-    const [command = '', action = ''] = args;
-    const isRun = tellsEvents.has(command) || tellsEvents.has(`${command} ${action}`);
-    return new FleetProcess(child, args.includes('json') && isRun);
+    return { cwd: this.folder, env: { PATH, TMPDIR, DOCKER_HOST, HOME: this.home, NO_COLOR: '1', ...env } };
+  }
+
+  async #runInReusedProcess(args: readonly string[], options: CliOptions): Promise<Ended> {
+    const output = await runInReusedProcess(this.#argv(args, options), this.#settings(options));
+    const lines = printsEvents(args) ? output.stdout.split('\n').slice(0, -1) : [];
+    return { ...output, events: lines.map(eventOf) };
   }
 
   /** Runs a command to its end. @throws with its output, if the exit code is not the expected one */
   async run(args: readonly string[], options: CliOptions & { expect?: number } = {}): Promise<Ended> {
-    const ended = await this.start(args, options).ended;
+    const ended = await (reusesProcess
+      ? this.#runInReusedProcess(args, options)
+      : this.start(args, options).ended);
     if (options.expect !== undefined && ended.code !== options.expect) {
       const said = ended.events.length > 0 ? ended.events.flatMap(oddWords).join('\n') : ended.stdout;
       throw new Error(
