@@ -26,16 +26,17 @@ import (
 // kubelet is the agent part of a node: it joins, registers the Node and sends
 // heartbeats. It runs no pods; the servers pretend it does while it is alive.
 type kubelet struct {
-	opt     *options
-	node    string
-	ip      string
-	dataDir string
-	server  *server // set inside "k3s server"
-	lb      *balancer
-	sup     *supervisorClient
-	client  *http.Client
-	base    string
-	config  map[string]string // what the servers agree on
+	hasLooked bool // for pressure
+	opt       *options
+	node      string
+	ip        string
+	dataDir   string
+	server    *server // set inside "k3s server"
+	lb        *balancer
+	sup       *supervisorClient
+	client    *http.Client
+	base      string
+	config    map[string]string // what the servers agree on
 }
 
 func agentCommand(args []string) int {
@@ -439,10 +440,10 @@ func (k *kubelet) status() obj {
 		addresses = append(addresses, obj{"type": "ExternalIP", "address": ip})
 	}
 	addresses = append(addresses, obj{"type": "Hostname", "address": k.node})
-	capacity := obj{"cpu": "2", "memory": memoryText(), "pods": "110", "ephemeral-storage": "20Gi"}
+	capacity := obj{"cpu": "2", "memory": memoryText(), "pods": k.kubeletArg("max-pods", "110"), "ephemeral-storage": "20Gi"}
 	conditions := []any{}
 	for _, c := range [][4]string{
-		{"MemoryPressure", "False", "KubeletHasSufficientMemory", "kubelet has sufficient memory available"},
+		k.memoryCondition(),
 		{"DiskPressure", "False", "KubeletHasNoDiskPressure", "kubelet has no disk pressure"},
 		{"PIDPressure", "False", "KubeletHasSufficientPID", "kubelet has sufficient PID available"},
 		k.readyCondition(),
@@ -450,6 +451,23 @@ func (k *kubelet) status() obj {
 		conditions = append(conditions, obj{"type": c[0], "status": c[1], "reason": c[2], "message": c[3], "lastHeartbeatTime": now(), "lastTransitionTime": now()})
 	}
 	return obj{"addresses": addresses, "capacity": capacity, "allocatable": capacity, "conditions": conditions, "nodeInfo": nodeInfo(), "daemonEndpoints": obj{"kubeletEndpoint": obj{"Port": 10250}}}
+}
+
+func (k *kubelet) kubeletArg(name, value string) string {
+	for _, arg := range k.opt.list("kubelet-arg") {
+		if key, given, _ := strings.Cut(strings.TrimLeft(arg, "-"), "="); key == name {
+			value = given
+		}
+	}
+	return value
+}
+
+// memoryCondition: a kubelet is Ready before it has looked for pressure.
+func (k *kubelet) memoryCondition() [4]string {
+	if k.hasLooked && strings.Contains(k.kubeletArg("eviction-hard", ""), "memory.available<99%") {
+		return [4]string{"MemoryPressure", "True", "KubeletHasInsufficientMemory", "kubelet has insufficient memory available"}
+	}
+	return [4]string{"MemoryPressure", "False", "KubeletHasSufficientMemory", "kubelet has sufficient memory available"}
 }
 
 // readyCondition: without flannel a node waits for a CNI of someone else.
@@ -506,8 +524,10 @@ func (k *kubelet) heartbeats() {
 			}
 			continue
 		}
+		k.hasLooked = true
 		want := k.readyCondition()
-		if c := condition(node, "Ready"); c == nil || c["status"] != want[1] || strAt(node, "status", "nodeInfo", "kubeletVersion") != version {
+		newPressure := condition(node, "MemoryPressure")["status"] != k.memoryCondition()[1]
+		if c := condition(node, "Ready"); c == nil || newPressure || c["status"] != want[1] || strAt(node, "status", "nodeInfo", "kubeletVersion") != version {
 			k.call("PATCH", path+"/status", strategic, obj{"status": k.status()}, nil)
 		}
 		if k.lb != nil && tick%4 == 0 {

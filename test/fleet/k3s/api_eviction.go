@@ -14,21 +14,12 @@ func (a *api) evict(ns, name string, eviction obj, dry bool) error {
 	if err != nil {
 		return err
 	}
-	if phase := strAt(pod, "status", "phase"); phase != "Succeeded" && phase != "Failed" && at(pod, "metadata", "deletionTimestamp") == nil {
-		budgets, _ := a.list(builtin("poddisruptionbudgets"), ns)
-		for _, pdb := range budgets {
-			if !matchSelector(mapAt(pdb, "spec", "selector"), mapAt(pod, "metadata", "labels")) {
-				continue
-			}
-			b := a.budget(pdb)
-			// A pod that is not ready counts for nothing: it may always go.
-			if b.allowed <= 0 && podReady(pod) {
-				return &apiError{429, "TooManyRequests", "Cannot evict pod as it would violate the pod's disruption budget.",
-					obj{"causes": []any{obj{"reason": "DisruptionBudget", "message": fmt.Sprintf("The disruption budget %s needs %d healthy pods and has %d currently", nameOf(pdb), b.desired, b.healthy)}}}}
-			}
+	if strAt(pod, "status", "phase") == "Running" && at(pod, "metadata", "deletionTimestamp") == nil {
+		if err := a.budgetRefusal(pod); err != nil {
+			return err
 		}
 	}
-	if dry {
+	if dry || len(listAt(eviction, "deleteOptions", "dryRun")) > 0 {
 		return nil
 	}
 	opt := deleteOptions{}
@@ -37,6 +28,31 @@ func (a *api) evict(ns, name string, eviction obj, dry bool) error {
 	}
 	_, err = a.delete(pods, ns, name, opt)
 	return err
+}
+
+// budgetRefusal follows pkg/registry/core/pod/storage/eviction.go of Kubernetes.
+func (a *api) budgetRefusal(pod obj) error {
+	var pdb obj
+	budgets, _ := a.list(builtin("poddisruptionbudgets"), nsOf(pod))
+	for _, one := range budgets {
+		if !matchSelector(mapAt(one, "spec", "selector"), mapAt(pod, "metadata", "labels")) {
+			continue
+		}
+		if pdb != nil {
+			return &apiError{500, "", "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.", nil}
+		}
+		pdb = one
+	}
+	if pdb == nil {
+		return nil
+	}
+	b := a.budget(pdb)
+	unhealthyMayGo := strAt(pdb, "spec", "unhealthyPodEvictionPolicy") == "AlwaysAllow" || b.desired > 0 && b.healthy >= b.desired
+	if b.allowed > 0 || !podReady(pod) && unhealthyMayGo {
+		return nil
+	}
+	return &apiError{429, "TooManyRequests", "Cannot evict pod as it would violate the pod's disruption budget.",
+		obj{"causes": []any{obj{"reason": "DisruptionBudget", "message": fmt.Sprintf("The disruption budget %s needs %d healthy pods and has %d currently", nameOf(pdb), b.desired, b.healthy)}}}}
 }
 
 type budgetState struct{ healthy, desired, expected, allowed int }

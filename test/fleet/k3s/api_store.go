@@ -342,6 +342,9 @@ func (a *api) delete(r *resource, ns, name string, opt deleteOptions) (obj, erro
 			return nil, conflict(r, name)
 		}
 		expect, _ := strconv.ParseInt(strAt(o, "metadata", "resourceVersion"), 10, 64)
+		if g, ok := numAt(o, "spec", "terminationGracePeriodSeconds"); ok && opt.grace == nil {
+			opt.grace = &g
+		}
 		graceful := r.plural == "pods" && strAt(o, "spec", "nodeName") != "" && !(opt.grace != nil && *opt.grace == 0)
 		marked := at(o, "metadata", "deletionTimestamp") != nil
 		if opt.orphan {
@@ -355,9 +358,6 @@ func (a *api) delete(r *resource, ns, name string, opt deleteOptions) (obj, erro
 				return o, nil
 			}
 			grace := 30.0
-			if g, ok := numAt(o, "spec", "terminationGracePeriodSeconds"); ok {
-				grace = g
-			}
 			if opt.grace != nil {
 				grace = *opt.grace
 			}
