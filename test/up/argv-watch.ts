@@ -1,5 +1,5 @@
 /** Records every command line that a machine runs: any user who is logged in there can read them in /proc. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as after } from 'node:timers/promises';
 import type { FakeNode } from '../fleet/nodes.ts';
@@ -77,10 +77,10 @@ export async function argvBelow(pid: number): Promise<readonly string[]> {
   const observed = new Set<string>();
   const own = await readFile(`/proc/${pid}/cmdline`, 'utf8');
   for (let isThere = true; isThere; await after(2)) {
-    isThere = false;
+    // Its command line is no sign: that is empty for a moment during exec.
+    isThere = existsSync(`/proc/${pid}`);
     for (const each of [pid, ...childrenOf(pid)]) {
       const line = readQuietly(`/proc/${each}/cmdline`).replaceAll('\0', ' ');
-      isThere ||= each === pid && line !== '';
       if (line !== '') observed.add(line);
     }
   }
