@@ -7,6 +7,7 @@ import type { Outcome } from '../actions/perform.ts';
 import type { TaskStatus } from '../event.ts';
 import type { Variables } from '../fleet.ts';
 import { asHostError } from '../hosts/host-error.ts';
+import { isLocked } from '../locks/lock-errors.ts';
 import type { Play, Task } from '../play.ts';
 import type { AnyChange, Notice } from '../step.ts';
 import { effectsOf } from '../step.ts';
@@ -209,8 +210,9 @@ export class Conclusions {
       named.secrets,
     );
     const isLost = isOutOfReach(placed, this.host, task);
-    const isInterrupted = error.code === 'INTERRUPTED';
-    const ignored = isLost ? task.ignoreUnreachable === true : task.ignoreErrors && !isInterrupted;
+    // Neither is a failure of the task, and later tasks would count on a change that was never tried.
+    const isIgnorable = error.code !== 'INTERRUPTED' && !isLocked(error);
+    const ignored = isLost ? task.ignoreUnreachable === true : task.ignoreErrors && isIgnorable;
     const isRescued = this.callbacks.isGuarded() && !ignored && isRescuable(placed, this.host, task);
     this.report.finished(named, ignored ? 'failed-ignored' : 'failed', placed.message, {
       ...ending,

@@ -130,6 +130,19 @@ describe.runIf(isIsolated)('the lock of a host', () => {
     expect(only(events, 'play-started')).toHaveLength(1);
   });
 
+  it.each([
+    'ignore_errors: true',
+    'ignore_errors: true\n  loop: [1, 2]',
+    'ignore_unreachable: true',
+    'failed_when: false',
+  ])('is not ignored with %j', async (keyword) => {
+    const where = await here();
+    someoneElse(where, `date +%s > ${lock}/beat`);
+    const { result, events } = await applied(where, play(`- shell: "true"\n  ${keyword}\n- debug: {}`));
+    expect([...result.failed.values()]).toMatchObject([{ code: 'LOCKED' }]);
+    expect(only(events, 'task-finished').map(({ step }) => step)).not.toContain('debug');
+  });
+
   it('is not rescued: a rollback would be planned from the work of the other run', async () => {
     const where = await here();
     someoneElse(where, `date +%s > ${lock}/beat`);
