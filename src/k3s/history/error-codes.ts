@@ -51,18 +51,32 @@ export const applyingOlderCommit = declareError('GOING_BACK', {
   example: { commit: '3f2a9c1d7b40', modified: false },
 });
 
-export const checkoutUnknown = declareError('CHECKOUT_UNKNOWN', {
-  explanation:
-    'git is missing, or fails in the directory of the inventory, where `git status` shows the error. The run continues without the check for an old checkout.',
-  message: ({ cause }: { cause: ProblemTexts }) =>
-    `the commit of this checkout is neither compared with the applied one nor recorded: ${cause.message}`,
-  fix: ({ cause }) => cause.fix,
+interface GitFailure {
+  readonly cause: ProblemTexts;
+}
+
+const gitAdvice = {
+  fix: ({ cause }: GitFailure) => cause.fix,
   library: {
-    fix: ({ cause }) =>
+    fix: ({ cause }: GitFailure) =>
       wordedForLibrary(cause).fix ??
       'Fix the error that `git status` shows in the directory of the inventory.',
   },
-  example: { cause: gitMissing() },
+  example: { cause: gitMissing() as ProblemTexts },
+};
+
+export const checkoutUnknown = declareError('CHECKOUT_UNKNOWN', {
+  explanation:
+    'git is missing, or fails in the directory of the inventory, where `git status` shows the error. The run continues without the check for an old checkout, unless older commits are refused.',
+  message: ({ cause }: GitFailure) =>
+    `the commit of this checkout is neither compared with the applied one nor recorded: ${cause.message}`,
+  ...gitAdvice,
+});
+
+export const checkoutUnverified = checkoutUnknown.variant({
+  message: ({ cause }: GitFailure) =>
+    `older commits are refused, and git cannot show that this checkout is not one: ${cause.message}`,
+  ...gitAdvice,
 });
 
 export const historyNotSaved = declareError('HISTORY_NOT_SAVED', {

@@ -12,7 +12,13 @@ import type { RolloutRun } from '../../engine/waves.ts';
 import type { Checkout } from '../checkout/checkout.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { type Divergence, divergenceOf, goingBack, newerByTimeText } from './applied-commit.ts';
-import { applyingOlderCommit, checkoutBehind, checkoutUnknown, historyNotSaved } from './error-codes.ts';
+import {
+  applyingOlderCommit,
+  checkoutBehind,
+  checkoutUnknown,
+  checkoutUnverified,
+  historyNotSaved,
+} from './error-codes.ts';
 import { type HistoryCopies, mergeCopies, tidied } from './history.ts';
 import { historyCopy, type StoredEntry, writeHistory } from './history-file.ts';
 import { copyProblems } from './warnings.ts';
@@ -48,6 +54,8 @@ export class HistoryRecorder implements RunRecorder {
   /** The refusal as a warning. It is held back until it is known that no error repeats it. */
   #heldWarning: Notice | undefined;
   #divergence: Divergence | undefined;
+  /** With `--refuse-older-commit`: why git cannot show that the checkout is not older. */
+  #gitFailure: Problem | undefined;
   #comparedAt: string | undefined;
   #begun: { readonly entry: StoredEntry; readonly hosts: readonly string[] } | undefined;
 
@@ -153,6 +161,11 @@ export class HistoryRecorder implements RunRecorder {
     for (const problem of problems) if (problem !== this.#heldWarning) run.warn(problem);
     if (olderCommit === undefined) return;
     await this.#compare(run);
+    if (this.#gitFailure !== undefined) {
+      this.refusal = this.#gitFailure;
+      if (holdsRefusal) this.#heldWarning = this.refusal;
+      else run.warn(this.refusal);
+    }
     const back = this.#goesBack;
     if (back === undefined) return;
     const problem = checkoutBehind({ ...back, refusesOlder: olderCommit === 'refuse' });
@@ -169,11 +182,18 @@ export class HistoryRecorder implements RunRecorder {
 
   /** Asks git again only if the history has changed. */
   async #compare(run: RolloutRun): Promise<void> {
-    const { checkout, note } = this.options;
+    const { checkout, note, applies } = this.options;
     const state = JSON.stringify(this.entries);
     if (checkout === undefined || state === this.#comparedAt) return;
     this.#comparedAt = state;
-    const found = await divergenceOf(checkout, this.entries).catch((error: unknown) => warnOfGit(run, error));
+    const isStrict = applies?.olderCommit === 'refuse';
+    const onFailure = (error: unknown): undefined => {
+      if (!isStrict || !(error instanceof FleetError)) return warnOfGit(run, error);
+      this.#gitFailure = checkoutUnverified({ cause: error.toFault() });
+    };
+    // A commit that cannot be recorded would let the next run go back.
+    if (isStrict) await checkout.revision().catch(onFailure);
+    const found = await divergenceOf(checkout, this.entries).catch(onFailure);
     if (found?.isBehind === false && found.filesDiffer) note(newerByTimeText(found));
     this.#divergence = found;
   }

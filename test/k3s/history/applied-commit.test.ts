@@ -243,3 +243,19 @@ describe('a checkout that is behind is reported once', () => {
     },
   );
 });
+
+test.each([
+  ['PATH', '/nowhere', /git/],
+  ['GIT_TEST_ASSUME_DIFFERENT_OWNER', '1', /another user/],
+])('--refuse-older-commit changes nothing if git fails (%s)', async (name, value, reason) => {
+  await applyNewer();
+  vi.stubEnv('GIT_CONFIG_GLOBAL', '/dev/null').stubEnv('GIT_CONFIG_SYSTEM', '/dev/null').stubEnv(name, value);
+  for (const cluster of [servers, new Servers()]) {
+    const before = [...cluster.files];
+    await expect(cluster.change(old, { olderCommit: 'refuse' })).rejects.toMatchObject({
+      code: 'CHECKOUT_UNKNOWN',
+      message: expect.stringMatching(reason),
+    });
+    expect([...cluster.files]).toEqual(before);
+  }
+});
