@@ -55,6 +55,8 @@ export class PlainRenderer implements Renderer {
   #showsPlays = true;
   #waves: StampedEventOf<'waves-planned'>['waves'] = [];
   #installs = false;
+  /** False if the first wave had no line, because it seemed to be the only one. */
+  #numbersWaves = true;
   /** Per host and task: the reason printed at its start, which is not repeated at its end. */
   readonly #begun = new Map<string, string>();
   /** Per host: its last change. The items of a loop in a built-in task all have the same line. */
@@ -206,9 +208,12 @@ export class PlainRenderer implements Renderer {
     const planned = this.#waves.find((one) => one.wave === wave && one.hosts[0] === hosts[0]);
     const what = planned?.what ?? wave;
     this.#installs = planned?.installs === true;
-    if (!verbose && (this.#installs || of === 1)) return;
+    const isQuiet = !verbose && (of === 1 || this.#waves.every(({ installs }) => installs));
+    if (number === 1) this.#numbersWaves = !isQuiet;
+    if (isQuiet && !this.#numbersWaves) return;
+    const title = this.#numbersWaves ? `wave ${number} of ${of}` : 'next wave';
     const why = verbose ? ` (${oneLine(because)})` : '';
-    this.#line(`wave ${number} of ${of}: ${oneLine(what)} on ${namesOf(hosts)}${why}`);
+    this.#line(`${title}: ${oneLine(what)} on ${namesOf(hosts)}${why}`);
   }
 
   #taskFinished(event: StampedEventOf<'task-finished'>): void {

@@ -4,6 +4,7 @@ import type { Event } from '../../src/engine/event.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { PlainRenderer } from '../../src/ui/plain.ts';
 import { Collected } from './collect.ts';
+import { wavesOf } from './planned-rollout.ts';
 import { recordedRun, stamp } from './recorded-run.ts';
 
 function drawn(events = recordedRun, options: { verbose?: boolean; diff?: boolean } = {}): string {
@@ -45,6 +46,22 @@ describe('plain lines', () => {
     const hosts = { s1: { ...none, unchanged: 3, roundTrips: 2 }, s2: none };
     const end: Event = { kind: 'run-finished', status: 'unchanged', hosts, durationMs: 2000 };
     expect(drawn(stamp([end]))).toContain('\nNothing to change on 1 host (1 left out, 2.0s)\n');
+  });
+
+  test.each([
+    [2, ['wave 1 of 2: join on a', 'wave 2 of 2: restart on b']],
+    [1, ['next wave: restart on b']],
+  ])('number no wave without the first (planned at first: %i)', (of, lines) => {
+    const started = { kind: 'wave-started', play: 'p', because: '' } as const;
+    const events = stamp([
+      wavesOf([
+        { wave: 'join', hosts: ['a'], what: 'join', installs: true },
+        { wave: 'restart', hosts: ['b'], what: 'restart' },
+      ]),
+      { ...started, wave: 'join', hosts: ['a'], number: 1, of },
+      { ...started, wave: 'restart', hosts: ['b'], number: 2, of: 2 },
+    ]);
+    expect(drawn(events).trim().split('\n')).toEqual(lines);
   });
 
   test('name a play only if a line follows', () => {

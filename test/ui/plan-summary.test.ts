@@ -23,7 +23,7 @@ Plan: 406 to change on 203 hosts, 0 unchanged. --diff shows each.`,
     );
   });
 
-  test('begins with what is removed, then what is interrupted, then who is left out', () => {
+  test('begins with the dangers in the order of the run, then who is left out', () => {
     const text = shown(
       changeOf('a', 'Restart', { dangers: [{ kind: 'interrupts', what: 'reboot' }] }),
       changeOf('a', 'Clean', { dangers: [{ kind: 'removes', what: 'remove /srv/a and all below it' }] }),
@@ -31,8 +31,8 @@ Plan: 406 to change on 203 hosts, 0 unchanged. --diff shows each.`,
       wavesOf([], { leftOut: [{ host: 'c', because: 'it does not answer' }] }),
     );
     expect(text.split('\n').slice(0, 4)).toEqual([
-      '! Remove /srv/a and all below it on a and b',
       '! Reboot on a',
+      '! Remove /srv/a and all below it on a and b',
       '! Leave out c: it does not answer',
       '',
     ]);
@@ -48,7 +48,7 @@ Plan: 406 to change on 203 hosts, 0 unchanged. --diff shows each.`,
       ],
     });
     expect(shown(wavesOf([], { strangers: ['old'] }), removal)).toBe(
-      '! Delete the node old\n! Drain old\n\nPlan: 1 to change on 1 host, 0 unchanged. --diff shows each.',
+      '! Drain old\n! Delete the node old\n\nPlan: 1 to change on 1 host, 0 unchanged. --diff shows each.',
     );
   });
 

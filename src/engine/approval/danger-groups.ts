@@ -2,7 +2,7 @@ import { escapeRegExp } from '../../core/glob.ts';
 import { groupBy } from '../../core/grouping.ts';
 import { allHosts } from '../../core/host-names.ts';
 import { capitalized, oneLine } from '../../core/wording.ts';
-import { type Danger, type DangerKind, dangerKinds } from '../danger.ts';
+import type { Danger, DangerKind } from '../danger.ts';
 import type { Event } from '../event.ts';
 
 /** A plan line marked with `!`, as plain text. */
@@ -30,20 +30,18 @@ export function dangersOfWave(wave: {
 /** Replaces the host in a text that names it, so that the same danger of several hosts becomes one line. */
 const HOST_PLACEHOLDER = '\0';
 
-/** One line for each danger, with all its hosts. */
+/** One line for each danger, with all its hosts, in the order of the run. */
 export function groupDangers(dangers: readonly HostDanger[]): readonly ShownDanger[] {
-  return groupBy(dangers, dangerKey)
-    .toSorted(([a], [b]) => dangerKinds.indexOf(a.kind) - dangerKinds.indexOf(b.kind))
-    .map((alike) => {
-      const [first] = alike;
-      const hosts = [...new Set(alike.map(({ host }) => host))];
-      const { plural = first.what } = first;
-      const what = capitalized(withoutName(hosts.length === 1 ? first : { ...first, what: plural }));
-      const names = allHosts(hosts);
-      const namesTarget = first.cluster === true || what.includes(HOST_PLACEHOLDER);
-      const text = namesTarget ? what.replaceAll(HOST_PLACEHOLDER, () => names) : `${what} on ${names}`;
-      return { kind: first.kind, text };
-    });
+  return groupBy(dangers, dangerKey).map((alike) => {
+    const [first] = alike;
+    const hosts = [...new Set(alike.map(({ host }) => host))];
+    const { plural = first.what } = first;
+    const what = capitalized(withoutName(hosts.length === 1 ? first : { ...first, what: plural }));
+    const names = allHosts(hosts);
+    const namesTarget = first.cluster === true || what.includes(HOST_PLACEHOLDER);
+    const text = namesTarget ? what.replaceAll(HOST_PLACEHOLDER, () => names) : `${what} on ${names}`;
+    return { kind: first.kind, text };
+  });
 }
 
 /** Equal for the dangers that share a line. */

@@ -17,7 +17,9 @@ export function dangersOf({
     const { what, plural, host } = action;
     return [{ kind, subject, what, plural, cluster: host === undefined ? undefined : true }];
   });
-  return [...dangers, ...inActions];
+  // A step names what it removes, and drains or stops before that.
+  const first = inActions.findLastIndex(({ kind }) => kind === 'interrupts') + 1;
+  return [...inActions.slice(0, first), ...dangers, ...inActions.slice(first)];
 }
 
 /** Whether the dangers of a change leave nothing else to say about it. */

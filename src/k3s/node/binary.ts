@@ -157,8 +157,8 @@ function downgrade(installed: K3sVersion, desired: K3sVersion): KnownDanger {
 
 function installationPhrase(installed: K3sVersion | undefined, desired: K3sVersion): string {
   if (installed === undefined) return `install k3s ${desired.text}`;
-  const verb = compareVersions(installed, desired) > 0 ? 'downgrade' : 'upgrade';
-  return `${verb} k3s from ${installed.text} to ${desired.text}`;
+  // The old version runs until the restart.
+  return `replace the binary of k3s ${installed.text} with ${desired.text}`;
 }
 
 function becauseOf(installed: InstalledBinary, desired: K3sVersion): string {

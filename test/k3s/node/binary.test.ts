@@ -278,8 +278,8 @@ describe('a staged binary', () => {
 describe('the summary of a change', () => {
   it.each([
     [undefined, 'installed k3s v1.33.10+k3s1'],
-    ['v1.33.9+k3s1', 'upgraded k3s from v1.33.9+k3s1 to v1.33.10+k3s1'],
-    ['v1.33.11+k3s1', 'downgraded k3s from v1.33.11+k3s1 to v1.33.10+k3s1'],
+    ['v1.33.9+k3s1', 'replaced the binary of k3s v1.33.9+k3s1 with v1.33.10+k3s1'],
+    ['v1.33.11+k3s1', 'replaced the binary of k3s v1.33.11+k3s1 with v1.33.10+k3s1'],
   ])('to the binary %s', async (version, phrase) => {
     const { plan } = await planned({ version, wanted: 'v1.33.10+k3s1' });
     expect(phraseOf(k3sBinaryStep, plan)).toBe(phrase);
