@@ -27,6 +27,8 @@ export interface K3sNode {
   readonly ready: boolean;
   /** The kubelet's reason if it is not ready. */
   readonly readyMessage: string;
+  /** See `pressureIn`. Absent if there is none. */
+  readonly pressure?: readonly string[];
   /** The last heartbeat of the Ready condition; `undefined` for a node that does not exist yet in a plan. */
   readonly reported?: ProcessStart;
   /**
@@ -100,6 +102,9 @@ export function nodeNamed(result: K3sNodes | undefined, name: string): K3sNode |
 export const cordonAnnotation = 'fleet.k3s/cordoned-by';
 /** Records the version that a node was drained for. */
 export const drainAnnotation = 'fleet.k3s/drained-for';
+
+/** The baseline of the workloads whose replicas an unfinished drain has moved, if that drain belongs to no wave. */
+export const drainBaselineAnnotation = 'fleet.k3s/drain-baseline';
 
 /** The labels and taints that fleet has set and may remove: `{"labels":["disk"],"taints":["dedicated:NoSchedule"]}`. */
 export const marksAnnotation = 'fleet.k3s/marks';
@@ -184,7 +189,7 @@ ${nodesScript(sh`--kubeconfig ${kubeletKubeconfig(dataFolder)} --field-selector 
   };
 }
 
-function kubeletKubeconfig(dataFolder: string): string {
+export function kubeletKubeconfig(dataFolder: string): string {
   return `${dataFolder}/agent/kubelet.kubeconfig`;
 }
 
@@ -209,6 +214,7 @@ function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
   const voter = condition('EtcdIsVoter');
   const ready = condition('Ready');
   const isReady = ready?.status === 'True';
+  const pressure = pressureIn(row.conditions);
   const controlPlane = labels['node-role.kubernetes.io/control-plane'] === 'true';
   const args = parseJson<unknown>(annotations['k3s.io/node-args'], undefined);
   const omitsVoters = voter === undefined && cannotReportVoters(version, labels);
@@ -220,6 +226,7 @@ function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
     ...(uid === '' ? {} : { object: { uid, version: resourceVersion } }),
     ready: isReady,
     readyMessage: ready?.message ?? '',
+    ...(pressure.length === 0 ? {} : { pressure }),
     reported: {
       // A Node without the condition has never been reported.
       at: secondsOf(ready?.lastHeartbeatTime) ?? 0,
@@ -241,6 +248,13 @@ function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
       byFleet: managedKeysIn(annotations[marksAnnotation]),
     },
   };
+}
+
+/** The conditions of a Node under which its kubelet evicts and rejects pods: `MemoryPressure`. */
+export function pressureIn(conditions: readonly StringMap[]): string[] {
+  return ['MemoryPressure', 'DiskPressure', 'PIDPressure'].filter((name) =>
+    conditions.some(({ type, status }) => type === name && status === 'True'),
+  );
 }
 
 function cannotReportVoters(version: string, labels: StringMap): boolean {

@@ -18,6 +18,7 @@ export interface PodTrouble {
 
 interface Ended {
   readonly exitCode?: number;
+  readonly finishedAt?: string;
   readonly reason?: string;
 }
 
@@ -81,12 +82,20 @@ export function podTrouble(pod: ObservedPod, nowS: number): PodTrouble | undefin
     if (pullProblems.has(waiting?.reason))
       return problem(`the image ${image} cannot be pulled${pullError(waiting?.message ?? '')}`);
     const ended = terminated ?? lastState?.terminated;
+    // The runtime reports exit code 255 for a container that a reboot or a power cut has ended.
+    const endedWithNode = ended?.reason === 'Unknown' && ended.exitCode === 255;
+    if (endedWithNode && (terminated !== undefined || waiting?.reason === 'CrashLoopBackOff'))
+      return {
+        reason: 'it has not started again since its node went down',
+        isError: false,
+        forS: since(secondsOf(ended.finishedAt)),
+      };
     const hasFailed = terminated !== undefined && terminated.exitCode !== 0;
     if (waiting?.reason === 'CrashLoopBackOff' || hasFailed) return problem(exitReason(ended, restartCount));
     if (!normalWaitReasons.has(waiting?.reason))
       return problem(`it cannot start: ${waiting?.message || waiting?.reason}`);
     const runsForS = since(secondsOf(running?.startedAt));
-    const isProven = runsForS >= stableAfterS || ended === undefined || ended.exitCode === 0;
+    const isProven = runsForS >= stableAfterS || ended === undefined || ended.exitCode === 0 || endedWithNode;
     if (running !== undefined && !isProven)
       return {
         reason: exitReason(ended, restartCount),

@@ -55,6 +55,15 @@ export const etcdDegraded = declareError('ETCD_DEGRADED', {
   example: { members: 3, down: ['server3'] },
 });
 
+export const nodeUnderPressure = declareError('NODE_PRESSURE', {
+  explanation:
+    'A node is short of memory, disk space or process IDs, so its kubelet evicts pods and rejects new ones. This is a warning.',
+  message: ({ name, pressure }: { name: string; pressure: readonly string[] }) =>
+    `${name} has ${pressure.join(' and ')}: its kubelet evicts pods`,
+  fix: 'Free that resource on the node, or correct the eviction thresholds in kubelet-arg.',
+  example: { name: 'node1', pressure: ['MemoryPressure'] },
+});
+
 export const selinuxMismatch = declareError('SELINUX_MISMATCH', {
   explanation:
     "On a node that enforces SELinux, k3s' policy is not loaded, a file has a wrong label, or k3s runs in a wrong domain. `fleet up` loads the policy, restores the labels, and restarts k3s if that helps.",

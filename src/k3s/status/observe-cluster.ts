@@ -19,7 +19,7 @@ import { type SeveralClusters, severalClusters } from '../rules/membership.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
 import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
-import { selinuxMismatch } from './error-codes.ts';
+import { nodeUnderPressure, selinuxMismatch } from './error-codes.ts';
 import { clusterServices } from './facts/cluster-services.ts';
 import { type ServedAddress, servedAddresses } from './facts/cluster-services-addresses.ts';
 import { type NotRunning, podsNotRunning } from './facts/pods.ts';
@@ -38,6 +38,7 @@ export interface ObservedCluster {
   /** One error for each server whose last scheduled snapshot failed. */
   readonly snapshotErrors?: readonly FleetError[];
   readonly selinuxWarnings?: readonly Problem[];
+  readonly pressureWarnings?: readonly Problem[] | undefined;
   readonly quorum?: Problem | undefined;
   readonly api: ApiAddress;
   /** `undefined` if no API has listed them. */
@@ -141,6 +142,9 @@ export class ClusterObserver {
       }),
       selinuxWarnings: this.#targets.flatMap(({ host, facts }) =>
         selinuxWarnings(resultOf.get(host.name), facts),
+      ),
+      pressureWarnings: found?.flatMap(({ name, pressure }) =>
+        pressure === undefined ? [] : nodeUnderPressure({ name, pressure }),
       ),
       quorum: found && quorumWarning(found, nodes),
       api: apiAddress(this.loaded, this.#vip, ofCluster, this.#isLimited),

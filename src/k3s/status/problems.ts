@@ -49,9 +49,11 @@ export function healthProblems(observed: ObservedCluster): readonly string[] {
   ];
 }
 
-/** Without pods that are just starting. */
+/** Without the pods that are just starting while their workload has all its replicas, and those of Jobs. */
 export function shownPods(pods: readonly NotRunning[]): readonly NotRunning[] {
-  return pods.filter(({ isStarting }) => !isStarting);
+  return pods.filter(
+    ({ isStarting, kind, ready = 0, wanted = 1 }) => !isStarting || (kind !== 'Job' && ready < wanted),
+  );
 }
 
 /** Whether no retry of Helm can help. In a new cluster, k3s' Traefik fails until its second chart is installed. */

@@ -128,6 +128,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
     warnings: [
       ...(several === undefined ? [] : [problemOf(several)]),
       ...(quorum === undefined ? [] : [quorum]),
+      ...(observed.pressureWarnings ?? []),
       ...selinuxWarnings,
       ...drift.warnings,
     ],

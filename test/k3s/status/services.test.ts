@@ -69,7 +69,7 @@ describe('below the nodes', () => {
     const pods = [
       ...['a', 'b'].map((name) => stuck(name, { node: 'agent-1', reason: 'the node agent-1 is not ready' })),
       ...Array.from({ length: 11 }, (_, index) => stuck(`web-${index}`)),
-      stuck('new', { isStarting: true }),
+      stuck('new', { isStarting: true, ready: 2 }),
     ];
     const lines = shown(seen({ pods })).slice(1);
     expect(lines).toHaveLength(11);

@@ -44,10 +44,12 @@ export function podsNotRunning(
       .map((workload) => [keyOf({ ...workload.metadata, kind: workload.kind }), workload]),
   );
   const known = new Set(workloads.keys());
+  // The ReplicaSets of an Argo Rollout with `workloadRef` are named like those of a Deployment without replicas.
+  const owners = new Set([...workloads].flatMap(([key, { spec }]) => (spec.replicas > 0 ? key : [])));
   const groups = new Map<string, { readonly owner: Named; readonly pods: ServedObject[] }>();
   for (const pod of objects) {
     if (pod.kind !== 'Pod' || jobLabel in pod.metadata.labels) continue;
-    const owner = ownerOf(pod, known);
+    const owner = ownerOf(pod, owners);
     const group = groups.get(keyOf(owner)) ?? { owner, pods: [] };
     group.pods.push(pod);
     groups.set(keyOf(owner), group);
@@ -67,9 +69,14 @@ function ofWorkload(workload: ServedObject, pods: readonly ServedObject[], now: 
   if (worst === undefined && objectReady(ignoringManualUpdates(workload)) === true) return undefined;
   const { kind, metadata, status, spec } = workload;
   const isDaemon = kind === 'DaemonSet';
-  const ready = Number((isDaemon ? status.numberReady : status.readyReplicas) ?? 0);
   const wanted = Number((isDaemon ? status.desiredNumberScheduled : spec.replicas) ?? 0);
   const created = Number((isDaemon ? status.currentNumberScheduled : status.replicas) ?? 0);
+  // The status of a workload lags behind its pods, by a minute while the controllers start.
+  const unready = pods.filter((pod) => isWanted(pod) && !isReady(pod, now)).length;
+  const ready = Math.min(
+    Number((isDaemon ? status.numberReady : status.readyReplicas) ?? 0),
+    Math.max(0, Math.max(created, wanted) - unready),
+  );
   const { namespace, name } = metadata;
   return {
     kind,
@@ -79,6 +86,13 @@ function ofWorkload(workload: ServedObject, pods: readonly ServedObject[], now: 
     wanted,
     ...(worst ?? incompleteReason(workload, pods, wanted - created, now)),
   };
+}
+
+function isReady({ status, nodeName }: ServedObject, { unreadyNodes }: Now): boolean {
+  return (
+    !unreadyNodes.has(nodeName) &&
+    status.conditions?.some((one) => one.type === 'Ready' && one.status === 'True') === true
+  );
 }
 
 type Why = Pick<NotRunning, 'reason' | 'node' | 'isStarting'>;
@@ -102,8 +116,14 @@ function incompleteReason(
     const isLate = nowS - (ending.endsAtS ?? nowS) >= usualStartS;
     return { reason: `the pod ${ending.metadata.name} is still terminating`, isStarting: !isLate };
   }
+  const [failed] = pods.filter((pod) => pod.status.phase === 'Failed').sort((a, b) => b.madeAtS - a.madeAtS);
+  if (missing > 0 && failed !== undefined)
+    return {
+      reason: `the pod ${failed.metadata.name} has ended: ${podTrouble(failed, nowS)?.reason}`,
+      isStarting: false,
+    };
   return missing > 0 && nowS - madeAtS >= usualStartS
-    ? { reason: 'its pods have not been created', isStarting: false }
+    ? { reason: 'its controller has not created the missing pods', isStarting: false }
     : { reason: 'it is starting', isStarting: true };
 }
 

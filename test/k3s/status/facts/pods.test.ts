@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { podTrouble } from '../../../../src/k3s/facts/pod-trouble.ts';
 import type { ServedObject } from '../../../../src/k3s/status/facts/cluster-services.ts';
 import { type NotRunning, podsNotRunning } from '../../../../src/k3s/status/facts/pods.ts';
+import { podLines, shownPods } from '../../../../src/k3s/status/problems.ts';
 import { ago, type Desired, nowS, podOfWeb, served } from '../../facts/served-objects.ts';
 
 const notRunning = (objects: readonly ServedObject[], ...unready: string[]): readonly NotRunning[] =>
@@ -106,6 +107,30 @@ describe('what does not run', () => {
     served('Deployment', 'web', { spec: { replicas: 2 }, status });
   const complete = { replicas: 2, updatedReplicas: 2, readyReplicas: 2, availableReplicas: 2 };
 
+  it('after a power cut is named, and not blamed on the pod', () => {
+    const cut = { terminated: { exitCode: 255, reason: 'Unknown', finishedAt: ago(5) } };
+    const down = podOfWeb({ status: container(cut) });
+    const back = podOfWeb({
+      status: {
+        ...container({ running: { startedAt: ago(2) } }, { restartCount: 1, lastState: cut }),
+        ...isReady,
+      },
+    });
+    expect(podLines(shownPods(notRunning([web(complete), down, back])))).toEqual([
+      expect.stringMatching(/web: 1 of 2 run, it has not started again since its node went down$/),
+    ]);
+    expect(notRunning([web(complete), back, back])).toEqual([]);
+  });
+
+  it('has the reason of an eviction', () => {
+    const evicted = podOfWeb({
+      status: { phase: 'Failed', reason: 'Evicted', message: 'The node was low on memory' },
+    });
+    expect(notRunning([web({ replicas: 1, readyReplicas: 1 }), evicted])[0]?.reason).toContain(
+      'Evicted: The node was low on memory',
+    );
+  });
+
   it('is told by workload, once', () => {
     const objects = [
       web({ ...complete, readyReplicas: 0, availableReplicas: 0 }),
@@ -157,7 +182,7 @@ describe('what does not run', () => {
     ]);
     const silent = served('StatefulSet', 'db', { status: { replicas: 0 } });
     expect(notRunning([silent])).toMatchObject([
-      { reason: 'its pods have not been created', isStarting: false },
+      { reason: 'its controller has not created the missing pods', isStarting: false },
     ]);
   });
 
