@@ -1,5 +1,5 @@
 # One k3s node, server or agent: first all files, then one start or restart if any of them has changed. If the node does not
-# become ready, its previous state is restored, and the host fails.
+# become ready or cannot run pods, its previous state is restored, and the host fails.
 
 - name: Remove k3s of the previous role
   k3s_other_role:
@@ -13,6 +13,7 @@
   block:
     - name: Keep the previous state for a rollback
       k3s_keep:
+        unchecked: false
     - name: Container images
       k3s_images:
     - name: Stage the k3s release
@@ -45,6 +46,8 @@
       k3s_service:
     - name: Node is ready
       k3s_ready:
+    - name: Node runs pods
+      k3s_node_check:
     - name: Uncordon the node
       k3s_uncordon:
     - name: Keep the working state for a rollback

@@ -11,6 +11,7 @@
     - name: Remove the node from the cluster
       k3s_node_absent:
         node: "{{ item }}"
+        along_with: "{{ removed_nodes | default([]) }}"
         through: "{{ staying }}"
       loop: "{{ gone }}"
 
@@ -24,5 +25,6 @@
   steps:
     - name: Remove the node from the cluster
       k3s_node_absent:
+        along_with: "{{ removed_nodes | default([]) }}"
         through: "{{ staying }}"
     - import: uninstall.yml

@@ -1,6 +1,7 @@
 import type { DeclaredProblem } from '../core/declare-error.ts';
 import type { Secret } from '../core/secret.ts';
 import type { ShellScript } from '../core/shell.ts';
+import type { Answer } from '../ssh/connection.ts';
 import type { DangerKind, DangerSubject } from './danger.ts';
 import type { ControlFact, Fact } from './fact.ts';
 
@@ -144,6 +145,8 @@ export interface Wait {
   readonly deadlineMs: number;
   /** Default: 500, or more if the queries are slow. */
   readonly everyMs?: number;
+  /** Overrules `everyMs` for the next poll. */
+  readonly nextPollInMs?: () => number | undefined;
   /** Whether the host itself is waited for. Other waits end when it has been unreachable for two minutes. */
   readonly awaitsHost?: true;
   /** A cheap probe for a costly `fact`: while the probe yields `false`, `fact` is queried only every few seconds. */
@@ -157,13 +160,19 @@ export interface Wait {
    * that does not meet the condition.
    */
   readonly retry?: (value: unknown) => ShellScript | undefined;
+  /** The host on which `retry` and `undo` run. Default: the one that is queried. */
+  readonly actsOn?: string | undefined;
+  /** Receives the output of the script from `retry`. */
+  readonly retried?: (answer: Answer) => void;
+  /** Asked when the wait has ended without an error. */
+  readonly warnings?: () => readonly DeclaredProblem[];
   /** For a wait in stages: the deadline starts again whenever this number grows. */
   readonly progress?: () => number;
   /** Takes back what `retry` has done. It runs if the wait fails or is interrupted. */
   readonly undo?: ShellScript | undefined;
   /** At the deadline the work continues instead of failing. */
   readonly isOptional?: boolean | undefined;
-  /** It only paces what the next action does anyway, so plans that differ in it are equal. */
+  /** It only paces what the other actions do anyway, so plans that differ in it are equal. */
   readonly isPreparation?: true;
   /**
    * The error when the wait fails, instead of the default one. The evidence follows the reason, on lines of its own. The details of

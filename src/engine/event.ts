@@ -126,6 +126,7 @@ export const eventSchemas = [
             }),
           ),
           harmless: flag('Users of the cluster notice nothing.'),
+          startsTestPod: flag('A test pod must start on each of its nodes, and is deleted again.'),
           role: Type.Optional(Type.String({ description: 'The role of its hosts: `server` or `agent`.' })),
           interrupts: Type.Optional(
             Type.String({

@@ -25,6 +25,8 @@ export type AssessedImpact = Required<Pick<Impact, 'dangers' | 'shortDiff' | 'lo
 /** Queries that run only after a step has decided, so that a run without changes does not pay for them. They cannot alter the verdict. */
 export interface ImpactCheck {
   readonly queries: Queries<Record<string, unknown>>;
+  /** In a rolling play it is left out, because the source of the waves makes it once for all hosts. */
+  readonly isMadeByRollout?: true;
   assess(observed: Record<string, unknown>): Impact;
 }
 

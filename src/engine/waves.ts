@@ -5,7 +5,7 @@ import type { ControlFact, Fact } from './fact.ts';
 import type { Host } from './fleet.ts';
 import type { PossibleEffect } from './node-effect.ts';
 import type { Play } from './play.ts';
-import type { AnyStep, Notice } from './step.ts';
+import type { AnyChange, AnyStep, Notice } from './step.ts';
 
 /** The data that a play with `strategy: rolling` and the source of its waves (the planner) exchange. */
 
@@ -20,6 +20,8 @@ export interface Intent {
   readonly isUndecided?: true | undefined;
   /** The step's reason for its change; absent if it is undecided. */
   readonly because?: string | undefined;
+  /** Absent if it is undecided. */
+  readonly change?: Pick<AnyChange, 'diff' | 'shortDiff'> | undefined;
 }
 
 /** What a host's tasks would do if they ran now, as far as that can be predicted. */
@@ -52,6 +54,8 @@ export interface WaveSummary {
   readonly versions?: readonly { readonly from: string; readonly to: string }[];
   /** Users of the cluster notice nothing. */
   readonly harmless?: true;
+  /** A pod is started on each of its nodes, as a test. */
+  readonly startsTestPod?: true | undefined;
   /** The role of all hosts in the wave: `server`. */
   readonly role?: string;
   /** The certain impact on users. */
@@ -155,6 +159,8 @@ export interface RolloutRun {
   ask<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
   /** The same, ignoring the cache. */
   askAgain<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
+  /** Takes the locks of the cluster, which does not count as a change. @throws FleetError LOCKED */
+  lock(): Promise<void>;
   /** Locks a host, and acts on it as root. The actions must be idempotent. @returns the first error, including LOCKED */
   perform(host: string, actions: readonly (Run | Write | Remove)[]): Promise<FleetError | undefined>;
   /** @throws FleetError why the gate has not opened */
@@ -169,12 +175,9 @@ export interface WaveSource {
   next(outlook: RolloutInput, run?: RolloutRun): Promise<Rollout | Stop>;
   /** Called before each play that is not rolling. Not in a plan. */
   beforePlay?(play: Play, run: RolloutRun): Promise<void>;
-  /**
-   * Called at the end of an apply in which no host has failed. An error fails the run.
-   * @param isComplete false if the run has stopped before its last play
-   */
-  finish?(run: RolloutRun, isComplete: boolean): Promise<void>;
-  /** Whether a plan has found work for `finish`, so that an apply is needed even if no task changes anything. */
+  /** Called at the end of an apply in which all plays have run, and no host has failed. An error fails the run. */
+  finish?(run: RolloutRun): Promise<void>;
+  /** Whether a plan has found something to wait for, so that an apply is needed even if no task changes anything. */
   readonly needsFinish?: boolean;
   /** Whether the run continues if all hosts of this play failed before it. Default: it ends before its first change. */
   continuesWithout?(play: Play): boolean;

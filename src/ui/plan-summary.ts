@@ -190,6 +190,8 @@ export function versionLines(events: readonly StampedEvent[]): readonly string[]
   return rolloutLines({ ...planned, waves }).map(({ text }) => text);
 }
 
+const testPodNotice = 'each node must start a test pod, which is deleted again';
+
 /** One sentence for all waves that do the same: `Install k3s on server-1, then on 12 agents, 3 at a time`. */
 function rolloutLines({ play, waves }: Waves): readonly PlanLine[] {
   return groupBy(waves, ({ what, wave }) => what ?? wave).map((same) => {
@@ -200,7 +202,9 @@ function rolloutLines({ play, waves }: Waves): readonly PlanLine[] {
     );
     return {
       text: `${capitalized(oneLine(what))} on ${parts.join(', then on ')}.`,
-      more: [...notices].map((notice) => `${capitalized(oneLine(notice))}.`),
+      more: [...notices, ...(same.some(({ startsTestPod }) => startsTestPod) ? [testPodNotice] : [])].map(
+        (notice) => `${capitalized(oneLine(notice))}.`,
+      ),
       values: [],
     };
   });

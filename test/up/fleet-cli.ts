@@ -6,6 +6,7 @@
  *     const running = cli.start(['up', '--yes', '--output', 'json']);
  *     await running.until((event) => event.kind === 'task-started'); running.kill('SIGKILL'); await running.ended;
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdir, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
@@ -13,6 +14,7 @@ import { Ajv } from 'ajv';
 import { inject } from 'vitest';
 import { type EventKind, eventJsonSchema, type StampedEvent } from '../../src/engine/event.ts';
 import { type CommandOutput, type ProcessSettings, runInReusedProcess } from '../cli/reused-process.ts';
+import { realReleases } from '../fleet/k3s-artifacts.ts';
 
 /** An event of one kind, as a line of `--output json` has it. */
 export type EventOf<Kind extends EventKind> = Extract<StampedEvent, { kind: Kind }>;
@@ -78,6 +80,18 @@ export function ofKind<Kind extends EventKind>(
   kind: Kind,
 ): readonly EventOf<Kind>[] {
   return events.filter((event): event is EventOf<Kind> => event.kind === kind);
+}
+
+/** The errors of the hosts and of the run, in order. */
+export function errorsOf({ events }: Pick<Ended, 'events'>): readonly EventOf<'run-failed'>['error'][] {
+  return events.flatMap((event) =>
+    event.kind === 'host-failed' || event.kind === 'run-failed' ? event.error : [],
+  );
+}
+
+/** The hosts of each wave that has started: `agent-1,agent-2`. */
+export function wavesOf({ events }: Pick<Ended, 'events'>): readonly string[] {
+  return ofKind(events, 'wave-started').map(({ hosts }) => hosts.join());
 }
 
 /** `host: task (item)`, as tests name a task that ended so. */
@@ -250,7 +264,12 @@ export class FleetCli {
 
   #settings({ env }: CliOptions): ProcessSettings {
     const { PATH, TMPDIR, DOCKER_HOST } = process.env;
-    return { cwd: this.folder, env: { PATH, TMPDIR, DOCKER_HOST, HOME: this.home, NO_COLOR: '1', ...env } };
+    // The stand-in has pressure only where a test asks for it, and that test sets a watch.
+    const FLEET_PRESSURE_WATCH = realReleases() === undefined ? '0' : '';
+    return {
+      cwd: this.folder,
+      env: { PATH, TMPDIR, DOCKER_HOST, FLEET_PRESSURE_WATCH, HOME: this.home, NO_COLOR: '1', ...env },
+    };
   }
 
   async #runInReusedProcess(args: readonly string[], options: CliOptions): Promise<Ended> {

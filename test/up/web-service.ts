@@ -9,7 +9,14 @@ const nodePort = 30080;
 export const crashMarker = '/srv/web/crash';
 
 /** Returns when both replicas answer through every node. They have no PodDisruptionBudget, and run on the agents. */
-export async function deployWebService(nodes: FakeFleet, startS: number): Promise<void> {
+export async function deployWebService(
+  nodes: FakeFleet,
+  startS: number,
+  onAgents: 'required' | 'preferred' = 'required',
+): Promise<void> {
+  const agents = '{matchExpressions: [{key: node-role.kubernetes.io/control-plane, operator: DoesNotExist}]}';
+  const affinity =
+    onAgents === 'required' ? `{nodeSelectorTerms: [${agents}]}` : `[{weight: 100, preference: ${agents}}]`;
   const image = await on({ nodes }, 'server-1', `k3s ctr images ls -q | grep -m 1 'busybox:[^@]*$'`);
   await on(
     { nodes },
@@ -26,8 +33,7 @@ spec:
     spec:
       affinity:
         nodeAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            nodeSelectorTerms: [{matchExpressions: [{key: node-role.kubernetes.io/control-plane, operator: DoesNotExist}]}]
+          ${onAgents}DuringSchedulingIgnoredDuringExecution: ${affinity}
       volumes: [{name: host, hostPath: {path: /srv/web, type: DirectoryOrCreate}}]
       containers:
       - name: web

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { recordPath } from '../../src/k3s/workloads/facts/rollout-record.ts';
 import { repositoryRoot } from '../fleet/docker.ts';
 import { realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
-import { type Ended, FleetCli, ofKind } from './fleet-cli.ts';
+import { errorsOf, FleetCli, ofKind, wavesOf } from './fleet-cli.ts';
 import { on } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 
@@ -42,9 +42,6 @@ spec:
   /** Ready and all pods. */
   const pods = () => kubectl('get deployment web -o jsonpath={.status.availableReplicas}/{.status.replicas}');
   const untilPods = (counts: string) => expect.poll(pods, { timeout: 60_000, interval: 300 }).toBe(counts);
-  const errorsOf = ({ events }: Ended) =>
-    [...ofKind(events, 'host-failed'), ...ofKind(events, 'run-failed')].map(({ error }) => error);
-  const wavesOf = ({ events }: Ended) => ofKind(events, 'wave-started').map(({ hosts }) => hosts.join());
   const snapshots = async () =>
     Number(
       await on(

@@ -30,7 +30,7 @@ export const tolerateDown = {
 export const acceptUnavailable = {
   flags: '--accept-unavailable',
   description:
-    'Continue without the workloads that an earlier run has left unavailable. All others are still protected.',
+    'Continue without the workloads that an earlier run has left unavailable, and without a node that has failed its check. All others are still protected.',
 } as const satisfies Flag;
 
 /** For commands that apply the inventory. */

@@ -65,15 +65,17 @@ export async function performAlone(
     }
     case 'wait': {
       const target = sessionOf(action.host);
+      const actor = sessionOf(action.actsOn ?? action.host);
       const known = await acting(
         waitUntilHolds(
           action,
           target,
           signal,
           (reason) => report.waiting(action.what, reason, scaled(action.deadlineMs)),
-          (script) => context.beforeChange(target).then(() => locks.act(target, script)),
+          (script) => context.beforeChange(actor).then(() => locks.act(actor, script)),
         ),
       );
+      for (const warning of action.warnings?.() ?? []) report.warning(warning);
       const derived = storeWaitResult(action, known, target);
       if (derived !== undefined && target === session) observed.set(...derived);
       return;

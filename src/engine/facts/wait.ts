@@ -3,6 +3,7 @@ import { amended, runAgain } from '../../core/declare-error.ts';
 import { FleetError } from '../../core/errors.ts';
 import type { ShellScript } from '../../core/shell.ts';
 import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
+import type { Answer } from '../../ssh/connection.ts';
 import type { Wait, WaitProblem } from '../action.ts';
 import { type FailedWait, waitHopeless, waitTimedOut } from '../error-codes.ts';
 import type { Fact } from '../fact.ts';
@@ -19,7 +20,7 @@ const maxProbingMs = 3000;
 const maxUnreachableMs = 120_000;
 
 /** Runs the `retry` or the `undo` of a wait, which change the host like any action. */
-export type ActInWait = (script: ShellScript) => Promise<unknown>;
+export type ActInWait = (script: ShellScript) => Promise<Answer>;
 
 /**
  * Polls a fact until its condition is met, and returns the last result. An unreachable host is retried for two minutes, because it may be
@@ -86,10 +87,14 @@ async function pollUntilHolds(
     if (verdict !== lastReason) onReason(verdict);
     lastReason = verdict;
     const again = known !== undefined && 'value' in known ? wait.retry?.(known.value) : undefined;
-    if (again !== undefined) await act?.(again);
+    const answer = again === undefined ? undefined : await act?.(again);
+    if (answer !== undefined) wait.retried?.(answer);
     // After the first positive probe the condition is usually met a moment later, so poll again at once.
     if (positiveProbes === 1 && wait.everyMs === undefined && !signal.aborted) continue;
-    const everyMs = wait.everyMs ?? pauseAfter(awakeMs() - askedAt, askedAt - startedAt, wait.glance);
+    const everyMs =
+      wait.nextPollInMs?.() ??
+      wait.everyMs ??
+      pauseAfter(awakeMs() - askedAt, askedAt - startedAt, wait.glance);
     await pause(Math.min(everyMs, Math.max(0, deadline - awakeMs())), signal);
   }
 }

@@ -77,8 +77,7 @@ export class Locks {
    * @throws FleetError LOCKED that names the holder; INTERRUPTED if the run has lost a lock
    */
   async acquire(session: HostSession): Promise<void> {
-    this.#leadersTaken ??= this.#takeLeaders();
-    await this.#leadersTaken;
+    await this.acquireLeaders();
     await this.#lease.confirm(session.host);
     await kept(this.#acquired, session, () =>
       this.#takeHost(session).catch((error) => {
@@ -86,6 +85,12 @@ export class Locks {
         throw error;
       }),
     );
+  }
+
+  /** The first part of `acquire`. */
+  acquireLeaders(): Promise<void> {
+    this.#leadersTaken ??= this.#takeLeaders();
+    return this.#leadersTaken;
   }
 
   /** For the actions of one round trip. Pass their answers to `wasRefused`. @throws FleetError INTERRUPTED if the run has lost a lock */

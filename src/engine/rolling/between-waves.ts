@@ -57,6 +57,10 @@ export class BetweenWaves implements RolloutRun {
     return this.ask(host, fact);
   }
 
+  lock(): Promise<void> {
+    return this.context.locks.acquireLeaders();
+  }
+
   async perform(host: string, actions: readonly (Run | Write | Remove)[]): Promise<FleetError | undefined> {
     const unreachable = this.#whyUnreachable(host);
     if (unreachable !== undefined) return unreachable;

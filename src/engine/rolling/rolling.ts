@@ -209,6 +209,7 @@ export class Rolling {
           installs: more.installs,
           versions: more.versions && [...more.versions],
           harmless: more.harmless,
+          startsTestPod: more.startsTestPod,
           role: more.role,
           interrupts: more.interrupts,
           dangers: more.dangers && [...more.dangers],

@@ -153,15 +153,11 @@ export class Run {
   }
 
   async #playsToTheEnd(context: RunContext): Promise<void> {
-    let isComplete = false;
-    try {
-      isComplete = await this.#plays(context);
-    } finally {
-      const hasFailed = (host: string): boolean =>
-        context.stateOf(host).failed !== undefined && !this.#initialFacts.isLeftOut(host);
-      if (context.mode === 'apply' && !context.signal.aborted && ![...context.knownHosts()].some(hasFailed))
-        await this.options.waves?.finish?.(this.#betweenWaves(context), isComplete);
-    }
+    if (!(await this.#plays(context))) return;
+    const hasFailed = (host: string): boolean =>
+      context.stateOf(host).failed !== undefined && !this.#initialFacts.isLeftOut(host);
+    if (context.mode === 'apply' && !context.signal.aborted && ![...context.knownHosts()].some(hasFailed))
+      await this.options.waves?.finish?.(this.#betweenWaves(context));
   }
 
   /**

@@ -9,6 +9,7 @@ export class ImpactAssessor {
   constructor(
     private readonly decider: Decider,
     private readonly report: TaskReport,
+    private readonly isRolling: boolean,
   ) {}
 
   /** Reports the warnings of a plan's checks, and adds their other findings to the plan. */
@@ -26,7 +27,10 @@ export class ImpactAssessor {
 
   /** Reports the warnings of the checks, and returns their other findings. */
   async assess(ready: ReadyTask, checks: readonly ImpactCheck[]): Promise<AssessedImpact> {
-    const impacts = await this.#run(ready, checks);
+    const impacts = await this.#run(
+      ready,
+      checks.filter(({ isMadeByRollout }) => !(this.isRolling && isMadeByRollout)),
+    );
     for (const warning of impacts.flatMap(({ warnings = [] }) => warnings))
       this.report.warning(ready, warning);
     return {

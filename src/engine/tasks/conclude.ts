@@ -90,6 +90,7 @@ export class Conclusions {
       changes,
       isUndecided: ending.knownAfterApply,
       because: ending.knownAfterApply === true || named.task.noLog ? undefined : because,
+      change: ending.change,
     });
     this.#finished(named, scope, changes ? 'would-change' : 'unchanged', because, ending);
   }

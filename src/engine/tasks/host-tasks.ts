@@ -68,7 +68,7 @@ export class HostTasks {
     this.checkMode = new CheckMode(context, host.name);
     this.#conclusions = new Conclusions(context, play, host.name, this.report, this.registered, callbacks);
     this.#decider = new Decider(context, host);
-    this.#assessor = new ImpactAssessor(this.#decider, this.report);
+    this.#assessor = new ImpactAssessor(this.#decider, this.report, play.strategy === 'rolling');
     const applier = new Applier(context, host.name, this.#decider, this.report);
     this.#queue = new TaskQueue(host.name, this.#decider, this.#assessor, applier, context.signal);
     this.#oneByOne =

@@ -123,6 +123,7 @@ export { k3sRestoreStoppedStep } from '../snapshots/restore-stopped.ts';
 export { k3sSnapshotStep } from '../snapshots/snapshot.ts';
 export { k3sSnapshotAbsentStep } from '../snapshots/snapshot-absent.ts';
 export { k3sSnapshotScheduleStep } from '../snapshots/snapshot-schedule.ts';
+export { k3sNodeCheckStep } from '../upgrade/check-node.ts';
 export { k3sDrainStep, k3sUncordonStep } from '../upgrade/drain.ts';
 export { k3sFailedStep } from '../upgrade/failed.ts';
 export { k3sKeepStep } from '../upgrade/keep.ts';

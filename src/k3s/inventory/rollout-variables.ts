@@ -40,7 +40,7 @@ export const rolloutVariables = {
     scope: 'node',
     default: true,
     description:
-      'Whether a rollout waits after each wave until the workloads are as available as before, and keeps a ready pod of every workload that has several. The value of the first server holds for the cluster.',
+      'Whether a rollout waits after each wave until the workloads are as available as before, checks that each changed node runs pods, and keeps a ready pod of every workload that has several. The value of the first server holds for the cluster.',
   }),
   workload_timeout: seconds({
     scope: 'node',

@@ -2,7 +2,7 @@ import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Run } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { cordonAnnotation, drainAnnotation, type K3sNode } from '../facts/nodes.ts';
+import { cordonAnnotation, drainAnnotation, drainBaselineAnnotation, type K3sNode } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { K3sNodeView } from './node.ts';
 
@@ -20,6 +20,13 @@ function marks(annotations: Readonly<Record<string, string | null>>, unschedulab
 export function cordonScript(name: string): ShellScript {
   return sh`${kubectl} patch node ${name} --type=merge -p ${marks({ [cordonAnnotation]: 'fleet' }, true)} > /dev/null`;
 }
+
+export function drainBaselineScript(name: string, baseline: string): ShellScript {
+  return sh`${kubectl} patch node ${name} --type=merge -p ${marks({ [drainBaselineAnnotation]: baseline })} > /dev/null`;
+}
+
+/** The purpose of a drain after which the Node is deleted. Until then the Node keeps the baseline of the drain. */
+export const forRemoval = 'removal';
 
 /** Whether the cordon for a drain is fleet's to set and to remove. */
 export function ownsCordon({ unschedulable, cordonedByFleet }: K3sNode): boolean {
@@ -77,10 +84,14 @@ export function drainScript(
     ...(settings.drainDeleteEmptyDir ? ['--delete-emptydir-data'] : []),
     ...(settings.drainForce ? ['--force'] : []),
   ];
+  const annotations = [
+    `${drainAnnotation}=${purpose}`,
+    ...(purpose === forRemoval ? [] : [`${drainBaselineAnnotation}-`]),
+  ];
   return sh`node=${name}
 ${cordons ? sh`${cordonScript(name)} || exit 1` : sh`:`}
 if said=$(timeout ${scaled(settings.drainTimeoutS + 20)} env ${kubectl} drain "$node" ${flags} 2>&1); then
-  ${kubectl} annotate node "$node" --overwrite ${`${drainAnnotation}=${purpose}`} > /dev/null
+  ${kubectl} annotate node "$node" --overwrite ${annotations} > /dev/null
   exit
 fi
 printf '%s\n' "$said" | grep -iE 'error|cannot' | tail -n 3 >&2
@@ -89,7 +100,7 @@ case $said in
 *'local storage'*) fix='Eviction deletes their emptyDir volumes: move that data, or set drain_delete_emptydir: true.' ;;
 *'"instance-manager-'*'disruption budget'*) fix=${longhornAdvice}
   ${blockingBudgets} ;;
-*'disruption budget'*) fix='Make the PodDisruptionBudget allow a disruption (add a replica), or set drain: false for this host.'
+*'disruption budget'*) fix='Make the PodDisruptionBudget allow a disruption: repair or delete its pods that are not ready, or set its unhealthyPodEvictionPolicy. If all are ready, add a replica, or set drain: false for this host.'
   ${blockingBudgets} ;;
 *) fix='If a pod needs longer to terminate, raise drain_timeout; drain: false leaves the pods of this host alone.' ;;
 esac

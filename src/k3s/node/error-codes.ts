@@ -103,7 +103,7 @@ interface Rollback {
 
 export const rolledBack = declareError('ROLLED_BACK', {
   explanation:
-    'k3s did not become ready on a node after a change or an upgrade, so fleet restored the previous files and version there. The error names the line of the inventory that caused it, if fleet finds one.',
+    'A node did not become ready, or could not run pods, after a change or an upgrade, so fleet restored the previous files and version there. The error names the line of the inventory that caused it, if fleet finds one.',
   message: ({ failure, restored, version }: Rollback, context) =>
     `${wordedFor(failure, context).message}\nrolled back: ${restored.join(', ')}; k3s ${version} runs as before, and the node is Ready`,
   fix: ({ failure, rejectedIn }, context) =>

@@ -1,29 +1,12 @@
 import { sh } from '../../core/shell.ts';
-import { type Action, changedMeanwhile, type Run, waitUntil } from '../../engine/action.ts';
+import { type Action, changedMeanwhile, waitUntil } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { type K3sNodes, k3sNodes, type ObservedObject } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { ServerAnswer } from './cluster-nodes.ts';
-import { drainAction } from './drain-script.ts';
-import type { K3sNodeView } from './node.ts';
 
 const removalDeadlineMs = 180_000;
-
-/**
- * Evicts the pods of a node before its removal, if its kubelet works, another node can take them, and `drain` is not
- * off.
- */
-export function drainBefore(
-  view: Pick<K3sNodeView, 'settings'>,
-  name: string,
-  { server, nodes }: ServerAnswer,
-): readonly Run[] {
-  const leaving = nodes.find((node) => node.name === name);
-  const canTake = nodes.some((node) => node.name !== name && node.ready && !node.unschedulable);
-  if (leaving?.ready !== true || !canTake || view.settings.drain === 'never') return [];
-  return [drainAction(view, leaving, 'removal', server)];
-}
 
 /**
  * Deletes a Node through a server, with the password that would prevent another machine of that name from joining. A finalizer of

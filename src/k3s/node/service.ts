@@ -116,7 +116,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     if (starts)
       actions.push(
         ...(observed.data.left === true ? [writeTombstone(node)] : []),
-        startAction(node, restarts),
+        ...(continues ? [] : [startAction(node, restarts)]),
         startWait(node, service, continues),
         nodeWait(node, name),
       );
@@ -130,6 +130,7 @@ export const k3sServiceStep = nodeStep<Observed>({
         ...(starts ? [start] : []),
       ],
       ...(node.role === 'server' ? { touches: alteredByServer(node, observed.data) } : {}),
+      ...(continues && service.enabled ? { changesNothing: true } : {}),
       after: {
         service: {
           ...service,

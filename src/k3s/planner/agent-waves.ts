@@ -1,3 +1,4 @@
+import { groupBy } from '../../core/grouping.ts';
 import { listed } from '../../core/words.ts';
 import { batchSize } from '../../engine/tasks/batches.ts';
 import type { ClusterWave, RefusedCluster, VersionChange, WaveImpact, WaveKind } from './cluster-plan.ts';
@@ -8,6 +9,7 @@ import {
   isStopped,
   type NodeView,
   needsDemotion,
+  repairRank,
 } from './cluster-view.ts';
 import { tooManyUnavailable } from './error-codes.ts';
 import { mayPass, refused } from './refusal.ts';
@@ -119,9 +121,10 @@ function atLeastOne(limit: number | string, total: number): number {
 function canariesFirst(view: ClusterView, agents: readonly NodeView[], size: number): NodeView[][] {
   const canary = new Set(view.policy.canary);
   const ordered = inRolloutOrder(view, agents, ({ node }) => (node?.cordonedByFleet === true ? 0 : 1));
-  const first = ordered.filter(({ host }) => canary.has(host));
-  const rest = ordered.filter(({ host }) => !canary.has(host));
-  return [...inBatches(first, size), ...inBatches(rest, size)];
+  const place = ({ host }: NodeView): number => repairRank(view, host) * 2 + (canary.has(host) ? 0 : 1);
+  return groupBy(ordered, (one) => String(place(one)))
+    .toSorted(([a], [b]) => place(a) - place(b))
+    .flatMap((group) => inBatches(group, size));
 }
 
 function keepingReplicas({ policy }: ClusterView, batch: readonly NodeView[]): NodeView[][] {

@@ -41,6 +41,8 @@ export interface ObservedHost {
   /** May differ from the inventory; `undefined` if k3s is not installed. */
   readonly installedRole: Role | undefined;
   readonly service: 'absent' | 'inactive' | 'activating' | 'active' | 'deactivating' | 'failed';
+  /** Different after each start of the service. */
+  readonly invocation?: string;
   /** `v1.33.4+k3s1`, from the API or the process: the file on disk may be newer. */
   readonly runningVersion: string | undefined;
   /**
@@ -58,6 +60,8 @@ export interface ObservedHost {
   readonly pending: PendingWork;
   /** With `pending: 'restart'`: how its steps disrupt the node. Default: `restart`. */
   readonly effect?: DisruptiveEffect | undefined;
+  /** With `pending: 'live'`: its steps change no setting, and only prepare a later change. */
+  readonly onlyPrepares?: boolean;
   /** Why its steps restart k3s, if they can be planned already. */
   readonly restartReason?: string | undefined;
 }
@@ -116,6 +120,10 @@ export interface Policy {
   readonly maintenance?: { readonly windows: readonly MaintenanceWindow[]; readonly now: Date } | undefined;
   /** Batches of agents are split so that each of these workloads keeps a pod. */
   readonly replicaHosts?: ReplicaHosts | undefined;
+  /** Groups of hosts that go before all others, in this order: an earlier change may have harmed them. */
+  readonly repairOrder?: readonly (readonly string[])[] | undefined;
+  /** Hosts that an earlier run has restarted, and that have not passed their check. */
+  readonly unchecked?: readonly string[] | undefined;
   readonly pauseAfter?: readonly PausePoint[] | undefined;
 }
 
@@ -136,6 +144,8 @@ export type WaveKind =
   | 'convert'
   /** Changes that need no restart, on all hosts at once. */
   | 'live'
+  /** Checks the nodes that an earlier run has changed. */
+  | 'check'
   /** Removes the cordon that an interrupted run left. */
   | 'uncordon';
 

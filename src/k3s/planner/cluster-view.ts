@@ -124,13 +124,19 @@ export function hostsOf(nodes: readonly NodeView[]): string[] {
   return nodes.map(({ host }) => host);
 }
 
-/** Sorts by rank, then canaries first, then in inventory order. */
+/** The group of a host in `repairOrder`. All other hosts follow. */
+export function repairRank({ policy: { repairOrder = [] } }: ClusterView, host: string): number {
+  const rank = repairOrder.findIndex((hosts) => hosts.includes(host));
+  return rank === -1 ? repairOrder.length : rank;
+}
+
+/** Sorts by rank, then by `repairOrder`, then canaries first, then in inventory order. */
 export function inRolloutOrder(
   view: ClusterView,
   nodes: readonly NodeView[],
   rank: (one: NodeView) => number,
 ): NodeView[] {
   const canary = new Set(view.policy.canary);
-  const place = (one: NodeView): number => rank(one) * 2 + (canary.has(one.host) ? 0 : 1);
-  return [...nodes].sort((a, b) => place(a) - place(b));
+  const place = (one: NodeView): number => repairRank(view, one.host) * 2 + (canary.has(one.host) ? 0 : 1);
+  return [...nodes].sort((a, b) => rank(a) - rank(b) || place(a) - place(b));
 }

@@ -8,7 +8,15 @@ import type {
   Policy,
   RefusedCluster,
 } from './cluster-plan.ts';
-import { type ClusterView, hasJoined, hostsOf, type NodeView, viewOf } from './cluster-view.ts';
+import {
+  type ClusterView,
+  hasJoined,
+  hostsOf,
+  isHealthy,
+  type NodeView,
+  repairRank,
+  viewOf,
+} from './cluster-view.ts';
 import {
   clusterWithoutServer,
   hostsShareNodeName,
@@ -63,7 +71,28 @@ function convergingWaves(view: ClusterView): readonly ClusterWave[] | RefusedClu
     view.policy.joinsTogether === true
       ? withJoinsMerged(servers.waves, agents)
       : [...servers.waves, ...agents];
-  return [...uncordonWave(view, workedOnIn(restarting)), ...restarting];
+  const waves = [...checkWave(view, workedOnIn(restarting)), ...inRepairOrder(view, restarting)];
+  return [...uncordonWave(view, workedOnIn(waves)), ...waves];
+}
+
+/** Agents may go before servers if nodes only restart, because then no wave needs an earlier one. */
+function inRepairOrder(view: ClusterView, waves: readonly ClusterWave[]): readonly ClusterWave[] {
+  const rank = ({ hosts: [host = ''] }: ClusterWave): number => repairRank(view, host);
+  const isFree =
+    waves.every(({ kind }) => kind === 'restart') && view.servers.every((one) => isHealthy(view, one));
+  return isFree ? waves.toSorted((a, b) => rank(a) - rank(b)) : waves;
+}
+
+/** Hosts with a wave are checked in it. The check needs the API. */
+function checkWave(view: ClusterView, busy: ReadonlySet<string>): readonly ClusterWave[] {
+  const hosts = hostsOf(
+    all(view).filter(
+      ({ workable, host }) => workable && view.policy.unchecked?.includes(host) && !busy.has(host),
+    ),
+  );
+  if (hosts.length === 0 || view.nodes === undefined) return [];
+  const because = 'an earlier run has changed them, and they have not passed their check';
+  return [{ kind: 'check', hosts, because, gates: [{ kind: 'ready', hosts }], ...noDisruption() }];
 }
 
 function agentWavesAfter(

@@ -59,6 +59,7 @@ function isDisruptive(view: ClusterView, wave: ClusterWave): boolean {
     case 'join':
     case 'start':
     case 'live':
+    case 'check':
     case 'uncordon':
       return false;
   }

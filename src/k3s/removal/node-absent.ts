@@ -19,7 +19,7 @@ import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { isNodeOf, type NodesByServer, nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node/node.ts';
-import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
+import { deleteNode, sameNode } from '../node/node-removal.ts';
 import { askIdentity, askService } from '../node/queries.ts';
 import { stopAction } from '../node/start-stop-restart.ts';
 import { strandedVolumes } from '../node/stranded-volumes.ts';
@@ -28,11 +28,15 @@ import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-serve
 import { leavingDropIn, unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import { podsLost } from '../upgrade/drain.ts';
+import { drainBeforeDeletion, drainImpact } from '../workloads/drain.ts';
 import { noRemainingServerAnswers, removalDeletesPods } from './error-codes.ts';
 
 const args = argumentsOf([], {
   node: text(
     'The Kubernetes name of a node whose machine is gone. The step then runs on a server that stays. Default: the node of this host.',
+  ),
+  along_with: list(
+    'The Kubernetes names of the other nodes that are being removed. No workload counts on them.',
   ),
   through: list('The servers to use, if some are known not to answer. Default: all servers of the cluster.'),
 });
@@ -93,7 +97,10 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
         (known) =>
           known.name === name && node.cluster.nodes.some((one) => isNodeOf(viewOf(one, host.fleet), known)),
       );
-    const draining = isDead ? [] : drainBefore(node, name, answering);
+    const leaving = [name, ...(args.along_with ?? [])];
+    const draining = isDead
+      ? []
+      : drainBeforeDeletion(node, name, answering, { leaving, waitsForNothing: !isOwn });
     // Without drain_force a drain stops at such a pod, before anything is lost.
     const isKept = draining.length > 0 && !node.settings.drainForce;
     const lost = (isKept ? [] : (observed.barePods.get(answering.server) ?? [])).filter(
@@ -102,7 +109,10 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
     const [first = deletion, ...others] = [...draining, ...stopping, deletion];
     return change(removalReason(name, answering.nodes), [first, ...others, ...rest], {
       ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
-      impact: [strandedVolumes([name], answering)],
+      impact: [
+        ...drainImpact(node, name, answering.server, { leaving, drains: isOwn && draining.length > 0 }),
+        strandedVolumes([name], answering),
+      ],
       after: {
         service:
           mayStop && stopping.length > 0 ? { ...observed.service, state: 'inactive' } : observed.service,

@@ -13,14 +13,15 @@ import { nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
 import { placesOf, uninstallExclusionsOf } from '../node/k3s-places.ts';
 import { kubeletSwapFile } from '../node/kubelet-swap.ts';
 import { type K3sNodeView, observedNodeName } from '../node/node.ts';
-import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
+import { deleteNode, sameNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
 import type { ObservedNodes } from '../node/own-node.ts';
 import { askIdentity, askInstallation, askServerData } from '../node/queries.ts';
 import { stopAction } from '../node/start-stop-restart.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { configPath, unitName } from '../rules/paths.ts';
-import { withReplicasMoved } from '../workloads/move-replicas.ts';
+import { drainBeforeDeletion } from '../workloads/drain.ts';
+import { newestRecord, type RecordReading, rolloutRecord } from '../workloads/facts/rollout-record.ts';
 import { absentActions, uninstallDanger } from './absent.ts';
 import { noRemainingServerAnswers } from './error-codes.ts';
 
@@ -29,6 +30,8 @@ interface Observed extends ObservedNodes {
   readonly service: InUse;
   readonly data: ServerData;
   readonly traces: K3sTraces;
+  /** By server. */
+  readonly records: ReadonlyMap<string, RecordReading | undefined>;
 }
 
 /**
@@ -46,6 +49,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     service: ask(inUse(node.role === 'server' ? 'agent' : 'server', node.settings.systemdDir)),
     data: askServerData(node),
     traces: ask(k3sTraces(formerPlaces(node))),
+    records: askEach(node.servers, rolloutRecord),
     hostName: askIdentity(node),
     nodes: askEach(
       node.servers.filter((server) => server !== host.name),
@@ -86,9 +90,9 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     const leaving: readonly Action[] =
       registered !== undefined
         ? [
-            ...drainBefore(node, name, answering).flatMap((drain) =>
-              withReplicasMoved(drain, node, registered),
-            ),
+            ...drainBeforeDeletion(node, name, answering, {
+              rollout: newestRecord(observed.records.values())?.rollout,
+            }),
             ...(stops ? [stopAction(unitName(was))] : []),
             ...deleteNode(name, answering.server, sameNode(name, answering)),
           ]

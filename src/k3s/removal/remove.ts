@@ -63,6 +63,7 @@ export async function removeNodes(
     staying,
     speaker: gone.length === 0 ? [] : staying.slice(0, 1),
     gone,
+    removed_nodes: [...gone, ...leaving.flatMap((host) => observed.nodeNameOf(host) ?? [])],
   };
   const playbook = { command: 'remove', playbook: 'remove', vars, question: 'Remove them?' };
   const outcome = await confirmPlaybook(loaded, playbook, options, context);

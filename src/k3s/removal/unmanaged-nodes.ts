@@ -1,6 +1,7 @@
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import type { Action } from '../../engine/action.ts';
 import { askEach } from '../../engine/fact.ts';
+import type { ImpactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
@@ -13,11 +14,12 @@ import {
   withoutNode,
 } from '../node/cluster-nodes.ts';
 import { k3sStep } from '../node/k3s-step.ts';
-import { k3sNode, observedNodeName } from '../node/node.ts';
-import { deleteNode, drainBefore, sameNode } from '../node/node-removal.ts';
+import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
+import { deleteNode, sameNode } from '../node/node-removal.ts';
 import { inDataFolder } from '../node/queries.ts';
 import { strandedVolumes } from '../node/stranded-volumes.ts';
 import { whyNotRemoveNode } from '../planner/may-server-stop.ts';
+import { drainBeforeDeletion, drainImpact } from '../workloads/drain.ts';
 import { nodesNotInInventory, pruneLimited, pruneWithUnreachableHosts } from './error-codes.ts';
 
 const args = argumentsOf([], {
@@ -91,27 +93,27 @@ function removed(
   unmanaged: readonly string[],
   observed: Observed,
   answering: ServerAnswer,
-  view: Parameters<typeof drainBefore>[0],
+  view: K3sNodeView,
 ): Plan<Observed> {
   const { server } = answering;
   let { nodes } = answering;
   let remaining = observed.nodes;
   const isReady = (name: string): boolean => nodes.some((node) => node.name === name && node.ready);
   const actions: Action[] = [];
+  const impact: ImpactCheck[] = [];
   for (const name of unmanaged.toSorted((a, b) => Number(isReady(a)) - Number(isReady(b)))) {
     const obstacle = whyNotRemoveNode(nodes, name);
     if (obstacle !== undefined) return refuseWith(obstacle);
-    actions.push(
-      ...drainBefore(view, name, { server, nodes }),
-      ...deleteNode(name, server, sameNode(name, answering)),
-    );
+    const draining = drainBeforeDeletion(view, name, { server, nodes }, { leaving: unmanaged });
+    impact.push(...drainImpact(view, name, server, { leaving: unmanaged, drains: draining.length > 0 }));
+    actions.push(...draining, ...deleteNode(name, server, sameNode(name, answering)));
     nodes = nodes.filter((node) => node.name !== name);
     remaining = withoutNode(remaining, name);
   }
   const [first, ...rest] = actions;
   if (first === undefined) return unchanged('all nodes are in the inventory');
   return change(`missing from the inventory: ${unmanaged.join(', ')}`, [first, ...rest], {
-    impact: [strandedVolumes(unmanaged, answering)],
+    impact: [...impact, strandedVolumes(unmanaged, answering)],
     after: { nodes: remaining },
   });
 }

@@ -30,10 +30,11 @@ import { viewOf as clusterView } from '../planner/cluster-view.ts';
 import { planCluster } from '../planner/plan-cluster.ts';
 import type { Disruption } from '../workloads/disruption.ts';
 import { rolloutRecord } from '../workloads/facts/rollout-record.ts';
+import { pressureWatchS } from '../workloads/node-check.ts';
 import { type GateOptions, WorkloadGate } from '../workloads/workload-gate.ts';
 import { desiredCluster } from './desired.ts';
-import { disruptionsIn } from './disruptions.ts';
-import { gatedWaves } from './gated-waves.ts';
+import { changesIn, disruptionsIn } from './disruptions.ts';
+import { gatedWaves, noteFailures, stopsRollout } from './gated-waves.ts';
 import { type Observation, observe, observedHosts, queriesFor } from './observe.ts';
 import { converges, inPlaceWork, needsMaintenanceWindow } from './pending-work.ts';
 import { noticeOf, wordsOf } from './wave-words.ts';
@@ -70,9 +71,8 @@ class ClusterWaveSource implements WaveSource {
     const settings = this.#settings;
     if (workloads === undefined || !settings.workloadGate) return undefined;
     const servers = this.cluster.servers.map(({ name }) => name);
-    const gate = await WorkloadGate.open(run, { ...workloads, servers, settings });
-    this.needsFinish = run.isPlan && gate.isOpen;
-    return gate;
+    const watchS = pressureWatchS(process.env.FLEET_PRESSURE_WATCH);
+    return WorkloadGate.open(run, { ...workloads, servers, settings, watchS });
   });
 
   constructor(
@@ -105,7 +105,11 @@ class ClusterWaveSource implements WaveSource {
       work !== undefined ||
       this.#isServer(name) ||
       policy.canary.includes(name) ||
-      run?.failureOf(name)?.code === 'WORKLOAD_UNAVAILABLE';
+      stopsRollout(run?.failureOf(name));
+    const gate = run && (await this.#gateOf(run));
+    const isStarting = [...observed.hosts.values()].some(({ service }) => service === 'activating');
+    this.needsFinish = run?.isPlan === true && (gate?.isOpen === true || isStarting);
+    if (run !== undefined && gate !== undefined) await noteFailures(gate, outlook, run);
     // The same failure would hit the next server. The failed hosts report their own errors, so none is added.
     if (failed.some(ends) || out.some((name) => this.#isServer(name)))
       return { verdict: 'stop', failed: out };
@@ -115,7 +119,6 @@ class ClusterWaveSource implements WaveSource {
     const replan = (changes: Partial<Policy>): Rollout | Stop =>
       this.#plan(outlook, desired, state, { ...policy, ...changes }, out);
     const rollout = replan({});
-    const gate = run && (await this.#gateOf(run));
     if (rollout.verdict === 'stop' || run === undefined || gate === undefined) return rollout;
     return gatedWaves({ rollout, replan, view: clusterView(desired, state, policy) }, gate, outlook, run);
   }
@@ -127,18 +130,20 @@ class ClusterWaveSource implements WaveSource {
       stepsOf(play).some((step) => effectsOf(step).includes('restart'))
         ? await this.#gateOf(run)
         : undefined;
-    if ((await gate?.observe()) === undefined) return;
+    if (gate === undefined) return;
+    await gate.lock();
+    await gate.observe();
     const restarts = play.hosts.map(async (host): Promise<Disruption> => {
       const view = k3sNode(viewOf(host, this.fleet));
       const node = observedNodeName(view, await run.ask(host.name, askIdentity(view).fact));
       return { host: host.name, node, drains: 'no', reboots: false, changesRole: false };
     });
-    await gate?.begin(await Promise.all(restarts));
+    await gate.begin(await Promise.all(restarts));
   }
 
-  async finish(run: RolloutRun, isComplete: boolean): Promise<void> {
+  async finish(run: RolloutRun): Promise<void> {
     const gate = await this.#gateOf(run);
-    await (isComplete ? gate?.finish(run.plays.flatMap(stepsOf).includes(k3sDnsStep)) : gate?.suspend());
+    await gate?.finish(run.plays.flatMap(stepsOf).includes(k3sDnsStep));
   }
 
   /** @param out hosts that have failed because their preview did */
@@ -164,7 +169,8 @@ class ClusterWaveSource implements WaveSource {
     // No wave needs the reports of etcd's leader, which take up to 15 s each. They are awaited once, so that kubectl shows them afterwards.
     const last = this.options.joinsTogether === true ? undefined : plan.waves.at(-1);
     const voting = last?.gates.flatMap((gate) => (gate.kind === 'voter' ? gate.hosts : [])) ?? [];
-    const disruptionsOf = disruptionsIn(clusterView(desired, observed, policy), previews);
+    const view = clusterView(desired, observed, policy);
+    const disruptionsOf = disruptionsIn(view, changesIn(view, { play, previews }));
     const waves = plan.waves.map((wave) => ({
       ...this.#wave(wave, wave === last ? [...observed.unreported, ...voting] : []),
       ...wordsOf(wave, known),

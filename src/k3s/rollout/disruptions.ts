@@ -1,8 +1,12 @@
-import type { Intent, PreviewedHost, Wave } from '../../engine/waves.ts';
-import type { ClusterView, NodeView } from '../planner/cluster-view.ts';
+import { oncePer } from '../../core/once-per.ts';
+import { stepsOf } from '../../engine/tasks/entries.ts';
+import type { Intent, RolloutInput, Wave } from '../../engine/waves.ts';
+import { type ClusterView, hostsOf, type NodeView } from '../planner/cluster-view.ts';
+import { differInEtcdMinor } from '../rules/etcd-path.ts';
 import { compareVersions } from '../rules/version.ts';
-import type { Disruption } from '../workloads/disruption.ts';
-import type { DownNode } from '../workloads/workload-gate.ts';
+import type { Disruption, DownNode } from '../workloads/disruption.ts';
+import { type Edit, editOf, editsIn, filesEdit } from '../workloads/edits.ts';
+import { checksNode, inPlaceWork } from './pending-work.ts';
 
 const disruptiveKinds: ReadonlySet<string> = new Set([
   'restart',
@@ -12,25 +16,68 @@ const disruptiveKinds: ReadonlySet<string> = new Set([
   'convert',
 ]);
 
-/** @returns what a wave does to the pods of those of its nodes that are up */
-export function disruptionsIn(
+type ByWave = (wave: Wave) => readonly Disruption[];
+
+/** @returns what a wave does to each of its nodes */
+export function changesIn(
   view: ClusterView,
-  previews: readonly PreviewedHost[],
-): (wave: Wave) => readonly Disruption[] {
-  const up = new Map(
-    [...view.servers, ...view.agents].filter((one) => isUp(view, one)).map((one) => [one.host, one]),
-  );
+  { play, previews }: Pick<RolloutInput, 'play' | 'previews'>,
+): ByWave {
+  const nodes = new Map([...view.servers, ...view.agents].map((one) => [one.host, one]));
   const intents = new Map(
     previews.map(({ host, intents }) => [host.name, intents.filter(({ changes }) => changes)]),
   );
   const versions = new Set<string | undefined>(view.nodes?.map(({ version }) => version));
+  const isChecked = stepsOf(play).some(checksNode);
+  const editsOn = oncePer((one: NodeView) => editsOf(one, intents.get(one.host) ?? []));
   return ({ kind, hosts }) =>
-    (disruptiveKinds.has(kind) ? hosts : [])
-      .flatMap((host) => up.get(host) ?? [])
+    hosts
+      .flatMap((host) => nodes.get(host) ?? [])
       .map((one) => ({
         ...disruptionOf(one, intents.get(one.host) ?? [], kind === 'convert'),
         rejoinsOlderNodes: kind === 'downgrade' && versions.has(one.target?.text),
+        // Lazy, because it parses YAML, and most callers need none.
+        get edits() {
+          return inPlaceWork(play) === undefined ? editsOn(one) : [];
+        },
+        check: isChecked && kind !== 'convert' && one.node !== undefined ? checkOf(one) : undefined,
       }));
+}
+
+/** @returns what a wave does to the pods of those of its nodes that are up */
+export function disruptionsIn(view: ClusterView, changesOf: ByWave): ByWave {
+  const up = new Set(hostsOf([...view.servers, ...view.agents].filter((one) => isUp(view, one))));
+  return (wave) => (disruptiveKinds.has(wave.kind) ? changesOf(wave).filter(({ host }) => up.has(host)) : []);
+}
+
+function editsOf({ version, target, observed }: NodeView, intents: readonly Intent[]): readonly Edit[] {
+  const edits = [
+    ...(target === undefined || version?.text === target.text
+      ? []
+      : [editOf('k3s_version', version?.text, target.text)]),
+    // The steps of k3s show all of the user's settings in the short plan.
+    ...editsIn(
+      intents.flatMap(
+        ({ step, change }) => change?.shortDiff ?? (step?.k3s === undefined ? change?.diff : undefined) ?? [],
+      ),
+    ),
+  ];
+  // Somebody has edited the files on the node, or a killed run has written them.
+  const hasOtherFiles =
+    intents.some(({ step }) => step?.k3s?.rollout?.converges) && observed?.service === 'active';
+  return edits.length === 0 && hasOtherFiles ? [filesEdit] : edits;
+}
+
+function checkOf({ desired, observed, version, target }: NodeView): Disruption['check'] {
+  const isIrreversible =
+    version !== undefined &&
+    target !== undefined &&
+    (version.minor !== target.minor || (observed?.data === 'etcd' && differInEtcdMinor(version, target)));
+  return {
+    role: desired.role,
+    invocation: observed?.invocation ?? '',
+    irreversibleAt: isIrreversible ? target.text : undefined,
+  };
 }
 
 /** Agents outside the play are not observed, so only their Node counts. */

@@ -1,15 +1,22 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
+import { FleetError } from '../../core/errors.ts';
+import { isLocked } from '../../engine/locks/lock-errors.ts';
 import type { Play } from '../../engine/play.ts';
 import { stepsOf } from '../../engine/tasks/entries.ts';
 import type { Rollout, RolloutInput, RolloutRun, RolloutWave, Stop } from '../../engine/waves.ts';
+import { rolledBack } from '../node/error-codes.ts';
 import type { Policy } from '../planner/cluster-plan.ts';
-import type { ClusterView } from '../planner/cluster-view.ts';
+import { type ClusterView, hasBegun, hostsOf } from '../planner/cluster-view.ts';
 import { type ReplicaHosts, splitBatch } from '../planner/split-batch.ts';
+import { repairOrder } from '../workloads/changed-nodes.ts';
 import type { Disruption } from '../workloads/disruption.ts';
-import { workloadsUnchecked } from '../workloads/error-codes.ts';
-import { blockingBudgets, interruptions, nodesServing } from '../workloads/forecast.ts';
+import { nodeCheckFailed, workloadsUnchecked } from '../workloads/error-codes.ts';
+import { interruptions, nodesServing } from '../workloads/forecast.ts';
+import { changedNodes, isOnlyReverted, whyNotChange } from '../workloads/gate-state.ts';
 import type { WorkloadGate } from '../workloads/workload-gate.ts';
 import { availablePods, type WorkloadState } from '../workloads/workload-state.ts';
-import { disruptionsIn, downNodes } from './disruptions.ts';
+import { changesIn, disruptionsIn, downNodes } from './disruptions.ts';
+import { checksNode, converges } from './pending-work.ts';
 
 /** The planner's waves, and the way to plan them again. */
 interface Planned {
@@ -18,82 +25,178 @@ interface Planned {
   readonly replan: (changes: Partial<Policy>) => Rollout | Stop;
 }
 
+function hasFailedCheck(error: FleetError): boolean {
+  return nodeCheckFailed.detailsOf(rolledBack.detailsOf(error)?.failure ?? error) !== undefined;
+}
+
+/** Whether the failure of a host shows that the change does harm, so that no other host may get it. */
+export function stopsRollout(error: FleetError | undefined): boolean {
+  return error !== undefined && (error.code === 'WORKLOAD_UNAVAILABLE' || hasFailedCheck(error));
+}
+
+/** Records the checks of a wave in which a host has failed, before the run stops. */
+export function noteFailures(gate: WorkloadGate, { failed }: RolloutInput, run: RolloutRun): Promise<void> {
+  return gate.noteChecks((host) => {
+    const error = failed.includes(host) ? run.failureOf(host) : undefined;
+    return error && (hasFailedCheck(error) ? 'failed' : 'aborted');
+  });
+}
+
 /** Puts the planner's waves behind the workload gate. Workloads are listed only for a disruptive wave, or an open baseline. */
 export async function gatedWaves(
-  planned: Planned,
+  { rollout, view, replan }: Planned,
   gate: WorkloadGate,
-  { play, previews }: RolloutInput,
+  input: Pick<RolloutInput, 'play' | 'previews'>,
   run: RolloutRun,
 ): Promise<Rollout> {
-  const { rollout, view, replan } = planned;
   if (rollout.waves.length === 0 && !gate.isOpen) return rollout;
-  const disruptionsOf = disruptionsIn(view, previews);
+  const changesOf = changesIn(view, input);
+  const disruptionsOf = disruptionsIn(view, changesOf);
   const all = rollout.waves.flatMap(disruptionsOf);
   if (view.servers.length === 0) {
     if (all.length > 0) gate.proceedUnchecked(workloadsUnchecked({ lacks: 'server' }));
     return rollout;
   }
-  if (view.nodes === undefined) {
-    const hasCluster = view.servers.some(({ observed }) => (observed?.data ?? 'none') !== 'none');
-    if (hasCluster) gate.proceedUnchecked(workloadsUnchecked({ lacks: 'api' }));
-    // A wave of servers may bring the API back.
-    const isOfAgents = view.agents.some(({ host }) => rollout.waves[0]?.hosts.includes(host));
-    return isOfAgents && !gate.admits([], undefined)
-      ? { ...rollout, blocked: { wait: () => gate.awaitTurn([]) } }
-      : rollout;
+  const mayWrite = gate.isOpen || (all.length > 0 && rollout.waves[0]?.held === undefined);
+  try {
+    // The waves are planned again, on what the other run has left.
+    if (mayWrite && (await gate.lock())) return { ...rollout, blocked: { wait: async () => {} } };
+  } catch (error) {
+    // No task can change anything now, and the first one reports that for its host.
+    if (isLocked(error) && all.length > 0) return rollout;
+    throw error;
   }
+  const up = new Set(all.map(({ host }) => host));
+  const refusalOf = (one: Disruption): DeclaredProblem | undefined =>
+    whyNotChange(gate.state, one, up.has(one.host));
+  /** Only the first wave, because it may end the refusal of the others. */
+  const withRefusal = ([first, ...later]: readonly RolloutWave[]): readonly RolloutWave[] => {
+    if (first === undefined) return [];
+    const [refusal] = changesOf(first).flatMap((one) => refusalOf(one) ?? []);
+    return [refusal === undefined ? first : { ...first, held: new FleetError(refusal) }, ...later];
+  };
+  if (view.nodes === undefined)
+    return withoutApi({ ...rollout, waves: withRefusal(rollout.waves) }, view, gate);
   gate.noteDown(
-    downNodes(
-      view,
-      new Set([...view.servers.map(({ host }) => host), ...play.hosts.map(({ name }) => name)]),
-    ),
+    downNodes(view, new Set([...hostsOf(view.servers), ...input.play.hosts.map(({ name }) => name)])),
   );
-  if (all.length === 0 && gate.inherited === undefined) return rollout;
+  if (all.length === 0 && !gate.isOpen) return rollout;
 
   const state = await gate.observe();
+  const isChecking = stepsOf(input.play).some(checksNode);
+  const order = {
+    unchecked: isChecking ? await uncheckedHosts(gate, view, input.previews, run) : [],
+    repairOrder: converges(input.play) ? repairOrder(gate.state.inherited?.nodes ?? []) : [],
+  };
   const replicaHosts = state === undefined ? [] : replicaHostsOf(state, all);
   const interrupted = state && interruptions(state, all);
-  for (const warning of state ? blockingBudgets(state, all) : []) run.warn(warning, warning.message);
-  const held = all.filter((one) => gate.holdsBack(one)).map(({ host }) => host);
-  const gated = (wave: RolloutWave): RolloutWave => withGate(wave, disruptionsOf(wave), gate);
+  if (state !== undefined)
+    await gate.warnOfRefusals(
+      state,
+      all.flatMap(({ node, drains }) => (drains === 'no' ? [] : node)),
+    );
+  const held = rollout.waves
+    .flatMap(changesOf)
+    .filter((one) => (up.has(one.host) && gate.holdsBack(one)) || refusalOf(one) !== undefined)
+    .map(({ host }) => host);
+  const isHeld = ({ hosts }: RolloutWave): boolean => hosts.some((host) => held.includes(host));
+  const gated = (wave: RolloutWave): RolloutWave =>
+    withGate(wave, disruptionsOf(wave), { gate, all, isChecking });
+  const wavesWith = (changes: Partial<Policy>): readonly RolloutWave[] | undefined => {
+    const other = replan({ ...order, ...changes });
+    return other.verdict === 'waves' && other.waves.length > 0 ? other.waves : undefined;
+  };
   if (run.isPlan) {
     // The waves stay whole, because saved plans compare them.
-    const waves = rollout.waves.map((wave) => ({
+    const waves = withRefusal(wavesWith({}) ?? rollout.waves).map((wave) => ({
       ...gated(wave),
       parts: splitBatch(wave.hosts, replicaHosts),
     }));
     return { ...rollout, waves, interrupted };
   }
 
-  const ifAny = (other: Rollout | Stop): Rollout | undefined =>
-    other.verdict === 'waves' && other.waves.length > 0 ? other : undefined;
-  const notHeld =
-    held.length === 0
-      ? undefined
-      : ifAny(replan({ replicaHosts, done: [...(view.policy.done ?? []), ...held] }));
-  const { waves } = notHeld ?? ifAny(replan({ replicaHosts })) ?? rollout;
-  const result = { ...rollout, waves: waves.map(gated), interrupted };
+  const usual = wavesWith({ replicaHosts }) ?? rollout.waves;
+  const notHeld = usual.slice(0, 1).some(isHeld)
+    ? wavesWith({ replicaHosts, done: [...(view.policy.done ?? []), ...held] })
+    : undefined;
+  const waves = notHeld === undefined ? usual : [...notHeld, ...usual.filter(isHeld)];
+  const result = { ...rollout, waves: withRefusal(waves).map(gated), interrupted };
   const next = waves.slice(0, 1).flatMap(disruptionsOf);
   if (next.length === 0 || gate.admits(next, state)) return result;
   // The later plays need every node installed in its role.
   const mayPostpone =
-    held.length > 0 &&
-    notHeld === undefined &&
-    !waves.some(({ kind }) => kind === 'join' || kind === 'convert');
+    waves.slice(0, 1).some(isHeld) && !waves.some(({ kind }) => kind === 'join' || kind === 'convert');
   return {
     ...result,
-    blocked: { wait: () => gate.awaitTurn(next), after: mayPostpone ? lastCure(run.plays, play) : undefined },
+    blocked: {
+      wait: () => gate.awaitTurn(next),
+      after: mayPostpone ? lastCure(run.plays, input.play) : undefined,
+    },
   };
 }
 
-function withGate(wave: RolloutWave, disruptions: readonly Disruption[], gate: WorkloadGate): RolloutWave {
-  if (disruptions.length === 0) return wave;
+function withoutApi(rollout: Rollout, view: ClusterView, gate: WorkloadGate): Rollout {
+  if (hasBegun(view)) gate.proceedUnchecked(workloadsUnchecked({ lacks: 'api' }));
+  // A wave of servers may bring the API back.
+  const isOfAgents = view.agents.some(({ host }) => rollout.waves[0]?.hosts.includes(host));
+  return isOfAgents && !gate.admits([], undefined)
+    ? { ...rollout, blocked: { wait: () => gate.awaitTurn([]) } }
+    : rollout;
+}
+
+/** Ends the checks that have passed, or that the step has found to be needless. @returns the hosts of the others */
+async function uncheckedHosts(
+  gate: WorkloadGate,
+  view: ClusterView,
+  previews: RolloutInput['previews'],
+  run: RolloutRun,
+): Promise<readonly string[]> {
+  const steady = new Set(
+    hostsOf(
+      [...view.servers, ...view.agents].filter(
+        ({ observed }) => observed !== undefined && observed.pending !== 'restart',
+      ),
+    ),
+  );
+  await gate.noteChecks((name) => {
+    if (view.policy.done?.includes(name))
+      return steady.has(name) && run.failureOf(name) === undefined ? 'passed' : undefined;
+    const preview = previews.find(({ host, error }) => host.name === name && error === undefined);
+    return steady.has(name) && preview?.intents.some(({ step }) => checksNode(step)) === false
+      ? 'needless'
+      : undefined;
+  });
+  return changedNodes(gate.state).flatMap(({ host, check }) => (check === undefined ? [] : host));
+}
+
+function withGate(
+  wave: RolloutWave,
+  disruptions: readonly Disruption[],
+  {
+    gate,
+    all,
+    isChecking,
+  }: { readonly gate: WorkloadGate; readonly all: readonly Disruption[]; readonly isChecking: boolean },
+): RolloutWave {
+  if (disruptions.length === 0) return wave.kind === 'check' ? { ...wave, startsTestPod: true } : wave;
   const at = wave.pause === undefined ? wave.awaits.length : -1;
+  const startsTestPod =
+    disruptions.some((one) => one.check !== undefined && !isOnlyReverted(gate.state, one)) || undefined;
   return {
     ...wave,
-    awaits: wave.awaits.toSpliced(at, 0, 'workloads as available as before'),
-    begin: () => gate.begin(disruptions),
-    settle: () => gate.settle(disruptions),
+    startsTestPod,
+    awaits: wave.awaits.toSpliced(
+      at,
+      0,
+      ...(startsTestPod ? ['a test pod and no new pressure'] : []),
+      'workloads as available as before',
+    ),
+    begin: () => gate.begin(disruptions, all),
+    settle: async () => {
+      // Before the wait or a pause can end the run.
+      if (isChecking) await gate.noteChecks((host) => (wave.hosts.includes(host) ? 'passed' : undefined));
+      await gate.settle(disruptions);
+    },
   };
 }
 

@@ -168,6 +168,7 @@ async function observeHost(
     observed: {
       installedRole,
       service: service.state,
+      invocation: service.invocation,
       ...(await versionsOf(host.name, nodeName, service, outlook, nodes)),
       data: etcd === 'none' || etcd === 'empty' ? 'none' : (data?.datastore ?? 'none'),
       hasLeft: data?.left === true,

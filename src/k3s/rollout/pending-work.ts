@@ -1,7 +1,7 @@
 import { rebootStep } from '../../ansible/steps/reboot.ts';
 import type { PossibleEffect } from '../../engine/node-effect.ts';
 import type { Play } from '../../engine/play.ts';
-import { effectsOf } from '../../engine/step.ts';
+import { type AnyStep, effectsOf } from '../../engine/step.ts';
 import { stepsOf } from '../../engine/tasks/entries.ts';
 import type { Intent, PreviewedHost, RolloutInput } from '../../engine/waves.ts';
 import type { InUse } from '../facts/in-use.ts';
@@ -21,7 +21,7 @@ export function pendingWork(
   preview: PreviewedHost | undefined,
   service: InUse,
   play: Play,
-): Pick<ObservedHost, 'pending' | 'effect' | 'restartReason'> {
+): Pick<ObservedHost, 'pending' | 'effect' | 'onlyPrepares' | 'restartReason'> {
   if (preview === undefined) return { pending: 'nothing' };
   const changing = preview.intents.filter(({ changes }) => changes);
   // A k3s that is starting with the files that are on disk now needs no restart.
@@ -35,6 +35,7 @@ export function pendingWork(
   return {
     pending: effect !== undefined ? 'restart' : changing.length > 0 ? 'live' : 'nothing',
     effect: inPlaceWork(play) === undefined ? effect : undefined,
+    onlyPrepares: changing.every(({ step }) => step?.k3s?.prepares),
     restartReason: changing.find(
       ({ step, because }) => because !== undefined && step?.k3s?.rollout?.explainsWave === true,
     )?.because,
@@ -59,4 +60,8 @@ export function needsMaintenanceWindow({ play, previews }: RolloutInput): boolea
     converges(play) ||
     (inPlaceWork(play) === undefined && previews.some(({ intents }) => intents.some(disrupts)))
   );
+}
+
+export function checksNode(step: AnyStep | undefined): boolean {
+  return step?.k3s?.rollout?.checksNode === true;
 }

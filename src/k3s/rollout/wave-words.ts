@@ -124,7 +124,11 @@ function workOf(
     case 'migrate':
       return { what: 'move the database of the cluster from SQLite to etcd' };
     case 'start':
-      return { what: 'start k3s' };
+      return {
+        what: hosts.some((host) => observed.get(host)?.pending === 'restart')
+          ? 'start k3s'
+          : 'wait for k3s to be ready',
+      };
     case 'restart':
       return { what: workByEffect[effectOf(wave, observed)] };
     case 'upgrade': {
@@ -135,7 +139,13 @@ function workOf(
     case 'convert':
       return { what: `change the role to ${role}` };
     case 'live':
-      return { what: 'change settings without a restart' };
+      return {
+        what: hosts.every((host) => observed.get(host)?.onlyPrepares)
+          ? 'save files for later changes'
+          : 'change settings without a restart',
+      };
+    case 'check':
+      return { what: 'check that pods run' };
     case 'uncordon':
       return { what: 'let new pods run again' };
   }

@@ -63,3 +63,8 @@ export function isReadyFor({ since, readySince }: EtcdUpgrade, version: K3sVersi
 export function suitableReleases({ through, isLast }: Pick<EtcdUpgrade, 'through' | 'isLast'>): string {
   return isLast ? through : `${through} or a later patch`;
 }
+
+/** Whether two releases have different minor versions of etcd. */
+export function differInEtcdMinor(one: K3sVersion, other: K3sVersion): boolean {
+  return etcdUpgrades.some(({ since }) => isSince(one, since) !== isSince(other, since));
+}

@@ -1,6 +1,6 @@
 import type { CompiledPlay } from '../../ansible/playbook/compile-play.ts';
 import type { AnyStep } from '../../engine/step.ts';
-import { stepsOf } from '../../engine/tasks/entries.ts';
+import { allEntries, stepsOf } from '../../engine/tasks/entries.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
 import type { KubeconfigOutcome } from '../kubeconfig/fetch-kubeconfig.ts';
 import { type KubeconfigResult, k3sKubeconfigStep, kubeconfigIn } from '../kubeconfig/kubeconfig.ts';
@@ -21,7 +21,7 @@ export interface UpOutcome extends KubeconfigOutcome {
 }
 
 /**
- * Runs site.yml until the cluster can be used. A plan without changes is not applied, so the waits for cluster DNS and
+ * Runs site.yml until the cluster can be used. A plan without changes is not applied, so the waits for nodes, for cluster DNS and
  * for the workloads of an earlier run then follow alone.
  * @param apply plans the run, has it approved, and applies it
  * @param wait applies a run that changes nothing
@@ -42,11 +42,8 @@ export async function applyUntilUsable(
   if (dryRun) return outcome;
   const waves = run.waves?.needsFinish === true ? run.waves : undefined;
   if (succeeded(outcome) && (stateNow()?.dns === 'pending' || waves !== undefined)) {
-    // Without tasks a rolling play only observes the nodes, which the workload gate needs.
     const observing =
-      waves === undefined
-        ? []
-        : plays.filter(({ strategy }) => strategy === 'rolling').map((play) => ({ ...play, tasks: [] }));
+      waves === undefined ? [] : plays.filter(({ strategy }) => strategy === 'rolling').map(withOnlyWaits);
     const waiting = [...observing, ...plays.filter((play) => stepsOf(play).includes(k3sDnsStep))];
     outcome = {
       ...(await wait({ ...run, plays: waiting, waves })),
@@ -58,4 +55,12 @@ export async function applyUntilUsable(
   const merged = kubeconfig === undefined ? {} : { kubeconfig };
   if (!succeeded(outcome) || state === undefined) return { ...outcome, ...merged };
   return { ...outcome, ...merged, cluster: { ...state, name: run.clusterName, ...merged } };
+}
+
+/** Nothing was approved, so the play keeps only the steps that wait for a node or check it. */
+function withOnlyWaits(play: CompiledPlay): CompiledPlay {
+  return {
+    ...play,
+    tasks: allEntries(play.tasks).filter((entry) => entry.kind === 'task' && entry.step.readsOnly),
+  };
 }

@@ -7,7 +7,7 @@ import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { withNode } from '../node/cluster-nodes.ts';
-import { drainAction, ownsCordon, uncordonScript } from '../node/drain-script.ts';
+import { ownsCordon, uncordonScript } from '../node/drain-script.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -15,8 +15,8 @@ import { type ObservedNodes, ownNode } from '../node/own-node.ts';
 import { askNodes, askRelease, askService } from '../node/queries.ts';
 import { unitName } from '../rules/paths.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
+import { drainActions, drainImpact } from '../workloads/drain.ts';
 import { newestRecord, type RecordReading, rolloutRecord } from '../workloads/facts/rollout-record.ts';
-import { withReplicasMoved } from '../workloads/move-replicas.ts';
 import { drainDeletesPods, drainNeedsServer } from './error-codes.ts';
 
 const args = argumentsOf([], {
@@ -80,13 +80,13 @@ export const k3sDrainStep = k3sStep<typeof args, Observed>({
       wanted === undefined
         ? 'its pods are evicted before the reboot'
         : `the node is upgraded from ${own.version} to ${wanted.text}`,
-      withReplicasMoved(
-        drainAction(node, own, purpose, server === host.name ? undefined : server),
-        node,
-        own,
-        newestRecord(observed.records.values())?.rollout,
-      ),
+      drainActions(node, own, {
+        purpose,
+        server: server === host.name ? undefined : server,
+        rollout: newestRecord(observed.records.values())?.rollout,
+      }),
       {
+        impact: drainImpact(node, name, server),
         ...(lost.length === 0
           ? {}
           : {

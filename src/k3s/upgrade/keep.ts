@@ -1,16 +1,20 @@
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, askEach } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { imagesFolderOf } from '../airgap/needs.ts';
 import { removeOtherImageBackups } from '../facts/images.ts';
 import { configPartsFolder, kept, keptPaths } from '../facts/kept.ts';
-import { nodeStep } from '../node/node-step.ts';
+import { k3sStep } from '../node/k3s-step.ts';
+import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
 import { binaryPath, fleetFolder, keptFolder, type Role, unitName } from '../rules/paths.ts';
 import { versionFilter } from '../rules/version-line.ts';
+import { rolloutRecord } from '../workloads/facts/rollout-record.ts';
+import { recordedNode } from './check-node.ts';
 
 /** Copies the files only while the service runs and has read all of them. */
-export const k3sKeepStep = nodeStep({
+export const k3sKeepStep = k3sStep({
   name: 'k3s_keep',
   nodeEffect: 'live',
   k3s: { report: { partOf: 'wave' }, prepares: true },
@@ -19,16 +23,31 @@ export const k3sKeepStep = nodeStep({
     'The binary, configuration, unit and environment of a healthy k3s are saved on the node, where only root can read them. k3s_rollback can restore them.',
   does: { does: 'save the k3s files for a rollback', minor: true },
   alters: ['kept'],
-  look: (node) => ({
-    service: askService(node),
-    kept: ask(kept(node.role, node.settings.systemdDir)),
+  args: argumentsOf([], {
+    unchecked: flag(
+      'Whether to save the files also if an earlier run has restarted k3s with them, and k3s_node_check has not passed. Default true.',
+    ),
   }),
-  plan(observed, node) {
+  examples: ['- k3s_keep:\n'],
+  look({ unchecked }, host) {
+    const node = k3sNode(host);
+    return {
+      service: askService(node),
+      kept: ask(kept(node.role, node.settings.systemdDir)),
+      records: askEach(unchecked === false ? node.servers : [], rolloutRecord),
+    };
+  },
+  plan(observed, _args, host) {
+    const node = k3sNode(host);
     const { role, settings } = node;
     const { service } = observed;
     const unit = unitName(role);
     if (service.state !== 'active') return unchanged(`${unit} is ${service.state}`);
     if (service.newerThanStart.length > 0) return unchanged(`${unit} has not read all files on disk yet`);
+    const check = recordedNode(node, observed.records)?.check;
+    // The files of another minor version must not stay: a later failure would restore them.
+    if (check !== undefined && check.invocation !== service.invocation && check.irreversibleAt === undefined)
+      return unchanged(`${unit} has not passed its check yet`);
     const readAnew = service.readAnew ?? [];
     const differs = [...new Set([...(observed.kept?.differs ?? []), ...readAnew])];
     // A deleted file has no timestamp to compare. If the process is still the same one, it runs with the saved files.

@@ -21,6 +21,7 @@ import { startAction, startWait } from '../node/service.ts';
 import { failureHeading, failureText } from '../node/start-failure.ts';
 import { binaryPath, configFolder, formerAgentUnit, keptFolder } from '../rules/paths.ts';
 import { inputIn, inputNames } from '../rules/startup-inputs.ts';
+import { nodeCheckFailed } from '../workloads/error-codes.ts';
 import { linkBinary } from './keep.ts';
 
 interface Observed extends ObservedNodes {
@@ -63,9 +64,16 @@ export const k3sRollbackStep = k3sStep<typeof args, Observed>({
     if (observed.kept === undefined) return unchanged('nothing is saved, because k3s was never healthy here');
     const { differs, version, invocation } = observed.kept;
     if (differs.length === 0) return unchanged('the files on disk are the saved ones');
+    const failedCheck = nodeCheckFailed.detailsOf(host.rescued ?? {});
+    if (failedCheck?.staysAt !== undefined) return unchanged('the minor version of k3s or etcd has changed');
     const answer = observed.nodes.get(serverToAsk(node, host.name, observed.nodes));
     const isReady = nodeIsReady(node, name, answer, false, service);
-    if (service.state === 'active' && service.newerThanStart.length === 0 && isReady === true)
+    if (
+      failedCheck === undefined &&
+      service.state === 'active' &&
+      service.newerThanStart.length === 0 &&
+      isReady === true
+    )
       return unchanged(`${name} is healthy with the files on disk`);
     // No restart is needed if the process that was healthy with the saved files is still running.
     const restarts = service.state !== 'active' || service.invocation !== invocation;

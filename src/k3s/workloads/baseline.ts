@@ -11,6 +11,8 @@ export interface Shortfall {
   readonly expectation: Expectation;
   readonly available: number;
   readonly required: number;
+  /** The nodes that had its pods and are under pressure: `a has MemoryPressure`. */
+  readonly pressure: readonly string[];
 }
 
 /** Nodes whose pods are not expected back, besides those that a user has cordoned or deleted. */
@@ -29,7 +31,11 @@ export function shortfalls(
     if (expectation === undefined) return [];
     const available = availableReplicas(workload);
     const required = requiredReplicas(expectation, workload, state, excused);
-    return available < required ? { workload, expectation, available, required } : [];
+    if (available >= required) return [];
+    const pressure = [...new Set(expectation.nodes)].flatMap(
+      (node) => state.nodes.get(node)?.health.pressure.map((type) => `${node} has ${type}`) ?? [],
+    );
+    return { workload, expectation, available, required, pressure };
   });
 }
 
@@ -50,6 +56,8 @@ export function baselineOf(
     const before = expected.get(uid);
     if (before !== undefined && available < requiredReplicas(before, workload, state, excused))
       return [before];
+    // A volume with an excused replica still needs the others back after each wave.
+    if (before !== undefined && workload.degraded !== undefined) return [before];
     if (available === 0) return [];
     const nodes = steady.map(({ node }) => node);
     return [{ uid, revision, available, nodes }];
@@ -91,12 +99,15 @@ function requiredReplicas(
 /** The replicas that are missing because of a node which fleet does not bring back. */
 function strandedReplicas(
   { nodes: before }: Expectation,
-  { kind, desired, pods }: Workload,
+  { kind, desired, pods, degraded }: Workload,
   { nodes }: WorkloadState,
   excused: Excused,
 ): number {
   const isOff = (node: string): boolean =>
     excused.has(node) || !nodes.has(node) || nodes.get(node)?.cordonedBy === 'user';
+  // Longhorn reuses no replica on such a node, and waits ten minutes before it makes another.
+  if (degraded !== undefined)
+    return Number(degraded.rebuilt === undefined && degraded.nodes.length > 0 && degraded.nodes.every(isOff));
   // A Deployment replaces a terminating pod at once; other controllers wait until it is gone.
   const scheduled = pods.filter(
     ({ node, isTerminating }) => node !== '' && !(isTerminating && kind === 'Deployment'),

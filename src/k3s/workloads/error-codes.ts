@@ -1,4 +1,4 @@
-import { declareError } from '../../core/declare-error.ts';
+import { declareError, runAgain } from '../../core/declare-error.ts';
 import { nameList } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { parseVersion } from '../rules/version.ts';
@@ -35,7 +35,7 @@ export const rolloutHeld = declareError('ROLLOUT_HELD', {
   explanation:
     'Workloads that an earlier rollout disrupted are still unavailable. Only changes that may repair them are made. This is a warning.',
   message: ({ shortfalls }: { shortfalls: string; upgrade?: Upgrade }) =>
-    `drains, reboots and upgrades wait for workloads that are not back since an earlier run: ${shortfalls}`,
+    `the change of an earlier run goes no further, and drains, reboots and upgrades wait for the workloads: ${shortfalls}`,
   fix: ({ upgrade }) =>
     `Repair the workloads, or accept their loss: fleet up --accept-unavailable. ${wayBack(upgrade)}`,
   library: {
@@ -43,6 +43,90 @@ export const rolloutHeld = declareError('ROLLOUT_HELD', {
       `Repair the workloads, or accept their loss: call apply with the option acceptUnavailable. ${wayBack(upgrade)}`,
   },
   example: { shortfalls: exampleShortfall },
+});
+
+export const rolloutAwaitsStart = rolloutHeld.variant({
+  message: ({ shortfalls }: { shortfalls: string }) =>
+    `the rollout continues when the pods that an earlier run has disrupted have started: ${shortfalls}`,
+  fix: 'Let them start: fleet waits up to workload_timeout.',
+  example: { shortfalls: exampleShortfall },
+});
+
+export const rolloutAwaitsNodes = rolloutHeld.variant({
+  message: ({ shortfalls }: { shortfalls: string }) =>
+    `the change of an earlier run goes no further: ${shortfalls}`,
+  fix: 'Free that resource on the node. If a setting of the inventory is the cause, correct it and run fleet up.',
+  example: { shortfalls: 'node1 has MemoryPressure since its change' },
+});
+
+export const drainStopped = workloadUnavailable.variant({
+  message: ({ waited }: { waited: string }) =>
+    `the drain stops, and the node stays in the cluster: ${waited}`,
+  fix: (_, context) =>
+    `Repair the workload or raise workload_timeout, and ${runAgain(context)}. To give up its remaining replicas, add it to workload_exempt.`,
+  example: { waited: `waited 300 s for replicas to leave node1 one at a time: ${exampleShortfall}` },
+});
+
+export const replicaUnschedulable = declareError('REPLICA_UNSCHEDULABLE', {
+  explanation:
+    'A replica from a node that is being removed fits on no other node. The removal continues. This is a warning.',
+  message: ({ node, shortfalls }: { node: string; shortfalls: string }) =>
+    `replicas from ${node} fit on no other node: ${shortfalls}`,
+  fix: 'Add a node, or lower the replicas or the requests of the workload.',
+  example: {
+    node: 'node1',
+    shortfalls:
+      'Deployment shop/web has 1 of 2 replicas available (pod web-7d4b9: it cannot be scheduled: Insufficient memory)',
+  },
+});
+
+interface FailedCheck {
+  readonly node: string;
+  readonly reason: string;
+  /** The k3s version from which the node cannot be rolled back. */
+  readonly staysAt?: string | undefined;
+}
+
+export const nodeCheckFailed = declareError('NODE_CHECK_FAILED', {
+  explanation:
+    'After a restart with another version or configuration, a node is under new pressure, rejects pods or cannot start one. No other node gets that change.',
+  message: ({ node, reason, staysAt }: FailedCheck) =>
+    `${node} cannot run pods after its change: ${reason}${staysAt === undefined ? '' : `\nit stays at ${staysAt}, because the minor version of k3s or etcd has changed`}`,
+  fix: ({ node, staysAt }, context) =>
+    `${staysAt === undefined ? `Revert or correct ${context.variable ?? 'the change'} in the inventory` : 'Correct the settings in the inventory'}, or repair ${node}. Then ${runAgain(context)}: no other node gets this change before ${node} has passed its check.`,
+  example: { node: 'node1', reason: 'its kubelet reports MemoryPressure' },
+});
+
+export const testPodUnstarted = declareError('TEST_POD_NOT_STARTED', {
+  explanation:
+    'The pod that tests a changed node could not be created or started, for a reason that is not the fault of the node. The rollout continues. This is a warning.',
+  message: ({ node, reason }: { node: string; reason: string }) =>
+    `fleet cannot test whether ${node} starts pods: ${reason}`,
+  fix: ({ node }) => `Check with fleet status that the pods of ${node} run.`,
+  example: { node: 'node1', reason: 'pods "fleet-node-check-1a2b3c4d5e" is forbidden: exceeded quota' },
+});
+
+export const changeHeld = declareError('CHANGE_HELD', {
+  explanation:
+    'An earlier run has made the same change on another node, which has not passed its check since.',
+  message: ({ host, first, hasFailed }: { host: string; first: string; hasFailed: boolean }) =>
+    `${host} does not get this change, because ${first} ${hasFailed ? 'has failed its check' : 'has not been checked'} with it`,
+  fix: ({ first }) =>
+    `Revert the change in the inventory, or run fleet up --limit ${first}. If the cause is only on ${first}, add --accept-unavailable.`,
+  library: {
+    fix: ({ first }) =>
+      `Revert the change in the inventory, or apply it to ${first}. If the cause is only on ${first}, set the option acceptUnavailable.`,
+  },
+  example: { host: 'node2', first: 'node1', hasFailed: true },
+});
+
+export const pressureWatchInvalid = declareError('PRESSURE_WATCH_INVALID', {
+  explanation:
+    'FLEET_PRESSURE_WATCH, which sets how long the first changed nodes are watched for pressure, is not valid.',
+  message: ({ text }: { text: string }) =>
+    `FLEET_PRESSURE_WATCH must be a whole number of seconds from 0 to 999, not ${JSON.stringify(text)}`,
+  fix: 'Set for example FLEET_PRESSURE_WATCH=60, or unset it.',
+  example: { text: '1m' },
 });
 
 function wayBack(upgrade: Upgrade): string {
@@ -80,40 +164,72 @@ export const workloadsUnreadable = workloadsUnchecked.variant({
   example: { unavailable: 'Error from server (ServiceUnavailable): apiserver not ready' },
 });
 
+const noDrain = 'set drain: false for these hosts';
+
+const evictionAdvice = {
+  overlap: 'Change the selectors, so that only one PodDisruptionBudget covers the pod.',
+  sync: 'Change the selector of the budget, so that it covers no pod of a Job, or give it a whole number as minAvailable.',
+  unhealthy:
+    'If the pod does not become ready, repair or delete it. With unhealthyPodEvictionPolicy: AlwaysAllow, the budget lets a drain evict it.',
+  tied: `Relax the budget while the node is drained, or ${noDrain}.`,
+  operator:
+    'The drain waits up to drain_timeout for the operator. If that is not enough, see its documentation on node maintenance.',
+  tight: `Add a replica or relax the budget, or ${noDrain}.`,
+  other: `Remove the cause that the API names, or ${noDrain}.`,
+} as const;
+
+/** Why pods cannot be evicted from some nodes. */
+export interface EvictionObstacle {
+  readonly cause: keyof typeof evictionAdvice;
+  readonly budgets: readonly string[];
+  readonly nodes: readonly string[];
+  readonly reason: string;
+}
+
+const obstacleWording = {
+  message: ({ cause, budgets, nodes, reason }: EvictionObstacle) => {
+    const subject =
+      budgets.length === 0
+        ? 'the API'
+        : `the PodDisruptionBudget${budgets.length > 1 ? 's' : ''} ${listed(budgets)}`;
+    const verb = cause === 'operator' ? 'delays' : budgets.length > 1 ? 'block' : 'blocks';
+    return `${subject} ${verb} the drain of ${nameList(nodes)}: ${reason}`;
+  },
+  fix: ({ cause }: EvictionObstacle) => evictionAdvice[cause],
+  example: {
+    cause: 'tied',
+    budgets: ['shop/db'],
+    nodes: ['node1'],
+    reason: 'it lets 1 of its pods be down, but db-0 and db-1 can run on no other node',
+  },
+} as const;
+
 export const budgetBlocksDrain = declareError('BUDGET_BLOCKS_DRAIN', {
   explanation:
-    'A PodDisruptionBudget forbids the eviction of pods on a node that the plan drains, so that drain would time out. This is a warning.',
-  message: ({
-    budget,
-    healthy,
-    required,
-    hosts,
-  }: {
-    budget: string;
-    healthy: number;
-    required: number;
-    hosts: readonly string[];
-  }) =>
-    `the PodDisruptionBudget ${budget} allows no disruption (healthy pods: ${healthy}, required: ${required}), which blocks the drain of ${listed(hosts)}`,
-  fix: 'Add a replica or relax the budget, unless an operator moves these pods off a cordoned node; or set drain: false for these hosts.',
-  example: { budget: 'shop/db', healthy: 1, required: 1, hosts: ['node1'] },
+    'A PodDisruptionBudget forbids the eviction of pods on a node that the plan drains, so that drain may fail. This is a warning.',
+  ...obstacleWording,
+});
+
+export const evictionRefused = declareError('EVICTION_REFUSED', {
+  explanation: 'A pod cannot be evicted, and waiting does not change that. The drain has stopped.',
+  ...obstacleWording,
 });
 
 export const baselineUnreadable = declareError('BASELINE_UNREADABLE', {
   explanation:
-    'The servers keep a record of the workloads that were available before an unfinished rollout, and no copy of it can be read. Drains, reboots and upgrades are refused.',
+    'The servers keep a record of the workloads that were available before an unfinished rollout, and no copy of it can be read. Drains, reboots and upgrades are refused, and the cluster is not reported as ready.',
   message: ({ reason }: { reason: string }) =>
     `an earlier rollout has not ended, and its baseline ${recordPath} is damaged or from a newer fleet: ${reason}`,
   fix: 'Use the fleet that began the rollout. Or check the workloads with fleet status, and add --accept-unavailable.',
   library: {
     fix: 'Use the fleet that began the rollout. Or check the workloads with the function status, and set the option acceptUnavailable.',
   },
-  example: { reason: 'format must be 1' },
+  example: { reason: 'it is not JSON' },
 });
 
 export const baselineNotSaved = declareError('BASELINE_NOT_SAVED', {
   explanation:
-    'The record of the workloads that were available before the rollout could not be written. This run still waits for them, but a later run cannot. This is a warning.',
+    'The record of the workloads that were available before the rollout could not be written. This run still waits for them, but does not check the changed nodes, and a later run can do neither. This is a warning.',
   message: ({ reason }: { reason: string | undefined }) =>
     `no server could save the baseline of the workloads: ${reason}`,
   fix: 'If this run fails, check the workloads with fleet status before you run it again.',

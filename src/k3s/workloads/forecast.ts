@@ -1,11 +1,9 @@
-import type { Notice } from '../../engine/step.ts';
 import type { Interruption } from '../../engine/waves.ts';
 import type { Disruption } from './disruption.ts';
-import { budgetBlocksDrain } from './error-codes.ts';
-import { isTiedToNode } from './placement.ts';
+import { hasOtherNode, isTiedToNode } from './placement.ts';
 import { availablePods, titleOf, type Workload, type WorkloadState } from './workload-state.ts';
 
-/** What a plan says about workloads. None of it is a danger: it depends on where pods run, and must not make a saved plan stale. */
+/** What a plan says about workloads. It depends on where pods run, so it is a danger, which can make a saved plan stale, only for a removal. */
 
 /** The workloads that have no available pod for a while, in whatever order the nodes change. */
 export function interruptions(
@@ -28,36 +26,49 @@ export function nodesServing(workload: Workload): readonly string[] {
 
 function whyInterrupted(
   workload: Workload,
-  { node, drains, reboots }: Disruption,
+  { node, drains, reboots }: Pick<Disruption, 'node' | 'drains' | 'reboots'>,
   state: WorkloadState,
 ): string | undefined {
   const isEvicted = drains !== 'no' && workload.kind !== 'DaemonSet';
   if (!isEvicted && !reboots) return undefined;
   const pods = availablePods(workload);
-  if (pods.length === 1)
-    return workload.desired > 1 ? 'only one replica is available' : 'there is only one replica';
+  if (workload.hasStandby === true)
+    return isEvicted ? undefined : 'an operator decides when another pod takes over';
+  if (workload.desired < 2 && pods.length < 2) return 'there is only one replica';
+  if (pods.length < 2) return `${pods.length === 0 ? 'no' : 'only one'} replica is available`;
   if (!isEvicted) return `all replicas are on ${node}, which is not drained`;
   return pods.every((pod) => isTiedToNode(pod, workload, state))
     ? `all replicas are tied to ${node}`
     : undefined;
 }
 
-/** A warning for each PodDisruptionBudget that would block one of the drains. */
-export function blockingBudgets(
-  { budgets }: WorkloadState,
-  disruptions: readonly Disruption[],
-): readonly Notice[] {
-  return budgets.flatMap((budget) => {
-    const pods = budget.allowsDisruption ? [] : availablePods(budget);
-    const hosts = disruptions
-      .filter(({ node, drains }) => drains !== 'no' && pods.some((pod) => pod.node === node))
-      .map(({ host }) => host);
-    if (hosts.length === 0) return [];
-    return budgetBlocksDrain({
-      budget: budget.name,
-      healthy: pods.length,
-      required: budget.desiredHealthy,
-      hosts,
-    });
+/** Nodes that are removed from the cluster. */
+export interface Removal {
+  readonly leaving: readonly string[];
+  /** Their replicas are moved one at a time. */
+  readonly drains: boolean;
+}
+
+/** The workloads on a node that its removal interrupts, or leaves without a node: `what` is the line of the plan. */
+export function lossesOfRemoval(
+  state: WorkloadState,
+  node: string,
+  { leaving, drains }: Removal,
+): readonly { readonly workload: Workload; readonly what: string }[] {
+  const awaited = new Set(state.nodes.get(node)?.drainBaseline.map(({ uid }) => uid));
+  return state.workloads.flatMap((workload) => {
+    const here = workload.pods.filter((pod) => pod.node === node && !pod.isTerminating);
+    if (workload.kind === 'DaemonSet' || here.length === 0 || (drains && awaited.has(workload.uid)))
+      return [];
+    if (here.some((pod) => !hasOtherNode(pod, state, leaving)))
+      return { workload, what: `leave pods of ${titleOf(workload)} without a node` };
+    const serving = nodesServing(workload);
+    if (!serving.every((name) => leaving.includes(name)) || (drains && serving.length > 1)) return [];
+    // Its pods are down already.
+    if (state.nodes.get(node)?.isReady !== true) return [];
+    const because =
+      whyInterrupted(workload, { node, drains: 'yes', reboots: false }, state) ??
+      (drains ? undefined : 'its replicas are not moved one at a time');
+    return because === undefined ? [] : { workload, what: `interrupt ${titleOf(workload)}: ${because}` };
   });
 }

@@ -1,16 +1,27 @@
-import { lines, type ShellScript, sh } from '../../core/shell.ts';
-import { scaled } from '../../core/timeout-factor.ts';
-import { type Action, type Run, waitUntil } from '../../engine/action.ts';
-import type { K3sNode } from '../facts/nodes.ts';
+import { lines, sh } from '../../core/shell.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
-import { firstServerOf } from '../node/cluster-nodes.ts';
-import { cordonScript, ownsCordon, uncordonScript } from '../node/drain-script.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { kubectl } from '../rules/paths.ts';
-import { type Baseline, baselineOf, mergedBaseline, type Shortfall, shortfalls } from './baseline.ts';
-import { workloadUnavailable } from './error-codes.ts';
-import type { OpenRollout } from './facts/rollout-record.ts';
-import { type WorkloadReading, workloadsFact } from './facts/workloads.ts';
+import { cordonScript, drainBaselineScript } from '../node/drain-script.ts';
+import {
+  atAnyRevision,
+  type Baseline,
+  baselineOf,
+  mergedBaseline,
+  type Shortfall,
+  shortfalls,
+} from './baseline.ts';
+import type { Decision, Poll } from './controlled-wait.ts';
+import { evictionRefused, replicaUnschedulable } from './error-codes.ts';
+import {
+  evictionObstacles,
+  evictionScript,
+  podGroups,
+  type Refusal,
+  refusalIn,
+  refusalText,
+} from './evictions.ts';
+import { drainBaselineText, type OpenRollout } from './facts/rollout-record.ts';
+import type { WorkloadReading } from './facts/workloads.ts';
+import { lossesOfRemoval } from './forecast.ts';
 import { fits, isTiedToNode } from './placement.ts';
 import { shortfallText, unreadableText } from './unavailable.ts';
 import {
@@ -22,6 +33,11 @@ import {
   type WorkloadState,
 } from './workload-state.ts';
 
+/**
+ * Decides what `kubectl drain` does not: replicas that share a node leave it one at a time, each when the one before is available
+ * again. The last one is left to `kubectl drain`. All functions are pure.
+ */
+
 /** The scheduler tries a pod again after at most 10 s (`podMaxBackoffSeconds`). */
 const unschedulableAfterS = 12;
 
@@ -31,180 +47,270 @@ const youngForS = 90;
 /** Each is a call of kubectl, and all must end within a minute. */
 const mostEvictionsPerPoll = 10;
 
-/**
- * Adds to a drain what `kubectl drain` does not do: replicas that share the node leave it one at a time, each when the one before
- * is available again. The last one is left to `kubectl drain`.
- */
-export function withReplicasMoved(
-  drain: Run,
-  view: K3sNodeView,
-  node: K3sNode,
-  rollout?: OpenRollout,
-): readonly [Action, ...Action[]] {
-  const { workloadGate, workloadExempt, workloadTimeoutS } = firstServerOf(view).settings;
-  if (!workloadGate) return [drain];
-  const { drainDeleteEmptyDir } = view.settings;
-  const move = new ReplicaMove(node.name, { workloadTimeoutS, drainDeleteEmptyDir }, rollout);
-  const changed = rollout?.changed.filter((host) => host !== view.host) ?? [];
-  const cordon = node.unschedulable ? [] : [sh`${cordonScript(node.name)} || exit 1`];
-  return [
-    waitUntil({
-      what: `replicas to leave ${node.name} one at a time`,
-      host: drain.host,
-      fact: workloadsFact(workloadExempt, false),
-      holds: (reading) => move.advance(reading),
-      retry: () => (move.evictions.length === 0 ? undefined : lines(...cordon, ...move.evictions.map(evict))),
-      progress: () => move.progress,
-      deadlineMs: workloadTimeoutS * 1000,
-      isPreparation: true,
-      isOptional: rollout?.goesBack,
-      undo: ownsCordon(node) ? uncordonScript(node.name, true) : undefined,
-      fault: (_reason, { message }) => ({
-        ...workloadUnavailable({ waited: message, changed, upgrade: rollout?.upgrade }),
-        host: view.host,
-      }),
-    }),
-    drain,
-  ];
+/** A refusal counts as final if it lasts this long: the status of a budget lags behind its pods. */
+const finalAfterS = 5;
+
+export interface Move extends Pick<NodeSettings, 'workloadTimeoutS' | 'drainDeleteEmptyDir'> {
+  readonly node: string;
+  readonly rollout?: Pick<OpenRollout, 'baseline' | 'ignored'> | undefined;
+  /** The drain belongs to no wave, so the Node keeps its baseline for the next attempt. */
+  readonly keepsBaseline?: boolean;
+  /** For a removal: all nodes that leave the cluster. */
+  readonly leaving?: readonly string[] | undefined;
 }
 
-/** The UID keeps a repeated request from evicting the pod that a StatefulSet has created under the same name. */
-function evict({ namespace, name, uid }: Pod): ShellScript {
-  const eviction = {
-    apiVersion: 'policy/v1',
-    kind: 'Eviction',
-    metadata: { namespace, name },
-    deleteOptions: { preconditions: { uid } },
+export interface MoveState {
+  /** The results of the dry runs, by the key of their group. */
+  readonly dryRuns: ReadonlyMap<string, Refusal | undefined>;
+  /** The keys of the dry runs in the last script. */
+  readonly asked: readonly string[];
+  /** The polls before `start`. */
+  readonly rounds: number;
+  /** Set when the dry runs have ended. `movable` has UIDs. */
+  readonly start?: { readonly baseline: Baseline; readonly movable: ReadonlySet<string> };
+  /** The pods that the last script evicts. */
+  readonly evictions: readonly Pod[];
+  /** UIDs of the pods that have had their turn. */
+  readonly requested: ReadonlySet<string>;
+  /** By UID, the most available pods that a workload has had to move. Some may have started after the baseline. */
+  readonly mostHere: ReadonlyMap<string, number>;
+  readonly refusedSinceS?: number | undefined;
+}
+
+export const notMoved: MoveState = {
+  dryRuns: new Map(),
+  asked: [],
+  rounds: 0,
+  evictions: [],
+  requested: new Set(),
+  mostHere: new Map(),
+};
+
+/** Ends when the remaining pods may be evicted together. */
+export function moveReplicas(
+  move: Move,
+  state: MoveState,
+  { reading, ...poll }: Poll<WorkloadReading>,
+): Decision<MoveState> {
+  if ('unavailable' in reading) {
+    // The run has warned if it could not list the workloads from its start.
+    const isUnchecked = move.rollout === undefined && state === notMoved;
+    return {
+      state: { ...state, asked: [], evictions: [] },
+      waitsFor: isUnchecked ? undefined : unreadableText(reading),
+    };
+  }
+  const prepared = state.start === undefined ? prepare(move, state, { ...poll, reading }) : { state };
+  const { start } = prepared.state;
+  return start === undefined || prepared.script !== undefined
+    ? prepared
+    : evictNext(move, prepared.state, start, { ...poll, reading });
+}
+
+/** A mere precaution must end before the deadline. */
+function limitS(seconds: number, { workloadTimeoutS }: Move): number {
+  return Math.min(seconds, workloadTimeoutS / 2);
+}
+
+/** Before the first eviction: asks by dry runs whether the drain can end, and takes the baseline. */
+function prepare(
+  move: Move,
+  known: MoveState,
+  { reading, answer, elapsedS }: Poll<WorkloadState>,
+): Decision<MoveState> {
+  const dryRuns = new Map([
+    ...known.dryRuns,
+    ...known.asked.map((key) => [key, refusalIn(answer?.stdout ?? '', key)] as const),
+  ]);
+  const groups = podGroups(reading, [move.node]);
+  const next = groups.filter(({ key }) => !dryRuns.has(key)).slice(0, mostEvictionsPerPoll);
+  const state = { ...known, dryRuns, asked: next.map(({ key }) => key), rounds: known.rounds + 1 };
+  if (next.length > 0)
+    return {
+      state,
+      // Each round starts the deadline again, so that a short one cannot hide the API's answer.
+      progress: state.rounds,
+      waitsFor: 'the API is asked whether its pods can be evicted',
+      script: lines(...next.map(({ key, pods }) => evictionScript(pods[0], key, 'dry run'))),
+    };
+  const obstacle = evictionObstacles(
+    reading,
+    groups,
+    groups.map(({ key }) => dryRuns.get(key)),
+  ).find(({ isPermanent }) => isPermanent);
+  if (obstacle !== undefined) {
+    const { refusedSinceS = elapsedS } = state;
+    return elapsedS - refusedSinceS >= limitS(finalAfterS, move)
+      ? { state, failure: evictionRefused(obstacle) }
+      : {
+          state: { ...state, dryRuns: new Map(), refusedSinceS },
+          progress: state.rounds,
+          waitsFor: obstacle.reason,
+        };
+  }
+  // `kubectl drain` waits for the budgets of these pods.
+  const refused = groups.flatMap(({ key, pods }) =>
+    dryRuns.get(key) === undefined ? [] : pods.map(({ uid }) => uid),
+  );
+  // A new revision is an attempt to cure the workload, and proves nothing.
+  const earlier = move.keepsBaseline
+    ? (reading.nodes.get(move.node)?.drainBaseline ?? []).map(atAnyRevision)
+    : [];
+  const baseline = mergedBaseline(baselineOf(reading), [...(move.rollout?.baseline ?? []), ...earlier]);
+  const started = {
+    ...state,
+    refusedSinceS: undefined,
+    start: { baseline, movable: movablePods(move, reading, refused) },
   };
-  const path = `/api/v1/namespaces/${namespace}/pods/${name}/eviction`;
-  return sh`printf %s ${JSON.stringify(eviction)} | ${kubectl} create --raw ${path} -f - --request-timeout=${scaled(4)}s`;
+  const kept = move.keepsBaseline ? mergedBaseline(awaitedPart(baseline, move, reading), earlier) : [];
+  if (kept.length === 0) return { state: started };
+  return {
+    state: started,
+    progress: state.rounds,
+    waitsFor: 'their baseline is being saved',
+    script: drainBaselineScript(move.node, drainBaselineText(kept)),
+  };
+}
+
+/** The workloads on the node, without those whose loss the plan of a removal has named. */
+function awaitedPart(baseline: Baseline, { node, leaving }: Move, state: WorkloadState): Baseline {
+  const named =
+    leaving === undefined
+      ? []
+      : lossesOfRemoval(state, node, { leaving, drains: true }).map(({ workload }) => workload);
+  const left = new Set(
+    [...named, ...state.workloads.filter(({ kind }) => kind === 'DaemonSet')].map(({ uid }) => uid),
+  );
+  // Without the nodes, a user's cordon excuses no replica.
+  return baseline
+    .filter(({ uid, nodes }) => nodes.includes(node) && !left.has(uid))
+    .map((one) => ({ ...one, nodes: [] }));
+}
+
+function movablePods(move: Move, state: WorkloadState, refused: readonly string[]): ReadonlySet<string> {
+  const pods = state.workloads
+    .filter(({ kind, uid }) => kind !== 'DaemonSet' && move.rollout?.ignored.includes(uid) !== true)
+    .flatMap((workload) =>
+      workload.pods.filter(
+        (pod) => pod.node === move.node && !isTiedToNode(pod, workload, state, move.leaving),
+      ),
+    )
+    .filter((pod) => !pod.isCrashLooping && !refused.includes(pod.uid))
+    .filter(({ hasEmptyDir }) => !hasEmptyDir || move.drainDeleteEmptyDir);
+  return new Set(pods.map(({ uid }) => uid));
+}
+
+function evictNext(
+  move: Move,
+  known: MoveState,
+  { baseline, movable }: NonNullable<MoveState['start']>,
+  { reading, answer, elapsedS }: Poll<WorkloadState>,
+): Decision<MoveState> {
+  const mostHere = new Map(known.mostHere);
+  const raised = baseline.map((one) => ({
+    ...one,
+    available: Math.max(one.available, mostHere.get(one.uid) ?? 0),
+  }));
+  const short = new Map(shortfalls(raised, reading).map((one) => [one.workload, one]));
+  const turns = reading.workloads.flatMap((workload) => {
+    const here = availablePods(workload).filter(({ node }) => node === move.node);
+    const leaving = here.filter(({ uid }) => movable.has(uid));
+    // Pods that are tied to the node serve until the last one that moved has arrived.
+    if (here.length === 0 || workload.desired < 2 || (leaving.length === 0 && !mostHere.has(workload.uid)))
+      return [];
+    mostHere.set(workload.uid, Math.max(leaving.length, mostHere.get(workload.uid) ?? 0));
+    return (
+      turnOf(move, workload, here.length > 1 ? leaving.at(-1) : undefined, short.get(workload), reading) ?? []
+    );
+  });
+  const evictions = turns.flatMap(({ evicts }) => evicts ?? []).slice(0, mostEvictionsPerPoll);
+  const refusals = evictions.flatMap((pod) => {
+    const refusal = refusalIn(answer?.stdout ?? '', pod.uid);
+    return refusal === undefined ? [] : { ...refusal, reason: refusalText(pod, refusal) };
+  });
+  const final = refusals.find(({ isRetried }) => !isRetried);
+  const refusedSinceS = final && (known.refusedSinceS ?? elapsedS);
+  const requested = new Set([...known.requested, ...evictions.map(({ uid }) => uid)]);
+  const state = { ...known, mostHere, evictions, requested, refusedSinceS };
+  if (final !== undefined && elapsedS - (refusedSinceS ?? elapsedS) >= limitS(finalAfterS, move))
+    return {
+      state,
+      failure: evictionRefused({ cause: 'other', budgets: [], nodes: [move.node], reason: final.reason }),
+    };
+  const cordon =
+    reading.nodes.get(move.node)?.cordonedBy === undefined ? [sh`${cordonScript(move.node)} || exit 1`] : [];
+  return {
+    state,
+    progress: known.rounds + requested.size,
+    waitsFor:
+      [...refusals, ...turns]
+        .slice(0, 5)
+        .map(({ reason }) => reason)
+        .join('; ') || undefined,
+    script:
+      evictions.length === 0
+        ? undefined
+        : lines(...cordon, ...evictions.map((pod) => evictionScript(pod, pod.uid, 'evict'))),
+  };
 }
 
 /** Why the drain must wait for a workload, and the pod to evict meanwhile. */
-interface Turn {
-  readonly reason: string;
-  readonly evicts?: Pod;
+function turnOf(
+  move: Move,
+  workload: Workload,
+  next: Pod | undefined,
+  short: Shortfall | undefined,
+  state: WorkloadState,
+): { readonly reason: string; readonly evicts?: Pod } | undefined {
+  if (short !== undefined)
+    return lacksRoom(move, workload, state) ? undefined : { reason: shortfallText([short]) };
+  if (next !== undefined) return { reason: `${titleOf(workload)}: pod ${next.name} is next`, evicts: next };
+  const successor = unprovenSuccessor(move, workload);
+  return successor && { reason: `${titleOf(workload)}: pod ${successor.name} is starting` };
 }
 
-/** Decides from each poll which pods leave a node next. */
-export class ReplicaMove {
-  /** The pods to evict after the last poll. */
-  evictions: readonly Pod[] = [];
-  readonly #requested = new Set<string>();
-  /** By UID, the most available pods that a workload has had to move. Some may have started after the baseline. */
-  readonly #mostHere = new Map<string, number>();
-  #start: { readonly baseline: Baseline; readonly movable: ReadonlySet<string> } | undefined;
+/** Whether the other nodes have no room for the evicted replicas, so that waiting is pointless while this node is cordoned. */
+function lacksRoom(move: Move, { pods }: Workload, { nodes }: WorkloadState): boolean {
+  const own = nodes.get(move.node);
+  const newest = pods
+    .filter(({ isAvailable }) => !isAvailable)
+    .sort((one, other) => one.ageS - other.ageS)[0];
+  const isMoving = pods.some(
+    (pod) => (pod.node === move.node && pod.isTerminating) || (pod.node !== '' && isYoung(pod, move)),
+  );
+  return (
+    !isMoving &&
+    newest?.isUnschedulable === true &&
+    newest.ageS >= limitS(unschedulableAfterS, move) &&
+    (move.leaving !== undefined || (own !== undefined && fits(newest, own)))
+  );
+}
 
-  constructor(
-    private readonly node: string,
-    private readonly settings: Pick<NodeSettings, 'workloadTimeoutS' | 'drainDeleteEmptyDir'>,
-    private readonly rollout: Pick<OpenRollout, 'baseline' | 'ignored'> | undefined,
-  ) {}
+function isYoung({ isStarting, startsForS }: Pod, move: Move): boolean {
+  return isStarting && startsForS < limitS(youngForS, move);
+}
 
-  /** How many pods have had their turn. */
-  get progress(): number {
-    return this.#requested.size;
-  }
+/** A pod that is about to serve, if no pod on another node does yet. One on this node serves while the other moves. */
+function unprovenSuccessor(move: Move, { pods }: Workload): Pod | undefined {
+  const others = pods.filter(({ node }) => node !== move.node);
+  if (others.some(({ isAvailable, runsForS }) => isAvailable && runsForS >= limitS(provenAfterS, move)))
+    return undefined;
+  return [...others, ...pods.filter(({ node, isStarting }) => node === move.node && isStarting)].find(
+    (pod) => pod.isAvailable || isYoung(pod, move),
+  );
+}
 
-  /** @returns `true` if the remaining pods may be evicted together, or else why not */
-  advance(reading: WorkloadReading): true | string {
-    this.evictions = [];
-    // The run has warned if it could not list the workloads from its start.
-    if ('unavailable' in reading)
-      return (this.rollout ?? this.#start) === undefined || unreadableText(reading);
-    this.#start ??= {
-      baseline: mergedBaseline(baselineOf(reading), this.rollout?.baseline ?? []),
-      movable: this.#movablePods(reading),
-    };
-    const { baseline, movable } = this.#start;
-    const raised = baseline.map((one) => ({
-      ...one,
-      available: Math.max(one.available, this.#mostHere.get(one.uid) ?? 0),
-    }));
-    const short = new Map(shortfalls(raised, reading).map((one) => [one.workload, one]));
-    const turns = reading.workloads.flatMap((workload) => {
-      const leaving = availablePods(workload).filter(
-        ({ uid, node }) => node === this.node && movable.has(uid),
-      );
-      return this.#turnOf(workload, leaving, short.get(workload), reading) ?? [];
-    });
-    this.evictions = turns.flatMap(({ evicts }) => evicts ?? []).slice(0, mostEvictionsPerPoll);
-    for (const { uid } of this.evictions) this.#requested.add(uid);
-    return (
-      turns.length === 0 ||
-      turns
-        .slice(0, 5)
-        .map(({ reason }) => reason)
-        .join('; ')
-    );
-  }
-
-  /** UIDs. Pods that `kubectl drain` will refuse to evict are left to it, because it explains the refusal. */
-  #movablePods(state: WorkloadState): ReadonlySet<string> {
-    const blocked = new Set(
-      state.budgets.flatMap(({ allowsDisruption, pods }) =>
-        allowsDisruption ? [] : pods.map(({ uid }) => uid),
-      ),
-    );
-    const pods = state.workloads
-      .filter(({ kind, uid }) => kind !== 'DaemonSet' && this.rollout?.ignored.includes(uid) !== true)
-      .flatMap((workload) =>
-        workload.pods.filter((pod) => pod.node === this.node && !isTiedToNode(pod, workload, state)),
-      )
-      .filter((pod) => !pod.isCrashLooping && !blocked.has(pod.uid))
-      .filter(({ hasEmptyDir }) => !hasEmptyDir || this.settings.drainDeleteEmptyDir);
-    return new Set(pods.map(({ uid }) => uid));
-  }
-
-  #turnOf(
-    workload: Workload,
-    leaving: readonly Pod[],
-    short: Shortfall | undefined,
-    state: WorkloadState,
-  ): Turn | undefined {
-    const next = leaving.at(-1);
-    const here = availablePods(workload).filter(({ node }) => node === this.node);
-    if (here.length === 0 || workload.desired < 2) return undefined;
-    // Pods that are tied to the node serve until the last one that moved has arrived.
-    if (next === undefined && !this.#mostHere.has(workload.uid)) return undefined;
-    this.#mostHere.set(workload.uid, Math.max(leaving.length, this.#mostHere.get(workload.uid) ?? 0));
-    if (short !== undefined)
-      return this.#needsNodeBack(workload, state) ? undefined : { reason: shortfallText([short]) };
-    if (next !== undefined && here.length > 1)
-      return {
-        reason: `${titleOf(workload)}: the eviction of pod ${next.name} is not accepted yet`,
-        evicts: next,
-      };
-    const successor = this.#unprovenSuccessor(workload);
-    return successor && { reason: `${titleOf(workload)}: pod ${successor.name} is starting` };
-  }
-
-  /** Whether the other nodes have no room for the evicted replicas, so that waiting is pointless until this node is uncordoned. */
-  #needsNodeBack({ pods }: Workload, { nodes }: WorkloadState): boolean {
-    const own = nodes.get(this.node);
-    const afterS = Math.min(unschedulableAfterS, this.settings.workloadTimeoutS / 2);
-    const newest = pods
-      .filter(({ isAvailable }) => !isAvailable)
-      .sort((one, other) => one.ageS - other.ageS)[0];
-    const isLeaving = pods.some(({ node, isTerminating }) => node === this.node && isTerminating);
-    return (
-      !isLeaving &&
-      own !== undefined &&
-      newest?.isUnschedulable === true &&
-      newest.ageS >= afterS &&
-      fits(newest, own)
-    );
-  }
-
-  /** A pod that is about to serve, if no pod on another node does yet. One on this node serves while the other moves. */
-  #unprovenSuccessor({ pods }: Workload): Pod | undefined {
-    const others = pods.filter(({ node }) => node !== this.node);
-    const limitS = this.settings.workloadTimeoutS / 2;
-    if (others.some(({ isAvailable, runsForS }) => isAvailable && runsForS >= Math.min(provenAfterS, limitS)))
-      return undefined;
-    return [...others, ...pods.filter(({ node, isStarting }) => node === this.node && isStarting)].find(
-      ({ isAvailable, isStarting, startsForS }) =>
-        isAvailable || (isStarting && startsForS < Math.min(youngForS, limitS)),
-    );
-  }
+/** After the drain of a removal: ends when the replicas in the Node's baseline are back, or fit nowhere. */
+export function awaitReplicas(move: Move, reading: WorkloadReading): Decision<undefined> {
+  if ('unavailable' in reading) return { state: undefined, waitsFor: unreadableText(reading) };
+  const short = shortfalls(reading.nodes.get(move.node)?.drainBaseline ?? [], reading);
+  const coming = short.filter(({ workload }) => !lacksRoom(move, workload, reading));
+  if (coming.length > 0) return { state: undefined, waitsFor: shortfallText(coming) };
+  return {
+    state: undefined,
+    warning:
+      short.length === 0
+        ? undefined
+        : replicaUnschedulable({ node: move.node, shortfalls: shortfallText(short) }),
+  };
 }

@@ -17,13 +17,31 @@ export function fits(pod: Pod, node: PodHost): boolean {
   );
 }
 
-/** Whether the replacement of a pod can start only when its node is back, or when the other replicas have left that node too. */
-export function isTiedToNode(pod: Pod, { pods }: Workload, { nodes }: WorkloadState): boolean {
+/**
+ * Whether the replacement of a pod can start only when its node is back, or when the other replicas have left that node too.
+ * @param leaving nodes that are being removed
+ */
+export function isTiedToNode(
+  pod: Pod,
+  { pods }: Pick<Workload, 'pods'>,
+  state: WorkloadState,
+  leaving: readonly string[] = [],
+): boolean {
   const sharesVolume = pod.singleNodeClaims.some((claim) =>
     pods.some((other) => other.uid !== pod.uid && other.singleNodeClaims.includes(claim)),
   );
-  const own = nodes.get(pod.node);
-  const isAlternative = (node: PodHost): boolean =>
-    node !== own && node.isReady && node.cordonedBy !== 'user' && fits(pod, node);
-  return sharesVolume || (own !== undefined && fits(pod, own) && ![...nodes.values()].some(isAlternative));
+  const own = state.nodes.get(pod.node);
+  const mayReturn = own !== undefined && fits(pod, own);
+  return sharesVolume || ((mayReturn || leaving.length > 0) && !hasOtherNode(pod, state, leaving));
+}
+
+export function hasOtherNode(pod: Pod, { nodes }: WorkloadState, leaving: readonly string[]): boolean {
+  return [...nodes.values()].some(
+    (node) =>
+      node.name !== pod.node &&
+      !leaving.includes(node.name) &&
+      node.isReady &&
+      node.cordonedBy !== 'user' &&
+      fits(pod, node),
+  );
 }

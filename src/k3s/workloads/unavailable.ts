@@ -11,16 +11,36 @@ export function shortfallText(all: readonly Shortfall[]): string {
   const named = all
     .toSorted((one, other) => one.available / one.required - other.available / other.required)
     .slice(0, mostNamedWorkloads)
-    .map(({ workload, available, required }) =>
+    .map(({ workload, available, required, pressure }) =>
       workload.kind === 'Volume'
         ? `${titleOf(workload)} was healthy, and ${workload.problem}`
-        : `${titleOf(workload)} has ${available} of ${required} replicas available (${causeOf(workload)})`,
+        : `${titleOf(workload)} has ${available} of ${required} replicas available (${[causeOf(workload), ...pressure].join('; ')})`,
     );
   const more = all.length > named.length ? [`and ${all.length - named.length} more`] : [];
   return oneLine([...named, ...more].join('; '));
 }
 
-function causeOf({ pods, problem, desired }: Workload): string {
+/** `undefined` if there is no harm. */
+export function harmText(
+  short: readonly Shortfall[],
+  nodes: readonly { readonly reason: string }[],
+): string | undefined {
+  const named = nodes.slice(0, mostNamedWorkloads).map(({ reason }) => reason);
+  return [...named, ...(short.length === 0 ? [] : [shortfallText(short)])].join('; ') || undefined;
+}
+
+/** Whether the missing pods have no error, and need only time. */
+export function areStarting(all: readonly Shortfall[]): boolean {
+  return all.every(
+    ({ workload: { pods, problem }, pressure }) =>
+      problem === '' &&
+      pressure.length === 0 &&
+      pods.length > 0 &&
+      pods.every(({ isAvailable, isStarting, isTerminating }) => isAvailable || isStarting || isTerminating),
+  );
+}
+
+function causeOf({ pods, problem, desired, lastEviction }: Workload): string {
   const rank = ({ isTerminating, isStarting }: Pod): number => (isTerminating ? 2 : Number(isStarting));
   const [pod] = pods
     .filter(({ isAvailable }) => !isAvailable)
@@ -28,7 +48,7 @@ function causeOf({ pods, problem, desired }: Workload): string {
   if (problem !== '') return problem;
   if (pod !== undefined) return `pod ${pod.name}${pod.node && ` on ${pod.node}`}: ${pod.reason}`;
   return pods.length < desired
-    ? 'its pods have not been created'
+    ? (lastEviction ?? 'its controller has not created the missing pods')
     : 'its status does not count all ready pods yet';
 }
 

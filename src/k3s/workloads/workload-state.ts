@@ -1,5 +1,6 @@
 import type { NodeMarks } from '../rules/node-marks.ts';
 import type { NodeSelectorTerm } from '../rules/selectors.ts';
+import type { Expectation, NodeHealth } from './facts/rollout-record.ts';
 
 /** The workloads of a cluster at one moment. */
 export interface WorkloadState {
@@ -10,8 +11,8 @@ export interface WorkloadState {
 }
 
 /**
- * A Deployment, StatefulSet or DaemonSet; a PodDisruptionBudget, for the pods of operators that it covers; or a Longhorn Volume, which
- * counts as one replica that is available while the volume is healthy.
+ * A Deployment, StatefulSet or DaemonSet; another owner of ReplicaSets, such as an Argo Rollout; a PodDisruptionBudget, for the pods of
+ * operators that it covers; or a Longhorn Volume, which counts as one replica that is available while the volume is healthy.
  */
 export interface Workload {
   readonly uid: string;
@@ -27,6 +28,12 @@ export interface Workload {
   readonly pods: readonly Pod[];
   /** What its status says about missing replicas; empty if nothing. */
   readonly problem: string;
+  /** The newest of its pods that a kubelet has evicted or rejected, with the reason. */
+  readonly lastEviction?: string | undefined;
+  /** The operator of its pods runs others, on other nodes, which may take over. */
+  readonly hasStandby?: boolean;
+  /** Of a degraded Longhorn Volume: the nodes of the replicas that do not run, and the sum of the percentages of its rebuilds. */
+  readonly degraded?: { readonly nodes: readonly string[]; readonly rebuilt: number | undefined } | undefined;
 }
 
 export interface Pod {
@@ -37,6 +44,9 @@ export interface Pod {
   readonly node: string;
   /** It is Ready on a Ready node, is not terminating, and has not just crashed. */
   readonly isAvailable: boolean;
+  /** Its condition and phase, by which the API decides on an eviction. */
+  readonly isReady: boolean;
+  readonly isPending: boolean;
   readonly isTerminating: boolean;
   /** The scheduler has found no node, and preempts no other pod for it. */
   readonly isUnschedulable: boolean;
@@ -65,9 +75,14 @@ export interface Budget {
   /** `namespace/name` */
   readonly name: string;
   readonly desiredHealthy: number;
+  readonly currentHealthy: number;
+  readonly expectedPods: number;
+  /** Why Kubernetes cannot compute these numbers. */
+  readonly syncFailure: string | undefined;
+  /** An operator manages it or its pods, and may move them off a cordoned node. */
+  readonly hasOperator: boolean;
   /** Those of its pods that a drain evicts. */
   readonly pods: readonly Pod[];
-  readonly allowsDisruption: boolean;
 }
 
 /** A Node, as far as it decides where pods run. */
@@ -78,6 +93,9 @@ export interface PodHost extends NodeMarks {
   /** fleet has evicted its pods, and has not uncordoned it yet. */
   readonly isDrained: boolean;
   readonly bootId: string;
+  readonly health: NodeHealth;
+  /** See `drainBaselineAnnotation`. */
+  readonly drainBaseline: readonly Expectation[];
 }
 
 export function availablePods({ pods }: Pick<Workload, 'pods'>): readonly Pod[] {

@@ -18,6 +18,8 @@ export class WorkloadWatch {
   #last: { readonly state: WorkloadState; readonly atMs: number } | undefined;
   /** The boot of its node in which the containers of a pod were first seen. */
   readonly #boots = new Map<string, string | undefined>();
+  /** By Longhorn volume, how far its rebuilds have come in this wait. One that keeps starting over makes no progress. */
+  readonly #rebuilt = new Map<string, number>();
 
   constructor(
     private readonly run: RolloutRun,
@@ -76,6 +78,7 @@ export class WorkloadWatch {
     host: string,
     options: Pick<Wait, 'fault' | 'isOptional'>,
   ): Promise<void> {
+    this.#rebuilt.clear();
     const first = await this.read();
     if (!('unavailable' in first) && whyNot(first) === undefined) return;
     const wait = waitUntil({
@@ -84,6 +87,7 @@ export class WorkloadWatch {
       holds: (reading) =>
         'unavailable' in reading ? unreadableText(reading) : (whyNot(this.#accept(reading)) ?? true),
       deadlineMs: this.settings.workloadTimeoutS * 1000,
+      progress: () => [...this.#rebuilt.values()].reduce((sum, percent) => sum + percent, 0),
       ...options,
     });
     await this.run.wait({ host, askedOn: this.server, wait });
@@ -95,6 +99,9 @@ export class WorkloadWatch {
 
   #accept(reading: WorkloadState): WorkloadState {
     this.#hasLonghorn = reading.workloads.some(({ kind }) => kind === 'Volume');
+    for (const { uid, degraded } of reading.workloads)
+      if (degraded?.rebuilt !== undefined)
+        this.#rebuilt.set(uid, Math.max(degraded.rebuilt, this.#rebuilt.get(uid) ?? 0));
     const state = withUnavailable(reading, (pod) =>
       this.#downNodes.has(pod.node) ? 'its node is down' : this.#whyOutdated(pod, reading),
     );

@@ -28,7 +28,10 @@ async function waited(host: ReturnType<typeof answering>, more: object = {}): Pr
     host.session,
     signal,
     (why) => reasons.push(why),
-    (script) => host.session.batch([{ script }], { deadlineMs: 1000 }),
+    (script) =>
+      host.session
+        .batch([{ script }], { deadlineMs: 1000 })
+        .then(() => ({ stdout: '', stderr: '', code: 0 })),
   );
   storeWaitResult(wait, known, host.session);
   return reasons;

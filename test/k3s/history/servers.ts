@@ -30,6 +30,7 @@ export class Servers {
   readonly run: RolloutRun = {
     isPlan: false,
     plays: [],
+    lock: async () => {},
     failureOf: () => undefined,
     warn: (notice) => void this.warnings.push(notice),
     ask: async (host, fact) => this.#query(host, fact),

@@ -60,12 +60,29 @@ describe('removing a node', () => {
     const host = (await nodesOf(three))('a1');
     const observed = seenOn('a1', three.servers, all);
     expect(actionsIn(decided(k3sNodeAbsentStep, observed, host))).toEqual([
+      expect.stringContaining('replicas to leave a1 one at a time'),
       'drain a1 (on s1)',
+      expect.stringContaining('the replicas from a1 to be back'),
       'stop k3s-agent',
       'delete the node a1 and its node password (on s1)',
       expect.stringContaining('the cluster to remove a1'),
     ]);
     expect(settled(k3sNodeAbsentStep, observed, host).verdict).toBe('unchanged');
+  });
+
+  it.each([
+    [{ drain: false }, {}],
+    [{ workload_gate: false }, {}],
+    [{}, { node: 'a1' }],
+    [{}, { node: 'unmanaged' }],
+  ])('with %j and %j no replica is awaited', async (vars, args) => {
+    const host = (await nodesOf({ ...three, vars }))('s1');
+    const actions = actionsIn(
+      decided(k3sNodeAbsentStep, seenOn('s1', three.servers, [...all, node('unmanaged')]), host, args),
+    );
+    expect(actions.filter((action) => action.startsWith('wait'))).toEqual([
+      expect.stringContaining('the cluster to remove'),
+    ]);
   });
 
   it('names the pods that are lost, unless the drain stops at them', async () => {
@@ -82,7 +99,7 @@ describe('removing a node', () => {
   it('the first server is deleted through another one, and stopped first if the quorum allows it', async () => {
     const host = (await nodesOf(three))('s1');
     const plan = decided(k3sNodeAbsentStep, seenOn('s1', three.servers, all), host);
-    expect(actionsIn(plan).slice(0, 3)).toEqual([
+    expect(actionsIn(plan).filter((action) => !action.startsWith('wait'))).toEqual([
       'drain s1 (on s2)',
       'stop k3s',
       'delete the node s1 and its node password (on s2)',
@@ -101,7 +118,7 @@ describe('removing a node', () => {
     );
     const actions = actionsIn(plan);
     expect(actions).not.toContain('stop k3s');
-    expect(actions[1]).toMatch(/keep k3s from restarting/);
+    expect(actions[3]).toMatch(/keep k3s from restarting/);
     expect(scriptsIn(plan)).toContain('Restart=no');
   });
 

@@ -43,7 +43,7 @@ function apply(host: SelinuxHost, step: AnyStep, observed: object): void {
 describe('the binary that is kept for a rollback', () => {
   test('is a copy, and the rollback restores the labels of the binary and the unit', () => {
     const host = installed();
-    apply(host, k3sKeepStep, { service: running, kept: undefined });
+    apply(host, k3sKeepStep, { service: running, kept: undefined, records: new Map() });
     host.says('restorecon -R /usr/local/lib');
     expect(host.typeOf(binary)).toBe('container_runtime_exec_t');
 

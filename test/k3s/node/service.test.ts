@@ -72,6 +72,11 @@ const quorum = (...nodes: readonly K3sNode[]) =>
   ]);
 
 describe('the service', () => {
+  it('that is starting with the files on disk is only awaited, which is no change', async () => {
+    const { plan } = await planned({ service: { ...running, state: 'activating' } });
+    expect(plan).toMatchObject({ changesNothing: true, actions: [{ kind: 'wait' }, { kind: 'wait' }] });
+  });
+
   it('is left alone if it runs with the files on disk', async () => {
     const { plan } = await planned({ service: running });
     expect(plan).toMatchObject({ verdict: 'unchanged', because: 'k3s runs with the files on disk' });

@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fc } from '../../core/fast-check.ts';
+import { playHarm } from './model/harm-sequence.ts';
 import { play } from './model/sequence.ts';
 
 /** `FLEET_SOAK=1000000 npm run test:soak` plays as many; the normal run plays these. */
@@ -40,5 +41,33 @@ describe(`${sequences} random clusters, edits, failures and runs`, () => {
       expect(endings.get(code) ?? 0, code).toBeGreaterThan(0);
     }
     expect(endings.get('in the end done') ?? 0).toBeGreaterThan(0.95 * sequences);
+  }, 3_600_000);
+});
+
+describe('random clusters behind the workload gate', () => {
+  /**
+   * `playHarm` throws if harm that shows within the watch gets past the first wave of a role, if a further node changes while any harm
+   * shows, if a revert does not finish, if a healthy cluster is stopped, or if a test pod is left.
+   */
+  it('keep harm from spreading through repeated, paused and killed runs', async () => {
+    vi.useFakeTimers({ toFake: ['performance'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const endings = new Set<string>();
+    await fc.assert(
+      fc.asyncProperty(fc.uint8Array({ minLength: 60, maxLength: 60 }), async (tape) => {
+        for (const ending of await playHarm(tape)) endings.add(ending);
+      }),
+      { numRuns: Math.ceil(sequences / 75), unbiased: true },
+    );
+    expect([...endings]).toEqual(
+      expect.arrayContaining([
+        'done',
+        'paused',
+        'killed',
+        'NODE_CHECK_FAILED',
+        'WORKLOAD_UNAVAILABLE',
+        'CHANGE_HELD',
+      ]),
+    );
   }, 3_600_000);
 });

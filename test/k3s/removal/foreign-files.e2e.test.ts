@@ -111,6 +111,7 @@ test("a server that becomes an agent keeps the user's settings where k3s does no
   const query = tracesQuery({ dataFolder: data, systemdFolder: '/etc/systemd/system', formerRole: 'server' });
   const setup = `${put}\n${install}\nput ${data}/server/token /etc/rancher/k3s/config.yaml.d/10-site.yaml`;
   const observed = {
+    records: new Map(),
     there: { otherRole: true },
     service: running,
     data: {},

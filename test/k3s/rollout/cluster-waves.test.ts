@@ -14,6 +14,7 @@ import type { K3sNode } from '../../../src/k3s/facts/nodes.ts';
 import { clusterOf } from '../../../src/k3s/inventory/cluster.ts';
 import { clusterWaves } from '../../../src/k3s/rollout/cluster-waves.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
+import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.ts';
 import { type Nodes, nodesOf } from '../rules/inventory-of.ts';
 import { app, type Cells, crashing, answerOf as listing, node as nodeRow } from '../workloads/objects.ts';
 
@@ -767,10 +768,12 @@ describe('the workload gate', () => {
     const run: RolloutRun = {
       isPlan: false,
       plays: [],
+      lock: async () => {},
       failureOf: () => undefined,
       warn: ({ message }) => void seen.warnings.push(message),
       ask: async () => undefined,
       askAgain: async (_host, fact) => {
+        if (fact.key === rolloutRecord.key) return undefined;
         seen.lists += 1;
         return fact.parse(listing([...names.map((name) => nodeRow(name)), ...cluster.objects]));
       },
@@ -797,7 +800,7 @@ describe('the workload gate', () => {
   it('lists no workloads in a run with nothing to change', async () => {
     const { next, seen, round, run } = await gated();
     await next({ previews: {} });
-    await round.source.finish?.(run, true);
+    await round.source.finish?.(run);
     expect(seen).toEqual({ lists: 0, warnings: [] });
   });
 

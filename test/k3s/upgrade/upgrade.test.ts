@@ -206,7 +206,7 @@ describe('uncordoning', () => {
 describe('the files with which k3s runs well', () => {
   const kept: Kept = { version: old, invocation: 'before', differs: [] };
   const keep = async (service: InUse, found: Kept | undefined) =>
-    decided(k3sKeepStep, { service, kept: found }, (await nodesOf())('s1'));
+    decided(k3sKeepStep, { service, kept: found, records: new Map() }, (await nodesOf())('s1'));
 
   it('are saved once, and again after a start with others', async () => {
     const restarted = { ...running, invocation: 'after' };
@@ -455,6 +455,7 @@ describe('a host with the other role', () => {
     const view = (await nodesOf(nodes))(on);
     const servers = (nodes.servers ?? []).filter((name) => name !== on);
     const observed = {
+      records: new Map(),
       there: { otherRole },
       service: running,
       data: { datastore: 'none', token: undefined, running: true, hostName: on },

@@ -7,9 +7,12 @@ import {
   app,
   budget,
   type Cells,
+  controller,
   crashing,
+  longhornVolume,
   node,
   podsOf,
+  pressure,
   restarted,
   starting,
   stateOf,
@@ -40,7 +43,7 @@ describe('the gate waits for', () => {
       'a StatefulSet',
       app(['a'], { kind: 'StatefulSet' }),
       app([], { kind: 'StatefulSet', desired: 1 }),
-      'have not been created',
+      'has not created',
     ],
     [
       'a DaemonSet that no longer counts the node',
@@ -184,4 +187,42 @@ it.each([
   expect(workloadsFact([], true).parse({ stdout, stderr: 'refused\n', code })).toEqual({
     unavailable: 'refused',
   });
+});
+
+it('the pods of an Argo Rollout do not belong to the Deployment of the same name', () => {
+  const rollout = (pods: (string | Cells)[]) => [
+    { kind: 'Deployment', name: 'web', desired: 0 },
+    {
+      kind: 'ReplicaSet',
+      name: 'web-5d8f',
+      desired: 2,
+      reported: 2,
+      owners: [controller('Rollout', 'web', 'argo')],
+    },
+    ...podsOf('web', 'ReplicaSet', pods),
+  ];
+  expect(awaited(rollout(['a', 'b']), rollout([crashing('a'), 'b']))).toMatch(
+    /^Rollout shop\/web has 1 of 2/,
+  );
+});
+
+it('an eviction by the kubelet is named, with the pressure of its node', () => {
+  const evicted = {
+    node: 'a',
+    phase: 'Failed',
+    failureReason: 'Evicted',
+    failureMessage: 'The node was low on memory',
+  };
+  expect(awaited(web, [node('a', { conditions: [pressure('Memory')] }), ...app([evicted, 'b'])])).toContain(
+    '(pod shop/web-0 on a: Evicted: The node was low on memory; a has MemoryPressure)',
+  );
+});
+
+it('a Longhorn replica on a node that a user has cordoned is excused, but no other, also after the next wave', () => {
+  const volume = (...stopped: string[]) =>
+    stateOf([node('a', { unschedulable: true })], longhornVolume(stopped));
+  const baseline = baselineOf(volume('a'), baselineOf(volume()));
+  expect(
+    [['a'], ['b'], ['a', 'b']].map((stopped) => shortfalls(baseline, volume(...stopped)).length),
+  ).toEqual([0, 1, 1]);
 });

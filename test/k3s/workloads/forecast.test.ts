@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Disruption } from '../../../src/k3s/workloads/disruption.ts';
-import { blockingBudgets, interruptions } from '../../../src/k3s/workloads/forecast.ts';
-import { app, budget, type Cells, crashing, node, stateOf } from './objects.ts';
+import { interruptions, lossesOfRemoval } from '../../../src/k3s/workloads/forecast.ts';
+import { app, budget, type Cells, crashing, node, podsOf, stateOf } from './objects.ts';
 
 const ofA = (more: Partial<Disruption> = {}): Disruption[] => [
   { host: 'host-a', node: 'a', drains: 'yes', reboots: false, changesRole: false, ...more },
@@ -15,6 +15,10 @@ const twice = (more: Cells) =>
     { node: 'a', ...more },
   ]);
 const tainted = ['b', 'c'].map((name) => node(name, { taints: [{ key: 'gpu', effect: 'NoSchedule' }] }));
+const postgres = (...standbys: string[]) => [
+  budget('primary', 1, 1),
+  ...podsOf('pg', 'Cluster', [{ node: 'a', labels: { app: 'primary' } }, ...standbys]),
+];
 const tied = 'all replicas are tied to a';
 
 it.each<[string, Cells[], Partial<Disruption>, string?]>([
@@ -48,6 +52,7 @@ it.each<[string, Cells[], Partial<Disruption>, string?]>([
   ],
   ['taints', [...tainted, ...twice({})], {}, tied],
   ['tolerated taints', [...tainted, ...twice({ tolerations: [{ key: 'gpu', operator: 'Exists' }] })], {}],
+  ['a primary that its operator can move', postgres('b', 'c'), {}],
   ['a DaemonSet during a drain', app(['a'], { kind: 'DaemonSet' }), {}],
 ])('a plan knows whether a workload is interrupted: %s', (_, objects, disruption, because) => {
   expect(interruptions(stateOf(objects), ofA(disruption))).toEqual(
@@ -55,13 +60,42 @@ it.each<[string, Cells[], Partial<Disruption>, string?]>([
   );
 });
 
-it('a plan names a budget that allows no disruption, if one of its pods is evicted', () => {
-  const warned = (pods: string[], more?: Partial<Disruption>) =>
-    blockingBudgets(stateOf([budget('web', pods.length, 1), ...app(pods)]), ofA(more)).map(
-      ({ message }) => message,
-    );
-  expect(warned(['a'])).toEqual([
-    'the PodDisruptionBudget shop/web allows no disruption (healthy pods: 1, required: 1), which blocks the drain of host-a',
+it('a primary is the only replica only if it has no standby', () => {
+  const because = (objects: Cells[]) =>
+    interruptions(stateOf(objects), ofA({ drains: 'no', reboots: true }))[0]?.because;
+  expect([because(postgres()), because(postgres('b'))]).toEqual([
+    'there is only one replica',
+    expect.stringContaining('an operator decides'),
   ]);
-  expect([warned(['a', 'b']), warned(['b']), warned(['a'], { drains: 'no' })]).toEqual([[], [], []]);
+});
+
+const homeless = 'leave pods of Deployment shop/web without a node';
+
+it.each<[string, Cells[], object, string?]>([
+  ['replicas that can move', twice({}), {}],
+  ['a single replica', app(['a']), {}, 'interrupt Deployment shop/web: there is only one replica'],
+  [
+    'replicas without a drain',
+    twice({}),
+    { drains: false },
+    'interrupt Deployment shop/web: its replicas are not moved one at a time',
+  ],
+  [
+    'a single replica on a node that is down',
+    [node('a', { ready: 'Unknown' }), ...app(['a'])],
+    { drains: false },
+  ],
+  ['one of two replicas without a drain', app(['a', 'b']), { drains: false }],
+  ['one replica that is pinned', app([{ node: 'a', nodeSelector: { host: 'a' } }, 'b']), {}, homeless],
+  [
+    'replicas whose other node leaves too',
+    twice({ affinity: onlyOn('host', 'In', 'a', 'b') }),
+    { leaving: ['a', 'b'] },
+    homeless,
+  ],
+  ['replicas on two nodes that leave in turn', app(['a', 'b']), { leaving: ['a', 'b'] }],
+  ['a DaemonSet', app([{ node: 'a', nodeSelector: { host: 'a' } }], { kind: 'DaemonSet' }), {}],
+])('the plan of a removal names its losses: %s', (_, objects, removal, what) => {
+  const losses = lossesOfRemoval(stateOf(objects), 'a', { leaving: ['a'], drains: true, ...removal });
+  expect(losses.map((one) => one.what)).toEqual(what === undefined ? [] : [what]);
 });

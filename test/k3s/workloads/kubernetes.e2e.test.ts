@@ -5,7 +5,7 @@ import { recordPath } from '../../../src/k3s/workloads/facts/rollout-record.ts';
 import { workloadsFact } from '../../../src/k3s/workloads/facts/workloads.ts';
 import { ControlPlane, controlPlaneNeeds, provideKubernetes } from '../../fleet/control-plane.ts';
 import { defaultK3sVersion, realReleases } from '../../fleet/k3s-artifacts.ts';
-import { type Ended, ofKind } from '../../up/fleet-cli.ts';
+import { type Ended, errorsOf, ofKind } from '../../up/fleet-cli.ts';
 import { type Lab, on, startLab } from '../../up/lab.ts';
 import { seed } from '../../up/random-moments.ts';
 import { type App, agents, createApp, drawCluster, mustBeInterrupted, urlOf } from './kubernetes/apps.ts';
@@ -135,10 +135,6 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
       return running.ended;
     }
 
-    const errorsOf = ({ events }: Ended) =>
-      events.flatMap((event) =>
-        event.kind === 'host-failed' || event.kind === 'run-failed' ? event.error : [],
-      );
     const takenDown = (apps: readonly App[]) =>
       apps.filter((app) => !mustBeInterrupted(app) && kubelets.fewest.get(app.name) === 0);
     const incomplete = (apps: readonly App[]) =>
@@ -257,46 +253,150 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
       ).toEqual([]);
     });
 
-    test('reads Longhorn’s volumes where that resource exists, with fewer than ten requests in all', async () => {
+    test('names the evictions that the API refuses, and stops a drain that cannot end before its first eviction', async () => {
+      const budget = { maxUnavailable: 1 };
+      const app = (name: string, more: Partial<App> = {}): App => ({
+        name,
+        replicas: 2,
+        placement: 'prefers',
+        node: 'agent-1',
+        budget,
+        ...more,
+      });
+      await deploy([
+        app('crashing', { replicas: 1, annotations: { fails: 'always' } }),
+        app('evictable', {
+          replicas: 1,
+          annotations: { fails: 'always' },
+          budget: { ...budget, unhealthyPodEvictionPolicy: 'AlwaysAllow' },
+        }),
+        app('with-job'),
+        app('twice'),
+        app('tied', { placement: 'volume' }),
+        app('many', { replicas: 6 }),
+      ]);
+      const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets';
+      await api.send('POST', budgets, {
+        metadata: { name: 'second' },
+        spec: { ...budget, selector: { matchLabels: { app: 'twice' } } },
+      });
+      const spec = { containers: [{ name: 'main', image: 'app' }], restartPolicy: 'Never' };
+      await api.send('POST', '/apis/batch/v1/namespaces/default/jobs', {
+        metadata: { name: 'migrate' },
+        spec: { template: { metadata: { labels: { app: 'with-job' } }, spec } },
+      });
+      await expect
+        .poll(async () => (await api.send('GET', `${budgets}/with-job`)).status.conditions[0].reason, slowly)
+        .toBe('SyncFailed');
+      await expect.poll(() => kubelets.serving('with-job'), slowly).toBe(3);
+      kubelets.arm();
+      const serving = new Map(kubelets.fewest);
+      for (const command of [
+        ['reboot', '--limit', agents.join()],
+        ['remove', 'agent-1'],
+      ]) {
+        const before = (await api.auditedRequests()).length;
+        const { events } = await lab.cli.run([...command, '--check', '--output', 'json'], { expect: 2 });
+        const warnings = ofKind(events, 'warning').filter(({ code }) => code === 'BUDGET_BLOCKS_DRAIN');
+        expect(warnings.map(({ message, fix }) => `${message} ${fix}`).sort()).toEqual(
+          [
+            /default\/crashing blocks.*pod crashing-\S+ is not ready.*"Cannot evict pod.*repair or delete.*unhealthyPodEvictionPolicy/,
+            /default\/tied blocks the drain of agent-1.*can run on no other node/,
+            /default\/with-job blocks.*SyncFailed: jobs.batch does not implement the scale subresource/,
+            /default\/second and default\/twice block.*"This pod has more than one PodDisruptionBudget/,
+          ].map((text) => expect.stringMatching(text)),
+        );
+        const evictions = (await api.auditedRequests())
+          .slice(before)
+          .filter((url) => url.includes('/eviction'));
+        expect(evictions).toEqual(Array(6).fill(expect.stringContaining('dryRun=All')));
+      }
+      for (const name of ['crashing', 'second', 'with-job', 'tied']) {
+        expect(errorsOf(await reboot({ workload_timeout: 1 }, ['agent-1']))).toMatchObject([
+          { code: 'EVICTION_REFUSED', host: 'agent-1', message: expect.stringContaining(`default/${name} `) },
+        ]);
+        expect(kubelets.fewest).toEqual(serving);
+        await api.send('DELETE', `${budgets}/${name}`);
+      }
+    });
+
+    test('protects the pods of an Argo Rollout that has the name of a Deployment without replicas', async () => {
+      await createApp(api, { name: 'argo', replicas: 0 });
+      const owner = {
+        apiVersion: 'argoproj.io/v1alpha1',
+        kind: 'Rollout',
+        name: 'argo',
+        uid: 'rollout',
+        controller: true,
+      };
+      await deploy([
+        {
+          name: 'argo-5d8f',
+          kind: 'ReplicaSet',
+          replicas: 2,
+          placement: 'prefers',
+          node: 'agent-1',
+          owner,
+          annotations: { fails: 'replaced' },
+        },
+      ]);
+      expect(errorsOf(await reboot({ workload_timeout: 5 }, ['agent-1']))).toMatchObject([
+        { code: 'WORKLOAD_UNAVAILABLE', message: expect.stringContaining('Rollout default/argo has 1 of 2') },
+      ]);
+      expect(kubelets.fewest.get('argo-5d8f')).toBe(1);
+    });
+
+    test('reads Longhorn’s volumes where that resource exists, with a request for each resource', async () => {
       const fact = workloadsFact([], true);
       const read = async () => fact.parse(await lab.nodes.exec(lab.nodes.node('server-1'), fact.sh.text));
       expect(await read()).toMatchObject({ workloads: [] });
       const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
-      await api.send('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
-        metadata: { name: 'volumes.longhorn.io' },
-        spec: {
-          group: 'longhorn.io',
-          scope: 'Namespaced',
-          names: { kind: 'Volume', plural: 'volumes' },
-          versions: [{ name: 'v1beta2', served: true, storage: true, schema }],
-        },
-      });
-      const volumes = { a: ['attached', 'healthy'], b: ['attached', 'degraded'], c: ['detached', 'unknown'] };
-      for (const [name, [state, robustness]] of Object.entries(volumes)) {
-        const volume = {
+      for (const kind of ['Volume', 'Replica', 'Engine']) {
+        const plural = `${kind.toLowerCase()}s`;
+        await api.send('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+          metadata: { name: `${plural}.longhorn.io` },
+          spec: {
+            group: 'longhorn.io',
+            scope: 'Namespaced',
+            names: { kind, plural },
+            versions: [{ name: 'v1beta2', served: true, storage: true, schema }],
+          },
+        });
+      }
+      for (const [kind, name, status] of [
+        ['Volume', 'a', { state: 'attached', robustness: 'healthy' }],
+        ['Volume', 'b', { state: 'attached', robustness: 'degraded' }],
+        ['Volume', 'c', { state: 'detached', robustness: 'unknown' }],
+        ['Replica', 'b-r', { currentState: 'stopped' }],
+        ['Engine', 'b-e', { rebuildStatus: { 'tcp://replica': { isRebuilding: true, progress: 40 } } }],
+      ] as const) {
+        const object = {
           apiVersion: 'longhorn.io/v1beta2',
-          kind: 'Volume',
+          kind,
           metadata: { name },
-          status: { state, robustness },
+          spec: { volumeName: 'b', nodeID: 'agent-1' },
+          status,
         };
-        await expect
-          .poll(
-            () => api.send('POST', '/apis/longhorn.io/v1beta2/namespaces/default/volumes', volume),
-            slowly,
-          )
-          .toBeDefined();
+        const url = `/apis/longhorn.io/v1beta2/namespaces/default/${kind.toLowerCase()}s`;
+        await expect.poll(() => api.send('POST', url, object), slowly).toBeDefined();
       }
       await expect.poll(read, slowly).toMatchObject({
         workloads: [
           { name: 'default/a', desired: 1, reported: 1 },
-          { name: 'default/b', desired: 1, reported: 0, problem: 'it is degraded' },
+          {
+            name: 'default/b',
+            desired: 1,
+            reported: 0,
+            problem: 'it is degraded',
+            degraded: { nodes: ['agent-1'], rebuilt: 40 },
+          },
           { name: 'default/c', desired: 0 },
         ],
       });
       const before = (await api.auditedRequests()).length;
       await read();
       const requests = (await api.auditedRequests()).slice(before);
-      expect(requests, requests.join(' ')).toHaveLength(9);
+      expect(requests, requests.join(' ')).toHaveLength(12);
       expect(requests.filter((url) => /limit=(?!1\b)/.test(url))).toEqual([]);
     });
   },

@@ -1,12 +1,18 @@
 import { expect, it } from 'vitest';
 import { baselineOf } from '../../../src/k3s/workloads/baseline.ts';
-import { ReplicaMove } from '../../../src/k3s/workloads/move-replicas.ts';
+import {
+  awaitReplicas,
+  type Move,
+  moveReplicas,
+  notMoved,
+} from '../../../src/k3s/workloads/move-replicas.ts';
 import {
   ago,
   app,
   budget,
   type Cells,
   crashing,
+  node,
   restarted,
   starting,
   stateOf,
@@ -14,13 +20,26 @@ import {
   unschedulable,
 } from './objects.ts';
 
-const settings = { workloadTimeoutS: 600, drainDeleteEmptyDir: false };
+const move = { node: 'a', workloadTimeoutS: 600, drainDeleteEmptyDir: false };
 
-/** What each poll decides while the node `a` is drained. */
-function decisions(polls: readonly Cells[][], move = new ReplicaMove('a', settings, undefined)): string[] {
-  return polls.map((poll) =>
-    move.advance(stateOf(poll)) === true ? 'drain' : move.evictions.map(({ name }) => name).join() || 'wait',
-  );
+/** What each poll decides while the node `a` is drained. @param refusal the API's answer to every eviction */
+function decisions(polls: readonly Cells[][], more: Partial<Move> = {}, refusal?: string): string[] {
+  let state = notMoved;
+  return polls.map((poll, index) => {
+    const keys = refusal === undefined ? [] : [...state.asked, ...state.evictions.map(({ uid }) => uid)];
+    const answer = { stdout: keys.map((key) => `refused ${key} ${refusal}\n`).join(''), stderr: '', code: 0 };
+    const decision = moveReplicas({ ...move, ...more }, state, {
+      reading: stateOf(poll),
+      elapsedS: 3 * index,
+      answer,
+    });
+    state = decision.state;
+    if (decision.waitsFor === undefined) return decision.failure?.code ?? 'drain';
+    return (
+      state.evictions.map(({ name }) => name).join() ||
+      (state.asked.length > 0 ? 'dry run' : decision.script ? 'save' : 'wait')
+    );
+  });
 }
 
 const twice = (more: Cells) =>
@@ -112,7 +131,6 @@ it.each<[string, Cells[][], string[]]>([
     ['web-0', 'wait', 'drain'],
   ],
   ['drain_delete_emptydir: false is respected', [twice({ emptyDirs: '{}' })], ['drain']],
-  ['a budget that allows nothing is left to the drain', [[budget('web', 2, 2), ...twice({})]], ['drain']],
 ])('%s', (_, polls, expected) => {
   expect(decisions(polls)).toEqual(expected);
 });
@@ -120,16 +138,79 @@ it.each<[string, Cells[][], string[]]>([
 it('keeps the last replica if another has failed since the wave began, unless the workload is ignored', () => {
   const baseline = [...baselineOf(stateOf(app(['a', 'b'])))];
   const decided = (ignored: string[]) =>
-    decisions([app(['a', crashing('b')])], new ReplicaMove('a', settings, { baseline, ignored }));
+    decisions([app(['a', crashing('b')])], { rollout: { baseline, ignored } });
   expect([decided([]), decided(['web'])]).toEqual([['wait'], ['drain']]);
 });
 
 it('lets a failed request pass only if the workloads could never be listed', () => {
-  const move = new ReplicaMove('a', settings, undefined);
-  expect(move.advance({ unavailable: 'refused' })).toBe(true);
-  move.advance(stateOf(twice({})));
-  expect([move.advance({ unavailable: 'refused' }), move.evictions]).toEqual([
-    'the workloads cannot be listed: refused',
+  const failed = { reading: { unavailable: 'refused' }, elapsedS: 0 };
+  expect(moveReplicas(move, notMoved, failed).waitsFor).toBeUndefined();
+  const { state } = moveReplicas(move, notMoved, { reading: stateOf(twice({})), elapsedS: 0 });
+  const { waitsFor, script } = moveReplicas(move, state, failed);
+  expect([waitsFor, script]).toEqual(['the workloads cannot be listed: refused', undefined]);
+});
+
+it.each<[string, Cells[], string | undefined, string[]]>([
+  ['replicas move if the API accepts a dry run', [budget('web', 2, 1)], undefined, ['dry run', 'web-1']],
+  [
+    'a budget that may yet allow it is left to the drain',
+    [budget('web', 2, 2)],
+    'Error from server (TooManyRequests): no',
+    ['dry run', 'drain'],
+  ],
+  [
+    'a lasting refusal stops the drain before any eviction',
+    [budget('web', 2, 1)],
+    'Error from server: no',
+    ['dry run', 'wait', 'dry run', 'EVICTION_REFUSED'],
+  ],
+  [
+    'and without a budget, at the first',
     [],
-  ]);
+    'Error from server (Forbidden): no',
+    ['web-1', 'web-1', 'web-1', 'EVICTION_REFUSED'],
+  ],
+])('%s', (_, budgets, refusal, expected) => {
+  expect(
+    decisions(
+      expected.map(() => [...budgets, ...twice({})]),
+      {},
+      refusal,
+    ),
+  ).toEqual(expected);
+});
+
+const removal = { keepsBaseline: true, leaving: ['a'] };
+/** In format 1. */
+const begun = node('a', {
+  drainBaseline: '{"format":1,"baseline":[{"uid":"web","revision":"1","available":2,"nodes":[]}]}',
+});
+
+it.each<[string, Cells[], string[]]>([
+  ['saves the baseline before the first eviction', twice({}), ['save', 'web-1']],
+  [
+    'does not wait for what its plan has named',
+    [...app(['a'], { name: 'db' }), ...twice({ nodeSelector: { host: 'a' } })],
+    ['drain'],
+  ],
+  ['keeps the last replica when it is repeated', [begun, ...app(['a', crashing('b')])], ['save', 'wait']],
+])('a removal %s', (_, objects, expected) => {
+  expect(
+    decisions(
+      expected.map(() => objects),
+      removal,
+    ),
+  ).toEqual(expected);
+});
+
+it.each<[string, (string | Cells)[], boolean, string?]>([
+  ['back', ['b', 'c'], true],
+  ['starting', ['b', starting('c')], false],
+  ['crashing', ['b', crashing('c')], false],
+  ['only just unschedulable', ['b', unschedulable(1)], false],
+  ['without a node, while another starts', [starting('b', 20), unschedulable(15)], false],
+  ['without a node', ['b', unschedulable(15)], true, 'REPLICA_UNSCHEDULABLE'],
+])('after the drain of a removal, a replica is %s', (_, pods, isDone, code) => {
+  const { waitsFor, warning } = awaitReplicas({ ...move, ...removal }, stateOf([begun, ...app(pods)]));
+  expect([waitsFor === undefined, warning?.code]).toEqual([isDone, code]);
 });

@@ -20,6 +20,12 @@ export const node = (name: string, more: Cells = {}): Cells => ({
   ...more,
 });
 
+export const pressure = (of: string) => ({
+  type: `${of}Pressure`,
+  status: 'True',
+  message: `too little ${of}`,
+});
+
 export const crashing = (on: string): Cells => ({
   node: on,
   ready: 'False',
@@ -47,15 +53,17 @@ export const restarted = (on: string, restarts: number, sinceS: number, reason =
   lastReasons: reason,
 });
 
+export const crashLooping = (on: string): Cells => ({ ...restarted(on, 5, 10), ...crashing(on), starts: '' });
+
+export const controller = (kind: string, name: string, uid = name) => ({ kind, name, uid, controller: true });
+
 /** @param pods a string is the node of a ready pod */
 export function podsOf(name: string, owner: string | undefined, pods: readonly (string | Cells)[]): Cells[] {
   return pods.map((pod, index) => ({
     kind: 'Pod',
     name: `${name}-${index}`,
     labels: { app: name },
-    owners: owner && [
-      { kind: owner, name: owner === 'ReplicaSet' ? `${name}-5d8f` : name, controller: true },
-    ],
+    owners: owner && [controller(owner, owner === 'ReplicaSet' ? `${name}-5d8f` : name)],
     ready: 'True',
     ...(typeof pod === 'string' ? { node: pod } : pod),
   }));
@@ -67,6 +75,15 @@ export function app(pods: readonly (string | Cells)[], more: Cells = {}): Cells[
   return [
     { kind, name, desired: pods.length, reported: pods.length, revision: 1, ...more },
     ...podsOf(String(name), kind === 'Deployment' ? 'ReplicaSet' : String(kind), pods),
+    ...(kind === 'Deployment'
+      ? [
+          {
+            kind: 'ReplicaSet',
+            name: `${name}-5d8f`,
+            owners: [controller(kind, String(name), String(more.uid ?? name))],
+          },
+        ]
+      : []),
   ];
 }
 
@@ -83,10 +100,10 @@ export function budget(name: string, desired: number, desiredHealthy = 0): Cells
   };
 }
 
-/** The nodes a, b and c are Ready, unless `objects` has them. */
-export function answerOf(objects: readonly Cells[], more = ''): Answer {
+/** The `nodes` are Ready, unless `objects` has them. */
+export function answerOf(objects: readonly Cells[], more = '', nodes = ['a', 'b', 'c']): Answer {
   const columns = Object.keys(objectTable.row('')) as (keyof ObjectRow)[];
-  const lines = [...['a', 'b', 'c'].map((name) => node(name)), ...objects].map((object) => {
+  const lines = [...nodes.map((name) => node(name)), ...objects].map((object) => {
     const cells: Cells = { namespace: 'shop', uid: object.name, createdAtS: ago(9999), ...object };
     return columns.map((name) =>
       typeof cells[name] === 'string' ? cells[name] : JSON.stringify(cells[name]),
@@ -98,4 +115,17 @@ export function answerOf(objects: readonly Cells[], more = ''): Answer {
 
 export function stateOf(objects: readonly Cells[], more?: string): WorkloadState {
   return workloadsFact(['shop/exempt-*'], true).parse(answerOf(objects, more)) as WorkloadState;
+}
+
+/** The lines of a volume with replicas on a, b and c. @param progress of a rebuild, in percent */
+export function longhornVolume(stopped: readonly string[], progress?: number): string {
+  const rebuilds =
+    progress === undefined ? '' : JSON.stringify({ 'tcp://replica': { isRebuilding: true, progress } });
+  return [
+    `longhorn Volume\tlonghorn\tv\tuid\tattached\t${stopped.length === 0 ? 'healthy' : 'degraded'}`,
+    ...['a', 'b', 'c'].map(
+      (name) => `longhorn-part Replica\tv\t${name}\t\t${stopped.includes(name) ? 'stopped' : 'running'}`,
+    ),
+    `longhorn-part Engine\tv\tc\t\trunning\t${rebuilds}\n`,
+  ].join('\n');
 }

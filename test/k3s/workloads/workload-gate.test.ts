@@ -3,14 +3,29 @@ import { describe, expect, it } from 'vitest';
 import { wordedForLibrary } from '../../../src/core/declare-error.ts';
 import { asFleetErrors, FleetError } from '../../../src/core/errors.ts';
 import { slowHostAdvice } from '../../../src/core/timeout-factor.ts';
+import type { Wait } from '../../../src/engine/action.ts';
 import { waitUntilHolds } from '../../../src/engine/facts/wait.ts';
 import type { RolloutRun } from '../../../src/engine/waves.ts';
+import { repairOrder } from '../../../src/k3s/workloads/changed-nodes.ts';
 import type { Disruption } from '../../../src/k3s/workloads/disruption.ts';
+import { editOf } from '../../../src/k3s/workloads/edits.ts';
 import { workloadsUnchecked } from '../../../src/k3s/workloads/error-codes.ts';
 import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.ts';
+import { changedNodes, whyNotChange } from '../../../src/k3s/workloads/gate-state.ts';
 import { type GateOptions, WorkloadGate } from '../../../src/k3s/workloads/workload-gate.ts';
 import { answering } from '../../engine/answering-host.ts';
-import { answerOf, app, type Cells, crashing, node, unschedulable } from './objects.ts';
+import {
+  answerOf,
+  app,
+  type Cells,
+  crashing,
+  longhornVolume,
+  node,
+  pressure,
+  starting,
+  stateOf,
+  unschedulable,
+} from './objects.ts';
 
 const [healthy, harmed] = [app(['a', 'b']), app([crashing('a'), 'b'])];
 const [from, to] = ['v1.33.9+k3s1', 'v1.33.10+k3s1'];
@@ -34,6 +49,9 @@ class Cluster {
   readonly off = new Set<string>();
   readonly warnings: string[] = [];
   readonly scripts: string[] = [];
+  lastFix: string | undefined;
+  lastWait: Wait | undefined;
+  beforeLock = (): void => {};
 
   /** As a run that upgraded `a` and harmed `web` has left it, in format 1. */
   static afterFailure(): Cluster {
@@ -57,8 +75,12 @@ class Cluster {
     const run: RolloutRun = {
       isPlan: false,
       plays: [],
+      lock: async () => this.beforeLock(),
       failureOf: () => undefined,
-      warn: ({ code }) => void this.warnings.push(code),
+      warn: ({ code, fix }) => {
+        if (!this.warnings.includes(code)) this.warnings.push(code);
+        this.lastFix = fix;
+      },
       ask,
       askAgain: ask,
       perform: async (host, actions) => {
@@ -71,18 +93,22 @@ class Cluster {
         return undefined;
       },
       wait: async ({ wait, askedOn }) => {
+        this.lastWait = wait;
         const { session } = answering({ [wait.fact.key]: [await ask(askedOn, wait.fact)] });
         await waitUntilHolds({ ...wait, deadlineMs: 0 }, session, new AbortController().signal, () => {});
       },
     };
     const settings = { workloadExempt: [], workloadTimeoutS: 600 };
-    return WorkloadGate.open(run, {
+    const gate = await WorkloadGate.open(run, {
+      watchS: 20,
       command: 'up',
       servers: ['s1', 's2'],
       settings,
       acceptsLosses: false,
       ...options,
     });
+    await gate.lock();
+    return gate;
   }
 
   /** Takes a wave through the gate. @param after the objects once its nodes are Ready again */
@@ -189,13 +215,12 @@ describe('within a run', () => {
     expect(await downgrade(true, true)).toBe(true);
   });
 
-  it('a pause ends the baseline, so that what breaks later is not blamed on the rollout', async () => {
+  it('the baseline outlasts a pause, so that what breaks meanwhile is named and holds the next run', async () => {
     const cluster = new Cluster();
     const gate = await cluster.gate();
     await cluster.wave(gate, [upgrade('a')], healthy);
-    await gate.suspend();
     cluster.objects = harmed;
-    expect(await cluster.admits(upgrade('b'))).toBe(true);
+    expect([await cluster.admits(upgrade('b')), cluster.warnings]).toEqual([false, ['ROLLOUT_HELD']]);
   });
 });
 
@@ -295,7 +320,7 @@ describe('after a run that has left a workload unavailable', () => {
     expect((await cluster.gate()).isOpen).toBe(false);
   });
 
-  it.each(['{"format":1,"ser', '{"format":2,"serial":1}', ''])(
+  it.each(['{"format":1,"ser', '{"format":3,"serial":1}', ''])(
     'the record %j holds back what an open one would',
     async (text) => {
       const cluster = new Cluster();
@@ -318,4 +343,130 @@ describe('after a run that has left a workload unavailable', () => {
     (await cluster.gate()).proceedUnchecked(workloadsUnchecked({ lacks: 'api' }));
     expect(cluster.warnings).toContain('WORKLOADS_UNCHECKED');
   });
+});
+
+describe('after a change of the configuration that has done harm', () => {
+  const [harmful, revert, other] = [
+    editOf('one', '0', '1'),
+    editOf('one', '1', '0'),
+    editOf('other', '0', '1'),
+  ];
+  const configure = (name: string, ...edits: (typeof harmful)[]) =>
+    restart(name, { edits, check: { role: 'agent', invocation: '1' } });
+
+  async function harmedBy(objects: Cells[]): Promise<Cluster> {
+    const cluster = new Cluster();
+    const gate = await cluster.gate();
+    await cluster.wave(gate, [configure('c', harmful)], healthy);
+    await expect(cluster.wave(gate, [configure('a', harmful)], objects)).rejects.toMatchObject(unavailable);
+    expect(changedNodes(gate.state).map(({ check }) => check?.watchS)).toEqual([20, 0]);
+    await gate.noteChecks(() => 'passed');
+    return cluster;
+  }
+
+  describe.each([
+    ['to a workload', harmed],
+    ['to a node, whose pods have moved', [node('a', { conditions: [pressure('Disk')] }), ...app(['c', 'b'])]],
+  ])('%s', (_, objects) => {
+    it.each<[string, Disruption, boolean]>([
+      ['the same change', configure('b', harmful), false],
+      ['the same change with another', configure('b', other, harmful), false],
+      ['another value', configure('b', editOf('one', '0', '2')), true],
+      ['another change', configure('b', other), true],
+      ['the revert', configure('a', revert), true],
+    ])('%s', async (_, wave, isAdmitted) => {
+      expect(await (await harmedBy(objects)).admits(wave)).toBe(isAdmitted);
+    });
+
+    it('the harmed node is the first for any other change', async () => {
+      expect(repairOrder(changedNodes((await (await harmedBy(objects)).gate()).state))).toEqual([
+        [],
+        ['a'],
+        ['c'],
+      ]);
+    });
+
+    it('the hold outlasts a restart, and ends with the flag or with the harm', async () => {
+      const cluster = await harmedBy(objects);
+      const gate = await cluster.gate({ command: 'restart' });
+      await cluster.wave(gate, [restart('c')], objects);
+      await gate.finish(false);
+      const same = configure('b', harmful);
+      expect(await cluster.admits(same)).toBe(false);
+      cluster.objects = healthy;
+      expect([
+        await cluster.admits(same),
+        await (await harmedBy(objects)).admits(same, { acceptsLosses: true }),
+      ]).toEqual([true, true]);
+    });
+  });
+
+  it('a failed check holds the change although the workloads are back, also on a new node', async () => {
+    const cluster = new Cluster();
+    cluster.files.set('s1', readFileSync(new URL('rollout-record-2.json', import.meta.url), 'utf8'));
+    await (await cluster.gate()).finish(true);
+    const { state } = await cluster.gate();
+    const codes = [configure('b', harmful), configure('a', harmful), configure('b', other)].map(
+      (one) => whyNotChange(state, one, false)?.code,
+    );
+    expect(codes).toEqual(['CHANGE_HELD', undefined, undefined]);
+    await (await cluster.gate({ acceptsLosses: true })).finish(true);
+    expect(cluster.files.size).toBe(0);
+  });
+
+  it('a record of format 1 does not know the change, and so holds any on a further node', async () => {
+    const cluster = Cluster.afterFailure();
+    cluster.files.set('s2', cluster.files.get('s2')?.replace(/"upgrade".*/, '') ?? '');
+    expect([
+      await cluster.admits(configure('b', other)),
+      await cluster.admits(configure('a', other)),
+    ]).toEqual([false, true]);
+  });
+});
+
+it('a wave warns if an earlier baseline is open, and the workloads cannot be listed', async () => {
+  const cluster = Cluster.afterFailure();
+  cluster.objects = undefined;
+  await cluster.wave(await cluster.gate({ command: 'restart' }), [restart('b')], undefined);
+  expect(cluster.warnings).toEqual(['WORKLOADS_UNCHECKED']);
+});
+
+it('with a damaged record the cluster is not ready, also after a restart, until that is accepted', async () => {
+  const cluster = new Cluster();
+  cluster.files.set('s1', '{');
+  const damaged = { code: 'BASELINE_UNREADABLE' };
+  await expect((await cluster.gate()).finish(true)).rejects.toMatchObject(damaged);
+  const gate = await cluster.gate({ command: 'restart' });
+  await cluster.wave(gate, [restart('a')], healthy);
+  await gate.finish(false);
+  await expect((await cluster.gate()).finish(true)).rejects.toMatchObject(damaged);
+  await (await cluster.gate({ acceptsLosses: true })).finish(true);
+  expect(cluster.files.size).toBe(0);
+});
+
+it('a record that another run has written before this one has the lock counts', async () => {
+  const cluster = Cluster.afterFailure();
+  const record = cluster.files.get('s2') ?? '';
+  cluster.files.clear();
+  cluster.beforeLock = () => void cluster.files.set('s2', record);
+  expect(await cluster.admits(upgrade('b'))).toBe(false);
+});
+
+it('pods that are only starting are not said to need a repair', async () => {
+  const cluster = Cluster.afterFailure();
+  cluster.objects = app([starting('a'), 'b']);
+  expect([await cluster.admits(upgrade('b')), cluster.lastFix]).toEqual([
+    false,
+    expect.stringMatching(/^Let them start/),
+  ]);
+});
+
+it('a rebuild of a Longhorn volume moves the deadline, unless it only starts over', async () => {
+  const cluster = new Cluster();
+  await expect(cluster.wave(await cluster.gate(), [upgrade('a')], harmed)).rejects.toThrow();
+  const progress = [10, 40, 5, 40, 41].map((percent) => {
+    cluster.lastWait?.holds(stateOf([], longhornVolume(['a'], percent)));
+    return cluster.lastWait?.progress?.();
+  });
+  expect(progress).toEqual([10, 40, 40, 40, 41]);
 });

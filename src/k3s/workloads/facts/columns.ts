@@ -9,7 +9,7 @@ import {
   stringAt,
   timeAt,
 } from '../../facts/kubectl-get.ts';
-import { cordonAnnotation, drainAnnotation } from '../../facts/nodes.ts';
+import { cordonAnnotation, drainAnnotation, drainBaselineAnnotation } from '../../facts/nodes.ts';
 import type { Taint } from '../../rules/node-marks.ts';
 import type { LabelSelector, NodeSelectorTerm } from '../../rules/selectors.ts';
 
@@ -51,12 +51,13 @@ export const objectTable = new ObjectTable(
     desiredHealthy: countAt('.status.desiredHealthy'),
 
     // Pods
-    owners: jsonAt<readonly { kind: string; name: string; controller?: boolean }[]>(
+    owners: jsonAt<readonly { kind: string; name: string; uid: string; controller?: boolean }[]>(
       '.metadata.ownerReferences',
       [],
     ),
     node: stringAt('.spec.nodeName'),
     phase: stringAt('.status.phase'),
+    failureReason: stringAt('.status.reason'),
     schedulingReason: condition('PodScheduled', 'reason'),
     nominatedNode: stringAt('.status.nominatedNodeName'),
     nodeSelector: jsonAt<StringMap>('.spec.nodeSelector', {}),
@@ -81,24 +82,23 @@ export const objectTable = new ObjectTable(
     unschedulable: jsonAt<boolean>('.spec.unschedulable', false),
     cordonedBy: annotation(cordonAnnotation),
     drainedFor: annotation(drainAnnotation),
+    drainBaseline: annotation(drainBaselineAnnotation),
+    allocatable: jsonAt<StringMap>('.status.allocatable', {}),
     bootId: stringAt('.status.nodeInfo.bootID'),
 
     // PersistentVolumes
     claim: stringAt('.spec.claimRef.namespace', '.spec.claimRef.name'),
     accessModes: jsonAt<readonly string[]>('.spec.accessModes', []),
     volumeAffinity: jsonAt<Terms>('.spec.nodeAffinity.required.nodeSelectorTerms', undefined),
+
+    // Of a pod. It is free text, and so the last column.
+    failureMessage: stringAt('.status.message'),
   },
   'object',
 );
 
 export type ObjectRow = RowOf<typeof objectTable>;
 
-export const longhornTable = new ObjectTable(
-  {
-    ...identity,
-    uid: stringAt('.metadata.uid'),
-    state: stringAt('.status.state'),
-    robustness: stringAt('.status.robustness'),
-  },
-  'longhorn',
-);
+export function nameOf({ namespace, name }: Pick<ObjectRow, 'namespace' | 'name'>): string {
+  return `${namespace}/${name}`;
+}

@@ -32,11 +32,13 @@ export function podOf(row: ObjectRow, { nowS, nodes, volumes }: Surroundings): P
     name,
     node,
     isAvailable: trouble === undefined,
+    isReady: row.ready === 'True',
+    isPending: row.phase === 'Pending',
     isTerminating: row.deletedAtS !== undefined,
     isUnschedulable: node === '' && row.schedulingReason === 'Unschedulable' && row.nominatedNode === '',
     isCrashLooping:
       earlyExits.length > 0 &&
-      runsForS < backoffResetS &&
+      (row.starts.length < row.restarts.length || runsForS < backoffResetS) &&
       row.restarts.some((restarts) => Number(restarts) >= manyRestarts),
     isStarting: trouble?.isError === false,
     reason: trouble?.reason ?? '',

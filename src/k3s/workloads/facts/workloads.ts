@@ -8,13 +8,16 @@ import { kubectlGet } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
 import { selects } from '../../rules/selectors.ts';
 import type { Budget, Pod, PodHost, Workload, WorkloadState } from '../workload-state.ts';
-import { longhornTable, type ObjectRow, objectTable } from './columns.ts';
+import { nameOf, type ObjectRow, objectTable } from './columns.ts';
+import { listLonghorn, longhornVolumes } from './longhorn.ts';
+import { failureText, hasEnded, healthOf } from './node-health.ts';
 import { podOf } from './pod.ts';
+import { drainBaselineIn } from './rollout-record.ts';
 
 export type WorkloadReading = WorkloadState | { readonly unavailable: string };
 
 const resources =
-  'deployments.apps,statefulsets.apps,daemonsets.apps,poddisruptionbudgets.policy,persistentvolumes,nodes,pods';
+  'deployments.apps,replicasets.apps,statefulsets.apps,daemonsets.apps,poddisruptionbudgets.policy,persistentvolumes,nodes,pods';
 
 const listTimeoutS = 60;
 
@@ -23,22 +26,18 @@ const mostExplainedPods = 500;
 
 const column = (name: keyof ObjectRow): ShellScript => objectTable.awk(name);
 
+/** Of the pods that have ended, only those are kept that a kubelet has evicted or rejected. */
 const trimmed = sh`awk -F '\\t' -v 'OFS=\\t' '
-${column('kind')} == "Pod" && (${column('phase')} == "Succeeded" || ${column('phase')} == "Failed") { next }
-${column('ready')} == "True" || (${column('kind')} == "Pod" && ++explained > ${mostExplainedPods}) {
+{ pod = ${column('kind')} == "Pod"; ended = pod && (${column('phase')} == "Succeeded" || ${column('phase')} == "Failed") }
+ended && ${column('failureReason')} == "" { next }
+ended || ${column('kind')} == "ReplicaSet" { ${column('labels')} = ${column('selector')} = ${column('tolerations')} = "" }
+pod && (ended || ${column('ready')} == "True" || ++explained > ${mostExplainedPods}) {
   ${column('conditions')} = ${column('containerStatuses')} = ${column('initContainerStatuses')} = ""
 }
 { print }'`;
 
-/** For an unknown resource, or one without its version, kubectl would fetch the API's discovery again. */
-const listLonghorn = sh`if output=$(${kubectlGet(['--raw', '/apis/longhorn.io/v1beta2/volumes?limit=1'])} 2>&1); then
-  ${kubectlGet('volumes.v1beta2.longhorn.io', listTimeoutS)} -A --chunk-size=0 ${longhornTable.output}
-else
-  case $output in *NotFound*) ;; *) printf '%s\\n' "$output" >&2; exit 1 ;; esac
-fi`;
-
 /**
- * Lists the workloads with one request for each of seven resources, however many pods there are, and two for Longhorn.
+ * Lists the workloads with one request for each of eight resources, however many pods there are, and up to four for Longhorn.
  * @param exempt patterns of `namespace/name`: these workloads are left out
  */
 export function workloadsFact(exempt: readonly string[], withLonghorn: boolean): Fact<WorkloadReading> {
@@ -46,7 +45,7 @@ export function workloadsFact(exempt: readonly string[], withLonghorn: boolean):
     key: `kubernetes:workloads:${withLonghorn}:${exempt.join(' ')}`,
     sh: sh`{ ${kubectlGet(resources, listTimeoutS)} -A --chunk-size=0 ${objectTable.output}; echo "ended $?"; } | ${trimmed}
 echo "now $(date +%s)"
-${withLonghorn ? listLonghorn : sh`:`}`,
+${withLonghorn ? listLonghorn(listTimeoutS) : sh`:`}`,
     parse: (answer) => readingIn(answer, exempt),
     volatile: true,
   };
@@ -56,20 +55,10 @@ function readingIn({ stdout, stderr, code: last }: Answer, exempt: readonly stri
   const code = Number(linesOf(stdout, 'ended').at(-1) ?? 1) || last;
   if (code !== 0) return { unavailable: lastError({ stderr, code }) };
   const state = stateOf(objectTable.rows(stdout), Number(linesOf(stdout, 'now')[0]));
-  const volumes = longhornTable.rows(stdout).map(
-    (volume): Workload => ({
-      uid: volume.uid,
-      kind: 'Volume',
-      name: nameOf(volume),
-      revision: '',
-      desired: Number(volume.state === 'attached' || volume.robustness === 'faulted'),
-      reported: Number(volume.robustness === 'healthy'),
-      pods: [],
-      problem: `it is ${volume.robustness}`,
-    }),
-  );
   const matchers = exempt.map(globMatcher);
-  const workloads = [...state.workloads, ...volumes].filter(({ name }) => !matchers.some((is) => is(name)));
+  const workloads = [...state.workloads, ...longhornVolumes(stdout)].filter(
+    ({ name }) => !matchers.some((is) => is(name)),
+  );
   return { ...state, workloads };
 }
 
@@ -78,26 +67,51 @@ interface OwnedPod {
   readonly labels: ObjectRow['labels'];
   /** Empty without a controller. */
   readonly ownerKind: string;
-  /** `keyOf` the workload that it would belong to. */
+  /** The UID of its controller, or of the controller of its ReplicaSet. */
   readonly owner: string;
 }
 
 /** Nothing replaces the pods of these owners, or they end by themselves. A static pod belongs to its Node. */
 const withoutReplicas: readonly string[] = ['', 'Job', 'Node'];
+const builtInOwners: readonly string[] = [
+  ...withoutReplicas,
+  'ReplicaSet',
+  'ReplicationController',
+  'StatefulSet',
+  'DaemonSet',
+];
 
 function stateOf(rows: readonly ObjectRow[], nowS: number): WorkloadState {
   const ofKind = (...kinds: readonly string[]): readonly ObjectRow[] =>
     rows.filter(({ kind }) => kinds.includes(kind));
-  const nodes = new Map(ofKind('Node').map((row) => [row.name, nodeOf(row)]));
+  const ended = ofKind('Pod')
+    .filter(hasEnded)
+    .sort((a, b) => (a.createdAtS ?? 0) - (b.createdAtS ?? 0));
+  const nodes = new Map(ofKind('Node').map((row) => [row.name, nodeOf(row, ended)]));
   const volumes = new Map(
     ofKind('PersistentVolume').flatMap((row) =>
       row.phase === 'Released' ? [] : [[row.claim, row] as const],
     ),
   );
-  const pods = ofKind('Pod').map((row) => ownedPod(row, podOf(row, { nowS, nodes, volumes })));
+  const setOwners = new Map(ofKind('ReplicaSet').map((row) => [row.uid, controllerOf(row).uid]));
+  const ownerOf = (row: ObjectRow): string => setOwners.get(controllerOf(row).uid) || controllerOf(row).uid;
+  const pods = ofKind('Pod')
+    .filter((row) => !hasEnded(row))
+    .map(
+      (row): OwnedPod => ({
+        pod: podOf(row, { nowS, nodes, volumes }),
+        labels: row.labels,
+        ownerKind: controllerOf(row).kind,
+        owner: ownerOf(row),
+      }),
+    );
   const byOwner = new Map(groupBy(pods, ({ owner }) => owner).map((group) => [group[0].owner, group]));
-  const controllers = ofKind('Deployment', 'StatefulSet', 'DaemonSet');
-  const known = new Set(controllers.map(keyOf));
+  const evictions = new Map(ended.map((row) => [ownerOf(row), failureText(row)]));
+  const controllers = [
+    ...ofKind('Deployment', 'StatefulSet', 'DaemonSet'),
+    ...customOwnersOf(ofKind('ReplicaSet')),
+  ];
+  const known = new Set(controllers.map(({ uid }) => uid));
   const budgets = ofKind('PodDisruptionBudget')
     // Longhorn deletes and creates these during a drain.
     .filter(({ name }) => !name.startsWith('instance-manager-'))
@@ -105,7 +119,14 @@ function stateOf(rows: readonly ObjectRow[], nowS: number): WorkloadState {
   const ofOperators = budgets.flatMap(({ row, covered }) => {
     const own = covered.filter((one) => !known.has(one.owner) && !withoutReplicas.includes(one.ownerKind));
     const desired = Math.max(own.length, row.desired - (covered.length - own.length));
-    return own.length === 0 && covered.length > 0 ? [] : workloadOf({ ...row, desired }, own);
+    const hasStandby = own.some(({ owner, pod: { node } }) =>
+      byOwner
+        .get(owner)
+        ?.some((other) => !own.includes(other) && other.pod.isAvailable && other.pod.node !== node),
+    );
+    return own.length === 0 && covered.length > 0
+      ? []
+      : { ...workloadOf({ ...row, desired }, own), hasStandby };
   });
   return {
     nodes,
@@ -113,18 +134,31 @@ function stateOf(rows: readonly ObjectRow[], nowS: number): WorkloadState {
     workloads: [
       ...controllers
         .filter(({ deletedAtS }) => deletedAtS === undefined)
-        .map((row) => workloadOf(row, byOwner.get(keyOf(row)) ?? [])),
+        .map((row) => ({
+          ...workloadOf(row, byOwner.get(row.uid) ?? []),
+          lastEviction: evictions.get(row.uid),
+        })),
       ...ofOperators,
     ],
   };
 }
 
-function ownedPod({ owners, labels, namespace }: ObjectRow, pod: Pod): OwnedPod {
-  const { kind = '', name = '' } = owners.find(({ controller }) => controller === true) ?? {};
-  // The name of a Deployment's ReplicaSet ends with the hash of the pod template.
-  const workload =
-    kind === 'ReplicaSet' ? { kind: 'Deployment', name: name.replace(/-[^-]+$/, '') } : { kind, name };
-  return { pod, labels, ownerKind: kind, owner: keyOf({ ...workload, namespace }) };
+function controllerOf({ owners }: ObjectRow): ObjectRow['owners'][number] {
+  return owners.find(({ controller }) => controller === true) ?? { kind: '', name: '', uid: '' };
+}
+
+/** Custom resources are not listed, so each counts as the sum of its ReplicaSets. */
+function customOwnersOf(sets: readonly ObjectRow[]): readonly ObjectRow[] {
+  const active = sets.filter(
+    (set) => set.desired > 0 && !['', 'Deployment'].includes(controllerOf(set).kind),
+  );
+  return groupBy(active, (set) => controllerOf(set).uid).map((same) => ({
+    ...same[0],
+    ...controllerOf(same[0]),
+    revision: same.map(({ name }) => name).join(' '),
+    desired: same.reduce((sum, { desired }) => sum + desired, 0),
+    reported: same.reduce((sum, { reported }) => sum + reported, 0),
+  }));
 }
 
 function covers({ namespace, selector }: ObjectRow, { pod, labels }: OwnedPod): boolean {
@@ -155,11 +189,15 @@ function budgetOf(row: ObjectRow, covered: readonly OwnedPod[]): Budget {
     name: nameOf(row),
     desiredHealthy: row.desiredHealthy,
     pods: covered.filter(({ ownerKind }) => ownerKind !== 'DaemonSet').map(({ pod }) => pod),
-    allowsDisruption: covered.filter(({ pod }) => pod.isAvailable).length > row.desiredHealthy,
+    currentHealthy: row.reported,
+    expectedPods: row.desired,
+    syncFailure: row.conditions.find(({ reason }) => reason === 'SyncFailed')?.message,
+    hasOperator: row.owners.length > 0 || covered.some(({ ownerKind }) => !builtInOwners.includes(ownerKind)),
   };
 }
 
-function nodeOf({ name, labels, taints, ready, unschedulable, bootId, ...row }: ObjectRow): PodHost {
+function nodeOf(row: ObjectRow, endedPods: readonly ObjectRow[]): PodHost {
+  const { name, labels, taints, ready, unschedulable, bootId } = row;
   return {
     name,
     labels,
@@ -168,13 +206,7 @@ function nodeOf({ name, labels, taints, ready, unschedulable, bootId, ...row }: 
     cordonedBy: unschedulable ? (row.cordonedBy === '' ? 'user' : 'fleet') : undefined,
     isDrained: unschedulable && row.drainedFor !== '',
     bootId,
+    health: healthOf(row, endedPods),
+    drainBaseline: drainBaselineIn(row.drainBaseline),
   };
-}
-
-function nameOf({ namespace, name }: Pick<ObjectRow, 'namespace' | 'name'>): string {
-  return `${namespace}/${name}`;
-}
-
-function keyOf(object: Pick<ObjectRow, 'kind' | 'namespace' | 'name'>): string {
-  return `${object.kind} ${nameOf(object)}`;
 }

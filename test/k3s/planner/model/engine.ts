@@ -109,7 +109,7 @@ function mustUncordonFirst(
 }
 
 /** The hosts of a wave take their steps in turn, which is the worst case of working independently. */
-function work(
+export function work(
   world: World,
   wish: Request,
   wave: ClusterWave,
@@ -140,7 +140,7 @@ function work(
 }
 
 /** The hosts whose gate stays closed. */
-function await_(world: World, request: Request, gates: readonly Gate[]): string[] {
+export function await_(world: World, request: Request, gates: readonly Gate[]): string[] {
   let missing = unmet(world, request, gates);
   for (let moment = 0; moment < patience && missing.length > 0; moment += 1) {
     world.pass();

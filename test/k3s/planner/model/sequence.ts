@@ -64,7 +64,7 @@ function beginning(tape: Tape, world: World): Request {
   return request;
 }
 
-function found(world: World, request: Request): void {
+export function found(world: World, request: Request): void {
   const cluster = world.newCluster();
   if (request.isExternal) world.database = cluster;
   for (const name of hostsOf(request)) {
@@ -85,7 +85,7 @@ function found(world: World, request: Request): void {
   }
 }
 
-const calmPolicy: Request['policy'] = {
+export const calmPolicy: Request['policy'] = {
   agentBatch: '50%',
   maxUnavailable: '100%',
   tolerateDown: true,

@@ -15,6 +15,7 @@ export interface App {
   readonly placement?: 'free' | 'prefers' | 'pinned' | 'volume' | 'apart' | 'together';
   readonly node?: string;
   readonly budget?: object | undefined;
+  readonly owner?: object;
   /** For `Kubelets`. */
   readonly annotations?: Readonly<Record<string, string>>;
 }
@@ -30,7 +31,7 @@ export function urlOf({ kind = 'Deployment', name }: Pick<App, 'kind' | 'name'>)
 
 export async function createApp(api: ControlPlane, app: App): Promise<void> {
   const { name, kind, replicas, placement = 'free', node = '', budget, annotations } = app;
-  const metadata = { name };
+  const metadata = { name, ownerReferences: app.owner && [app.owner] };
   const selector = { matchLabels: { app: name } };
   const onNode = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [node] }] };
   const byHost = {

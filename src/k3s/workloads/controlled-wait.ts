@@ -1,0 +1,70 @@
+import { awakeMs } from '../../core/awake-clock.ts';
+import type { DeclaredProblem } from '../../core/declare-error.ts';
+import type { ShellScript } from '../../core/shell.ts';
+import { type Wait, waitUntil } from '../../engine/action.ts';
+import type { Fact } from '../../engine/fact.ts';
+import type { Answer } from '../../ssh/connection.ts';
+
+export interface Poll<Reading> {
+  readonly reading: Reading;
+  /** Since the first poll. */
+  readonly elapsedS: number;
+  /** The output of the last decision's script. */
+  readonly answer?: Answer | undefined;
+}
+
+/** Without `waitsFor` and `failure`, the wait has ended well. */
+export interface Decision<State> {
+  readonly state: State;
+  readonly waitsFor?: string | undefined;
+  /** Runs before the next poll. */
+  readonly script?: ShellScript | undefined;
+  /** The deadline starts again whenever this number grows. */
+  readonly progress?: number;
+  readonly nextPollInMs?: number;
+  readonly failure?: DeclaredProblem;
+  readonly warning?: DeclaredProblem | undefined;
+}
+
+interface Controller<State, Reading>
+  extends Pick<Wait, 'what' | 'host' | 'actsOn' | 'deadlineMs' | 'undo' | 'isOptional'> {
+  readonly fact: Fact<Reading>;
+  /** The host that its errors name: the server that is polled is not their cause. */
+  readonly about: string;
+  readonly initial: State;
+  /** A pure function. */
+  readonly decide: (state: State, poll: Poll<Reading>) => Decision<State>;
+  readonly timedOut: (waited: string) => DeclaredProblem;
+}
+
+/** The wait that polls for a controller, keeps its state, and carries out its decisions. */
+export function controlledWait<State, Reading>({
+  about,
+  initial,
+  decide,
+  timedOut,
+  ...wait
+}: Controller<State, Reading>): Wait {
+  let last: Decision<State> = { state: initial };
+  let answer: Answer | undefined;
+  let startedAtMs: number | undefined;
+  return waitUntil({
+    ...wait,
+    isPreparation: true,
+    holds: (reading) => {
+      startedAtMs ??= awakeMs();
+      last = decide(last.state, { reading, answer, elapsedS: (awakeMs() - startedAtMs) / 1000 });
+      answer = undefined;
+      return last.failure?.message ?? last.waitsFor ?? true;
+    },
+    hopeless: () => last.failure?.message,
+    retry: () => last.script,
+    retried: (output) => {
+      answer = output;
+    },
+    progress: () => last.progress ?? 0,
+    nextPollInMs: () => last.nextPollInMs,
+    warnings: () => (last.warning === undefined ? [] : [last.warning]),
+    fault: (_reason, { message }) => ({ ...(last.failure ?? timedOut(message)), host: about }),
+  });
+}

@@ -1,0 +1,173 @@
+import { linesOf } from '../../ansible/facts/answer-lines.ts';
+import { groupBy } from '../../core/grouping.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import { listed } from '../../core/words.ts';
+import type { Fact } from '../../engine/fact.ts';
+import { kubectl } from '../rules/paths.ts';
+import type { EvictionObstacle } from './error-codes.ts';
+import { isTiedToNode } from './placement.ts';
+import { availablePods, type Budget, type Pod, type WorkloadState } from './workload-state.ts';
+
+/** Asks the API whether pods can be evicted, and explains its refusals. Source: pkg/registry/core/pod/storage/eviction.go in Kubernetes. */
+
+/** Each is a call of kubectl. */
+const mostDryRuns = 50;
+
+/** The API's answer if it refuses an eviction. */
+export interface Refusal {
+  readonly message: string;
+  /** Status 429: `kubectl drain` tries again. */
+  readonly isRetried: boolean;
+}
+
+/** Pods for which the API has the same answer, because they have the same budgets and are all ready or all not. */
+export interface PodGroup {
+  readonly key: string;
+  readonly budgets: readonly [Budget, ...Budget[]];
+  readonly pods: readonly [Pod, ...Pod[]];
+}
+
+/** The pods on these nodes that a budget protects. The groups whose budgets have the least to spare come first. */
+export function podGroups({ budgets }: WorkloadState, nodes: readonly string[]): readonly PodGroup[] {
+  const drained = new Set(nodes);
+  const pairs = budgets.flatMap((budget) =>
+    budget.pods
+      .filter((pod) => drained.has(pod.node) && !pod.isPending && !pod.isTerminating)
+      .map((pod) => ({ pod, budget })),
+  );
+  const covered = groupBy(pairs, ({ pod }) => pod.uid).map(([{ pod, budget }, ...more]) => {
+    const own = [budget, ...more.map((one) => one.budget)] as const;
+    return { pod, budgets: own, key: `${own.map(({ name }) => name)},${pod.isReady}` };
+  });
+  const spare = ({ budgets: [budget, second] }: PodGroup): number =>
+    second !== undefined || budget.syncFailure !== undefined
+      ? 0
+      : budget.currentHealthy - budget.desiredHealthy;
+  return groupBy(covered, ({ key }) => key)
+    .map(
+      ([{ pod, ...group }, ...more]): PodGroup => ({ ...group, pods: [pod, ...more.map((one) => one.pod)] }),
+    )
+    .sort((one, other) => spare(one) - spare(other))
+    .slice(0, mostDryRuns);
+}
+
+/**
+ * The UID keeps a repeated request from evicting the pod that a StatefulSet has created under the same name.
+ * @param key under which `refusalIn` finds the answer
+ */
+export function evictionScript(
+  { namespace, name, uid }: Pod,
+  key: string,
+  mode: 'evict' | 'dry run',
+): ShellScript {
+  const eviction = {
+    apiVersion: 'policy/v1',
+    kind: 'Eviction',
+    metadata: { namespace, name },
+    deleteOptions: { preconditions: { uid }, dryRun: mode === 'evict' ? undefined : ['All'] },
+  };
+  // Admission webhooks see only the query.
+  const path = `/api/v1/namespaces/${namespace}/pods/${name}/eviction${mode === 'evict' ? '' : '?dryRun=All'}`;
+  return sh`said=$(printf %s ${JSON.stringify(eviction)} | ${kubectl} create --raw ${path} -f - --request-timeout=${scaled(4)}s 2>&1) ||
+  printf 'refused %s %s\\n' ${key} "$(printf %s "$said" | tr '\\n' ' ')"`;
+}
+
+/** A pod that is gone and an API that is away are no refusals. */
+export function refusalIn(stdout: string, key: string): Refusal | undefined {
+  const [, reason = '', message] =
+    /Error from server(?: \((\w+)\))?: (.*)/.exec(linesOf(stdout, `refused ${key}`)[0] ?? '') ?? [];
+  if (message === undefined || ['NotFound', 'Conflict', 'ServiceUnavailable', 'Timeout'].includes(reason))
+    return undefined;
+  return { message: message.trim(), isRetried: reason === 'TooManyRequests' };
+}
+
+export function dryRunFact({ key, pods: [pod] }: PodGroup): Fact<Refusal | undefined> {
+  return {
+    key: `kubernetes:eviction:${pod.uid}`,
+    sh: evictionScript(pod, key, 'dry run'),
+    parse: ({ stdout }) => refusalIn(stdout, key),
+    volatile: true,
+  };
+}
+
+export interface Obstacle extends EvictionObstacle {
+  /** No wait removes it. */
+  readonly isPermanent: boolean;
+}
+
+export function refusalText({ namespace, name }: Pod, { message }: Refusal): string {
+  return `for pod ${namespace}/${name} the API answers "${message}"`;
+}
+
+/** @param refusals the result of the dry run for each group */
+export function evictionObstacles(
+  state: WorkloadState,
+  groups: readonly PodGroup[],
+  refusals: readonly (Refusal | undefined)[],
+): readonly Obstacle[] {
+  const evictable = new Set(
+    groups.flatMap(({ pods }, index) => (refusals[index] === undefined ? pods.map(({ uid }) => uid) : [])),
+  );
+  return groups.flatMap((group, index) => {
+    const refusal = refusals[index];
+    if (refusal === undefined) return tiedPods(group, state);
+    const { detail, ...cause } = causeOf(group, refusal, evictable);
+    return {
+      ...cause,
+      budgets: cause.cause === 'other' ? [] : group.budgets.map(({ name }) => name),
+      nodes: [...new Set(group.pods.map(({ node }) => node))],
+      reason: [detail ?? [], refusalText(group.pods[0], refusal)].flat().join('; '),
+    };
+  });
+}
+
+/** kubectl does not print the causes in the API's answer, so they are read from the status of the budget. */
+function causeOf(
+  { budgets: [budget, second] }: PodGroup,
+  { isRetried }: Refusal,
+  evictable: ReadonlySet<string>,
+): Pick<Obstacle, 'cause' | 'isPermanent'> & { readonly detail?: string } {
+  if (!isRetried) return { cause: second === undefined ? 'other' : 'overlap', isPermanent: true };
+  const { syncFailure, hasOperator, currentHealthy, desiredHealthy } = budget;
+  if (syncFailure !== undefined)
+    return { cause: 'sync', isPermanent: true, detail: `SyncFailed: ${syncFailure}` };
+  const unready = budget.pods.filter(({ isReady, isTerminating }) => !isReady && !isTerminating);
+  const [first] = unready;
+  if (first !== undefined)
+    return {
+      cause: 'unhealthy',
+      // The replacement of a pod that the drain evicts may be healthy.
+      isPermanent:
+        !hasOperator && unready.every(({ uid, isCrashLooping }) => isCrashLooping && !evictable.has(uid)),
+      detail: `its pod ${first.name} is not ready: ${first.reason}`,
+    };
+  // An autoscaler may add a replica.
+  return hasOperator
+    ? {
+        cause: 'operator',
+        isPermanent: false,
+        detail: 'an operator decides when its pods may leave a cordoned node',
+      }
+    : {
+        cause: 'tight',
+        isPermanent: false,
+        detail: `it allows no disruption (healthy pods: ${currentHealthy}, required: ${desiredHealthy})`,
+      };
+}
+
+/** No dry run shows this: the first evictions succeed, and their pods cannot return while the node is cordoned. */
+function tiedPods(group: PodGroup, state: WorkloadState): readonly Obstacle[] {
+  const [budget] = group.budgets;
+  const allowed = budget.expectedPods - budget.desiredHealthy;
+  const tied = availablePods(group).filter((pod) => isTiedToNode(pod, budget, state));
+  return groupBy(tied, ({ node }) => node)
+    .filter((pods) => pods.length > Math.max(1, allowed))
+    .map((pods) => ({
+      cause: 'tied',
+      isPermanent: !budget.hasOperator,
+      budgets: [budget.name],
+      nodes: [pods[0].node],
+      reason: `it lets ${allowed} of its pods be down, but ${listed(pods.map(({ name }) => name))} can run on no other node`,
+    }));
+}
