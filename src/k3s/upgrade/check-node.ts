@@ -69,7 +69,14 @@ export const k3sNodeCheckStep = nodeStep<Observed>({
     if (staysAt === undefined && observed.kept?.differs.length === 0)
       return unchanged('k3s runs with the files that have worked before');
     const image = observed.image ?? k3sSetting(node, 'pause-image') ?? defaultPauseImage;
-    const terms = { before, watchS: check.watchS, podTimeoutS: scaled(podTimeoutS), image, staysAt };
+    const terms = {
+      before,
+      watchS: check.watchS,
+      podTimeoutS: scaled(podTimeoutS),
+      image,
+      staysAt,
+      isRepeated: check.status === 'failed',
+    };
     const through = server === host.name ? undefined : server;
     return change(
       'k3s has restarted with another version or configuration',

@@ -28,7 +28,10 @@ export function begunNode(
   { nodes }: WorkloadState,
   { watchS, isReverted }: { readonly watchS: number; readonly isReverted: boolean },
 ): ChangedNode {
-  const before = earlier?.before ?? (check && nodes.get(node)?.health);
+  const now = nodes.get(node)?.health;
+  // The pods that an earlier attempt has cost stay in the API, and say nothing about this one.
+  const before =
+    earlier?.before === undefined ? check && now : { ...earlier.before, failedPods: now?.failedPods ?? [] };
   return {
     host,
     node,

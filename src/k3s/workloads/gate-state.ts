@@ -165,12 +165,7 @@ export function reviewed(
       },
       warning: lossAccepted({ shortfalls: text }),
     };
-  const held =
-    short.length === 0
-      ? rolloutAwaitsNodes
-      : nodes.length === 0 && areStarting(short)
-        ? rolloutAwaitsStart
-        : rolloutHeld;
+  const held = nodes.length > 0 ? rolloutAwaitsNodes : areStarting(short) ? rolloutAwaitsStart : rolloutHeld;
   const details = { shortfalls: text, upgrade: gate.inherited.upgrade };
   return { gate: remaining, warning: held(details) };
 }

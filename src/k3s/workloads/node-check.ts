@@ -31,6 +31,8 @@ export interface NodeCheck {
   /** How long the test pod may take. A sandbox can fail until the network plugin has noticed the restart. */
   readonly podTimeoutS: number;
   readonly image: string;
+  /** The node has failed this check before, and may have been repaired since. The pods that it evicted then still exist. */
+  readonly isRepeated?: boolean;
   readonly staysAt?: string | undefined;
 }
 
@@ -52,7 +54,7 @@ export function checkNode(
 ): Decision<CheckState> {
   if ('unavailable' in reading) return { state, waitsFor: `the API does not answer: ${reading.unavailable}` };
   const { before, watchS } = check;
-  const harm = harmIn(reading, before);
+  const harm = harmIn(reading, check);
   if (harm !== undefined) return { state, failure: failed(check, reading, harm) };
   if (before.isReady && reading.node.ready !== 'True') return { state, waitsFor: 'it is not Ready' };
   // A node without a network plugin cannot start the pod.
@@ -86,21 +88,23 @@ function reducedResources(before: NodeHealth, node: ObjectRow): readonly string[
   );
 }
 
-function harmIn({ node, pods }: NodeReading, before: NodeHealth): string | undefined {
+function harmIn({ node, pods }: NodeReading, { before, isRepeated }: NodeCheck): string | undefined {
   const now = healthOf(node, []);
   const pressure = newPressure(before, now).map(
     (type) => `${type} (${node.conditions.find((one) => one.type === type)?.message})`,
   );
   const reduced = reducedResources(before, node);
-  const lost = pods.find(
-    ({ uid, failureReason, failureMessage }) =>
-      !before.failedPods.includes(uid) &&
-      (reduced.some((resource) => failureReason === `OutOf${resource}`) ||
-        // A pod is also evicted for exceeding its own limit.
-        (failureReason === 'Evicted' &&
-          failureMessage.includes('The node ') &&
-          before.pressure.length === 0)),
-  );
+  const showsPressure = ({ name, failureReason, failureMessage }: ObjectRow): boolean =>
+    failureReason === 'Evicted' &&
+    // A pod is also evicted for exceeding its own limit.
+    failureMessage.includes('The node ') &&
+    before.pressure.length === 0 &&
+    (isRepeated !== true || name === testPodName(node.name));
+  const lost = pods
+    .filter(({ uid }) => !before.failedPods.includes(uid))
+    .find(
+      (pod) => showsPressure(pod) || reduced.some((resource) => pod.failureReason === `OutOf${resource}`),
+    );
   const running = pods.filter(
     (pod) => !hasEnded(pod) && pod.deletedAtS === undefined && pod.name !== testPodName(node.name),
   ).length;

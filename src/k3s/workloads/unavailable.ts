@@ -6,6 +6,9 @@ import { type Pod, titleOf, type Workload } from './workload-state.ts';
 
 const mostNamedWorkloads = 5;
 
+/** An older pod that is not ready has more likely begun to fail its probe. */
+const longestStartS = 300;
+
 /** `Deployment shop/web has 1 of 2 replicas available (pod web-x on agent-1: it is starting)` */
 export function shortfallText(all: readonly Shortfall[]): string {
   const named = all
@@ -36,7 +39,10 @@ export function areStarting(all: readonly Shortfall[]): boolean {
       problem === '' &&
       pressure.length === 0 &&
       pods.length > 0 &&
-      pods.every(({ isAvailable, isStarting, isTerminating }) => isAvailable || isStarting || isTerminating),
+      pods.every(
+        ({ isAvailable, isStarting, startsForS, isTerminating }) =>
+          isAvailable || (isStarting && startsForS < longestStartS) || isTerminating,
+      ),
   );
 }
 

@@ -22,6 +22,7 @@ interface Case {
   /** When `after` and `pod` show. */
   readonly atS?: number;
   readonly watchS?: number;
+  readonly isRepeated?: boolean;
   readonly oldPods?: Cells[];
   readonly pods?: Cells[];
   /** `null` if it cannot be created. */
@@ -35,6 +36,7 @@ function checked({
   after = before,
   atS = 0,
   watchS = 0,
+  isRepeated,
   oldPods = [],
   pods = oldPods,
   pod = {},
@@ -67,11 +69,15 @@ function checked({
       stderr: 'exceeded quota',
       code: Number(pod === null),
     };
-    const decision = checkNode({ before: health, watchS, podTimeoutS: 45, image: 'pause' }, state, {
-      reading,
-      elapsedS,
-      answer,
-    });
+    const decision = checkNode(
+      { before: health, watchS, podTimeoutS: 45, isRepeated, image: 'pause' },
+      state,
+      {
+        reading,
+        elapsedS,
+        answer,
+      },
+    );
     state = decision.state;
     script += decision.script?.text ?? '';
     if (decision.waitsFor === undefined)
@@ -144,6 +150,7 @@ it.each<[string, Case, number]>([
     { before: { conditions: [pressure('Disk')] }, pod: evicted, pods: [evicted] },
     1,
   ],
+  ['one that was repaired after it had failed', { isRepeated: true, pods: [evicted] }, 1],
   ['one with pods that were evicted earlier', { oldPods: [evicted] }, 1],
   [
     'one with a pod that has exceeded its own limit',

@@ -401,6 +401,14 @@ describe('after a change of the configuration that has done harm', () => {
     });
   });
 
+  it('a correction is judged by the pressure before the rollout, but not by the pods that the harm has cost', async () => {
+    const evicted = { node: 'a', phase: 'Failed', failureReason: 'Evicted' };
+    const cluster = await harmedBy([node('a', { conditions: [pressure('Memory')] }), ...app([evicted, 'b'])]);
+    const gate = await cluster.gate();
+    await cluster.wave(gate, [configure('a', other)], healthy);
+    expect(changedNodes(gate.state)[1]?.before).toMatchObject({ pressure: [], failedPods: ['web-0'] });
+  });
+
   it('a failed check holds the change although the workloads are back, also on a new node', async () => {
     const cluster = new Cluster();
     cluster.files.set('s1', readFileSync(new URL('rollout-record-2.json', import.meta.url), 'utf8'));
@@ -452,12 +460,15 @@ it('a record that another run has written before this one has the lock counts', 
   expect(await cluster.admits(upgrade('b'))).toBe(false);
 });
 
-it('pods that are only starting are not said to need a repair', async () => {
+it.each([
+  [10, /^Let them start/],
+  [900, /^Repair/],
+])('the advice for a pod that is not ready after %i s is %s', async (ageS, advice) => {
   const cluster = Cluster.afterFailure();
-  cluster.objects = app([starting('a'), 'b']);
+  cluster.objects = app([starting('a', ageS), 'b']);
   expect([await cluster.admits(upgrade('b')), cluster.lastFix]).toEqual([
     false,
-    expect.stringMatching(/^Let them start/),
+    expect.stringMatching(advice),
   ]);
 });
 
