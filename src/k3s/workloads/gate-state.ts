@@ -19,7 +19,12 @@ import {
   rolloutAwaitsStart,
   rolloutHeld,
 } from './error-codes.ts';
-import { type ChangedNode, emptyRollout, type OpenRollout } from './facts/rollout-record.ts';
+import {
+  type ChangedNode,
+  type Expectation,
+  emptyRollout,
+  type OpenRollout,
+} from './facts/rollout-record.ts';
 import { areStarting, harmText } from './unavailable.ts';
 import type { WorkloadState } from './workload-state.ts';
 
@@ -146,8 +151,14 @@ export function reviewed(
   const short = shortfalls(gate.losses, state, excusedNodes(gate));
   const nodes = pressuredNodes(changedNodes(gate), state).filter(({ host }) => gate.pressured.includes(host));
   const pressured = nodes.map(({ host }) => host);
+  const isBack = ({ uid }: Expectation): boolean =>
+    losses.some((lost) => lost.uid === uid) && !short.some(({ workload }) => workload.uid === uid);
   const remaining = {
     ...gate,
+    // A restart may have hidden the harm only for a moment.
+    baseline:
+      gate.baseline &&
+      mergedBaseline(gate.baseline, baselineOf(state, gate.baseline, excusedNodes(gate)).filter(isBack)),
     pressured,
     losses: short.map(({ expectation }) => atAnyRevision(expectation)),
   };

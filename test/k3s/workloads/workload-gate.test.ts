@@ -409,6 +409,14 @@ describe('after a change of the configuration that has done harm', () => {
     expect(changedNodes(gate.state)[1]?.before).toMatchObject({ pressure: [], failedPods: ['web-0'] });
   });
 
+  it('a workload that was back for a moment holds the next wave again', async () => {
+    const cluster = await harmedBy(harmed);
+    const gate = await cluster.gate();
+    await cluster.wave(gate, [configure('a', other)], healthy);
+    await gate.observe();
+    expect(gate.admits([configure('d', harmful)], stateOf(harmed))).toBe(false);
+  });
+
   it('a failed check holds the change although the workloads are back, also on a new node', async () => {
     const cluster = new Cluster();
     cluster.files.set('s1', readFileSync(new URL('rollout-record-2.json', import.meta.url), 'utf8'));
