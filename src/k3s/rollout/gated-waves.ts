@@ -26,7 +26,9 @@ interface Planned {
 }
 
 function hasFailedCheck(error: FleetError): boolean {
-  return nodeCheckFailed.detailsOf(rolledBack.detailsOf(error)?.failure ?? error) !== undefined;
+  // It is the cause of the error of a rollback that has failed too.
+  const problems = [rolledBack.detailsOf(error)?.failure ?? error, error.cause ?? {}];
+  return problems.some((problem) => nodeCheckFailed.detailsOf(problem) !== undefined);
 }
 
 /** Whether the failure of a host shows that the change does harm, so that no other host may get it. */

@@ -121,7 +121,13 @@ export function withOutcomes(
   gate: GateState,
   outcomeOf: (host: string) => CheckOutcome | undefined,
 ): GateState {
-  return withNodes(gate, (one) => withOutcome(one, outcomeOf(one.host)));
+  // If a watched node has failed before its check, as in its drain, the next wave is watched instead.
+  const isUnwatched = changedNodes(gate).some(
+    ({ host, check }) => check?.status === 'pending' && check.watchS > 0 && outcomeOf(host) === 'aborted',
+  );
+  return withNodes(isUnwatched ? { ...gate, watchedRoles: [] } : gate, (one) =>
+    withOutcome(one, outcomeOf(one.host)),
+  );
 }
 
 /** A node that an earlier run has changed and that can still be repaired is no excuse. */

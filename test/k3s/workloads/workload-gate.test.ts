@@ -6,10 +6,11 @@ import { slowHostAdvice } from '../../../src/core/timeout-factor.ts';
 import type { Wait } from '../../../src/engine/action.ts';
 import { waitUntilHolds } from '../../../src/engine/facts/wait.ts';
 import type { RolloutRun } from '../../../src/engine/waves.ts';
+import { stopsRollout } from '../../../src/k3s/rollout/gated-waves.ts';
 import { repairOrder } from '../../../src/k3s/workloads/changed-nodes.ts';
 import type { Disruption } from '../../../src/k3s/workloads/disruption.ts';
 import { editOf } from '../../../src/k3s/workloads/edits.ts';
-import { workloadsUnchecked } from '../../../src/k3s/workloads/error-codes.ts';
+import { nodeCheckFailed, workloadsUnchecked } from '../../../src/k3s/workloads/error-codes.ts';
 import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.ts';
 import { changedNodes, whyNotChange } from '../../../src/k3s/workloads/gate-state.ts';
 import { type GateOptions, WorkloadGate } from '../../../src/k3s/workloads/workload-gate.ts';
@@ -415,6 +416,21 @@ describe('after a change of the configuration that has done harm', () => {
     await cluster.wave(gate, [configure('a', other)], healthy);
     await gate.observe();
     expect(gate.admits([configure('d', harmful)], stateOf(harmed))).toBe(false);
+  });
+
+  it('the next wave is watched if the first one has failed before its check', async () => {
+    const cluster = new Cluster();
+    const gate = await cluster.gate();
+    await cluster.wave(gate, [configure('c', harmful)], healthy);
+    await gate.noteChecks(() => 'aborted');
+    await cluster.wave(gate, [configure('a', harmful)], healthy);
+    expect(changedNodes(gate.state)[1]?.check?.watchS).toBe(20);
+  });
+
+  it('a failed check stops the run also if the rollback fails', () => {
+    const stops = (cause?: unknown) =>
+      stopsRollout(new FleetError({ code: 'WAIT_TIMED_OUT', message: '', cause }).within({ host: 'a' }));
+    expect([stops(new FleetError(nodeCheckFailed.example())), stops()]).toEqual([true, false]);
   });
 
   it('a failed check holds the change although the workloads are back, also on a new node', async () => {
