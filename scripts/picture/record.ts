@@ -16,8 +16,8 @@ import { screenSvg } from './screen-svg.ts';
 const PICTURE = 'docs/rolling-upgrade.svg';
 const COLUMNS = 100;
 const ROWS = 24;
-/** Two servers are done, and the third restarts. */
-const MOMENT = /wave 3 of.*\n.*waiting for k3s to start/;
+/** Two servers are done, and the third restarts or, if that is too quick to be seen, is checked. */
+const MOMENT = /wave 3 of.*\n.*waiting for (?:k3s to start|\S+ to show)/;
 
 /**
  * Runs `fleet up --yes` on a terminal.
