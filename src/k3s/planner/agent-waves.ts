@@ -9,7 +9,7 @@ import {
   isStopped,
   type NodeView,
   needsDemotion,
-  repairRank,
+  placeInRollout,
 } from './cluster-view.ts';
 import { tooManyUnavailable } from './error-codes.ts';
 import { mayPass, refused } from './refusal.ts';
@@ -119,9 +119,8 @@ function atLeastOne(limit: number | string, total: number): number {
 }
 
 function canariesFirst(view: ClusterView, agents: readonly NodeView[], size: number): NodeView[][] {
-  const canary = new Set(view.policy.canary);
   const ordered = inRolloutOrder(view, agents, ({ node }) => (node?.cordonedByFleet === true ? 0 : 1));
-  const place = ({ host }: NodeView): number => repairRank(view, host) * 2 + (canary.has(host) ? 0 : 1);
+  const place = placeInRollout(view);
   return groupBy(ordered, (one) => String(place(one)))
     .toSorted(([a], [b]) => place(a) - place(b))
     .flatMap((group) => inBatches(group, size));

@@ -130,13 +130,18 @@ export function repairRank({ policy: { repairOrder = [] } }: ClusterView, host: 
   return rank === -1 ? repairOrder.length : rank;
 }
 
-/** Sorts by rank, then by `repairOrder`, then canaries first, then in inventory order. */
+/** The sort key of a node: by `repairOrder`, then canaries first. */
+export function placeInRollout(view: ClusterView): (one: NodeView) => number {
+  const canary = new Set(view.policy.canary);
+  return ({ host }) => repairRank(view, host) * 2 + (canary.has(host) ? 0 : 1);
+}
+
+/** Sorts by rank, then by `placeInRollout`, then in inventory order. */
 export function inRolloutOrder(
   view: ClusterView,
   nodes: readonly NodeView[],
   rank: (one: NodeView) => number,
 ): NodeView[] {
-  const canary = new Set(view.policy.canary);
-  const place = (one: NodeView): number => repairRank(view, one.host) * 2 + (canary.has(one.host) ? 0 : 1);
+  const place = placeInRollout(view);
   return [...nodes].sort((a, b) => rank(a) - rank(b) || place(a) - place(b));
 }
