@@ -215,11 +215,13 @@ export function holdOn(
   if (takesPods(one) && gate.rollout?.damage !== undefined) return 'damaged record';
   if (state?.nodes.get(one.node)?.isDrained === true) return undefined;
   const own = changedNodes(gate).find(({ host }) => host === one.host);
+  // A failed check rolls the node back, unless it has made a minor upgrade and still runs that version.
+  const hasStayed = own?.check?.irreversibleAt !== undefined && one.upgrade === undefined;
   // Format 1 has only the names of the hosts.
   const hasChange =
     own === undefined
       ? gate.inherited?.edits === undefined && gate.inherited?.changed.includes(one.host) === true
-      : own.check?.status !== 'failed' && !own.isReverted;
+      : (own.check?.status !== 'failed' || hasStayed) && !own.isReverted;
   const isHarmed = gate.losses.length > 0 || gate.pressured.length > 0;
   if (isHarmed && !hasChange && repeats(gate, one.edits)) return 'same change';
   return takesPods(one) && gate.losses.length > 0 ? 'takes pods' : undefined;

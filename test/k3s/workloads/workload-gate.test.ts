@@ -410,6 +410,21 @@ describe('after a change of the configuration that has done harm', () => {
     expect(changedNodes(gate.state)[1]?.before).toMatchObject({ pressure: [], failedPods: ['web-0'] });
   });
 
+  it.each([
+    ['takes a correction if it has kept the change', 'v1.36.3+k3s1', true],
+    ['is held if it was rolled back', undefined, false],
+  ])('a node that has failed its check %s', async (_, irreversibleAt, isAdmitted) => {
+    const cluster = new Cluster();
+    const gate = await cluster.gate();
+    const check = { role: 'agent' as const, invocation: '1', ...(irreversibleAt && { irreversibleAt }) };
+    await expect(
+      cluster.wave(gate, [restart('a', { edits: [harmful], check })], harmed),
+    ).rejects.toMatchObject(unavailable);
+    await gate.noteChecks(() => 'failed');
+    // Every change of a secret is the same edit.
+    expect(await cluster.admits(configure('a', harmful))).toBe(isAdmitted);
+  });
+
   it('a workload that was back for a moment holds the next wave again', async () => {
     const cluster = await harmedBy(harmed);
     const gate = await cluster.gate();
