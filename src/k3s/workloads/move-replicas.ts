@@ -1,4 +1,4 @@
-import { lines, sh } from '../../core/shell.ts';
+import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { cordonScript, drainBaselineScript } from '../node/drain-script.ts';
 import {
@@ -68,6 +68,8 @@ export interface MoveState {
   readonly rounds: number;
   /** Set when the dry runs have ended. `movable` has UIDs. */
   readonly start?: { readonly baseline: Baseline; readonly movable: ReadonlySet<string> };
+  /** The script that saves the baseline on the Node, until it has succeeded. */
+  readonly unsaved?: ShellScript | undefined;
   /** The pods that the last script evicts. */
   readonly evictions: readonly Pod[];
   /** UIDs of the pods that have had their turn. */
@@ -100,7 +102,12 @@ export function moveReplicas(
       waitsFor: isUnchecked ? undefined : unreadableText(reading),
     };
   }
-  const prepared = state.start === undefined ? prepare(move, state, { ...poll, reading }) : { state };
+  if (state.unsaved !== undefined && poll.answer?.code !== 0)
+    return saveBaseline(state, poll.answer?.stderr.trim());
+  const prepared =
+    state.start === undefined
+      ? prepare(move, state, { ...poll, reading })
+      : { state: { ...state, unsaved: undefined } };
   const { start } = prepared.state;
   return start === undefined || prepared.script !== undefined
     ? prepared
@@ -164,11 +171,17 @@ function prepare(
   };
   const kept = move.keepsBaseline ? mergedBaseline(awaitedPart(baseline, move, reading), earlier) : [];
   if (kept.length === 0) return { state: started };
+  return saveBaseline({ ...started, unsaved: drainBaselineScript(move.node, drainBaselineText(kept)) });
+}
+
+/** Without the baseline on the Node, a removal would wait for no replica. */
+function saveBaseline(state: MoveState, lastError = ''): Decision<MoveState> {
   return {
-    state: started,
+    state,
     progress: state.rounds,
-    waitsFor: 'their baseline is being saved',
-    script: drainBaselineScript(move.node, drainBaselineText(kept)),
+    waitsFor:
+      lastError === '' ? 'their baseline is being saved' : `their baseline cannot be saved: ${lastError}`,
+    script: state.unsaved,
   };
 }
 

@@ -203,6 +203,19 @@ it.each<[string, Cells[], string[]]>([
   ).toEqual(expected);
 });
 
+it('a removal evicts nothing until its baseline is saved, and keeps its deadline', () => {
+  const poll = (state: typeof notMoved, code: number) =>
+    moveReplicas({ ...move, ...removal }, state, {
+      reading: stateOf(twice({})),
+      elapsedS: 0,
+      answer: { stdout: '', stderr: 'request timed out\n', code },
+    });
+  const first = poll(notMoved, 0);
+  const second = poll(first.state, 1);
+  expect(second).toEqual({ ...first, waitsFor: 'their baseline cannot be saved: request timed out' });
+  expect(poll(second.state, 0).state.evictions.map(({ name }) => name)).toEqual(['web-1']);
+});
+
 it.each<[string, (string | Cells)[], boolean, string?]>([
   ['back', ['b', 'c'], true],
   ['starting', ['b', starting('c')], false],
