@@ -17,7 +17,7 @@ export function idOf({ setting, to }: Edit): string {
   return `${setting}=${to}`;
 }
 
-/** The edits in the differences that a plan shows. Comments and order do not count, nor whether a setting is a key or a flag. */
+/** The edits in the differences that a plan shows. Comments and order do not count. */
 export function editsIn(diffs: readonly ShortDiff[]): readonly Edit[] {
   return diffs.flatMap((diff) => {
     // Any other file is one setting, however long it is.
