@@ -465,6 +465,7 @@ func (s *server) run() {
 	if s.raft != nil {
 		go s.describeMember()
 		go s.manageLearners()
+		go s.monitorClusterVersion()
 	}
 	if s.opt.bool("disable-agent") {
 		notifyReady()

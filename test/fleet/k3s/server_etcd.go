@@ -135,6 +135,7 @@ func (s *server) resumeEtcd() error {
 	if err != nil {
 		return err
 	}
+	detectDowngrade(img.Data.Keys)
 	files, found, err := findBootstrap(img.Data.Keys, s.password)
 	if err != nil {
 		return fmt.Errorf("failed to bootstrap cluster data: failed to reconcile with temporary etcd: %w", err)
@@ -517,15 +518,11 @@ func (s *server) clusterReset() int {
 				fatalf("Error: starting kubernetes: %v", err)
 			}
 		}
-		var snap snapshotFile
 		data, readErr := s.readSnapshot(path)
 		if readErr != nil {
 			fatalf("Error: starting kubernetes: %v", readErr)
 		}
-		if err = json.Unmarshal(data, &snap); err == nil && snap.Sum != snap.checksum() {
-			err = errors.New("snapshot file is corrupt: checksum mismatch")
-		}
-		img.Data = snap.Data
+		img.Data, err = decodeSnapshot(data)
 		img.Index, img.Term = 1, 1
 	} else {
 		if !s.hasEtcd() {

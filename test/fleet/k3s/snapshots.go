@@ -3,6 +3,7 @@ package main
 import (
 	"archive/zip"
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,15 +18,24 @@ import (
 	"time"
 )
 
-// snapshotFile is an etcd snapshot of the stand-in: the whole datastore, with a checksum.
-type snapshotFile struct {
-	Sum  string `json:"sum"`
-	Data image  `json:"data"`
+// encodeSnapshot has the frame of an etcd snapshot: whole sectors, and their sha256.
+func encodeSnapshot(img image) ([]byte, error) {
+	data, err := json.Marshal(img)
+	data = append(data, make([]byte, 512-len(data)%512)...)
+	sum := sha256.Sum256(data)
+	return append(data, sum[:]...), err
 }
 
-func (s snapshotFile) checksum() string {
-	data, _ := json.Marshal(s.Data)
-	return caHash(data)
+func decodeSnapshot(file []byte) (img image, err error) {
+	if len(file)%512 != sha256.Size {
+		return img, errors.New("snapshot missing hash but --skip-hash-check=false")
+	}
+	data, expected := file[:len(file)-sha256.Size], file[len(file)-sha256.Size:]
+	if sum := sha256.Sum256(data); !bytes.Equal(sum[:], expected) {
+		return img, fmt.Errorf("expected sha256 %v, got %v", expected, sum)
+	}
+	err = json.Unmarshal(bytes.TrimRight(data, "\x00"), &img)
+	return img, err
 }
 
 const compressedExtension = ".zip"
@@ -135,9 +145,7 @@ func (s *server) snapshot(ask snapshotAsk) (out []snapshotEntry, err error) {
 			return nil, err
 		}
 		name := fmt.Sprintf("%s-%s-%d", ask.Name, s.node, time.Now().Unix())
-		snap := snapshotFile{Data: s.store.replica().image()}
-		snap.Sum = snap.checksum()
-		data, err := json.Marshal(snap)
+		data, err := encodeSnapshot(s.store.replica().image())
 		if err != nil {
 			return nil, err
 		}
