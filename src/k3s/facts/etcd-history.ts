@@ -1,6 +1,8 @@
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
+import { binaryPath } from '../rules/paths.ts';
+import { versionFilter } from '../rules/version-line.ts';
 
 /**
  * Whether the etcd member of a server has ever held cluster data.
@@ -54,4 +56,18 @@ function voterIn(member: string): readonly string[] {
   if (member.includes('"isLearner":true')) return [];
   const name = /"name":"([^"]+)-[0-9a-f]{8}"/.exec(member)?.[1];
   return name === undefined ? [] : [name];
+}
+
+/**
+ * The minor version that the members have agreed on. The highest one in the file is current, because it only grows.
+ * @param unlessInstalled the database is not read on a server with this version of k3s
+ */
+export function etcdClusterMinor(dataFolder: string, unlessInstalled = 'none'): Fact<number | undefined> {
+  return {
+    key: `k3s:etcd-cluster-version:${dataFolder}:${unlessInstalled}`,
+    sh: sh`cd ${dataFolder}/server/db/etcd/member 2> /dev/null || exit 0
+[ "$(${binaryPath} --version 2> /dev/null | ${versionFilter})" != ${unlessInstalled} ] || exit 0
+${databaseText} | grep -o 'clusterVersion3[.][0-9]*[.]0' | cut -d . -f 2 | sort -n | tail -n 1`,
+    parse: ({ stdout }) => Number(stdout) || undefined,
+  };
 }

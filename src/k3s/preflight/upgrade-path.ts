@@ -1,17 +1,24 @@
 import { sh } from '../../core/shell.ts';
-import { askEach, type Fact } from '../../engine/fact.ts';
+import { askEach, type EachQuery, type Fact } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import { type HostView, refuseWith, unchanged } from '../../engine/step.ts';
 import { installedBinary } from '../facts/binary.ts';
+import { etcdClusterMinor } from '../facts/etcd-history.ts';
 import { kubectlGet, onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { askNodes, companions } from '../host/companions.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
 import { finalRelease } from '../node/coming-releases.ts';
-import { k3sNode } from '../node/node.ts';
+import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askRelease, askServersData } from '../node/queries.ts';
-import { unpreparedEtcdUpgrades } from '../rules/etcd-path.ts';
+import { askRelease, askServersData, inDataFolder } from '../node/queries.ts';
+import { etcdDowngrade } from '../rules/error-codes.ts';
+import {
+  etcdMinorOf,
+  hasOutgrownEtcd,
+  precedesEtcdUpgrade,
+  unpreparedEtcdUpgrades,
+} from '../rules/etcd-path.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { compareVersions, isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
@@ -58,16 +65,17 @@ export const k3sUpgradePathStep = nodeStep({
   name: 'k3s_upgrade_path',
   k3s: { report: { errorsFrom: 'version' } },
   summary:
-    'The embedded etcd of the servers can be upgraded directly to k3s_version. Warns if the Traefik of that version may not accept the values or routes of the cluster, and if system-upgrade-controller installs another version. Changes nothing.',
+    'The embedded etcd of the servers can go directly to k3s_version. Warns if the Traefik of that version may not accept the values or routes of the cluster, and if system-upgrade-controller installs another version. Changes nothing.',
   readsOnly: true,
   examples: ['- k3s_upgrade_path:\n  run_once: true\n'],
   look: (node) => ({
     wanted: askRelease(node),
     installed: askEach(node.servers, installedBinary),
     data: askServersData(node),
+    etcdMinors: askEtcdMinors(node),
     hasTraefikValues: askEach(node.servers, hasTraefikValues(parseVersion(node.settings.k3sVersion)?.text)),
   }),
-  plan({ wanted, installed, data, hasTraefikValues }, _node, host) {
+  plan({ wanted, installed, data, etcdMinors, hasTraefikValues }, node, host) {
     const members = [...data].flatMap(([name, one]) =>
       one === undefined || one.datastore === 'none' ? [] : [{ name, datastore: one.datastore }],
     );
@@ -78,6 +86,19 @@ export const k3sUpgradePathStep = nodeStep({
     if (members.some(({ datastore }) => datastore === 'etcd') && etcd !== undefined) {
       return refuseWith(etcdNeedsIntermediateVersion({ running: oldest.text, version: wanted.text, etcd }));
     }
+    const newest = running.at(-1) ?? oldest;
+    const etcdServers = [...data]
+      .filter(([, one]) => one === undefined || one.datastore === 'etcd')
+      .map(([name, one]) => ({
+        installed: installed.get(name)?.version,
+        running: one?.running,
+        clusterMinor: etcdMinors.get(name),
+      }));
+    // k3s_release refuses another minor version of k3s.
+    if (node.role === 'server' && newest.minor === wanted.minor && hasOutgrownEtcd(etcdServers, wanted))
+      return refuseWith(
+        etcdDowngrade({ running: newest.text, version: wanted.text, etcdMinor: etcdMinorOf(wanted) }),
+      );
     const final = finalRelease(host, wanted);
     const allowed = {
       ...unchanged(`the servers can go from ${oldest.text} to ${wanted.text}`),
@@ -88,6 +109,17 @@ export const k3sUpgradePathStep = nodeStep({
     return { ...allowed, warning: traefikValuesOutdated({ version: final.text, charts }) };
   },
 });
+
+/** A channel never downgrades. */
+function askEtcdMinors(node: K3sNodeView): EachQuery<ReadonlyMap<string, number | undefined>> {
+  const desired = parseVersion(node.settings.k3sVersion);
+  return desired !== undefined && precedesEtcdUpgrade(desired) && node.servers.length > 0
+    ? askEach(
+        node.servers,
+        inDataFolder(node, (folder) => etcdClusterMinor(folder, desired.text)),
+      )
+    : askEach([], etcdClusterMinor(node.settings.k3sServerLocation));
+}
 
 /** Lists objects only if a node gets another version. Other steps query the same facts, so finding that out takes no round trip. */
 function versionChangeCheck(host: HostView, oldest: K3sVersion, desired: K3sVersion): ImpactCheck {

@@ -2,7 +2,7 @@ import { oncePer } from '../../core/once-per.ts';
 import { stepsOf } from '../../engine/tasks/entries.ts';
 import type { Intent, RolloutInput, Wave } from '../../engine/waves.ts';
 import { type ClusterView, hostsOf, type NodeView } from '../planner/cluster-view.ts';
-import { differInEtcdMinor } from '../rules/etcd-path.ts';
+import { etcdMinorOf } from '../rules/etcd-path.ts';
 import { compareVersions } from '../rules/version.ts';
 import type { Disruption, DownNode } from '../workloads/disruption.ts';
 import { type Edit, editOf, editsIn, filesEdit } from '../workloads/edits.ts';
@@ -72,7 +72,8 @@ function checkOf({ desired, observed, version, target }: NodeView): Disruption['
   const isIrreversible =
     version !== undefined &&
     target !== undefined &&
-    (version.minor !== target.minor || (observed?.data === 'etcd' && differInEtcdMinor(version, target)));
+    (version.minor !== target.minor ||
+      (observed?.data === 'etcd' && etcdMinorOf(version) !== etcdMinorOf(target)));
   return {
     role: desired.role,
     invocation: observed?.invocation ?? '',

@@ -46,14 +46,33 @@ export const minorSkipped = declareError('MINOR_SKIPPED', {
   example: { running: 'v1.33.4+k3s1', version: 'v1.35.1+k3s1', nextMinor: 'v1.34' },
 });
 
+interface Downgrade {
+  readonly running: string;
+  readonly version: string;
+}
+
+const downgradeAdvice = {
+  fix: ({ running, version }: Downgrade) =>
+    `To stay, set k3s_version: ${running}. To go back to ${version} and lose all changes since the upgrade, run fleet rollback, which shows its plan first.`,
+  about: ({ version }: Downgrade) => ({ version }),
+};
+
 export const minorDowngrade = declareError('MINOR_DOWNGRADE', {
   explanation:
     'A node would run an older minor version than it runs now, or than the servers that it joins. Kubernetes does not support that.',
-  message: ({ running, version }: { running: string; version: string }) =>
+  message: ({ running, version }: Downgrade) =>
     `${running} runs, and a control plane cannot go back to ${version}`,
-  fix: 'Set k3s_version to the minor version that runs, or restore a snapshot that was taken with the older version.',
-  about: ({ version }) => ({ version }),
+  ...downgradeAdvice,
   example: { running: 'v1.34.1+k3s1', version: 'v1.33.4+k3s1' },
+});
+
+export const etcdDowngrade = declareError('ETCD_DOWNGRADE', {
+  explanation:
+    'The older patch of k3s has an older minor version of etcd, which cannot start once every server has run the newer one.',
+  message: ({ running, version, etcdMinor }: Downgrade & { etcdMinor: number }) =>
+    `every server has run the etcd of ${running}, so etcd 3.${etcdMinor} in ${version} cannot read their data`,
+  ...downgradeAdvice,
+  example: { running: 'v1.33.11+k3s1', version: 'v1.33.10+k3s1', etcdMinor: 5 },
 });
 
 export const channelsUnreadable = declareError('CHANNELS_UNREADABLE', {

@@ -1,4 +1,4 @@
-import { isSince, type K3sVersion } from './version.ts';
+import { isSince, type K3sVersion, mustParseVersion } from './version.ts';
 
 /** A minor version of etcd that can only be reached from certain patches of the one before. Source of the releases: go.mod of k3s. */
 export interface EtcdUpgrade {
@@ -16,6 +16,7 @@ export interface EtcdUpgrade {
   readonly harm: string;
 }
 
+/** One for each minor version after 3.5. */
 const etcdUpgrades: readonly EtcdUpgrade[] = [
   // etcd 3.6 reads the list of members from another place than 3.5, and only 3.5.26 copies it there.
   // https://etcd.io/blog/2025/zombie_members_upgrade/
@@ -64,7 +65,40 @@ export function suitableReleases({ through, isLast }: Pick<EtcdUpgrade, 'through
   return isLast ? through : `${through} or a later patch`;
 }
 
-/** Whether two releases have different minor versions of etcd. */
-export function differInEtcdMinor(one: K3sVersion, other: K3sVersion): boolean {
-  return etcdUpgrades.some(({ since }) => isSince(one, since) !== isSince(other, since));
+/** The minor version of etcd in a release: 6 for etcd 3.6. */
+export function etcdMinorOf(version: K3sVersion): number {
+  return 5 + etcdUpgrades.filter(({ since }) => isSince(version, since)).length;
+}
+
+/** Whether a later patch of the same minor version of k3s has a newer minor version of etcd. */
+export function precedesEtcdUpgrade(version: K3sVersion): boolean {
+  return etcdUpgrades.some(
+    ({ since }) =>
+      !isSince(version, since) && since.some((first) => mustParseVersion(first).minor === version.minor),
+  );
+}
+
+/** A server with embedded etcd. All is `undefined` for an unreachable one. */
+export interface EtcdServer {
+  readonly installed: K3sVersion | undefined;
+  readonly running: boolean | undefined;
+  /** The minor version of the cluster, from the member's database. */
+  readonly clusterMinor: number | undefined;
+}
+
+/**
+ * Whether the etcd of a release cannot start on these servers. Seconds after all members run a newer minor version, etcd raises the
+ * cluster version, and from then on an older member panics.
+ * Source: `decideClusterVersion` and `MustDetectDowngrade` in server/etcdserver/version of etcd.
+ */
+export function hasOutgrownEtcd(servers: readonly EtcdServer[], version: K3sVersion): boolean {
+  const minor = etcdMinorOf(version);
+  const runsNewer = ({ installed, running, clusterMinor }: EtcdServer): boolean =>
+    installed !== undefined &&
+    etcdMinorOf(installed) > minor &&
+    (running === true || clusterMinor === undefined);
+  return (
+    servers.some(({ clusterMinor = 0 }) => clusterMinor > minor) ||
+    (servers.length > 0 && servers.every(runsNewer))
+  );
 }

@@ -39,6 +39,12 @@ export const logCauses: readonly LogCause[] = [
     final: true,
   },
   {
+    line: /invalid downgrade; server version is lower/,
+    cause: 'a newer minor version of etcd has written its database',
+    advice: 'set the newer k3s_version again, or go back to a snapshot with fleet rollback',
+    final: true,
+  },
+  {
     line: /token is required to join/,
     cause: 'it has no token to join the cluster with',
     advice: 'fleet up writes it',

@@ -10,7 +10,11 @@ const release = (text: string) => mustParseVersion(`${text}+k3s1`);
 async function planned(
   running: readonly string[],
   desired: string,
-  { data = member, hasValues = false }: { data?: ServerData; hasValues?: boolean } = {},
+  {
+    data = member,
+    hasValues = false,
+    etcdMinor,
+  }: { etcdMinor?: number; data?: ServerData; hasValues?: boolean } = {},
 ) {
   const names = running.map((_one, index) => `s${index + 1}`);
   const each = <Value>(value: (index: number) => Value) =>
@@ -19,6 +23,7 @@ async function planned(
     wanted: release(desired),
     installed: each((index) => ({ machine: 'x86_64', version: release(running[index] ?? '') })),
     data: each(() => data),
+    etcdMinors: each(() => etcdMinor),
     hasTraefikValues: each(() => hasValues),
   };
   return decided(k3sUpgradePathStep, observed, (await nodesOf({ servers: names }))('s1'));
@@ -49,6 +54,28 @@ describe('the way to a release', () => {
     ['of an upgrade that has begun', ['v1.34.1', 'v1.33.4'], 'v1.34.1', undefined],
   ])('is free: %s', async (_case, running, desired, data) => {
     expect(await planned(running, desired, data && { data })).toMatchObject({ verdict: 'unchanged' });
+  });
+
+  it.each<[string, readonly string[], Parameters<typeof planned>[2], string | undefined]>([
+    ['all servers run etcd 3.6', ['v1.33.11', 'v1.33.12'], { etcdMinor: 6 }, 'ETCD_DOWNGRADE'],
+    ['the last one has just started it', ['v1.33.11', 'v1.33.11'], { etcdMinor: 5 }, 'ETCD_DOWNGRADE'],
+    [
+      'the last one has run it, and was rolled back',
+      ['v1.33.11', 'v1.33.10'],
+      { etcdMinor: 6 },
+      'ETCD_DOWNGRADE',
+    ],
+    ['one has never run it', ['v1.33.11', 'v1.33.10'], { etcdMinor: 5 }, undefined],
+    [
+      'the only one has not started it',
+      ['v1.33.11'],
+      { etcdMinor: 5, data: { ...member, running: false } },
+      undefined,
+    ],
+    ['the server has SQLite', ['v1.33.11'], { data: { ...member, datastore: 'sqlite' } }, undefined],
+  ])('back to etcd 3.5, if %s', async (_case, running, observed, code) => {
+    const plan = await planned(running, 'v1.33.10', observed);
+    expect(plan).toMatchObject(code === undefined ? { verdict: 'unchanged' } : { code });
   });
 
   it('warns of a chart of Traefik that may not accept the values of the cluster', async () => {

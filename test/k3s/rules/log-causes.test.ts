@@ -19,6 +19,11 @@ const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[]
     false,
   ],
   [
+    'panic: invalid downgrade; server version is lower than determined cluster version',
+    /fleet rollback/,
+    true,
+  ],
+  [
     'preparing server: failed to bootstrap cluster data: token is required to join a cluster',
     /fleet up writes it/,
     true,
