@@ -1,7 +1,7 @@
 # `fleet snapshot restore`. Databases are moved aside and reported, never deleted. After an interruption the next run resumes.
 # `restore_target` is the server that restores the snapshot, and `restore_stamp` is part of the names of moved databases.
 # `restore_sqlite` says that the cluster is a single server on SQLite, whose snapshots fleet restores itself. `restore_lost` says that no
-# server has data of the cluster, and `restore_installs` that the target has no k3s.
+# server has data of the cluster, and `restore_installs` that the target has no k3s. A rollback begins and ends its restore itself.
 
 - name: Snapshot before the restore
   hosts: "{{ restore_target }}"
@@ -21,23 +21,14 @@
         - name: Check the requirements of k3s
           k3s_preflight:
     - name: Save a snapshot of the present state
-      when: not restore_goes_on
+      when: not restore_goes_on and rollback_work is not defined
       k3s_snapshot:
         name: before-restore
         required: false
-    - name: Begin the restore
-      k3s_restore_begin:
-        snapshot: "{{ restore_snapshot }}"
-        file: "{{ restore_file | default(omit) }}"
-        stored: "{{ restore_stored }}"
-        gone: "{{ restore_gone }}"
-        empty: "{{ restore_lost | default(false) }}"
-        stamp: "{{ restore_stamp }}"
-    - name: Unpack and check the snapshot
-      when: restore_sqlite
-      k3s_restore_unpacked:
-        snapshot: "{{ restore_snapshot }}"
-        token: "{{ restore_token | default(omit) }}"
+    - name: Prepare the snapshot
+      when: rollback_work is not defined
+      block:
+        - import: restore-begin.yml
     # k3s does not start before it has the snapshot: it would bootstrap a new cluster, which the agents would try to join.
     - name: Install k3s on the new server
       when: restore_installs | default(false)
@@ -88,6 +79,10 @@
     - name: Database moved aside
       k3s_restore_aside:
         stamp: "{{ restore_stamp }}"
+    # Those that have joined in an interrupted run: without them the restored server has no quorum.
+    - name: Start stopped servers together
+      when: rollback_work | default('') == 'start'
+      k3s_quorum:
 
 - name: Restore
   hosts: "{{ restore_target }}"
@@ -97,6 +92,7 @@
   any_errors_fatal: true
   steps:
     - name: Use the token of the snapshot
+      when: rollback_work | default('restore') == 'restore'
       k3s_token_held:
         from: "{{ restore_target }}"
         token: "{{ restore_token | default(omit) }}"
@@ -232,5 +228,6 @@
       k3s_token_noted:
         path: "{{ restore_note | default('') }}"
     - name: Remove nodes that no longer exist
+      when: rollback_work is not defined
       k3s_restore_end:
         gone: "{{ restore_gone }}"

@@ -39,6 +39,7 @@ import * as k3sOperation from '../k3s/operation/error-codes.ts';
 import * as k3sPlanner from '../k3s/planner/error-codes.ts';
 import * as k3sPreflight from '../k3s/preflight/error-codes.ts';
 import * as k3sRemoval from '../k3s/removal/error-codes.ts';
+import * as k3sRollback from '../k3s/rollback/error-codes.ts';
 import * as k3sRotation from '../k3s/rotation/error-codes.ts';
 import * as k3sRules from '../k3s/rules/error-codes.ts';
 import * as k3sSnapshots from '../k3s/snapshots/error-codes.ts';
@@ -103,6 +104,7 @@ const features = [
   k3sRotation,
   k3sRules,
   k3sSnapshots,
+  k3sRollback,
   k3sStatus,
   k3sUpgrade,
   k3sWorkloads,

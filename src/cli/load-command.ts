@@ -26,6 +26,7 @@ export const commandLoaders: Readonly<Record<string, () => Promise<RunCommand>>>
   report: async () => (await import('./commands/report.ts')).report,
   reset: async () => (await import('./commands/reset.ts')).reset,
   restart: async () => (await import('./commands/lifecycle.ts')).restart,
+  rollback: async () => (await import('./commands/rollback.ts')).rollback,
   rotate: async () => (await import('./commands/rotate.ts')).rotate,
   run: async () => (await import('./commands/run.ts')).run,
   show: async () => (await import('./commands/show.ts')).show,

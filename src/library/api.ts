@@ -128,6 +128,15 @@ export interface RestoreOptions extends ResetOptions {
   readonly passphrase?: string;
 }
 
+export interface RollbackOptions
+  extends Omit<RestoreOptions, 'snapshot'>,
+    Pick<ApplyOptions, 'acceptUnavailable' | 'allowOlderCommit' | 'refuseOlderCommit'> {
+  /** The name of a snapshot on a server, or the path of a local file. Default: the snapshot from before the upgrade. */
+  readonly snapshot?: string;
+  /** Continue after the error `DATASTORE_RESTORE_NEEDED`: you have restored the external database. */
+  readonly datastoreRestored?: boolean;
+}
+
 export interface Result {
   readonly changed: boolean;
 }
@@ -139,6 +148,11 @@ export interface RestoreResult extends Result {
   readonly skippedHosts: readonly string[];
   /** A local file with the restored token, which must replace the one in the inventory. */
   readonly tokenFile?: string;
+}
+
+export interface RollbackResult extends RestoreResult {
+  /** The version before the rollback. A rollback to this version and `undoSnapshot` returns to that state. */
+  readonly undoVersion?: string;
 }
 
 export interface StatusOptions extends OperationOptions {
@@ -226,6 +240,8 @@ export interface Snapshot {
   readonly location: string;
   readonly sizeBytes: number;
   readonly createdAt: Date;
+  /** The version that wrote it, if that is known. */
+  readonly k3sVersion?: string;
 }
 
 export interface SnapshotList {

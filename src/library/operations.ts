@@ -9,8 +9,9 @@ import { type LoadedCluster, toleratedByExisting } from '../k3s/operation/loaded
 import type { RunOutcome } from '../k3s/operation/run.ts';
 import { removeNodes as remove } from '../k3s/removal/remove.ts';
 import { resetCluster } from '../k3s/removal/reset.ts';
+import { rollBackCluster } from '../k3s/rollback/rollback.ts';
 import { listSnapshots as list } from '../k3s/snapshots/list.ts';
-import { restoreSnapshot as restore } from '../k3s/snapshots/restore.ts';
+import { type RestoreOutcome, restoreSnapshot as restore } from '../k3s/snapshots/restore.ts';
 import { saveSnapshot as save } from '../k3s/snapshots/save.ts';
 import { clusterHistory } from '../k3s/status/cluster-history.ts';
 import { clusterStatus } from '../k3s/status/status.ts';
@@ -31,6 +32,8 @@ import type {
   RestoreOptions,
   RestoreResult,
   Result,
+  RollbackOptions,
+  RollbackResult,
   SavedSnapshot,
   SaveSnapshotOptions,
   SnapshotList,
@@ -191,34 +194,58 @@ export function listSnapshots(cluster: Cluster, options: OperationOptions = {}):
   return operate('listSnapshots', cluster, options, {}, async (loaded, context) => {
     const { snapshots, errors } = await list(loaded, context);
     return {
-      snapshots: snapshots.map(({ name, on, location, sizeBytes, at }) => ({
+      snapshots: snapshots.map(({ name, on, location, sizeBytes, at, k3sVersion }) => ({
         name,
         ...(location.startsWith('s3://') ? {} : { host: on }),
         location,
         sizeBytes,
         createdAt: at,
+        ...(k3sVersion === undefined ? {} : { k3sVersion }),
       })),
       errors: errors.map((error) => detailsOf(error, loaded.options)),
     };
   });
 }
 
+const restoreTypes: OptionTypes<RestoreOptions> = {
+  ...resetTypes,
+  snapshot: ['a string'],
+  s3: 'a boolean',
+  gone: 'a list of strings',
+  tokenFile: 'a string',
+  passphrase: 'a string',
+};
+
 /** Resets the whole cluster to a snapshot. All later changes to the cluster are lost. */
 export function restoreSnapshot(cluster: Cluster, options: RestoreOptions): Promise<RestoreResult> {
-  const types: OptionTypes<RestoreOptions> = {
-    ...resetTypes,
-    snapshot: ['a string'],
-    s3: 'a boolean',
-    gone: 'a list of strings',
-    tokenFile: 'a string',
-    passphrase: 'a string',
+  return operate('restoreSnapshot', cluster, options, restoreTypes, async (loaded, context) =>
+    restoreResultOf(await restore(loaded, { ...options, passphrase: passphraseOf(options) }, context)),
+  );
+}
+
+/** Undoes an upgrade: installs `k3s_version`, and restores the snapshot from before the cluster left it. All later changes are lost. */
+export function rollback(cluster: Cluster, options: RollbackOptions): Promise<RollbackResult> {
+  const types: OptionTypes<RollbackOptions> = {
+    ...restoreTypes,
+    snapshot: 'a string',
+    datastoreRestored: 'a boolean',
+    acceptUnavailable: 'a boolean',
+    allowOlderCommit: 'a boolean',
+    refuseOlderCommit: 'a boolean',
   };
-  return operate('restoreSnapshot', cluster, options, types, async (loaded, context) => {
-    const secret = options.passphrase === undefined ? undefined : new Secret(options.passphrase);
-    const outcome = await restore(loaded, { ...options, passphrase: async () => secret }, context);
-    const { undoSnapshot, skippedHosts = [], tokenFile } = outcome.restored ?? {};
-    return { ...resultOf(outcome), undoSnapshot, skippedHosts, tokenFile };
+  return operate('rollback', cluster, options, types, async (loaded, context) => {
+    const outcome = await rollBackCluster(loaded, { ...options, passphrase: passphraseOf(options) }, context);
+    return { ...restoreResultOf(outcome), undoVersion: outcome.undoVersion };
   });
+}
+
+function passphraseOf({ passphrase }: Pick<RestoreOptions, 'passphrase'>): () => Promise<Secret | undefined> {
+  return async () => (passphrase === undefined ? undefined : new Secret(passphrase));
+}
+
+function restoreResultOf(outcome: RestoreOutcome): RestoreResult {
+  const { undoSnapshot, skippedHosts = [], tokenFile } = outcome.restored ?? {};
+  return { ...resultOf(outcome), undoSnapshot, skippedHosts, tokenFile };
 }
 
 /** Drains nodes, deletes them from the cluster and uninstalls k3s. Take them out of the inventory afterwards, or `apply` adds them again. */

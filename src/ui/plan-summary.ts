@@ -61,9 +61,14 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
   const rolled = new Set(waves.flatMap(({ hosts }) => hosts));
   const installed = new Set(waves.filter(({ installs }) => installs).flatMap(({ hosts }) => hosts));
   const changes = ends.filter(({ status }) => status === 'would-change' || status === 'changed');
+  // A rollback replaces the binaries before its waves, which only start k3s.
+  const isBesideWaves = ({ step, play }: TaskEnd): boolean =>
+    stepNamed(step)?.k3s?.report?.errorsFrom === 'version' &&
+    !rollouts.some((rollout) => rollout.play === play) &&
+    waves.every(({ installs, versions = [] }) => !installs && versions.length === 0);
   const isCovered = (end: TaskEnd): boolean =>
     end.summary?.minor === true ||
-    (rolled.has(end.host) && isPartOfWave(end)) ||
+    (rolled.has(end.host) && isPartOfWave(end) && !isBesideWaves(end)) ||
     (installed.has(end.host) && isPartOfInstallation(end));
   const reported = changes.filter((end) => !isCovered(end) && end.allDanger !== true);
   const expected = reported.filter((end) => end.knownAfterApply === true && hasValues(end));

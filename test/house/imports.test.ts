@@ -20,6 +20,7 @@ const folders = [
   'k3s/status',
   'k3s/removal',
   'k3s/rotation',
+  'k3s/rollback',
   'k3s/snapshots',
   'k3s/upgrade',
   'k3s/up',

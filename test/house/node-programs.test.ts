@@ -19,7 +19,7 @@ const handled: Readonly<Record<string, string>> = {
   curl: 'api-get binary download-source file-server-script',
   flock: 'lock-scripts',
   getent: 'reach requirements leftovers user-kubectl',
-  gzip: 'helm-charts installed-charts save-sqlite restore-sqlite',
+  gzip: 'helm-charts installed-charts save-sqlite restore-sqlite snapshot-content',
   nc: 'reach api-vip',
   nslookup: 'reach',
   openssl: 'ca-rotation upload-script binary images',

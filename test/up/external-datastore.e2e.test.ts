@@ -205,6 +205,7 @@ describe.each([
       expect(planned.stdout + planned.stderr).toMatch(
         /EXTERNAL_DATASTORE[\s\S]*Back it up with its own tools/,
       );
+      await on(lab, 'database-1', `su postgres -c 'pg_dump --clean k3s' > /tmp/backup.sql`);
       const upgrade = await lab.cli.run(['upgrade', '--yes', '--output', 'json'], { expect: 0 });
       said.push(planned, upgrade);
       const warned = ofKind(upgrade.events, 'warning').filter(({ code }) => code === 'EXTERNAL_DATASTORE');
@@ -218,6 +219,22 @@ describe.each([
         Array(3).fill([next, true, false]),
       );
       expect((await on(lab, 'database-1', bootstrapData)).trim()).toBe('1');
+    });
+
+    test('a rollback stops for the restore of that backup, however often it is repeated, and then continues', async () => {
+      await lab.nodes.writeInventory(postgres());
+      const rollback = ['rollback', '--yes', '--confirm', 'k3s-ansible'];
+      for (let run = 0; run < 2; run += 1)
+        expect((await lab.cli.run(rollback, { expect: 1 })).stderr).toContain('DATASTORE_RESTORE_NEEDED');
+      expect(await on(lab, 'server-2', 'systemctl is-enabled k3s; systemctl is-active k3s; true')).toBe(
+        'disabled\ninactive',
+      );
+      await on(lab, 'database-1', `su postgres -c 'psql -q k3s' < /tmp/backup.sql`);
+      said.push(await lab.cli.run([...rollback, '--datastore-restored'], { expect: 0 }));
+      expect(Object.values(await clusterNodes(lab.cli))).toMatchObject(
+        Array(3).fill({ ready: true, version: defaultK3sVersion }),
+      );
+      await lab.cli.plan({ expect: 0 });
     });
   }
 });

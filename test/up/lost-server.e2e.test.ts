@@ -1,6 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { etcdSnapshot } from '../k3s/snapshots/etcd-snapshot.ts';
 import { clusterNodes, kubectl, type Lab, on, startLab } from './lab.ts';
 import { onTerminal } from './terminal.ts';
 
@@ -76,7 +77,7 @@ test('etcd: a damaged file begins no cluster, also not at a boot, and the sealed
   await lab.cli.up();
   const file = await fetchAndLose();
   const damaged = path.join(lab.cli.folder, 'damaged');
-  await writeFile(damaged, 'no snapshot');
+  await writeFile(damaged, etcdSnapshot('no snapshot'));
   await lab.cli.run(['snapshot', 'restore', damaged, ...confirmed], { expect: 1 });
   const back = await onTerminal(lab.cli, ['snapshot', 'restore', '--back'], () => 'k3s-ansible');
   expect(back.code, back.before + back.after).toBe(0);

@@ -2,6 +2,7 @@ import { readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { armor, Decrypter, Encrypter } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { etcdSnapshot } from '../k3s/snapshots/etcd-snapshot.ts';
 import { endedAs } from './fleet-cli.ts';
 import { clusterNodes, kubectl, type Lab, on, startLab } from './lab.ts';
 
@@ -111,9 +112,15 @@ describe('three servers and an agent', () => {
     ]);
   });
 
-  test('an invalid snapshot is refused by k3s, and --back restores the cluster', async () => {
+  test('a damaged snapshot stops nothing, and --back restores the cluster after one that only k3s refuses', async () => {
     const garbage = path.join(lab.cli.folder, 'garbage');
     await writeFile(garbage, 'no snapshot');
+    const refused = await lab.cli.run(['snapshot', 'restore', garbage, ...confirmed], { expect: 1 });
+    expect([refused.stderr, await notes()]).toEqual([
+      expect.stringContaining('SNAPSHOT_DAMAGED'),
+      ['note-kept'],
+    ]);
+    await writeFile(garbage, etcdSnapshot('no snapshot'));
     // Its token is not that of the cluster.
     const encrypter = new Encrypter();
     encrypter.setPassphrase(passphrase);

@@ -13,6 +13,7 @@ export async function deployWebService(
   nodes: FakeFleet,
   startS: number,
   onAgents: 'required' | 'preferred' = 'required',
+  joined: readonly FakeNode[] = nodes.nodes,
 ): Promise<void> {
   const agents = '{matchExpressions: [{key: node-role.kubernetes.io/control-plane, operator: DoesNotExist}]}';
   const affinity =
@@ -50,7 +51,7 @@ metadata: {name: web}
 spec: {type: NodePort, selector: {app: web}, ports: [{port: 80, targetPort: 8080, nodePort: ${nodePort}}]}
 END
 k3s kubectl rollout status deployment/web --timeout=300s
-for address in ${nodes.nodes.map(({ address }) => address).join(' ')}; do
+for address in ${joined.map(({ address }) => address).join(' ')}; do
   curl -sf -m 3 --retry 60 --retry-all-errors --retry-delay 1 "http://$address:${nodePort}/index.html"
 done`,
   );

@@ -11,6 +11,7 @@ import {
   tolerateDown,
   waveGroups,
 } from './shared.ts';
+import { restoreFlags } from './snapshot.ts';
 
 const startAt = [
   { flags: '--start-at <task>', description: 'Start at the first task with this name.' },
@@ -154,6 +155,34 @@ export const clusterCommands = [
         'Preview an upgrade across several minor versions',
         'fleet upgrade --to stable --upgrade-path auto --check',
       ],
+    ],
+  },
+  {
+    name: 'rollback',
+    summary: 'Undo an upgrade: go back to the previous k3s and its data',
+    details:
+      'Set k3s_version back first. Stops all nodes and pods, installs that version, and restores the snapshot from before the upgrade: all ' +
+      'later changes to Kubernetes objects are lost. Prompts for the cluster name, and resumes after an interruption when run again.',
+    groups: changeGroups,
+    flags: [
+      {
+        flags: '--snapshot <name>',
+        description: 'Another snapshot: a name that `fleet snapshot ls` shows, or a local file.',
+        completes: 'file',
+      },
+      ...restoreFlags,
+      {
+        flags: '--datastore-restored',
+        description: 'Continue after you have restored the external database, as the rollback has asked.',
+      },
+      { flags: acceptUnavailable.flags, description: 'Only warn of workloads that do not come back.' },
+      ...olderCommit,
+    ],
+    usual: ['inventory', 'snapshot', 'gone', 'check', 'confirm'],
+    without: ['limit'],
+    examples: [
+      ['Show what would be lost', 'fleet rollback --check'],
+      ['Go back to a snapshot of your own', 'fleet rollback --snapshot nightly-server1-1763682000'],
     ],
   },
   {

@@ -10,6 +10,28 @@ const passphraseFile = {
   completes: 'file',
 } as const satisfies Flag;
 
+export const restoreFlags = [
+  {
+    flags: '--gone <host>',
+    description: 'A host that is permanently lost; its node is removed from the cluster.',
+    repeatable: true,
+  },
+  confirm,
+  { flags: '--s3', description: 'The snapshot is in the object store of server_config_yaml.' },
+  {
+    flags: '--token <path>',
+    description:
+      'A file with the token, encrypted by `fleet snapshot get` or plain. Default: SNAPSHOT.token.age next to the snapshot.',
+    completes: 'file',
+  },
+  passphraseFile,
+  {
+    flags: '--identity <path>',
+    description: 'The age identity file that decrypts the token.',
+    completes: 'file',
+  },
+] as const satisfies readonly Flag[];
+
 const subcommands = [
   {
     name: 'save',
@@ -29,7 +51,7 @@ const subcommands = [
     summary: 'List the snapshots of all servers, even if the API server is down',
     groups: readOnlyGroups,
     usual: ['inventory', 'output'],
-    examples: [['Show names, sizes and locations', 'fleet snapshot ls']],
+    examples: [['Show names, sizes, versions and locations', 'fleet snapshot ls']],
   },
   {
     name: 'get',
@@ -90,25 +112,7 @@ const subcommands = [
     ],
     groups: changeGroups,
     flags: [
-      {
-        flags: '--gone <host>',
-        description: 'A host that is permanently lost; its node is removed from the cluster.',
-        repeatable: true,
-      },
-      confirm,
-      { flags: '--s3', description: 'The snapshot is in the object store of server_config_yaml.' },
-      {
-        flags: '--token <path>',
-        description:
-          'A file with the token, encrypted by `fleet snapshot get` or plain. Default: SNAPSHOT.token.age next to the snapshot.',
-        completes: 'file',
-      },
-      passphraseFile,
-      {
-        flags: '--identity <path>',
-        description: 'The age identity file that decrypts the token.',
-        completes: 'file',
-      },
+      ...restoreFlags,
       { flags: '--back', description: 'Undo a restore that failed before it replaced any data.' },
     ],
     usual: ['inventory', 'gone', 'check', 'confirm'],

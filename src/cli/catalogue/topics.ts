@@ -2,7 +2,7 @@
 export const topics: readonly { readonly title: string; readonly names: readonly string[] }[] = [
   {
     title: 'Create and update a cluster',
-    names: ['try', 'init', 'plan', 'up', 'upgrade', 'kubeconfig', 'airgap'],
+    names: ['try', 'init', 'plan', 'up', 'upgrade', 'rollback', 'kubeconfig', 'airgap'],
   },
   {
     title: 'Check, without changing anything',

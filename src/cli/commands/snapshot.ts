@@ -1,8 +1,6 @@
 import { posix } from 'node:path';
 import { usageError } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
-import { readNamedFile } from '../../core/readable.ts';
-import { Secret } from '../../core/secret.ts';
 import { formatBytes, nameList } from '../../core/wording.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import { deleteSnapshot } from '../../k3s/snapshots/delete.ts';
@@ -11,13 +9,13 @@ import { listSnapshots } from '../../k3s/snapshots/list.ts';
 import { listSchedules } from '../../k3s/snapshots/list-schedules.ts';
 import { type RestoreOutcome, restoreSnapshot, undoRestore } from '../../k3s/snapshots/restore.ts';
 import { saveSnapshot } from '../../k3s/snapshots/save.ts';
-import type { TokenKeys } from '../../k3s/snapshots/sealed-token.ts';
 import type { Cell } from '../../ui/table.ts';
 import type { Invocation, RunCommand } from '../command.ts';
 import { type ExitCode, exit } from '../exit-codes.ts';
 import { runChange } from '../operate.ts';
 import { inventoryOptions, noticeContext } from '../options.ts';
-import { askSecret, canAsk } from '../prompt.ts';
+import { restoreOptions, tokenKeys } from '../restore-flags.ts';
+import { showRestored } from '../show-restored.ts';
 import { actionNamed } from '../unknown-command.ts';
 import { snapshotArgumentMissing, snapshotOfAllClusters } from './error-codes.ts';
 
@@ -79,13 +77,14 @@ async function ls(invocation: Invocation): Promise<ExitCode> {
   if (settings.output === 'json') console.json({ snapshots });
   else if (snapshots.length === 0) console.note('There is no snapshot yet. Save one: fleet snapshot save');
   else {
-    const rows = snapshots.map(({ name, on, sizeBytes, at }) => [
+    const rows = snapshots.map(({ name, on, sizeBytes, at, k3sVersion = '-' }) => [
       name,
       on,
       formatBytes(sizeBytes),
       minute(at),
+      k3sVersion,
     ]);
-    console.table({ head: ['NAME', 'ON', 'SIZE', 'SAVED'], rows });
+    console.table({ head: ['NAME', 'ON', 'SIZE', 'SAVED', 'K3S'], rows });
     for (const same of groupBy(snapshots, ({ location }) => posix.dirname(location))) {
       const places = nameList([...new Set(same.map(({ on }) => on))]);
       console.note(`On ${places} they are in ${posix.dirname(same[0].location)}`);
@@ -157,59 +156,16 @@ async function schedule(invocation: Invocation): Promise<ExitCode> {
 
 function restore(invocation: Invocation): Promise<ExitCode> {
   const { flags, settings, console } = invocation;
-  const gone = flags.list('gone');
-  const restoreOptions = {
-    ...tokenKeys(invocation),
-    snapshot: invocation.arguments[1],
-    s3: flags.has('s3'),
-    gone,
-    tokenFile: flags.text('token'),
-  };
+  const own = { ...restoreOptions(invocation), snapshot: invocation.arguments[1] };
   return runChange<RestoreOutcome>(invocation, {
     asksForName: true,
     operation: (loaded, options, context) =>
-      (flags.has('back') ? undoRestore : restoreSnapshot)(loaded, { ...options, ...restoreOptions }, context),
+      (flags.has('back') ? undoRestore : restoreSnapshot)(loaded, { ...options, ...own }, context),
     onSuccess: ({ restored }) => {
       if (restored === undefined) return;
-      const { keptDatabases, undoSnapshot, skippedHosts, tokenFile } = restored;
-      if (settings.output === 'text') {
-        const kept = keptDatabases.map(({ host, path }) => `  ${host}: ${path}`);
-        if (kept.length > 0)
-          console.note(`The previous databases are kept until you delete them:\n${kept.join('\n')}`);
-        if (undoSnapshot !== undefined) console.note(`To undo this: fleet snapshot restore ${undoSnapshot}`);
-        if (skippedHosts.length > 0)
-          console.note(
-            `${nameList(skippedHosts, 12)} had no k3s and took no part. To join the cluster again: fleet up.`,
-          );
-        if (gone.length > 0)
-          console.note(
-            `Take ${nameList(gone, 12)} out of the inventory, or put new machines in their place; then run fleet up.`,
-          );
-      }
-      if (tokenFile !== undefined)
-        console.note(
-          `The cluster has the token of the snapshot again, which is now in ${tokenFile} (only you can read it). If the inventory has another, put this one in its place: until then fleet up refuses.`,
-        );
+      showRestored(invocation, restored);
+      if (settings.output === 'text' && restored.undoSnapshot !== undefined)
+        console.note(`To undo this: fleet snapshot restore ${restored.undoSnapshot}`);
     },
   });
-}
-
-/** The passphrase comes from --passphrase-file, from FLEET_SNAPSHOT_PASSPHRASE, or from the terminal. */
-function tokenKeys({ flags, console }: Invocation): TokenKeys {
-  const passphrase = async (sealedFile?: string): Promise<Secret | undefined> => {
-    const file = flags.text('passphraseFile');
-    const given =
-      file === undefined
-        ? process.env.FLEET_SNAPSHOT_PASSPHRASE
-        : (await readNamedFile(file)).replace(/\r?\n$/, '');
-    if (given) return new Secret(given);
-    if (!canAsk()) return undefined;
-    if (sealedFile !== undefined) return new Secret(await askSecret(`Passphrase of ${sealedFile}`));
-    for (;;) {
-      const typed = await askSecret('Passphrase for the token of the cluster');
-      if (typed !== '' && typed === (await askSecret('The same passphrase again'))) return new Secret(typed);
-      console.note('The passphrases do not match, or are empty.');
-    }
-  };
-  return { recipients: flags.list('recipient'), identityFile: flags.text('identity'), passphrase };
 }

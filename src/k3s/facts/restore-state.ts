@@ -26,6 +26,8 @@ export interface RestoreState {
   readonly keptFolders: readonly string[];
   /** The move of its database was interrupted. */
   readonly isHalfMoved?: true;
+  /** k3s has moved etcd's database aside since the marker was written: a reset runs, or a reboot has ended it. */
+  readonly isHalfReset?: true;
 }
 
 /** The file that marks an unfinished restore. */
@@ -63,7 +65,7 @@ export function nextDatabase(dataFolder: string): string {
 export function restoreState(dataFolder: string): Fact<RestoreState> {
   return {
     key: `k3s:restore:${dataFolder}`,
-    sh: sh`if [ -e ${restoreMarker(dataFolder)} ]; then sed 's/^/marker /' ${restoreMarker(dataFolder)}; fi
+    sh: sh`if [ -e ${restoreMarker(dataFolder)} ]; then sed 's/^/marker /' ${restoreMarker(dataFolder)}; stat -c 'written %Y' ${restoreMarker(dataFolder)}; fi
 for folder in ${dataFolder}/server/db-before-restore-* ${dataFolder}/server/db/etcd-old-*; do
   if [ -d "$folder" ]; then echo "kept $folder"; fi
 done
@@ -73,6 +75,10 @@ true`,
       const [stamp, snapshot, phase, empty] = linesOf(stdout, 'marker');
       const keptFolders = linesOf(stdout, 'kept');
       const isHalfMoved = /^unfinished$/m.test(stdout);
+      const writtenAtS = Number(linesOf(stdout, 'written')[0]);
+      const isHalfReset =
+        phase !== 'reset' &&
+        keptFolders.some((folder) => Number(/etcd-old-(\d+)$/.exec(folder)?.[1]) >= writtenAtS);
       return {
         pending:
           stamp === undefined || snapshot === undefined
@@ -87,6 +93,7 @@ true`,
           ? []
           : keptFolders.flatMap((folder) => /\/db-before-restore-([\d-]+)$/.exec(folder)?.[1] ?? []),
         keptFolders,
+        ...(isHalfReset ? { isHalfReset } : {}),
         ...(isHalfMoved ? { isHalfMoved } : {}),
       };
     },

@@ -105,3 +105,13 @@ export const historyFormatNewer = declareError('HISTORY_FORMAT', {
   },
   example: { format: historyFormat + 1 },
 });
+
+export const rollbackUnfinished = declareError('ROLLBACK_UNFINISHED', {
+  explanation:
+    'A rollback has begun, and not all nodes run again. Another command could start k3s on data that it cannot read.',
+  message: ({ from, to }: { from: string; to: string }) =>
+    `the rollback from ${from} to ${to} is not finished`,
+  fix: ({ from, to }) =>
+    `Finish it: run fleet rollback with k3s_version: ${to}. Until it has replaced the data, the same command with k3s_version: ${from} abandons it.`,
+  example: { from: 'v1.34.1+k3s1', to: 'v1.33.4+k3s1' },
+});

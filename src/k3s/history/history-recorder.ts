@@ -11,6 +11,7 @@ import type { Notice } from '../../engine/step.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
 import type { Checkout } from '../checkout/checkout.ts';
 import { installedBinary } from '../facts/binary.ts';
+import { rollbackRecord, unfinishedRollback } from '../facts/rollback-record.ts';
 import { type Divergence, divergenceOf, goingBack, newerByTimeText } from './applied-commit.ts';
 import {
   applyingOlderCommit,
@@ -18,6 +19,7 @@ import {
   checkoutUnknown,
   checkoutUnverified,
   historyNotSaved,
+  rollbackUnfinished,
 } from './error-codes.ts';
 import { type HistoryCopies, mergeCopies, tidied } from './history.ts';
 import { historyCopy, type StoredEntry, writeHistory } from './history-file.ts';
@@ -40,9 +42,11 @@ export interface RecorderOptions {
   };
 }
 
-/** Adds a run to the history of its cluster, and keeps an older checkout from undoing a newer one. */
+const startNothing: readonly string[] = ['status', 'drift', 'stop', 'remove', 'reset'];
+
+/** Adds a run to the history of its cluster, and refuses one that would undo a newer commit or disturb an unfinished rollback. */
 export class HistoryRecorder implements RunRecorder {
-  readonly facts: readonly Fact<unknown>[] = [historyCopy];
+  readonly facts: readonly Fact<unknown>[] = [historyCopy, rollbackRecord];
   readonly hosts: readonly string[];
   /** As last read, without this run. */
   entries: readonly StoredEntry[] = [];
@@ -69,6 +73,7 @@ export class HistoryRecorder implements RunRecorder {
   }
 
   async observed(run: RolloutRun): Promise<void> {
+    await this.#checkRollback(run, 'ask');
     if (this.options.applies === undefined) return;
     await this.#check(run, await byHost(this.hosts, (host) => run.ask(host, historyCopy)));
   }
@@ -78,7 +83,10 @@ export class HistoryRecorder implements RunRecorder {
     this.#begun = undefined;
     // Agents that keep the history are not locked yet.
     requireLocks(await byHost(this.hosts, (host) => run.perform(host, [])));
-    const { copies, k3sVersion } = await readAgain(run, this.hosts);
+    const [{ copies, k3sVersion }] = await Promise.all([
+      readAgain(run, this.hosts),
+      this.#checkRollback(run, 'askAgain'),
+    ]);
     await this.#check(run, copies);
     if (this.refusal !== undefined) throw new FleetError(this.refusal);
     if (this.#goesBack !== undefined) this.#announce(run, this.#goesBack);
@@ -148,6 +156,17 @@ export class HistoryRecorder implements RunRecorder {
 
   get #goesBack(): Divergence | undefined {
     return this.#divergence?.isBehind === true && this.#divergence.filesDiffer ? this.#divergence : undefined;
+  }
+
+  /** @throws FleetError ROLLBACK_UNFINISHED */
+  async #checkRollback(run: RolloutRun, how: 'ask' | 'askAgain'): Promise<void> {
+    const { command } = this.options;
+    const rollback = unfinishedRollback(
+      (await byHost(this.hosts, (host) => run[how](host, rollbackRecord))).values(),
+    );
+    if (rollback === undefined || command === 'rollback') return;
+    if (!startNothing.includes(command)) throw new FleetError(rollbackUnfinished(rollback));
+    run.warn(rollbackUnfinished(rollback));
   }
 
   async #check(run: RolloutRun, copies: HistoryCopies): Promise<void> {

@@ -14,3 +14,8 @@ export function laterReleases({ vars }: HostView, next: K3sVersion | undefined):
     .flatMap((text) => parseVersion(String(text)) ?? [])
     .filter((one) => compareVersions(one, next) > 0);
 }
+
+/** `fleet rollback` replaces the data of the cluster, so the version and the token of the present data bind nothing. */
+export function isRollback({ vars }: HostView): boolean {
+  return vars.raw('rollback_begun') !== undefined;
+}

@@ -8,6 +8,7 @@ import { effectiveSetting } from '../rules/effective-setting.ts';
 import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/env-file.ts';
 import { inventoryTokenDiffers } from '../rules/error-codes.ts';
 import { passwordOf } from '../rules/membership.ts';
+import { isRollback } from './coming-releases.ts';
 import { noTokenYet } from './error-codes.ts';
 import { agentJoinUrl } from './join-url.ts';
 import type { K3sNodeView } from './node.ts';
@@ -91,6 +92,9 @@ export function differingVariables(
  * cannot join another cluster that answers at the same address.
  */
 function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): string | undefined | Refuse {
+  const has = observed.there.env.get('K3S_TOKEN');
+  // `k3s_token_held` writes the token of the snapshot.
+  if (isRollback(host)) return has?.reveal();
   const live = [...observed.servers.values()].find((server) => server?.token !== undefined)?.token;
   const { token, isTokenForNew } = node.settings;
   const given = isTokenForNew && live !== undefined ? undefined : token;
@@ -104,7 +108,6 @@ function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): st
       'Finish it: fleet rotate token.',
     );
   }
-  const has = observed.there.env.get('K3S_TOKEN');
   const own = observed.servers.get(host.name);
   if (node.role === 'server') {
     if (own?.datastore !== 'none') return keepForm(has, given ?? has);

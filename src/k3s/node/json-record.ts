@@ -3,7 +3,7 @@ import type { Run, Write } from '../../engine/action.ts';
 import { fleetFolder } from '../rules/paths.ts';
 
 /** Replaces a file in fleet's directory atomically. Only root can read it. */
-export function writeJsonRecord(path: string, json: string): readonly (Run | Write)[] {
+export function writeJsonRecord(path: string, json: string): readonly [Run, Write] {
   return [
     {
       kind: 'run',

@@ -3,7 +3,7 @@ import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { argumentsOf, choice, flag } from '../../ansible/steps/arguments.ts';
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { sh } from '../../core/shell.ts';
-import { type Action, waitUntil } from '../../engine/action.ts';
+import { type Run, waitUntil } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { change, type HostView, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
@@ -182,7 +182,7 @@ function isOnlyApi({ role, servers, externalDatastore }: K3sNodeView): boolean {
 }
 
 /** Without `--no-block` it waits until the service has stopped, which systemd limits in time. */
-export function stopAction(unit: string, ...flags: readonly '--no-block'[]): Action {
+export function stopAction(unit: string, ...flags: readonly '--no-block'[]): Run {
   const { found, name } = runningUnit(unit);
   return {
     kind: 'run',

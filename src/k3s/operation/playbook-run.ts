@@ -50,8 +50,8 @@ export interface PlaybookRun extends PreparedRun {
   readonly plays: readonly CompiledPlay[];
 }
 
-/** A restore replaces the workloads, and the other two commands only count changes. */
-const ignoreWorkloads: readonly string[] = ['snapshot', 'status', 'drift'];
+/** A restore or rollback replaces the workloads, and the other two commands only count changes. */
+const ignoreWorkloads: readonly string[] = ['snapshot', 'rollback', 'status', 'drift'];
 
 /** Compiles a playbook, and reports all its errors before any change. */
 export async function preparePlaybook(

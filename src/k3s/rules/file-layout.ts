@@ -236,7 +236,7 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
     ['cbr0 cbr0-* cilium cilium-* k8s-pod-network k8s-pod-network-* cni-loopback-*', 'tree'],
   ],
   fleet: [
-    ['k3s-kept', 'tree'],
+    ['k3s-kept k3s-before-rollback', 'tree'],
     ['k3s-*', 'file'],
   ],
 };

@@ -57,7 +57,6 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
     const own = observed.servers.get(host.name);
     if (node.role !== 'server' || own === undefined || own.datastore === 'none')
       return unchanged('the host has no cluster data');
-    if (!own.running) return unchanged('k3s does not run, so its files do not change');
     const name = observedNodeName(node, observed.hostName);
     const registered = parseVersion(nodeNamed(observed.nodes.get(host.name), name)?.version ?? '');
     // A server may have no Node. Without the API only SQLite can be saved, and the upgrade may be the repair.
@@ -68,6 +67,10 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
         ? canSave && installed !== undefined && compareVersions(installed, observed.wanted) < 0
         : compareVersions(registered, observed.wanted) !== 0;
     const label = `fleet-before-${observed.wanted.text.replace('+', '-')}`;
+    // SQLite is saved without k3s, unless a failed attempt with its own snapshot may have changed the data.
+    const isAttempted = observed.snapshots.get(host.name)?.files.some((file) => isCalled(file.name, label));
+    if (!own.running && (own.datastore !== 'sqlite' || !upgrades || isAttempted))
+      return unchanged('k3s does not run');
     switch (own.datastore) {
       case 'external':
         return upgrades
@@ -92,6 +95,12 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
     }
   },
 });
+
+/** The version to which the cluster was about to change when fleet saved this snapshot. */
+export function upgradeNamedIn(snapshot: string): K3sVersion | undefined {
+  const [, version, build] = /^fleet-before-(v.+?)-(k3s\d+)-/.exec(snapshot) ?? [];
+  return parseVersion(`${version}+${build}`);
+}
 
 const beforeEtcd = 'fleet-before-etcd';
 

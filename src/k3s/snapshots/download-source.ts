@@ -28,6 +28,9 @@ export interface SnapshotSource {
   readonly sizeBytes: number;
 }
 
+/** The deadline for the transfer of a snapshot. */
+export const fetchDeadlineMs = 2 * 60 * 60 * 1000;
+
 /** How long the signed URL of an object is valid. */
 const presignedS = 600;
 
@@ -62,6 +65,31 @@ export async function sourceOf(
   return { holder, at: file.at, from };
 }
 
+/** The object that k3s reads in a restore, during which it has no API and no records. */
+export function sourceInStore(
+  loaded: LoadedCluster,
+  { node }: ServerState,
+  name: string,
+): SnapshotSource | { readonly unreadable: string } {
+  const store = objectStoreOf(storeSettings(node));
+  if ('because' in store) return { unreadable: store.because };
+  const unreadable = whyUnreadable(store);
+  if (unreadable !== undefined) return { unreadable };
+  loaded.options.redactor.add(new Secret(store.secretKey));
+  return storedSource(
+    store,
+    { name, location: name, sizeBytes: 0 },
+    proxySettings(store, writtenSettings(node).env),
+  );
+}
+
+/** An empty region differs from an unset one. */
+function storeSettings(node: ServerState['node']): (name: string) => string | undefined {
+  return (name) =>
+    k3sSetting(node, name) ??
+    (name === 'etcd-s3-region' && isSet(name, writtenSettings(node)) ? '' : undefined);
+}
+
 /** The object store of the inventory, or of the Secret that it names. @throws FleetError OBJECT_STORE_UNKNOWN */
 async function storeOf(
   loaded: LoadedCluster,
@@ -69,10 +97,7 @@ async function storeOf(
   { location }: StoredSnapshot,
   context: OperationContext,
 ): Promise<ObjectStore> {
-  // An empty region differs from an unset one.
-  const inInventory = (name: string): string | undefined =>
-    k3sSetting(node, name) ??
-    (name === 'etcd-s3-region' && isSet(name, writtenSettings(node)) ? '' : undefined);
+  const inInventory = storeSettings(node);
   const secret = settingsSecretOf(inInventory);
   let settings = inInventory;
   if (secret !== undefined) {
@@ -113,7 +138,7 @@ export http_proxy=${http} https_proxy=${https} no_proxy=${spared}
  */
 function storedSource(
   store: ObjectStore,
-  { name, location, sizeBytes }: StoredSnapshot,
+  { name, location, sizeBytes }: Omit<StoredSnapshot, 'at'>,
   environment: ShellScript,
 ): SnapshotSource {
   const bucket = `s3://${store.bucket}/`;

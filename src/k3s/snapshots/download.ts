@@ -12,14 +12,11 @@ import type { HostSession } from '../../engine/hosts/host-session.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { withHostQueries } from '../operation/query-hosts.ts';
-import { type SnapshotSource, sourceOf } from './download-source.ts';
+import { fetchDeadlineMs, type SnapshotSource, sourceOf } from './download-source.ts';
 import { snapshotDownloadDamaged } from './error-codes.ts';
 import { tokenAt } from './facts/old-tokens.ts';
 import { sealFrom, sealToken, type TokenKeys, tokenSuffix } from './sealed-token.ts';
 import { queryServers, refuseWithoutSnapshots } from './server-states.ts';
-
-/** The deadline for the transfer of a snapshot. */
-const fetchDeadlineMs = 2 * 60 * 60 * 1000;
 
 export interface DownloadOptions extends TokenKeys {
   readonly name: string;

@@ -1,6 +1,7 @@
 import { missingArgument } from '../../ansible/steps/error-codes.ts';
 import { declareError } from '../../core/declare-error.ts';
 import { fileUnreadable, flagTimeMalformed } from '../../core/error-codes.ts';
+import { quote } from '../../core/shell.ts';
 import { nameList, oneLine } from '../../core/wording.ts';
 import { fetchDamaged } from '../../engine/actions/error-codes.ts';
 import { refused } from '../../engine/error-codes.ts';
@@ -193,6 +194,76 @@ export const otherDatastore = declareError('OTHER_DATASTORE', {
       : 'Convert the server to etcd first: set `cluster-init: true` in server_config_yaml and run fleet up.';
   },
   example: { snapshot: exampleSnapshot, host: 'server1', isSqlite: false, isServerEmpty: false },
+});
+
+export const snapshotDamaged = declareError('SNAPSHOT_DAMAGED', {
+  explanation:
+    'An etcd snapshot is incomplete, or does not match the checksum at its end. It is refused before anything stops.',
+  message: ({ snapshot }: { snapshot: string }) =>
+    `${oneLine(snapshot)} is damaged, or is not a snapshot: it does not match its checksum`,
+  fix: 'Name another copy of it, or another snapshot: see fleet snapshot ls. The name of a compressed etcd snapshot must end in .zip.',
+  example: { snapshot: exampleSnapshot },
+});
+
+interface SnapshotVersions {
+  readonly snapshot: string;
+  readonly writtenBy: string | undefined;
+  readonly version: string;
+}
+
+function rollbackAdvice({ snapshot, writtenBy }: SnapshotVersions): string {
+  return `set k3s_version to ${writtenBy ?? 'the version that wrote it'}, and run fleet rollback --snapshot ${oneLine(quote(snapshot))}`;
+}
+
+function rollbackCallAdvice({ writtenBy }: SnapshotVersions): string {
+  return `set k3s_version to ${writtenBy ?? 'the version that wrote it'}, and call rollback with the option snapshot`;
+}
+
+export const snapshotNewer = declareError('SNAPSHOT_NEWER', {
+  explanation:
+    'A newer minor version of k3s or etcd has written the snapshot than the one that would read it. It is refused before anything stops.',
+  message: ({ snapshot, component, writtenBy, version }: SnapshotVersions & { component: 'k3s' | 'etcd' }) =>
+    `${version} cannot read ${oneLine(snapshot)}: a newer minor version of ${component} wrote it${writtenBy === undefined ? '' : ` (${writtenBy})`}`,
+  fix: (details) =>
+    `Name an older snapshot: see fleet snapshot ls. Or ${rollbackAdvice(details)}. On a server without k3s, set that version and restore again.`,
+  library: {
+    fix: (details) =>
+      `Name an older snapshot. Or ${rollbackCallAdvice(details)}. On a server without k3s, set that version and restore again.`,
+  },
+  example: {
+    snapshot: exampleSnapshot,
+    component: 'k3s',
+    writtenBy: 'v1.34.1+k3s1',
+    version: 'v1.33.4+k3s1',
+  },
+});
+
+export const snapshotOlder = declareError('SNAPSHOT_OLDER', {
+  explanation:
+    'An older minor version of k3s has written the snapshot, so the restored data is upgraded. This is a warning.',
+  message: ({ snapshot, writtenBy, version }: SnapshotVersions) =>
+    `${writtenBy} wrote ${oneLine(snapshot)}: its data will be upgraded to ${version}`,
+  fix: (details) => `To go back to the older k3s too, ${rollbackAdvice(details)}.`,
+  library: { fix: (details) => `To go back to the older k3s too, ${rollbackCallAdvice(details)}.` },
+  example: { snapshot: exampleSnapshot, writtenBy: 'v1.33.4+k3s1', version: 'v1.34.1+k3s1' },
+});
+
+export const snapshotTokenDiffers = declareError('SNAPSHOT_TOKEN', {
+  explanation:
+    'The CAs and keys in the snapshot are encrypted with another token. It is refused before anything stops.',
+  message: ({ snapshot }: { snapshot: string }) => `${oneLine(snapshot)} was made with another token`,
+  fix: 'Name the token of the snapshot: --token FILE.',
+  library: { fix: 'Name the token of the snapshot in the option tokenFile.' },
+  example: { snapshot: exampleSnapshot },
+});
+
+export const snapshotUnverified = declareError('SNAPSHOT_UNVERIFIED', {
+  explanation:
+    'fleet cannot read the snapshot, so its checksum, version and token are unknown. A restore only warns, and a rollback is refused.',
+  message: ({ snapshot, reason }: { snapshot: string; reason: string }) =>
+    `${oneLine(snapshot)} cannot be verified before k3s stops: ${reason}`,
+  fix: 'Check its name. Or copy it to the control node, and name that file.',
+  example: { snapshot: exampleSnapshot, reason: 'curl: (22) The requested URL returned error: 404' },
 });
 
 export const goneHostUnknown = hostUnknown.variant({

@@ -1,12 +1,17 @@
 import type { FleetError } from '../../core/errors.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
+import { queryHosts } from '../operation/query-hosts.ts';
+import { snapshotContents } from './facts/snapshot-content.ts';
 import type { StoredSnapshot } from './facts/snapshots.ts';
-import { queryServers, refuseWithoutSnapshots } from './server-states.ts';
+import type { SnapshotContent } from './rules/snapshot-content.ts';
+import { queryServers, refuseWithoutSnapshots, type ServerState } from './server-states.ts';
 
 export interface ListedSnapshot extends StoredSnapshot {
   /** The server that has it, or `s3`. */
   readonly on: string;
+  /** The version that wrote it, if that is known. */
+  readonly k3sVersion?: string | undefined;
 }
 
 /** The snapshots on all servers and in the object store, oldest first, and the errors of unreachable servers. Needs no API. */
@@ -16,6 +21,37 @@ export async function listSnapshots(
 ): Promise<{ readonly snapshots: readonly ListedSnapshot[]; readonly errors: readonly FleetError[] }> {
   const servers = await queryServers(loaded, context);
   refuseWithoutSnapshots(servers);
+  const contents = await snapshotContentsOn(loaded, servers, context);
+  return {
+    snapshots: snapshotsOn(servers).map((one) => ({
+      ...one,
+      k3sVersion: contents.get(one.name)?.version?.text,
+    })),
+    errors: servers.flatMap(({ failed }) => failed ?? []),
+  };
+}
+
+/** By name. Each server reads its newest snapshots first. */
+export async function snapshotContentsOn(
+  loaded: LoadedCluster,
+  servers: readonly ServerState[],
+  context: OperationContext,
+): Promise<ReadonlyMap<string, SnapshotContent>> {
+  const facts = new Map(
+    servers.flatMap(({ host, snapshots }) =>
+      snapshots?.files.length
+        ? [[host, snapshotContents(snapshots.folder, snapshots.files.map(({ name }) => name).reverse())]]
+        : [],
+    ),
+  );
+  const results = await queryHosts(loaded, context, [...facts.keys()], (host) => ({
+    contents: facts.get(host),
+  }));
+  return new Map(results.flatMap(({ facts: { contents = [] } }) => [...contents]));
+}
+
+/** Oldest first. */
+export function snapshotsOn(servers: readonly ServerState[]): readonly ListedSnapshot[] {
   const onDisk = servers.flatMap(({ host, snapshots }) =>
     (snapshots?.files ?? []).map((file) => ({
       ...file,
@@ -24,10 +60,7 @@ export async function listSnapshots(
     })),
   );
   const stored = servers.find((server) => server.stored.length > 0)?.stored ?? [];
-  return {
-    snapshots: [...onDisk, ...stored.map((file) => ({ ...file, on: 's3' }))].sort(
-      (a, b) => a.at.getTime() - b.at.getTime(),
-    ),
-    errors: servers.flatMap(({ failed }) => failed ?? []),
-  };
+  return [...onDisk, ...stored.map((file) => ({ ...file, on: 's3' }))].sort(
+    (a, b) => a.at.getTime() - b.at.getTime(),
+  );
 }

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { type Content, digestOf } from '../../ansible/facts/file.ts';
 import { argumentsOf, flag, list, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
@@ -29,13 +30,17 @@ import { snapshotFolderOf } from './snapshot-folder.ts';
 /** A snapshot on the control node. */
 interface LocalSnapshot {
   readonly sizeBytes: number;
+  readonly sha256: string;
 }
 
 /** @throws FleetError FILE_UNREADABLE */
 function localSnapshot(path: string): ControlFact<LocalSnapshot> {
   return {
     key: `local-snapshot:${path}`,
-    read: async () => ({ sizeBytes: (await localFile(path)).size }),
+    read: async () => {
+      const { size, sha256 } = await localFile(path);
+      return { sizeBytes: size, sha256 };
+    },
   };
 }
 
@@ -55,6 +60,8 @@ interface Observed {
   readonly there: Installation;
   readonly snapshots: SnapshotFolder;
   readonly local?: LocalSnapshot | undefined;
+  /** The server's file with the name of the local one. It may be the damaged copy that the local one replaces. */
+  readonly copy?: Content | undefined;
 }
 
 export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
@@ -71,7 +78,12 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
       state: ask(restoreState(node.settings.k3sServerLocation)),
       there: askInstallation(node),
       snapshots: ask(snapshotFolder(snapshotFolderOf(node))),
-      ...(args.file === undefined ? {} : { local: askControl(localSnapshot(args.file)) }),
+      ...(args.file === undefined
+        ? {}
+        : {
+            local: askControl(localSnapshot(args.file)),
+            copy: ask(digestOf(posix.join(snapshotFolderOf(node), args.snapshot))),
+          }),
     };
   },
   plan(observed, args, host): Plan<Observed> {
@@ -81,7 +93,8 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
       return refuse('k3s is not installed', 'Install it: fleet up. Then restore.');
     }
     const found = observed.snapshots.files.find(({ name }) => name === args.snapshot);
-    const isThere = args.stored === true || isTheSame(found?.sizeBytes, observed.local);
+    const isThere =
+      args.stored === true || (found !== undefined && observed.copy?.sha256 === observed.local?.sha256);
     if (!isThere && args.file === undefined) {
       return refuseWith(
         snapshotNotInDirectory({ name: args.snapshot, directory: observed.snapshots.folder }),
@@ -110,6 +123,7 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
     return change(`${args.snapshot} is to be restored`, [first, ...rest], {
       dangers: [laterChangesLost(args.snapshot), ...goneNodesDeleted(args.gone)],
       after: {
+        ...(observed.local === undefined ? {} : { copy: { sha256: observed.local.sha256 } }),
         state: {
           ...observed.state,
           pending: begun,
@@ -161,12 +175,4 @@ function upload(file: string, folder: string, name: string): readonly Action[] {
     },
     ...(/-\d{10}(?:\.zip)?$/.test(name) || isSqliteSnapshot(name) ? [] : [record]),
   ];
-}
-
-/**
- * Compares the sizes. That is enough, because k3s checks the checksum in the snapshot, and the name contains its time
- * and server.
- */
-function isTheSame(sizeBytes: number | undefined, local: LocalSnapshot | undefined): boolean {
-  return sizeBytes !== undefined && (local === undefined || local.sizeBytes === sizeBytes);
 }

@@ -19,6 +19,7 @@ const args = argumentsOf([], {
   gone: list(
     'Hosts of the inventory whose machines no longer exist. Their Nodes in the snapshot are deleted.',
   ),
+  departed: list('Other Nodes to delete, which the plan of a rollback has named.'),
 });
 
 export const k3sRestoreEndStep = k3sStep({
@@ -38,8 +39,9 @@ export const k3sRestoreEndStep = k3sStep({
     if ('unavailable' in observed.nodes)
       return refuseWith(noApiReady({ reason: observed.nodes.unavailable }));
     const gone = cluster.nodes.filter(({ name }) => args.gone?.includes(name) === true);
-    const stale = observed.nodes.nodes.filter((node) =>
-      gone.some((one) => isNodeOf(viewOf(one, host.fleet), node)),
+    const stale = observed.nodes.nodes.filter(
+      (node) =>
+        args.departed?.includes(node.name) || gone.some((one) => isNodeOf(viewOf(one, host.fleet), node)),
     );
     const deletions = stale
       .flatMap(({ name }): readonly Action[] => deleteNode(name, host.name))

@@ -1,7 +1,5 @@
-import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import { argumentsOf, secretText, text } from '../../ansible/steps/arguments.ts';
-import { reveal } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
@@ -19,10 +17,11 @@ import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askServerData, askService } from '../node/queries.ts';
 import { serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
-import { passwordOf } from '../rules/membership.ts';
 import { serverHasNoToken } from './error-codes.ts';
+import { oldTokensFolder } from './facts/old-tokens.ts';
 import { laterChangesLost } from './restore-begin.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
+import { bootstrapKey } from './rules/snapshot-content.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 import { readTarFunction } from './tar-functions.ts';
 
@@ -36,14 +35,6 @@ const unpackArgs = argumentsOf(['snapshot'], {
 /** Beside the database, so that its files only need to be renamed. */
 function unpackedFolder(dataFolder: string): string {
   return `${dataFolder}/server/db-unpacked-by-fleet`;
-}
-
-/**
- * k3s stores the cluster's CAs and encryption keys in the database, encrypted with the token. The database key is a prefix of the
- * token's sha256.
- */
-function bootstrapKey(token: string): string {
-  return `/bootstrap/${createHash('sha256').update(passwordOf(token)).digest('hex').slice(0, 12)}`;
 }
 
 /** Runs before k3s is stopped, so that a damaged snapshot, a wrong token or a full disk causes no downtime. */
@@ -96,7 +87,7 @@ esac
 [ -f state.db ] && sha256sum -c SHA256SUMS > /dev/null || failed 'It is damaged: its files do not match their checksums'
 # The pattern comes through a pipe, because every user can read arguments.
 for part in state.db*; do
-  if printf '%s\n' ${bootstrapKey(reveal(token))} | LC_ALL=C grep -qFf - "$part"; then exit 0; fi
+  if printf '%s\n' ${bootstrapKey(token)} | LC_ALL=C grep -qFf - "$part"; then exit 0; fi
 done
 failed 'It was made with another token than the present one; name that one with --token FILE'`,
         },
@@ -170,6 +161,9 @@ ${setAsideFromServer(
 )}
 # k3s starts with this token, unless its settings have one.
 if [ ! -e "$aside/token" ] && [ -e "$server/token" ]; then cp -p "$server/token" "$aside/.fleet-token~"; mv "$aside/.fleet-token~" "$aside/token"; fi
+# Snapshots of the time until now open only with that token.
+old=${oldTokensFolder(folder)}
+if [ -e "$aside/token" ]; then mkdir -p "$old"; cp "$aside/token" "$old/$(date +%s)"; fi
 copy_own database "$work" "$server/db"
 printf '%s\n' ${markerLines({ ...pending, snapshot: args.snapshot, phase: 'reset' })} > ${marker}.new; sync; mv ${marker}.new ${marker}
 rm -rf "$work"

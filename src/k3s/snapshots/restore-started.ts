@@ -1,7 +1,7 @@
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { change, type Plan, unchanged } from '../../engine/step.ts';
+import { change, type Plan } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { lastLogLines, startState } from '../facts/start.ts';
@@ -34,7 +34,6 @@ export const k3sRestoreStartedStep = nodeStep<Observed>({
     const { role, settings } = node;
     const unit = unitName(role);
     const { state } = observed.service;
-    if (state === 'active') return unchanged(`${unit} is active`);
     const secret = `${observedNodeName(node, observed.hostName)}.node-password.k3s`;
     const wait = waitUntil({
       what: `${unit} to start, or to report why its node is refused`,
@@ -71,6 +70,13 @@ until names=$(${kubectl} get secrets -n kube-system --request-timeout=${scaled(1
 done
 printf '%s\n' "$names" | grep '\\.node-password\\.k3s$' | xargs -r -n 100 env ${kubectl} delete -n kube-system --ignore-not-found`,
     };
+    // An interrupted run may have ended between the start and the deletion.
+    if (state === 'active')
+      return change(`${unit} is active`, [forgetOthers], {
+        does: ['delete the restored node passwords'],
+        imperative: true,
+        after: {},
+      });
     const start = state === 'activating' ? [] : [startAction(node, false)];
     const [first = wait, ...rest] = [...start, wait, forget, forgetOthers];
     return change(`${unit} is ${state}`, [first, ...rest], {

@@ -9,7 +9,7 @@ import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
 import { stopAction } from '../node/start-stop-restart.ts';
-import { unitName } from '../rules/paths.ts';
+import { runningUnit, unitName } from '../rules/paths.ts';
 
 const args = argumentsOf(['target'], { target: text('The server on which the snapshot is restored.') });
 
@@ -69,12 +69,17 @@ export const k3sRestoreStoppedStep = k3sStep<typeof args, Observed>({
   },
 });
 
-function disableAction(unit: string): Action {
+/** The change is flushed, so that it outlasts a power cut. */
+export function disableAction(unit: string): Action {
+  const { found, name } = runningUnit(unit);
   return {
     kind: 'run',
     what: `disable ${unit} until it has the snapshot`,
     danger: 'none',
-    script: sh`if [ -d /run/systemd/system ]; then systemctl disable --quiet ${unit}; else rc-update del ${unit} default > /dev/null; fi`,
+    script: sh`${found}
+if [ -d /run/systemd/system ]; then systemctl disable --quiet ${name}
+elif [ -e /etc/runlevels/default/${unit} ]; then rc-update del ${unit} default > /dev/null; fi || exit 1
+sync -f /etc 2> /dev/null || sync`,
   };
 }
 

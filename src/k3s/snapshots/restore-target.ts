@@ -35,6 +35,19 @@ export function restoreTargetOf(
   if (given === undefined) throw usageError(snapshotNotSpecified());
   const file = !stored && existsSync(given) ? resolve(given) : undefined;
   const snapshot = file === undefined ? given : nameOnServer(file, basename(file));
+  return targetFor({ snapshot, file, stored }, servers, now);
+}
+
+/** As `restoreTargetOf`, if the place of the snapshot is known. */
+export function targetFor(
+  {
+    snapshot,
+    file,
+    stored,
+  }: Pick<RestoreTarget, 'snapshot' | 'stored'> & { readonly file?: string | undefined },
+  servers: readonly ServerState[],
+  now: Date,
+): RestoreTarget {
   const candidates =
     file === undefined && !stored
       ? serversWith(servers, snapshot)
@@ -43,14 +56,19 @@ export function restoreTargetOf(
   const target = begun ?? candidates[0];
   if (target === undefined) {
     const names = servers.flatMap(({ snapshots }) => snapshots?.files.map(({ name }) => name) ?? []);
-    throw usageError(snapshotToRestoreNotFound({ name: given, nearest: nearest(snapshot, names) }));
+    throw usageError(snapshotToRestoreNotFound({ name: snapshot, nearest: nearest(snapshot, names) }));
   }
   const stamp = begun?.restore?.pending?.stamp ?? stampOf(now);
   return { target, snapshot, file, stored, stamp, resumes: begun !== undefined };
 }
 
+/** Whether an interrupted run has already put the data of the snapshot in place. */
+export function isRestored({ resumes, target }: RestoreTarget): boolean {
+  return resumes && target.restore?.pending?.phase === 'reset';
+}
+
 /** `20261121-003000`, in UTC. */
-function stampOf(now: Date): string {
+export function stampOf(now: Date): string {
   return now.toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-');
 }
 

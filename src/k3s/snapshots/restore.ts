@@ -1,17 +1,19 @@
-import { existsSync } from 'node:fs';
 import { FleetError, usageError } from '../../core/errors.ts';
 import type { Secret } from '../../core/secret.ts';
 import { oneLine } from '../../core/wording.ts';
 import { installation } from '../facts/installation.ts';
+import { unfinishedRollback } from '../facts/rollback-record.ts';
+import { rollbackUnfinished } from '../history/error-codes.ts';
+import { namedRelease } from '../node/queries.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
-import type { OperationContext } from '../operation/context.ts';
+import { type OperationContext, warn } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { confirmByNameAndApply, type RunOutcome, succeeded } from '../operation/run.ts';
-import { passwordOf } from '../rules/membership.ts';
 import { objectStoreOf } from '../rules/object-store.ts';
+import { compareVersions, type K3sVersion } from '../rules/version.ts';
 import {
   goneHostReachable,
   goneHostUnknown,
@@ -20,25 +22,24 @@ import {
   objectStoreNotConfigured,
   serversUnreachable,
   snapshotAlreadyRestored,
+  snapshotUnverified,
 } from './error-codes.ts';
-import { tokenAt } from './facts/old-tokens.ts';
-import { areAllLost, survivingToken, tokenForEmptyServer } from './lost-servers.ts';
-import { type RestoreTarget, refuseOtherDatastore, restoreTargetOf } from './restore-target.ts';
+import { inspectSnapshot, requireRestorable } from './inspect.ts';
+import { snapshotsOn } from './list.ts';
+import { areAllLost, tokenForEmptyServer } from './lost-servers.ts';
+import { isRestored, type RestoreTarget, refuseOtherDatastore, restoreTargetOf } from './restore-target.ts';
+import { fileForToken, type TokenOptions, tokenFor, tokenForLostCluster } from './restore-token.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
-import { openToken, type TokenKeys, tokenSuffix } from './sealed-token.ts';
 import { queryServers, refuseWithoutSnapshots, type ServerState } from './server-states.ts';
 import { usesObjectStore } from './snapshot-folder.ts';
-import { tokenFileOf } from './token-file.ts';
 
-export interface RestoreOptions extends PlaybookOptions, TokenKeys {
+export interface RestoreOptions extends PlaybookOptions, TokenOptions {
   /** The name of a snapshot, or a local file. */
   readonly snapshot?: string;
   /** The snapshot is in the object store. */
   readonly s3?: boolean;
   /** Hosts that are permanently lost. Their Nodes leave the cluster. */
   readonly gone?: readonly string[];
-  /** A file with the token of the snapshot, sealed or plain. Default: the one beside the snapshot. */
-  readonly tokenFile?: string;
 }
 
 export interface RestoreOutcome extends RunOutcome {
@@ -78,22 +79,20 @@ export async function restoreSnapshot(
       )
     : await tokenFor(request, options);
   if (token !== undefined) loaded.options.redactor.add(token);
+  if (!isRestored(request)) {
+    const content = await inspectSnapshot(loaded, request, context);
+    const reader = { release: await oldestRelease(servers, target), token: token ?? target.data?.token };
+    if ('unreadable' in content) warn(context, snapshotUnverified({ snapshot, reason: content.unreadable }));
+    else requireRestorable(options.snapshot ?? snapshot, content, reader, context);
+  }
   const tokenFile = fileForToken(target, loaded, token);
   const vars = {
-    restore_target: targetName,
-    restore_snapshot: snapshot,
-    ...(request.file === undefined ? {} : { restore_file: request.file }),
-    restore_stored: request.stored,
-    restore_sqlite: isSqliteSnapshot(snapshot),
-    restore_stamp: request.stamp,
-    restore_goes_on: request.resumes,
+    ...restoreVars(request, token, tokenFile),
     restore_gone: gone,
     restore_lost: isLost,
     restore_installs: target.installed?.args === undefined,
     // All unreachable servers are in `gone`.
     ...(isLost ? { force_bootstrap: true } : {}),
-    restore_note: tokenFile,
-    ...(token === undefined ? {} : { restore_token: token }),
   };
   const remaining = withoutHosts(loaded, [...gone, ...skippedHosts]);
   const run = await prepareClusterRun(
@@ -110,22 +109,51 @@ export async function restoreSnapshot(
   };
   const outcome = await confirmByNameAndApply({ ...run, mayBeDown: gone }, texts, options, context);
   if (options.dryRun || !succeeded(outcome)) return outcome;
+  const kept = await keptState(withoutHosts(loaded, gone), 'before-restore', context);
+  return { ...outcome, restored: { ...kept, skippedHosts, tokenFile: tokenFile || undefined } };
+}
+
+/** The variables of restore.yml that name the snapshot. */
+export function restoreVars(
+  { target, snapshot, file, stored, stamp, resumes }: RestoreTarget,
+  token: Secret | undefined,
+  tokenFile: string,
+): Readonly<Record<string, unknown>> {
+  return {
+    restore_target: target.host.name,
+    restore_snapshot: snapshot,
+    ...(file === undefined ? {} : { restore_file: file }),
+    restore_stored: stored,
+    restore_sqlite: isSqliteSnapshot(snapshot),
+    restore_stamp: stamp,
+    restore_goes_on: resumes,
+    restore_note: tokenFile,
+    ...(token === undefined ? {} : { restore_token: token }),
+  };
+}
+
+/** Where the state from before a restore is. @param label the prefix of its snapshot */
+export async function keptState(
+  loaded: LoadedCluster,
+  label: string,
+  context: OperationContext,
+): Promise<Pick<NonNullable<RestoreOutcome['restored']>, 'keptDatabases' | 'undoSnapshot'>> {
   // Not cancellable: the caller must learn where the token is.
-  const after = await queryServers(withoutHosts(loaded, gone), {
-    ...context,
-    signal: new AbortController().signal,
-  });
-  const restored = {
-    keptDatabases: after.flatMap(({ host, restore }) =>
+  const servers = await queryServers(loaded, { ...context, signal: new AbortController().signal });
+  return {
+    keptDatabases: servers.flatMap(({ host, restore }) =>
       (restore?.keptFolders ?? []).map((path) => ({ host: host.name, path })),
     ),
-    undoSnapshot: after
-      .flatMap(({ snapshots }) => snapshots?.files ?? [])
-      .findLast(({ name }) => name.startsWith('before-restore-'))?.name,
-    skippedHosts,
-    tokenFile: tokenFile || undefined,
+    undoSnapshot: snapshotsOn(servers).findLast(({ name }) => name.startsWith(`${label}-`))?.name,
   };
-  return { ...outcome, restored };
+}
+
+/** Every server must read the restored data. A new server gets the version of the inventory. */
+async function oldestRelease(servers: readonly ServerState[], target: ServerState): Promise<K3sVersion> {
+  const [oldest] = servers
+    .flatMap(({ binary, installed }) => (installed?.args && binary?.version) ?? [])
+    .sort(compareVersions);
+  return oldest ?? namedRelease(target.node).read();
 }
 
 /** The servers that take part in a restore, and the reachable hosts without k3s, such as reinstalled machines. */
@@ -136,6 +164,8 @@ async function participants(
 ): Promise<{ readonly servers: readonly ServerState[]; readonly withoutK3s: readonly string[] }> {
   refuseLimit(loaded, { operation: 'restore' });
   const servers = presentServers(loaded, await queryServers(loaded, context), gone);
+  const rollback = unfinishedRollback(servers.map((server) => server.rollback));
+  if (rollback !== undefined) throw new FleetError(rollbackUnfinished(rollback));
   // Halfway through a restore a server has no database, as if it were external.
   if (servers.every(({ restore }) => restore?.pending === undefined)) refuseWithoutSnapshots(servers);
   const nodes = await queryHosts(loaded, context, withoutHosts(loaded, gone).cluster().nodes, (host) => {
@@ -148,16 +178,8 @@ async function participants(
   return { servers, withoutK3s };
 }
 
-/** The file for the token of the snapshot, if the inventory or a later rotation may have another one. */
-function fileForToken(target: ServerState, loaded: LoadedCluster, token: Secret | undefined): string {
-  const file = tokenFileOf(target, loaded);
-  const inInventory = target.node.settings.token;
-  if (token === undefined || inInventory === undefined) return '';
-  return passwordOf(token) !== passwordOf(inInventory) || existsSync(file) ? file : '';
-}
-
 /** The servers that take part. @throws FleetError for an unreachable one that is not in `gone` */
-function presentServers(
+export function presentServers(
   loaded: LoadedCluster,
   states: readonly ServerState[],
   gone: readonly string[],
@@ -181,7 +203,7 @@ function presentServers(
 }
 
 /** The inventory without machines that are gone. */
-function withoutHosts(loaded: LoadedCluster, gone: readonly string[]): LoadedCluster {
+export function withoutHosts(loaded: LoadedCluster, gone: readonly string[]): LoadedCluster {
   if (gone.length === 0) return loaded;
   const stays = ({ name }: { readonly name: string }): boolean => !gone.includes(name);
   return {
@@ -200,41 +222,12 @@ function withoutHosts(loaded: LoadedCluster, gone: readonly string[]): LoadedClu
 }
 
 /** During a restore there is no API to read a Secret from. @throws FleetError OBJECT_STORE_UNKNOWN */
-function refuseWithoutObjectStore({ node, host }: ServerState): void {
+export function refuseWithoutObjectStore({ node, host }: ServerState): void {
   const store = usesObjectStore(node)
     ? objectStoreOf((name) => k3sSetting(node, name))
     : { because: 'etcd-s3 is not set' };
   if (!('because' in store)) return;
   throw usageError(objectStoreNotConfigured({ host: host.name, reason: store.because }));
-}
-
-/** The token that decrypts the snapshot, if it differs from the cluster's. */
-async function tokenFor(request: RestoreTarget, options: RestoreOptions): Promise<Secret | undefined> {
-  if (options.tokenFile !== undefined) return openToken(options.tokenFile, options);
-  if (request.file !== undefined) {
-    const beside = `${request.file}${tokenSuffix}`;
-    return existsSync(beside) ? openToken(beside, options) : undefined;
-  }
-  const { snapshots, stored } = request.target;
-  const file = (request.stored ? stored : snapshots?.files)?.find(({ name }) => name === request.snapshot);
-  return file === undefined ? undefined : tokenAt(request.target.oldTokens, file.at);
-}
-
-/** The passphrase of a sealed token is optional while the inventory or an agent has a token: a wrong token cannot decrypt the snapshot. */
-async function tokenForLostCluster(
-  loaded: LoadedCluster,
-  request: RestoreTarget,
-  options: RestoreOptions,
-  context: OperationContext,
-): Promise<Secret | undefined> {
-  const surviving = await survivingToken(loaded, request.target, context);
-  try {
-    return (await tokenFor(request, options)) ?? surviving;
-  } catch (thrown) {
-    const isOptional = surviving !== undefined && options.tokenFile === undefined;
-    if (isOptional && thrown instanceof FleetError && thrown.code === 'NO_PASSPHRASE') return surviving;
-    throw thrown;
-  }
 }
 
 /** Undoes a restore that failed before it replaced any data. */

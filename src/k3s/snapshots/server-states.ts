@@ -1,9 +1,11 @@
 import { FleetError } from '../../core/errors.ts';
 import type { Host } from '../../engine/fleet.ts';
+import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
 import { type Installation, installation } from '../facts/installation.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type RestoreState, restoreState } from '../facts/restore-state.ts';
+import { type RollbackRecord, rollbackRecord } from '../facts/rollback-record.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { type TokenRotation, tokenRotation } from '../facts/token-rotation.ts';
 import { requireServer } from '../inventory/cluster.ts';
@@ -29,12 +31,14 @@ export interface ServerState {
   readonly failed: FleetError | undefined;
   readonly data: ServerData | undefined;
   readonly installed: Installation | undefined;
+  readonly binary: InstalledBinary | undefined;
   readonly api: true | string | undefined;
   readonly snapshots: SnapshotFolder | undefined;
   readonly stored: readonly StoredSnapshot[];
   /** Of the whole cluster, oldest first. */
   readonly oldTokens: readonly OldToken[];
   readonly restore: RestoreState | undefined;
+  readonly rollback: RollbackRecord | undefined;
   readonly rotation: TokenRotation | undefined;
   readonly caRotation: CaRotation | undefined;
 }
@@ -51,11 +55,13 @@ export async function queryServers(
     return {
       data: serverData(folder),
       installed: installation(node.role, node.settings.systemdDir),
+      binary: installedBinary,
       api: apiReady,
       snapshots: snapshotFolder(snapshotFolderOf(node)),
       stored: storedSnapshots,
       oldTokens: oldTokens(folder),
       restore: restoreState(folder),
+      rollback: rollbackRecord,
       rotation: tokenRotation(folder),
       caRotation: caRotation(folder),
     };

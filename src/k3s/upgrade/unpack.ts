@@ -1,4 +1,4 @@
-import { sh } from '../../core/shell.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 
@@ -10,13 +10,17 @@ import { dangerSubject } from '../../engine/danger.ts';
  * @see https://github.com/k3s-io/k3s/blob/main/cmd/k3s/main.go (`extract`)
  */
 export function beginToUnpack(binary: string, dataFolder: string): Run {
-  // The extraction frees almost no memory before it ends, so Go's garbage collector only adds time: about a seventh.
-  const memory = sh`GOGC=off GOMEMLIMIT=256MiB`;
-  const command = sh`umask 022; ${memory} HOME=/run/k3s/fleet-kubectl K3S_DATA_DIR=${dataFolder} exec ${binary} kubectl version --client`;
   return {
     kind: 'run',
     what: 'begin to unpack it',
     subject: dangerSubject('k3s-unpack'),
-    script: sh`[ -e /sys/fs/selinux/enforce ] || [ -L ${`${dataFolder}/data/current`} ] || setsid sh -c ${command.text} > /dev/null 2>&1 < /dev/null &`,
+    script: sh`[ -e /sys/fs/selinux/enforce ] || [ -L ${`${dataFolder}/data/current`} ] || setsid sh -c ${unpackCommand(binary, dataFolder).text} > /dev/null 2>&1 < /dev/null &`,
   };
+}
+
+/** Replaces the shell that runs it. */
+export function unpackCommand(binary: string, dataFolder: string): ShellScript {
+  // The extraction frees almost no memory before it ends, so Go's garbage collector only adds time: about a seventh.
+  const memory = sh`GOGC=off GOMEMLIMIT=256MiB`;
+  return sh`umask 022; ${memory} HOME=/run/k3s/fleet-kubectl K3S_DATA_DIR=${dataFolder} exec ${binary} kubectl version --client`;
 }

@@ -93,7 +93,7 @@ export const nodeCheckFailed = declareError('NODE_CHECK_FAILED', {
   message: ({ node, reason, staysAt }: FailedCheck) =>
     `${node} cannot run pods after its change: ${reason}${staysAt === undefined ? '' : `\nit stays at ${staysAt}, because the minor version of k3s or etcd has changed`}`,
   fix: ({ node, staysAt }, context) =>
-    `${staysAt === undefined ? `Revert or correct ${context.variable ?? 'the change'} in the inventory` : 'Correct the settings in the inventory'}, or repair ${node}. Then ${runAgain(context)}: no other node gets this change before ${node} has passed its check.`,
+    `${staysAt === undefined ? `Revert or correct ${context.variable ?? 'the change'} in the inventory` : 'Correct the settings in the inventory'}, or repair ${node}. Then ${runAgain(context)}: no other node gets this change before ${node} has passed its check.${staysAt === undefined ? '' : ' To undo the upgrade, set the previous k3s_version and run fleet rollback.'}`,
   example: { node: 'node1', reason: 'its kubelet reports MemoryPressure' },
 });
 
@@ -133,7 +133,7 @@ function wayBack(upgrade: Upgrade): string {
   if (upgrade === undefined) return 'If a change of the inventory is the cause, revert it and run fleet up.';
   return parseVersion(upgrade.from)?.minor === parseVersion(upgrade.to)?.minor
     ? `To go back, set k3s_version: ${upgrade.from} and run fleet up.`
-    : `To go back to ${upgrade.from}, put that binary on the changed nodes, and run fleet snapshot restore with the snapshot from before the upgrade: see "Going back" in docs/workloads.md.`;
+    : `To go back to the snapshot from before the upgrade, set k3s_version: ${upgrade.from} and run fleet rollback.`;
 }
 
 export const lossAccepted = declareError('LOSS_ACCEPTED', {

@@ -158,5 +158,10 @@ test('every playbook that restarts a node keeps its name first', () => {
     return /state: (re)?started|k3s_(service|certificates):| reboot:\n|import: rotated-node/.test(before);
   });
   // These continue a playbook that has kept it.
-  expect(unprotected).toEqual(['restore-back.yml', 'rotated-node.yml']);
+  expect(unprotected).toEqual([
+    'restore-back.yml',
+    'rollback-finish.yml',
+    'rollback-start.yml',
+    'rotated-node.yml',
+  ]);
 });

@@ -315,19 +315,20 @@ describe('the beginning', () => {
     planned(
       k3sRestoreBeginStep,
       { snapshot, stamp, ...args },
-      { state, there, snapshots: { folder: `${data}/server/db/snapshots`, files }, local },
+      { state, there, snapshots: { folder: `${data}/server/db/snapshots`, files }, ...local },
     );
 
-  it('sends a missing file', async () => {
-    const sent = async (files: readonly object[]): Promise<boolean> => {
-      const plan = await begin(nothing, files, { file: '/backup/nightly-s1-1' }, { sizeBytes: 7 });
+  it('sends a file that is missing, or differs at the same size', async () => {
+    const sent = async (files: readonly object[], sha256?: string): Promise<boolean> => {
+      const plan = await begin(
+        nothing,
+        files,
+        { file: '/backup/nightly-s1-1' },
+        { local: { sizeBytes: 7, sha256: 'a' }, copy: { sha256 } },
+      );
       return plan.verdict === 'change' && plan.actions.some(({ kind }) => kind === 'upload');
     };
-    expect([await sent([]), await sent([{ ...file, sizeBytes: 6 }]), await sent([file])]).toEqual([
-      true,
-      true,
-      false,
-    ]);
+    expect([await sent([]), await sent([file], 'b'), await sent([file], 'a')]).toEqual([true, true, false]);
   });
 
   it('names all that the end of the restore deletes, although no API answers yet', async () => {
@@ -391,7 +392,9 @@ describe('a machine that replaces an older one of the same name', () => {
 
   it('is not started twice', async () => {
     expect(scriptsIn(await started({ ...stopped, state: 'activating' }))).not.toContain('start --no-block');
-    expect((await started(active)).verdict).toBe('unchanged');
+    expect(await started(active)).toMatchObject({
+      actions: [{ what: 'delete the node passwords of the snapshot' }],
+    });
     expect(await started({ ...stopped, state: 'activating' })).toMatchObject({
       does: ['wait for k3s to start', 'delete the restored node passwords'],
     });

@@ -161,6 +161,7 @@ describe('restoring SQLite', () => {
     expect(readdirSync(folder).sort()).toEqual([
       'db',
       `db-before-restore-${stamp}`,
+      'fleet-old-tokens',
       'fleet-restore',
       'token',
     ]);

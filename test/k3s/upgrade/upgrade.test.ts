@@ -407,6 +407,11 @@ describe('a backup before an upgrade', () => {
     ['it is for another version', { api, files: ['fleet-before-v1.34.1-k3s10-s2-1'] }, 'change'],
     ['the server has no Node', { api: told(node('s2')) }, 'change'],
     ['etcd has no quorum', { api: down }, 'unchanged'],
+    [
+      'a server with SQLite is stopped',
+      { data: { running: false, datastore: 'sqlite' }, api: down },
+      'change',
+    ],
     ['the server is stopped', { data: { running: false } }, 'unchanged'],
   ])('is saved anew or not, if %s', async (_, observed, verdict) => {
     expect((await save(observed)).plan.verdict).toBe(verdict);

@@ -158,7 +158,7 @@ export function newestRecord(readings: Iterable<RecordReading | undefined>): Rol
     .sort((one, other) => other.serial - one.serial)[0];
 }
 
-export function writeRecord(record: RolloutRecord): readonly (Run | Write)[] {
+export function writeRecord(record: RolloutRecord): readonly [Run, Write] {
   return writeJsonRecord(recordPath, JSON.stringify(record));
 }
 

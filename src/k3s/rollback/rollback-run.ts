@@ -1,0 +1,162 @@
+import { oneLine } from '../../core/wording.ts';
+import type { KnownDanger } from '../../engine/danger.ts';
+import type { RollbackRecord } from '../facts/rollback-record.ts';
+import type { OperationContext } from '../operation/context.ts';
+import type { LoadedCluster } from '../operation/loaded-cluster.ts';
+import { passwordOf } from '../rules/membership.ts';
+import { mustParseVersion } from '../rules/version.ts';
+import { requireRestorable } from '../snapshots/inspect.ts';
+import { snapshotsOn } from '../snapshots/list.ts';
+import { type RestoreOptions, refuseWithoutObjectStore, restoreVars } from '../snapshots/restore.ts';
+import { type RestoreTarget, refuseOtherDatastore, targetFor } from '../snapshots/restore-target.ts';
+import { fileForToken, tokenFor } from '../snapshots/restore-token.ts';
+import { isSqliteSnapshot } from '../snapshots/rules/sqlite-snapshot.ts';
+import { readSnapshot, snapshotBeforeUpgrade } from './choose-snapshot.ts';
+import type { RemainingWork } from './decide.ts';
+import { lossesWithExternalDatabase, lossesWithSnapshot } from './losses.ts';
+import type { ObservedCluster } from './observe.ts';
+
+type Options = RestoreOptions & { readonly named: RestoreTarget | undefined };
+
+interface RollbackRun {
+  readonly playbook: string;
+  readonly vars: Readonly<Record<string, unknown>>;
+  readonly question: string;
+  /** See `fileForToken`. */
+  readonly tokenFile: string;
+}
+
+/** What differs between the kinds of work. */
+type RunParts = Pick<RollbackRun, 'playbook' | 'question'> &
+  Partial<RollbackRun> & { readonly record?: RollbackRecord; readonly losses?: readonly KnownDanger[] };
+
+/** The prefix of the snapshot of the state before a rollback. */
+export function undoLabel(stamp: string): string {
+  return `before-rollback-${stamp}`;
+}
+
+/** The playbook for the remaining work, with the variables that rollback.yml describes. Verifies the snapshot. */
+export async function rollbackRun(
+  loaded: LoadedCluster,
+  cluster: ObservedCluster,
+  work: RemainingWork,
+  options: Options,
+  context: OperationContext,
+): Promise<RollbackRun> {
+  const { next } = work;
+  const { servers, nodes } = cluster;
+  const target = servers.find(({ restore }) => restore?.pending?.stamp === work.record.stamp) ?? servers[0];
+  // With SQLite, the data directory has the restored token only once k3s has started.
+  const token = target?.installed?.env.get('K3S_TOKEN') ?? target?.data?.token;
+  const presentTokenFile = target === undefined ? '' : fileForToken(target, loaded, token);
+  const parts =
+    next === 'restore' && !cluster.isExternal
+      ? await withSnapshot(loaded, cluster, work.record, options, context)
+      : withDataInPlace(cluster, work, presentTokenFile);
+  const { record = work.record, losses = [], tokenFile = presentTokenFile } = parts;
+  const ended = next === 'abandon' ? { ...record, to: record.from, departed: [] } : record;
+  const stopped = nodes.filter(
+    ({ isStopped, version }) => next !== 'start' || isStopped || version?.text !== record.to,
+  );
+  const vars = {
+    restore_target: target?.host.name,
+    restore_stamp: record.stamp,
+    restore_gone: next === 'abandon' ? [] : (options.gone ?? []),
+    rollback_work: next,
+    rollback_begun: { ...record, serial: record.serial + 1 },
+    rollback_started: { ...ended, serial: record.serial + 2, phase: 'started' },
+    rollback_departed:
+      next === 'nothing' ? [] : ended.departed.filter((name) => !nodes.some((node) => node.name === name)),
+    rollback_losses: losses,
+    rollback_stops: stopped.map(({ host }) => host),
+    rollback_nodes: nodes.flatMap(({ name, hasOwnRuntime }) => (hasOwnRuntime ? [] : name)),
+    rollback_accepts: options.acceptUnavailable === true,
+    ...parts.vars,
+  };
+  return { playbook: parts.playbook, question: parts.question, vars, tokenFile };
+}
+
+/** For work in which fleet replaces no data. */
+function withDataInPlace(
+  { servers }: ObservedCluster,
+  { next, record }: RemainingWork,
+  tokenFile: string,
+): RunParts {
+  const { from, to, snapshot } = record;
+  if (next === 'abandon')
+    return {
+      playbook: 'rollback-start',
+      question: `This abandons the rollback to ${to}, and starts ${from} on the present data again.`,
+    };
+  if (next === 'restore')
+    return {
+      playbook: 'rollback-install',
+      question: `This stops all nodes and installs ${to}. They stay stopped until you have restored the external database: have its backup at hand.`,
+      losses: lossesWithExternalDatabase(record),
+    };
+  const question = `This completes the rollback to ${to}, whose data is already restored.`;
+  if (next !== 'start') return { playbook: 'rollback-finish', question };
+  if (snapshot === undefined) return { playbook: 'rollback-start', question };
+  const request = targetFor({ snapshot: snapshot.name, stored: snapshot.stored }, servers, new Date());
+  return { playbook: 'rollback', question, vars: restoreVars(request, undefined, tokenFile) };
+}
+
+async function withSnapshot(
+  loaded: LoadedCluster,
+  cluster: ObservedCluster,
+  begun: RollbackRecord,
+  options: Options,
+  context: OperationContext,
+): Promise<RunParts> {
+  const { servers, nodes, unmanaged } = cluster;
+  const { stamp, snapshot: recorded } = begun;
+  const release = mustParseVersion(begun.to);
+  const known =
+    options.named ??
+    (recorded && targetFor({ snapshot: recorded.name, stored: recorded.stored }, servers, new Date()));
+  const { request, content } = await (known === undefined
+    ? snapshotBeforeUpgrade(loaded, cluster, release, context)
+    : readSnapshot(loaded, known, context));
+  const { snapshot, stored, target } = request;
+  refuseOtherDatastore(snapshot, target);
+  if (stored) refuseWithoutObjectStore(target);
+  const present = servers.find(({ data }) => data?.token !== undefined)?.data?.token;
+  const token =
+    (await tokenFor(request, options)) ?? (target.data?.token === undefined ? present : undefined);
+  if (token !== undefined) loaded.options.redactor.add(token);
+  requireRestorable(options.snapshot ?? snapshot, content, { release, token: token ?? present }, context);
+
+  const staying = [...[...nodes, ...unmanaged].map(({ name }) => name), ...(options.gone ?? [])];
+  const departed =
+    recorded === undefined ? content.nodes.filter((name) => !staying.includes(name)) : begun.departed;
+  const snapshots = snapshotsOn(servers);
+  const isSaved = snapshots.some(({ name }) => name.startsWith(undoLabel(stamp)));
+  // SQLite needs no API, but a stopped server may be halfway through its restore.
+  const saver =
+    servers.find(({ api }) => api === true) ?? (isSqliteSnapshot(snapshot) && !isSaved ? target : undefined);
+  const facts = {
+    ...content,
+    savedAt: timeInName(snapshot) ?? snapshots.find(({ name }) => name === snapshot)?.at,
+    hasOtherToken: token !== undefined && present !== undefined && passwordOf(token) !== passwordOf(present),
+    isPresentSaved: isSaved || saver !== undefined,
+  };
+  const tokenFile = fileForToken(target, loaded, token ?? present);
+  return {
+    playbook: 'rollback',
+    question: `This stops all nodes and their pods, installs ${release.text} and restores ${oneLine(snapshot)}: all later changes are undone.`,
+    record: { ...begun, snapshot: { name: snapshot, stored }, departed },
+    losses: lossesWithSnapshot(cluster, facts, departed, new Date()),
+    tokenFile,
+    vars: {
+      ...restoreVars({ ...request, stamp }, token, tokenFile),
+      rollback_saver: saver?.host.name ?? '',
+      rollback_label: undoLabel(stamp),
+    },
+  };
+}
+
+/** A copy of a snapshot has a later modification time. */
+function timeInName(snapshot: string): Date | undefined {
+  const seconds = /-(\d{10})(?:\.[.a-z]+)?$/.exec(snapshot)?.[1];
+  return seconds === undefined ? undefined : new Date(Number(seconds) * 1000);
+}

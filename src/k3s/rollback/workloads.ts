@@ -1,0 +1,144 @@
+import { linesOf } from '../../ansible/facts/answer-lines.ts';
+import { argumentsOf, flag, list } from '../../ansible/steps/arguments.ts';
+import { sh } from '../../core/shell.ts';
+import { askEach, askStable, type Fact } from '../../engine/fact.ts';
+import { hostless } from '../../engine/phrase.ts';
+import { change, unchanged } from '../../engine/step.ts';
+import { k3sStep } from '../node/k3s-step.ts';
+import { k3sNode } from '../node/node.ts';
+import { type Baseline, baselineOf, mergedBaseline, shortfalls } from '../workloads/baseline.ts';
+import { controlledWait, type Decision, type Poll } from '../workloads/controlled-wait.ts';
+import {
+  emptyRollout,
+  newestRecord,
+  recordFormat,
+  recordPath,
+  removeRecord,
+  rolloutRecord,
+  writeRecord,
+} from '../workloads/facts/rollout-record.ts';
+import { type WorkloadReading, workloadsFact } from '../workloads/facts/workloads.ts';
+import { areStarting, shortfallText, unreadableText } from '../workloads/unavailable.ts';
+import { withUnavailable } from '../workloads/workload-state.ts';
+import { workloadsNotBack, workloadsStillDown } from './error-codes.ts';
+
+export const k3sRollbackBaselineStep = k3sStep({
+  name: 'k3s_rollback_baseline',
+  nodeEffect: 'live',
+  summary:
+    'The rollback replaces an unfinished rollout in the record of the server. Its baseline has the workloads that are available now, or were before that rollout.',
+  does: { does: 'update the baseline of the workloads', minor: true },
+  args: argumentsOf([], {
+    ended: flag('Whether the rollback has ended, so that the record is removed instead.'),
+  }),
+  examples: ['- k3s_rollback_baseline:\n'],
+  look({ ended }, host) {
+    const { servers, settings } = k3sNode(host);
+    return {
+      records: askEach(ended ? [] : servers, rolloutRecord),
+      readings: askEach(
+        ended || !settings.workloadGate ? [] : servers,
+        workloadsFact(settings.workloadExempt, true),
+      ),
+    };
+  },
+  plan({ records, readings }, { ended }) {
+    if (ended)
+      return change('the rollback has ended', [{ ...removeRecord, danger: 'none' }], { imperative: true });
+    const { serial = 0, rollout: open } = newestRecord(records.values()) ?? {};
+    const state = [...readings.values()].find((one) => one !== undefined && 'workloads' in one);
+    const baseline = mergedBaseline(state === undefined ? [] : baselineOf(state), open?.baseline ?? []);
+    const rollout = { ...emptyRollout, command: 'rollback', baseline };
+    return change('all pods will end', writeRecord({ format: recordFormat, serial: serial + 1, rollout }), {
+      imperative: true,
+      after: {},
+    });
+  },
+});
+
+/**
+ * A restored pod is Ready, with containers that are gone, until its kubelet reports. The baseline was saved before all containers ended.
+ * @param nodes those whose containers have ended
+ */
+export function workloadsSinceRollback(
+  exempt: readonly string[],
+  nodes: readonly string[],
+): Fact<WorkloadReading> {
+  const fact = workloadsFact(exempt, true);
+  return {
+    ...fact,
+    key: `${fact.key}:since-rollback`,
+    sh: sh`stat -c 'baseline %Y' ${recordPath} 2> /dev/null\n${fact.sh}`,
+    parse: (answer) => {
+      const reading = fact.parse(answer);
+      if ('unavailable' in reading) return reading;
+      const [nowS = 0, savedAtS = 0] = ['now', 'baseline'].map((name) =>
+        Number(linesOf(answer.stdout, name)[0] ?? 0),
+      );
+      return withUnavailable(reading, ({ node, containerIds, runsForS }) =>
+        containerIds !== '' && nodes.includes(node) && runsForS > nowS - savedAtS
+          ? 'it has not started since the rollback'
+          : undefined,
+      );
+    },
+  };
+}
+
+/** When all pods start at once, many fail until DNS and their databases are there. */
+const settleS = 60;
+
+/** The baseline is required. Other replicas may have been broken in the snapshot, so they are awaited only while they are starting. */
+export function awaitWorkloads(
+  baseline: Baseline,
+  timeoutS: number,
+  { reading, elapsedS }: Poll<WorkloadReading>,
+): Omit<Decision<never>, 'state'> {
+  if ('unavailable' in reading) return { waitsFor: unreadableText(reading) };
+  const required = shortfalls(baseline, reading);
+  if (required.length > 0) return { waitsFor: shortfallText(required) };
+  const hasTime = elapsedS < timeoutS / 2;
+  // Services send requests to the pods of a deleted Node until Kubernetes deletes them, a minute later.
+  const orphan = reading.workloads
+    .flatMap(({ pods }) => pods)
+    .find(({ node }) => node !== '' && !reading.nodes.has(node));
+  if (orphan !== undefined && hasTime)
+    return { waitsFor: `the pod ${orphan.name} of the deleted Node ${orphan.node} is not replaced yet` };
+  const others = shortfalls(
+    reading.workloads.map(({ uid, desired }) => ({ uid, available: desired, nodes: [] })),
+    reading,
+  );
+  if (others.length === 0) return {};
+  const mayCome = hasTime && (elapsedS < settleS || others.some((one) => areStarting([one])));
+  return mayCome
+    ? { waitsFor: shortfallText(others) }
+    : { warning: workloadsStillDown({ shortfalls: shortfallText(others) }) };
+}
+
+export const k3sRollbackWorkloadsStep = k3sStep({
+  name: 'k3s_rollback_workloads',
+  readsOnly: true,
+  summary:
+    'Waits until the restored workloads are available, with containers that have started since the rollback.',
+  does: hostless('wait for the workloads'),
+  args: argumentsOf(['nodes'], {
+    nodes: list('The Nodes whose containers the rollback has ended.'),
+    accept: flag('Whether a workload of the baseline may stay unavailable.'),
+  }),
+  examples: ['- k3s_rollback_workloads: {nodes: [server-1]}\n'],
+  look: () => ({ record: askStable(rolloutRecord) }),
+  plan({ record }, { nodes, accept }, host) {
+    const { workloadGate, workloadExempt, workloadTimeoutS } = k3sNode(host).settings;
+    if (!workloadGate) return unchanged('workload_gate is false');
+    const baseline = accept ? [] : (newestRecord([record])?.rollout?.baseline ?? []);
+    const wait = controlledWait({
+      what: 'the workloads',
+      fact: workloadsSinceRollback(workloadExempt, nodes),
+      about: host.name,
+      deadlineMs: workloadTimeoutS * 1000,
+      initial: undefined,
+      decide: (state, poll) => ({ state, ...awaitWorkloads(baseline, workloadTimeoutS, poll) }),
+      timedOut: (waited) => workloadsNotBack({ waited }),
+    });
+    return change('all pods have ended', [wait], { imperative: true, changesNothing: true });
+  },
+});
