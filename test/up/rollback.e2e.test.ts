@@ -70,7 +70,7 @@ describe.skipIf(realReleases() !== undefined)('a server on SQLite and an agent, 
     await on(lab, 'agent-1', `rm ${obstacle}`);
     expect(await on(lab, 'server-1', 'k3s --version')).toContain(old);
     for (const command of [['start'], ['up', '--yes'], ['snapshot', 'restore', '--back', ...confirmed]])
-      expect((await lab.cli.run(command, { expect: 1 })).stderr).toContain('ROLLBACK_UNFINISHED');
+      expect((await lab.cli.run(command, { expect: 1 })).stderr).toContain('error[ROLLBACK_UNFINISHED]');
     await lab.nodes.writeInventory({ k3s_version: next, token });
     await rollback(0);
     expect(await state()).toEqual([next, next, 'made-after']);

@@ -107,7 +107,7 @@ export function lossesWithSnapshot(
           loss(
             'removes',
             'departed',
-            `delete the Nodes again that have left since the snapshot: ${oneLine(nameList(departed, 20))}`,
+            `delete the Nodes that have left the cluster, if the snapshot has them: ${oneLine(nameList(departed, 20))}`,
           ),
         ]),
   ];
