@@ -135,10 +135,13 @@ function attach(
       stderrOpen = true;
     },
   });
-  // After the hello a stream is no longer searched.
+  // After the hello a stream is no longer searched, so its splitter must hold nothing back.
   pipeUntil(
     channel.stdout,
-    (bytes) => stdout.push(bytes),
+    (bytes) => {
+      stdout.push(bytes);
+      if (stdoutOpen) stdout.flush();
+    },
     options.onStdout,
     () => stdoutOpen,
   );
@@ -146,6 +149,7 @@ function attach(
     channel.stderr,
     (bytes) => {
       stderr.push(bytes);
+      if (stderrOpen) stderr.flush();
       if (!stdoutOpen && !stderrOpen) sudoPrompt?.feed(bytes);
     },
     options.onStderr,

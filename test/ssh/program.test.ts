@@ -124,3 +124,26 @@ test.each(['LDAP Password: ', 'Kennung für Verzeichnis: ', 'Senha do domínio: 
     expect(String(host.stdin.read())).toBe('open-sesame\n');
   },
 );
+
+test.each(['stdout', 'stderr'] as const)(
+  '%s loses no byte that arrives with the hello and looks like a frame',
+  async (name) => {
+    const streams = { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough() };
+    let nonce = '';
+    let output = '';
+    const open = async (command: string) => {
+      nonce = /\w{16} \w{16}/.exec(command)?.[0].replace(' ', '') ?? '';
+      return { ...streams, ended: new Promise<ChannelEnd>(() => {}), close: () => {} };
+    };
+    const collect = (bytes: Buffer) => {
+      output += bytes;
+    };
+    await startProgram(
+      { ...hostThatSays(''), open },
+      { become: undefined, body: 'exec sh', onStdout: collect, onStderr: collect },
+    );
+    for (const chunk of [`${nonce} hello 7\n<${nonce[0]}`, '>'])
+      streams[name].emit('data', Buffer.from(chunk));
+    expect(output).toBe(`<${nonce[0]}>`);
+  },
+);
