@@ -100,11 +100,10 @@ async function valuesOf(
     case 'cluster':
       return (await import('../inventory-names.ts')).clusterNames(before);
     case 'step': {
+      if (!existsSync('steps')) return (await import('../step-texts.ts')).stepTexts;
       // Custom steps can be listed only by loading all steps.
-      const steps = existsSync('steps')
-        ? (await (await import('../../k3s/all-steps/project-steps.ts')).projectSteps()).allSteps
-        : (await import('../step-texts.ts')).stepTexts;
-      return steps.map(({ name, summary }) => [name, summary]);
+      const { allSteps } = await (await import('../../k3s/all-steps/project-steps.ts')).projectSteps();
+      return allSteps.map(({ name, summary }) => [name, summary]);
     }
     case 'variable': {
       const { variableTexts } = await import('../variable-texts.ts');
