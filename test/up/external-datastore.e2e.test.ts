@@ -18,7 +18,9 @@ let lab: Lab;
 let database: string;
 
 beforeAll(async () => {
-  lab = await startLab({ servers: 2, agents: 1, databases: 1 });
+  // Each drain would wait for these add-ons.
+  const vars = { extra_server_args: '--disable=local-storage,metrics-server,servicelb,traefik' };
+  lab = await startLab({ servers: 2, agents: 1, databases: 1, vars });
   database = lab.nodes.node('database-1').address;
   await on(lab, 'database-1', 'systemctl start postgresql mariadb etcd');
   await on(
