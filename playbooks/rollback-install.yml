@@ -62,7 +62,7 @@
       k3s_snapshot:
         name: "{{ rollback_label }}"
     - name: Prepare the snapshot
-      when: inventory_hostname == restore_target and restore_snapshot is defined
+      when: inventory_hostname == restore_target and restore_snapshot is defined and rollback_work == 'restore'
       block:
         - import: restore-begin.yml
     - name: Record the rollback

@@ -21,6 +21,7 @@ export const rollback: RunCommand = (invocation) => {
       showCluster(invocation)(outcome);
       if (restored === undefined) return;
       showRestored(invocation, restored);
+      if (undoVersion === undefined) return;
       console.note(
         restored.undoSnapshot === undefined
           ? `fleet has no snapshot of the state before the rollback. To upgrade again, set k3s_version: ${undoVersion} and run fleet up.`

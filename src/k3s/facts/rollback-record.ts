@@ -1,7 +1,7 @@
 import { type Static, Type } from '@sinclair/typebox';
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
-import { fleetFolder } from '../rules/paths.ts';
+import { binaryPath, fleetFolder } from '../rules/paths.ts';
 import { parseJson } from './kubectl-get.ts';
 import { schemaProblem } from './schema-problem.ts';
 
@@ -32,10 +32,10 @@ const recordSchema = Type.Object({
 
 export type RollbackRecord = Static<typeof recordSchema>;
 
-/** A copy that cannot be read counts as missing: a rollback then begins again. */
+/** A copy counts as missing if it cannot be read, or if k3s was uninstalled by hand. */
 export const rollbackRecord: Fact<RollbackRecord | undefined> = {
   key: 'rollback:record',
-  sh: sh`[ ! -e ${rollbackRecordPath} ] || cat ${rollbackRecordPath}`,
+  sh: sh`[ ! -e ${rollbackRecordPath} ] || [ ! -e ${binaryPath} ] || cat ${rollbackRecordPath}`,
   parse: ({ stdout }) => {
     const record = parseJson<RollbackRecord | undefined>(stdout, undefined);
     return record === undefined || schemaProblem(recordSchema, record) !== undefined ? undefined : record;

@@ -84,7 +84,9 @@ function fromRecord(
   const hasPresentData = !isRestored && !servers.some(({ restore }) => restore?.isHalfReset);
   if (hasPresentData && snapshot === undefined && version.text === from) return { next: 'abandon', record };
   if (snapshot === undefined && !isExternal) return refusal(rollbackUnfinished(record));
-  return isRestored ? { next: 'begin', from: to } : { next: 'begin', from, stamp };
+  return isRestored
+    ? { next: 'begin', from: version.text === to ? from : to }
+    : { next: 'begin', from, stamp };
 }
 
 function fromVersions(cluster: ObservedCluster, request: RollbackRequest): Decision {

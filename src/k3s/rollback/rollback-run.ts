@@ -48,7 +48,8 @@ export async function rollbackRun(
   const target = servers.find(({ restore }) => restore?.pending?.stamp === work.record.stamp) ?? servers[0];
   // With SQLite, the data directory has the restored token only once k3s has started.
   const token = target?.installed?.env.get('K3S_TOKEN') ?? target?.data?.token;
-  const presentTokenFile = target === undefined ? '' : fileForToken(target, loaded, token);
+  const presentTokenFile =
+    target === undefined || cluster.isExternal ? '' : fileForToken(target, loaded, token);
   const parts =
     next === 'restore' && !cluster.isExternal
       ? await withSnapshot(loaded, cluster, work.record, options, context)

@@ -22,7 +22,7 @@ export interface RollbackOptions extends RestoreOptions {
 }
 
 export interface RollbackOutcome extends RestoreOutcome, UpOutcome {
-  /** The version before a successful rollback. Absent if it was abandoned. */
+  /** The version before a successful rollback. Absent if the cluster still has it. */
   readonly undoVersion?: string;
 }
 
@@ -57,13 +57,13 @@ export async function rollBackCluster(
   const outcome = await applyUntilUsable({ ...run, mayBeDown: gone }, options, context, (one) =>
     confirmByNameAndApply(one, texts, options, context),
   );
-  if (options.dryRun || !succeeded(outcome) || work.next === 'abandon' || from === to) return outcome;
+  if (options.dryRun || !succeeded(outcome) || work.next === 'abandon') return outcome;
   if (cluster.isExternal && work.next === 'restore')
     throw new FleetError(datastoreAwaitsRestore({ running: from, version: to }));
   const kept = await keptState(remaining, undoLabel(stamp), context);
   return {
     ...outcome,
-    undoVersion: from,
+    undoVersion: from === to ? undefined : from,
     restored: { ...kept, skippedHosts: cluster.skippedHosts, tokenFile: tokenFile || undefined },
   };
 }

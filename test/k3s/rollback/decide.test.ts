@@ -162,6 +162,14 @@ test.each<[what: string, servers: string, desired: string, Situation, decision: 
   expect(decision.next === 'refuse' ? decision.problem.code : `${decision.next}${kept}`).toBe(expected);
 });
 
+test('a second snapshot for the same version keeps the version to return to', () => {
+  const decision = decideRollback(clusterOf('33.10', restored), {
+    version: release('33.10'),
+    snapshot: 'other',
+  });
+  expect(decision).toEqual({ next: 'begin', from: 'v1.34.1+k3s1' });
+});
+
 test('the newest readable copy of the record decides', () => {
   const ended = parsed(JSON.stringify({ ...record, serial: 2, phase: 'started' }));
   expect(unfinishedRollback([parsed(''), parsed('{"format":1'), record])).toMatchObject({ stamp });
