@@ -145,7 +145,7 @@ describe('three servers and two agents', () => {
       { k3s_version: 'v1.32.9+k3s1', ...online },
       'MINOR_DOWNGRADE',
       /cannot go back to v1\.32\.9\+k3s1/,
-      /minor version that runs/,
+      /To stay, set k3s_version: .* run fleet rollback/,
     ],
   ])('%s is refused, and nothing is changed', async (_what, vars, code, because, fix) => {
     const before = await stateOf(lab, lab.nodes.nodes);
