@@ -1,7 +1,6 @@
 import { declareError } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
 import { nameList, oneLine } from '../../core/wording.ts';
-import { serversUnreachable } from '../snapshots/error-codes.ts';
 import { workloadUnavailable } from '../workloads/error-codes.ts';
 
 const versions = { running: 'v1.34.1+k3s1', version: 'v1.33.4+k3s1' };
@@ -53,18 +52,6 @@ export const noRollbackSnapshot = declareError('ROLLBACK_NO_SNAPSHOT', {
       `Check k3s_version, or set the option snapshot to ${oneLine(usable ?? 'a file of the control node')}.`,
   },
   example: { version: versions.version, usable: 'etcd-snapshot-server1-1763682000' },
-});
-
-export const agentsUnreachable = serversUnreachable.variant({
-  message: ({ agents, reason }: { agents: readonly string[]; reason: string }) =>
-    `${nameList(agents)} cannot be reached (${reason}): a rollback must stop every node`,
-  fix: ({ agents }) =>
-    `Bring the machines back; or, if they are off and permanently lost: ${agents.map((name) => `--gone ${name}`).join(' ')}`,
-  library: {
-    fix: ({ agents }) =>
-      `Bring the machines back; or, if they are off and permanently lost, add ${agents.join(', ')} to the option gone.`,
-  },
-  example: { agents: ['node1'], reason: 'connection timed out' },
 });
 
 export const nodesOutsideInventory = declareError('ROLLBACK_NODES', {

@@ -16,10 +16,10 @@ import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import type { K3sVersion } from '../rules/version.ts';
-import { noClusterYet } from '../snapshots/error-codes.ts';
+import { agentsUnreachable, noClusterYet } from '../snapshots/error-codes.ts';
 import { presentServers, withoutHosts } from '../snapshots/restore.ts';
 import { queryServers, type ServerState } from '../snapshots/server-states.ts';
-import { agentsUnreachable, nodesOutsideInventory } from './error-codes.ts';
+import { nodesOutsideInventory } from './error-codes.ts';
 
 /** A host that has k3s, and takes part in a rollback. */
 export interface ObservedNode {

@@ -273,17 +273,29 @@ export const goneHostUnknown = hostUnknown.variant({
   example: { host: 'server9' },
 });
 
+function goneAdvice(hosts: readonly string[]): string {
+  return `Bring the machines back; or, if they are off and permanently lost: ${hosts.map((name) => `--gone ${name}`).join(' ')}`;
+}
+
+function goneCallAdvice(hosts: readonly string[]): string {
+  return `Bring the machines back; or, if they are off and permanently lost, add ${hosts.join(', ')} to the option gone.`;
+}
+
 export const serversUnreachable = declareError('SERVERS_SILENT', {
   explanation: 'A restore must stop every server. An unreachable one must be declared permanently lost.',
   message: ({ servers, reason }: { servers: readonly string[]; reason: string }) =>
     `${nameList(servers)} cannot be reached (${reason}): a server that still runs would keep the old database beside the restored one`,
-  fix: ({ servers }) =>
-    `Bring the machines back; or, if they are off and permanently lost: ${servers.map((name) => `--gone ${name}`).join(' ')}`,
-  library: {
-    fix: ({ servers }) =>
-      `Bring the machines back; or, if they are off and permanently lost, add ${servers.join(', ')} to the option gone.`,
-  },
+  fix: ({ servers }) => goneAdvice(servers),
+  library: { fix: ({ servers }) => goneCallAdvice(servers) },
   example: { servers: ['server2'], reason: 'connection timed out' },
+});
+
+export const agentsUnreachable = serversUnreachable.variant({
+  message: ({ agents, reason }: { agents: readonly string[]; reason: string }) =>
+    `${nameList(agents)} cannot be reached (${reason}): a rollback must stop every node`,
+  fix: ({ agents }) => goneAdvice(agents),
+  library: { fix: ({ agents }) => goneCallAdvice(agents) },
+  example: { agents: ['node1'], reason: 'connection timed out' },
 });
 
 export const goneHostReachable = declareError('HOST_ALIVE', {
