@@ -10,7 +10,6 @@ import { ask, askControl, type Fact } from '../../engine/fact.ts';
 import { change, type HostView, type Notice, type Refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { identity, ObjectTable } from '../facts/kubectl-get.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
-import { isRollback } from '../node/coming-releases.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -70,8 +69,10 @@ export const k3sManifestsStep = nodeStep<Observed>({
     const ours = desired.map(({ path, sha256 }) => ({ path: `${folder}/${basename(path)}`, sha256 }));
     const unrecorded = ours.filter(({ path, sha256 }) => !isWritten(observed.written, path, sha256));
     const edited = wrong.map(({ path }) => basename(path)).filter((name) => observed.there.has(name));
-    // A rollback has moved the files aside, and the restored objects may come from other ones.
-    const replaced = isRollback(host) ? wrong.map(({ path }) => basename(path)) : edited;
+    // The objects of a recorded file stay when it is missing, as after a rollback.
+    const replaced = wrong
+      .map(({ path }) => basename(path))
+      .filter((name) => edited.includes(name) || observed.written.has(`${folder}/${name}`));
     const changed = [...new Set(replaced.map(addonOf))];
     const marks = changed.map((addon) => ({
       path: `${folder}/${changedAddon(addon)}`,

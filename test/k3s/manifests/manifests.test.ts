@@ -103,6 +103,12 @@ describe('manifests on a server', () => {
     expect(settled(k3sManifestsStep, old, host).verdict).toBe('unchanged');
   });
 
+  it('that a rollback has moved aside cannot either, whichever command writes them again', async () => {
+    expect(actionsIn(await planned({ local: ['app.yaml'], written: ['app.yaml'] }))).toContain(
+      'protect data of app',
+    );
+  });
+
   it('that were edited make another plan, although their content is not shown', async () => {
     const host = (await nodesOf())('s1');
     const replaced = ['old', 'edited'].map((sha256) => {
