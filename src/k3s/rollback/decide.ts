@@ -72,7 +72,8 @@ function fromRecord(
   const hasRejoined = servers.some(
     ({ restore, data }) => restore?.movedAside.includes(stamp) && data?.datastore === 'etcd',
   );
-  if (!isRestored && hasRejoined && version.text !== from) return { next: 'begin', from };
+  const hasTarget = servers.some(({ restore }) => restore?.pending?.stamp === stamp);
+  if (!hasTarget && hasRejoined && version.text !== from) return { next: 'begin', from };
   if (isSame) {
     if (isRestored) return { next: 'start', record };
     if (!isExternal || !isInstalled || !nodes.every(({ isStopped }) => isStopped))

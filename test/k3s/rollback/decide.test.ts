@@ -113,6 +113,13 @@ test.each<[what: string, servers: string, desired: string, Situation, decision: 
   ['a change of mind', '33.10', '34.1', begun, 'abandon'],
   ['a change of mind after an earlier restore', '33.10', '34.1', withOldEtcd(99), 'abandon'],
   ['a change of mind in the middle of the reset', '33.10', '34.1', withOldEtcd(101), 'ROLLBACK_UNFINISHED'],
+  [
+    'a database that is just being moved',
+    '33.10',
+    '33.10',
+    { ...begun, server: { restore: { pending: { stamp, phase: 'begun' }, movedAside: [stamp] } } },
+    'restore',
+  ],
   ['a third version', '33.10', '33.9', begun, 'ROLLBACK_UNFINISHED'],
   ['another snapshot', '33.10', '33.10', { ...begun, snapshot: 'other' }, `begin ${stamp}`],
   ['restored data', '33.10', '33.10', restored, 'start'],
