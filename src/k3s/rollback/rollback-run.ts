@@ -5,6 +5,7 @@ import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { mustParseVersion } from '../rules/version.ts';
+import { beforeRollback } from '../snapshots/before-upgrade.ts';
 import { requireRestorable } from '../snapshots/inspect.ts';
 import { snapshotsOn } from '../snapshots/list.ts';
 import { type RestoreOptions, refuseWithoutObjectStore, restoreVars } from '../snapshots/restore.ts';
@@ -32,7 +33,7 @@ type RunParts = Pick<RollbackRun, 'playbook' | 'question'> &
 
 /** The prefix of the snapshot of the state before a rollback. */
 export function undoLabel(stamp: string): string {
-  return `before-rollback-${stamp}`;
+  return `${beforeRollback}-${stamp}`;
 }
 
 /** The playbook for the remaining work, with the variables that rollback.yml describes. Verifies the snapshot. */

@@ -68,7 +68,9 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
         : compareVersions(registered, observed.wanted) !== 0;
     const label = `fleet-before-${observed.wanted.text.replace('+', '-')}`;
     // SQLite is saved without k3s, unless a failed attempt with its own snapshot may have changed the data.
-    const isAttempted = observed.snapshots.get(host.name)?.files.some((file) => isCalled(file.name, label));
+    const lastIndexOf = (prefix: string): number =>
+      observed.snapshots.get(host.name)?.files.findLastIndex((file) => isCalled(file.name, prefix)) ?? -1;
+    const isAttempted = lastIndexOf(label) > lastIndexOf(beforeRollback);
     if (!own.running && (own.datastore !== 'sqlite' || !upgrades || isAttempted))
       return unchanged('k3s does not run');
     switch (own.datastore) {
@@ -102,6 +104,7 @@ export function upgradeNamedIn(snapshot: string): K3sVersion | undefined {
   return parseVersion(`${version}+${build}`);
 }
 
+export const beforeRollback = 'before-rollback';
 const beforeEtcd = 'fleet-before-etcd';
 
 /** Sorts the snapshot that a plan predicts after all real ones. */

@@ -384,7 +384,7 @@ describe('a backup before an upgrade', () => {
       servers: new Map([['s1', { ...member, ...observed.data }]]),
       binary: { machine: 'x86_64', version: mustParseVersion(old) },
       nodes: new Map([['s1', observed.api ?? told(node('s1'))]]),
-      snapshots: new Map([['s2', folder(observed.files)]]),
+      snapshots: new Map([[observed.data?.datastore === 'sqlite' ? 's1' : 's2', folder(observed.files)]]),
     };
     return { plan: decided(k3sSavedBeforeStep, all, view), all, view };
   };
@@ -399,6 +399,7 @@ describe('a backup before an upgrade', () => {
   const earlier = 'fleet-before-v1.34.1-k3s1-s2-1';
   const api = told(node('s1'), node('s2', { version: next }));
   const down = { unavailable: 'refused' };
+  const stoppedSqlite = { running: false, datastore: 'sqlite' } as const;
   it.each<[string, Parameters<typeof save>[0], string]>([
     ['another server has been upgraded after it', { api, files: [earlier] }, 'unchanged'],
     ['it is from an earlier attempt', { files: [earlier] }, 'change'],
@@ -410,6 +411,12 @@ describe('a backup before an upgrade', () => {
     [
       'a server with SQLite is stopped',
       { data: { running: false, datastore: 'sqlite' }, api: down },
+      'change',
+    ],
+    ['it has stopped in this upgrade', { data: stoppedSqlite, files: [earlier] }, 'unchanged'],
+    [
+      'that upgrade was rolled back',
+      { data: stoppedSqlite, files: [earlier, 'before-rollback-1-s1-2'] },
       'change',
     ],
     ['the server is stopped', { data: { running: false } }, 'unchanged'],
