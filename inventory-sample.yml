@@ -97,9 +97,9 @@ k3s_cluster:
     # --- Rarely needed -------------------------------------------------------------------------
     # The servers share an external database; then their number may be even.
     # use_external_database: true
-    # Open ports in an active firewalld, ufw or nftables; `check` only reports what is blocked.
+    # If unset, fleet opens a firewalld, ufw or nftables that would block a new node. See docs/firewalls.md.
     # manage_firewall: true
-    # With it: who may reach the API besides the nodes. Default: everybody.
+    # Who may reach the API besides the nodes. Default: the control node; with manage_firewall: true, everybody.
     # firewall_api_clients: [10.0.0.0/8]
     # Leave swap as it is instead of switching it off.
     # swap: keep

@@ -1,8 +1,9 @@
 /**
  * The dangers that are shown before a change is approved. `removes`: files, packages, nodes or objects are gone afterwards. `interrupts`:
  * something that runs is stopped or moved. `downgrades`: an older version replaces a newer one. `creates`: a new, empty cluster begins.
+ * `opens`: a firewall lets more traffic in.
  */
-export const dangerKinds = ['removes', 'interrupts', 'downgrades', 'creates'] as const;
+export const dangerKinds = ['removes', 'interrupts', 'downgrades', 'creates', 'opens'] as const;
 export type DangerKind = (typeof dangerKinds)[number];
 
 /** What a danger affects. Saved plans and jobs store it: changing a type or the order of its values makes them stale. */

@@ -56,7 +56,7 @@ const dangers = Type.Optional(
     }),
     {
       description:
-        'Deletions, interruptions, downgrades and the creation of a new cluster: the plan lines marked with `!`.',
+        'Deletions, interruptions, downgrades, opened firewalls and the creation of a new cluster: the plan lines marked with `!`.',
     },
   ),
 );

@@ -44,9 +44,9 @@ export interface PlannedChange {
   readonly knownAfterApply: boolean;
 }
 
-/** A change that deletes data, interrupts service, downgrades or creates a cluster; or a host that is left out. */
+/** A change that deletes data, interrupts service, downgrades, opens a firewall or creates a cluster; or a host that is left out. */
 export interface Danger {
-  readonly kind: 'removes' | 'interrupts' | 'downgrades' | 'creates' | 'leaves out';
+  readonly kind: 'removes' | 'interrupts' | 'downgrades' | 'creates' | 'opens' | 'leaves out';
   readonly description: string;
 }
 

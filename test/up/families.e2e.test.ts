@@ -66,7 +66,7 @@ beforeAll(async () => {
     servers: 1,
     agents: 5,
     family: ['debian', 'ubuntu', 'rocky', 'opensuse', 'arch', 'alpine'],
-    vars: { manage_firewall: true, hosts_entries: true, time_sync: true },
+    vars: { hosts_entries: true, time_sync: true },
   });
   await Promise.all(
     lab.nodes.nodes.map((each) =>

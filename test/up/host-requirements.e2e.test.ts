@@ -25,21 +25,21 @@ afterAll(async () => {
 
 test('check and up name all of it, and change nothing', async () => {
   await lab.nodes.writeInventory({
-    api_endpoint: 'k3s.test',
+    api_endpoint: 'k3s.invalid',
     extra_server_args: '--flannel-iface ens18 --kube-apiserver-arg audit-policy-file=/etc/audit.yaml',
     agent_config_yaml: 'default-runtime: nvidia\nnode-ip: 203.0.113.9\n',
   });
   await on(
     lab,
     'server-1',
-    `set -e; echo '127.0.1.1 k3s.test' >> /etc/hosts
+    `set -e; echo '127.0.1.1 k3s.invalid' >> /etc/hosts
     mkdir '/srv/a disk'; mount -t tmpfs -o noexec,size=20g none '/srv/a disk'; ln -s '/srv/a disk' /var/lib/rancher
     systemd-run -q -u web systemd-socket-activate -l 80 /bin/sleep infinity; ${untilListening(80)}`,
   );
   await on(
     lab,
     'agent-1',
-    `set -e; echo '127.0.1.1 k3s.test' >> /etc/hosts; echo pi_one > /run/name; mount --bind /run/name /proc/sys/kernel/hostname
+    `set -e; echo '127.0.1.1 k3s.invalid' >> /etc/hosts; echo pi_one > /run/name; mount --bind /run/name /proc/sys/kernel/hostname
     mkdir /run/systemd/system/k3s-agent.service.d; : > /run/systemd/system/k3s-agent.service.d/container.conf`,
   );
   const checked = await lab.cli.run(['check', '--output', 'json'], { expect: 1 });
@@ -51,7 +51,7 @@ test('check and up name all of it, and change nothing', async () => {
     [
       'error agent-1 address: it has no address 203.0.113.9; it has eth0',
       'error agent-1 kmsg',
-      'error agent-1 name: it resolves k3s.test to 127.0.1.1',
+      'error agent-1 name: it resolves k3s.invalid to 127.0.1.1',
       'error agent-1 node-name: the node name "pi_one"',
       'error agent-1 program: it has no program nvidia-container-runtime',
       'error server-1 file: it has no file /etc/audit.yaml',

@@ -332,37 +332,53 @@ const batches: readonly (readonly [
           on: 'server-1',
           ...rule(`ip saddr ${addressOf('agent-1')} tcp dport 6443 drop`),
           finds: [
+            ['error server-1 firewall', '6443/tcp', 'Allow this traffic'],
             [
               'error agent-1 tcp-port',
               `6443/tcp of server-1 (${addressOf('server-1')}) (API) does not answer`,
-              'manage_firewall',
+              'nftables (table inet fault',
             ],
           ],
         },
         {
           on: 'server-2',
           ...rule(`ip saddr ${addressOf('agent-2')} tcp dport 10250 reject with icmpx type admin-prohibited`),
-          finds: [['error agent-2 tcp-port', '10250/tcp of server-2', 'firewalls']],
+          finds: [
+            ['error server-2 firewall', '10250/tcp', 'Allow this traffic'],
+            ['error agent-2 tcp-port', '10250/tcp of server-2', 'nftables (table inet fault'],
+          ],
         },
         {
           on: 'server-3',
           ...rule(`ip saddr ${addressOf('server-2')} tcp dport 2379 drop`),
-          finds: [['error server-2 tcp-port', '2379/tcp of server-3', 'manage_firewall']],
+          finds: [
+            ['error server-3 firewall', '2379-2380/tcp', 'Allow this traffic'],
+            ['error server-2 tcp-port', '2379/tcp of server-3', 'nftables (table inet fault'],
+          ],
         },
         {
           on: 'agent-2',
           ...rule('tcp dport 10250 drop'),
-          finds: [['error agent-1 tcp-port', '10250/tcp of agent-2', 'manage_firewall']],
+          finds: [
+            ['error agent-2 firewall', 'pods to their node', 'Allow this traffic'],
+            ['error agent-1 tcp-port', '10250/tcp of agent-2', 'nftables (table inet fault'],
+          ],
         },
         {
           on: 'server-1',
           ...rule(`ip saddr ${addressOf('agent-3')} udp dport 8472 drop`),
-          finds: [['warning agent-3 udp-port', '8472/udp of server-1', 'manage_firewall']],
+          finds: [
+            ['warning server-1 firewall', '8472/udp', 'Allow this traffic'],
+            ['warning agent-3 udp-port', '8472/udp of server-1', 'nftables (table inet fault'],
+          ],
         },
         {
           on: 'agent-3',
           ...rule('udp dport 8472 drop'),
-          finds: [['warning agent-2 udp-port', '8472/udp of agent-3', 'manage_firewall']],
+          finds: [
+            ['warning agent-3 firewall', '8472/udp', 'Allow this traffic'],
+            ['warning agent-2 udp-port', '8472/udp of agent-3', 'nftables (table inet fault'],
+          ],
         },
         {
           on: 'server-2',
@@ -444,6 +460,7 @@ const batches: readonly (readonly [
           takeAway: 'systemctl stop k3s',
           finds: [
             ['error server-2 override', 'sleep instead of /usr/local/bin/k3s', 'fleet does not edit'],
+            ['warning server-2 api-access', 'cannot reach the API', 'security groups'],
             [
               'error agent-3 api-endpoint',
               `it cannot reach https://${addressOf('server-2')}:6443, though a server runs`,
@@ -464,7 +481,10 @@ const batches: readonly (readonly [
         {
           on: 'server-1',
           ...rule(`ip saddr ${addressOf('agent-3')} udp dport 51820 drop`),
-          finds: [['warning agent-3 udp-port', '51820/udp of server-1', 'manage_firewall']],
+          finds: [
+            ['warning server-1 firewall', '51820-51821/udp', 'Allow this traffic'],
+            ['warning agent-3 udp-port', '51820/udp of server-1', 'nftables (table inet fault'],
+          ],
         },
         {
           on: 'server-3',

@@ -52,6 +52,10 @@ export function accessTo(fleet: Fleet, options: AccessOptions): OpenConnection &
     connect: async (name) => pool.connect(await resolveTarget(settingsOf(name), resolving), options.signal),
     becomeOf: (name, task) => becomeFor(settingsOf(name), task, options.become),
     isControlNode: (name) => settingsOf(name).ansible_connection === 'local' || isThisMachine,
+    async hasJumpHost(name) {
+      const { jumps, proxyCommand } = await resolveTarget(settingsOf(name), resolving);
+      return jumps.length > 0 || proxyCommand !== undefined;
+    },
     close: () => pool.close(),
   };
 }

@@ -17,6 +17,8 @@ export interface OpenConnection {
   becomeOf(host: string, task: TaskBecome | undefined): Become | undefined;
   /** Whether a host is the control node itself, or a fact that detects this. Default: none is. */
   isControlNode?(host: string): true | Fact<boolean>;
+  /** Whether SSH reaches a host through a jump host or a ProxyCommand. */
+  hasJumpHost?(host: string): Promise<boolean>;
 }
 
 /** All sessions of a run: one connection per host, one session per host and user. */

@@ -22,6 +22,6 @@ export const vipOnSeveralServers = declareError('API_VIP_SHARED', {
     'Several servers hold the virtual IP, because their keepalived instances cannot reach each other.',
   message: ({ address, servers }: { address: string; servers: readonly string[] }) =>
     `${servers.join(' and ')} have ${address} at the same time: VRRP does not pass between them`,
-  fix: 'Allow IP protocol 112 between the servers, in their firewalls and in the network, or set manage_firewall: true.',
+  fix: 'Allow IP protocol 112 between the servers, in their firewalls and in the network. fleet check tests their firewalls.',
   example: { address: '192.0.2.100', servers: ['server1', 'server2'] },
 });

@@ -1,5 +1,6 @@
 import { zoneEntries } from '../../ansible/facts/firewall.ts';
 import { type HostAddress, parseAddresses } from '../../ansible/facts/host-network.ts';
+import { hasUnit } from '../../ansible/facts/service.ts';
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { vipConfigPath } from './keepalived.ts';
@@ -9,6 +10,9 @@ export const managedPrefix = 'fleet-k3s';
 
 /** The configuration of firewalld that users and tools can change. */
 export const firewalldFolder = '/etc/firewalld';
+
+/** A shell condition: k3s is installed in any role. */
+export const hasK3sUnit = sh`{ ${hasUnit}; has_unit k3s || has_unit k3s-agent || has_unit k3s-node; }`;
 
 /**
  * Prefixes of interfaces for containers and virtual machines, valid both as regular expressions and as shell patterns. Nodes do not
@@ -57,14 +61,14 @@ export function parseNodeAddresses(stdout: string): readonly string[] {
 /** Whether ufw also filters IPv6. If not, it refuses rules with IPv6 addresses. Source: /etc/default/ufw. */
 export const ufwFiltersIpv6: Fact<boolean> = {
   key: 'firewall:ufw-ipv6',
-  sh: sh`sed -n 's/^ *IPV6=//p' /etc/default/ufw 2>/dev/null; true`,
+  sh: sh`[ -d /etc/ufw ] && sed -n 's/^ *IPV6=//p' /etc/default/ufw 2>/dev/null; true`,
   parse: ({ stdout }) => !/^["']?no\b/i.test(stdout.trim()),
 };
 
 /** Whether ufw can name VRRP in a rule, as it can since 0.36.2. Source: ufw's protocol list. */
 export const ufwSupportsVrrp: Fact<boolean> = {
   key: 'firewall:ufw-vrrp',
-  sh: sh`cat /usr/lib/python3*/*-packages/ufw/util.py 2>/dev/null | grep -q '"vrrp"' && echo yes; true`,
+  sh: sh`[ -d /etc/ufw ] && cat /usr/lib/python3*/*-packages/ufw/util.py 2>/dev/null | grep -q '"vrrp"' && echo yes; true`,
   parse: ({ stdout }) => stdout.startsWith('yes'),
 };
 
@@ -79,7 +83,6 @@ export interface K3sFirewalld {
   readonly running: boolean;
   /** False before firewalld 0.9. */
   readonly hasPolicies: boolean;
-  readonly defaultZone: string;
   readonly zones: ReadonlyMap<string, FirewalldPart>;
   readonly permanentZones: ReadonlyMap<string, FirewalldPart>;
   readonly policies: ReadonlyMap<string, FirewalldPart>;
@@ -99,7 +102,7 @@ done
 if command -v firewall-cmd >/dev/null 2>&1; then
   echo =installed
   if firewall-cmd --state >/dev/null 2>&1; then
-    echo =running; firewall-cmd --get-default-zone 2>/dev/null
+    echo =running
     echo =zones; firewall-cmd --list-all-zones 2>/dev/null
     echo =permanent; firewall-cmd --permanent --list-all-zones 2>/dev/null
     if p=$(firewall-cmd --list-all-policies 2>/dev/null); then echo =policies; printf '%s\\n' "$p"; fi
@@ -128,7 +131,6 @@ export function parseK3sFirewalld(stdout: string): K3sFirewalld {
     installed: parts.has('installed'),
     running: parts.has('running'),
     hasPolicies: parts.has('policies'),
-    defaultZone: parts.get('running')?.trim() ?? '',
     zones: parseParts(parts.get('zones') ?? ''),
     permanentZones: parseParts(parts.get('permanent') ?? ''),
     policies: parseParts(parts.get('policies') ?? ''),

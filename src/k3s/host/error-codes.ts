@@ -4,6 +4,15 @@ import { declareError } from '../../core/declare-error.ts';
 import { count } from '../../core/wording.ts';
 import { notLoadedMessage, type SelinuxPolicy } from './facts/selinux-policy.ts';
 
+export const apiNotReached = declareError('API_NOT_REACHED', {
+  explanation:
+    'The cluster runs, but the control node cannot connect to the address in its kubeconfig. This is a warning.',
+  message: ({ url, reason }: { url: string; reason: string }) =>
+    `kubectl on this machine cannot reach the API at ${url}: ${reason}`,
+  fix: 'Run fleet check: it tells whether the firewall of a server is the cause, and how to open it. Until then, use sudo k3s kubectl on a server.',
+  example: { url: 'https://192.0.2.11:6443', reason: 'no answer within 3 s' },
+});
+
 export const cloudRoutesRemain = declareError('CLOUD_ROUTES_REMAIN', {
   explanation:
     'fleet has disabled nm-cloud-setup, but only a reboot removes the routing rules that it has added.',

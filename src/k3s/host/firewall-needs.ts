@@ -6,7 +6,7 @@ import { type HostView, type Plan, viewOf } from '../../engine/step.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { defaultOf } from '../inventory/variables.ts';
-import { keptPort, listenPortOf, virtualAddresses } from '../node/api-address.ts';
+import { keptPort, listenPortOf, mayHaveKeptPort, virtualAddresses } from '../node/api-address.ts';
 import { clusterCharts } from '../node/cluster-charts.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
@@ -117,6 +117,24 @@ export function firewallNeeds(
   };
 }
 
+/** While any node has not reported its addresses, those in the present rules stay. */
+export function withUnknown(
+  needs: FirewallNeeds,
+  present: (group: 'nodes' | 'servers') => readonly string[],
+): FirewallNeeds {
+  if (needs.unknown.length === 0) return needs;
+  const extended = (group: ResolvedOpening['group'], sources: readonly string[]): readonly string[] =>
+    group === 'clients' ? sources : sorted([...sources, ...present(group)]);
+  return {
+    ...needs,
+    openings: needs.openings.map((opening) => ({
+      ...opening,
+      sources: extended(opening.group, opening.sources),
+    })),
+    vrrp: needs.vrrp.length === 0 ? [] : extended('servers', needs.vrrp),
+  };
+}
+
 /** The addresses of a cluster's nodes and servers, and the nodes that have reported none. */
 type Peers = Readonly<Record<'nodes' | 'servers' | 'unknown', readonly string[]>>;
 
@@ -176,33 +194,43 @@ const writtenAddresses = oncePer((host: Host, fleet: Fleet): readonly string[] =
     .map((word) => normalNetwork(word) ?? word);
 });
 
-/** Describes blocked VRRP traffic; empty without sources. */
-export function vrrpText(sources: readonly string[]): readonly string[] {
-  return sources.length === 0 ? [] : [`IP protocol 112 (VRRP) from ${sources.join(', ')}`];
+const noneReported: ReadonlyMap<string, undefined> = new Map();
+
+/** Calculated once, because every node needs the ports of the first server and the first agent. */
+export const needsOf = oncePer(
+  (host: Host, fleet: Fleet): Pick<FirewallNeeds, 'openings' | 'vrrp' | 'pods' | 'services'> => {
+    const view = viewOf(host, fleet);
+    const needs = firewallNeeds(k3sNode(view), view, undefined, noneReported);
+    return 'because' in needs ? { openings: [], vrrp: [], pods: [], services: [] } : needs;
+  },
+);
+
+/** The ports of a node that the inventory alone tells: see `mayHaveKeptPort`. */
+export function knownOpenings(host: Host, fleet: Fleet): readonly ResolvedOpening[] {
+  const node = k3sNode(viewOf(host, fleet));
+  const isPortKnown = node.settings.apiPort === defaultOf('api_port') || !mayHaveKeptPort(node);
+  return needsOf(host, fleet).openings.filter(({ what }) => isPortKnown || what !== 'API');
 }
+
+export const vrrpText = 'IP protocol 112 (VRRP)';
 
 /** For example `10250/tcp (kubelet)`. */
 export function openingText(opening: Pick<ResolvedOpening, 'what' | 'protocol' | 'first' | 'last'>): string {
   return `${portText(opening)}/${opening.protocol} (${opening.what})`;
 }
 
-/** Describes the required traffic that a firewall does not allow. */
-export function blockedTraffic(
-  needs: FirewallNeeds,
-  allows: {
-    port(source: string, opening: ResolvedOpening): boolean;
-    vrrp(source: string): boolean;
-    network(network: string): boolean;
-  },
-): readonly string[] {
-  const ports = needs.openings.flatMap((opening) => {
-    const blocked = opening.sources.filter((source) => !allows.port(source, opening));
-    return blocked.length === 0 ? [] : [`${openingText(opening)} from ${blocked.join(', ')}`];
+/** What fleet's rules allow, and to whom. */
+export function needsText(
+  { openings, vrrp, pods, services }: FirewallNeeds,
+  controlNode: string | undefined,
+): string {
+  const clientText = (source: string): string =>
+    source === 'any' ? 'everyone' : source === controlNode ? `the control node (${source})` : source;
+  const toGroups = (['clients', 'nodes', 'servers'] as const).flatMap((group) => {
+    const own = openings.filter((opening) => opening.group === group && opening.sources.length > 0);
+    const ports = [...own.map(openingText), ...(group === 'servers' && vrrp.length > 0 ? [vrrpText] : [])];
+    const who = group === 'clients' ? own[0]?.sources.map(clientText).join(', ') : `the ${group}`;
+    return ports.length === 0 ? [] : [`${ports.join(', ')} to ${who}`];
   });
-  const networks = [...needs.pods, ...needs.services].filter((network) => !allows.network(network));
-  return [
-    ...ports,
-    ...vrrpText(needs.vrrp.filter((source) => !allows.vrrp(source))),
-    ...(networks.length === 0 ? [] : [`everything from ${networks.join(', ')}`]),
-  ];
+  return [...toGroups, `all ports and forwarding to pods (${[...pods, ...services].join(', ')})`].join('; ');
 }

@@ -1,37 +1,36 @@
-import { type Content, contentOf, touchesOfPath } from '../../ansible/facts/file.ts';
-import { type UfwState, ufwState } from '../../ansible/facts/firewall.ts';
+import { contentOf, touchesOfPath } from '../../ansible/facts/file.ts';
+import type { UfwState } from '../../ansible/facts/firewall.ts';
 import { argumentsOf, choice, list } from '../../ansible/steps/arguments.ts';
-import { ask, askEach, type Queries } from '../../engine/fact.ts';
-import { type Change, change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { oncePer } from '../../core/once-per.ts';
+import { type Danger, dangerSubject } from '../../engine/danger.ts';
+import { ask, askEach, askStable, type Queries } from '../../engine/fact.ts';
+import type { Host } from '../../engine/fleet.ts';
+import { type Change, change, type Plan, unchanged } from '../../engine/step.ts';
 import {
   firewalldFolder,
   type K3sFirewalld,
-  k3sFirewalld,
   nodeAddresses,
   ufwFiltersIpv6,
   ufwSupportsVrrp,
 } from '../facts/firewall.ts';
-import { defaultOf } from '../inventory/variables.ts';
+import type { Cluster } from '../inventory/cluster.ts';
 import { askKeptPorts, virtualAddresses } from '../node/api-address.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
-import { askNodes } from './companions.ts';
-import { type K3sNftables, k3sNftables } from './facts/nftables.ts';
-import { type FirewallPart, firewallNeeds } from './firewall-needs.ts';
-import { blockedByFirewalld, planFirewalld, planWithoutFirewalld } from './firewalld.ts';
-import { blockedByNftables, nftablesFilters, planNftables, planWithoutNftables } from './nftables.ts';
-import { blockedByUfw, planUfw, planWithoutUfw } from './ufw.ts';
-
-interface Observed {
-  readonly ufw?: UfwState;
-  readonly ufwIpv6?: boolean;
-  readonly ufwVrrp?: boolean;
-  readonly firewalld?: K3sFirewalld;
-  readonly nftables?: K3sNftables;
-  readonly addresses: ReadonlyMap<string, readonly string[] | undefined>;
-  readonly ports: ReadonlyMap<string, Content | undefined>;
-}
+import { askNodes, companions } from './companions.ts';
+import { type FirewallPart, needsText } from './firewall-needs.ts';
+import { pathsText } from './firewall-paths.ts';
+import {
+  closedPathsOn,
+  type FirewallVerdict,
+  firewallFacts,
+  firewallVerdict,
+  type ObservedFirewalls as Observed,
+} from './firewall-verdict.ts';
+import { planWithoutFirewalld } from './firewalld.ts';
+import { planWithoutNftables } from './nftables.ts';
+import { planWithoutUfw } from './ufw.ts';
 
 const args = argumentsOf([], {
   state: choice(
@@ -39,7 +38,7 @@ const args = argumentsOf([], {
     'present (the default): follows manage_firewall; absent: removes all rules that fleet added.',
   ),
   api_clients: list(
-    `Addresses and networks that may reach the API, besides the nodes. Default ${defaultOf('firewall_api_clients')}.`,
+    'Addresses and networks that may reach the API, besides the nodes. Default: any with manage_firewall: true, otherwise the control node.',
   ),
 });
 
@@ -49,22 +48,31 @@ export const k3sFirewallStep = k3sStep<typeof args, Observed>({
   nodeEffect: 'live',
   k3s: { isDocumented: true },
   summary:
-    'With `manage_firewall: true`, an active ufw, firewalld or nftables allows exactly what k3s needs on this node. With `check`, the plan reports what would be blocked.',
+    'An active ufw, firewalld or nftables allows what k3s needs on this node, as far as `manage_firewall` lets fleet change it.',
   does: ({ state }) => `${state === 'absent' ? 'remove' : 'update'} the firewall rules for k3s`,
   args,
   examples: ['- k3s_firewall:\n', "- k3s_firewall:\n    api_clients: [10.0.0.0/8, 'fd00::/8']\n"],
   look(args, host): Queries<Observed> {
     const node = k3sNode(host);
     const { settings, cluster } = node;
-    const firewalls = { ufw: ask(ufwState), firewalld: ask(k3sFirewalld), nftables: ask(k3sNftables) };
+    const isUnset = args.state !== 'absent' && settings.manageFirewall === undefined;
+    const facts = isUnset ? firewallFacts.unset : firewallFacts.all;
+    // Any package could bring a firewall. That is no reason to announce rules in every plan that installs one.
+    const read = isUnset ? askStable : ask;
+    const firewalls = {
+      ufw: read(facts.ufw),
+      firewalld: read(facts.firewalld),
+      nftables: read(facts.nftables),
+    };
     const noPeers = { addresses: askEach([], nodeAddresses), ports: askEach([], contentOf(fleetConfigPath)) };
     if (args.state === 'absent') return { ...firewalls, ...noPeers };
     if (settings.manageFirewall === false) return noPeers;
     return {
       ...firewalls,
-      ufwIpv6: ask(ufwFiltersIpv6),
-      ...(virtualAddresses(cluster).length === 0 ? {} : { ufwVrrp: ask(ufwSupportsVrrp) }),
-      addresses: askNodes(cluster.nodes, nodeAddresses),
+      ufwIpv6: read(ufwFiltersIpv6),
+      closedPaths: read(closedPathsOn(host.name, host.fleet)),
+      ...(virtualAddresses(cluster).length === 0 ? {} : { ufwVrrp: read(ufwSupportsVrrp) }),
+      addresses: askNodes(isUnset ? withServers(companions(host), cluster) : cluster.nodes, nodeAddresses),
       ports: askKeptPorts(node),
     };
   },
@@ -81,41 +89,64 @@ export const k3sFirewallStep = k3sStep<typeof args, Observed>({
     }
     const { manageFirewall } = node.settings;
     if (manageFirewall === false) return unchanged('manage_firewall is false');
-    const ufwIsOn = ufw?.active === true;
-    const firewalldIsOn = firewalld?.running === true;
-    const nftablesIsOn = nftables !== undefined && nftablesFilters(nftables);
-    if (!ufwIsOn && !firewalldIsOn && !nftablesIsOn)
-      return unchanged(`no firewall is active${inactiveNote(ufw, firewalld)}`);
-    const needs = firewallNeeds(node, host, args.api_clients, observed.addresses, observed.ports);
-    if ('because' in needs) return refuse(needs.because, needs.fix);
-    const ipv6 = observed.ufwIpv6 !== false;
-    if (manageFirewall === 'check') {
-      return unchanged(
-        [
-          ...(ufwIsOn ? [report('ufw', blockedByUfw(ufw, needs, ipv6))] : []),
-          ...(firewalldIsOn ? [report('firewalld', blockedByFirewalld(firewalld, needs))] : []),
-          ...(nftablesIsOn ? [report('nftables', blockedByNftables(nftables, needs))] : []),
-        ].join('; '),
-      );
-    }
-    const parts = [
-      ...(ufwIsOn ? [planUfw(ufw, needs, ipv6, observed.ufwVrrp)] : []),
-      ...(firewalldIsOn ? [planFirewalld(firewalld, needs)] : []),
-      ...(nftablesIsOn ? [planNftables(nftables, needs)] : []),
-    ];
-    return mergePlans(parts, 'everything that k3s needs is allowed');
+    const verdict = firewallVerdict(observed, host, args.api_clients);
+    if (verdict === undefined) return unchanged(`no firewall is active${inactiveNote(ufw, firewalld)}`);
+    if ('because' in verdict) return verdict;
+    if (manageFirewall === 'check')
+      return unchanged(report(verdict, 'manage_firewall is check: nothing is changed'));
+    // Without an order to manage the firewall, the preflight checks report what stays closed.
+    const managed = verdict.managed.filter(
+      ({ part }) => manageFirewall === true || part.verdict !== 'refuse',
+    );
+    const plan = mergePlans(
+      managed.map(({ part }) => part),
+      report(verdict, 'fleet leaves it alone'),
+    );
+    if (plan.verdict !== 'change' || manageFirewall === true) return plan;
+    return { ...plan, dangers: openings(verdict, host.name, observed.closedPaths?.client) };
   },
 });
+
+/** A node needs the addresses of the servers even if `--limit` excludes them. */
+const withServers = oncePer((nodes: readonly Host[], { servers }: Cluster): readonly Host[] =>
+  servers.every((server) => nodes.includes(server)) ? nodes : [...new Set([...servers, ...nodes])],
+);
+
+/** The inventory has not asked for these rules, so the plan names them first. */
+function openings(
+  { managed, needs }: FirewallVerdict,
+  host: string,
+  controlNode: string | undefined,
+): readonly Danger[] {
+  const values = needs.openings.flatMap(({ group, protocol, first, sources }) => [
+    `${first}/${protocol}`,
+    ...(group === 'clients' ? sources : [group]),
+  ]);
+  return managed
+    .filter(({ part }) => part.verdict === 'change')
+    .map(({ name }) => ({
+      kind: 'opens',
+      subject: dangerSubject('firewall', name, ...values, ...needs.pods, ...needs.services),
+      what: `open ${name} on ${host}: ${needsText(needs, controlNode)}`,
+    }));
+}
 
 function inactiveNote(ufw: UfwState | undefined, firewalld: K3sFirewalld | undefined): string {
   const names = [...(ufw?.installed ? ['ufw'] : []), ...(firewalld?.installed === true ? ['firewalld'] : [])];
   return names.length === 0 ? '' : ` (${names.join(' and ')}: installed, off)`;
 }
 
-function report(firewall: string, blocked: readonly string[]): string {
-  return blocked.length === 0
-    ? `${firewall} is active and allows what k3s needs`
-    : `warning: ${firewall} would block ${blocked.join(', ')} (manage_firewall is check: nothing is changed)`;
+function report({ active, filters }: FirewallVerdict, note: string): string {
+  const names = new Set([...active.map(({ name }) => name), ...filters.map(({ firewall }) => firewall)]);
+  const reports = [...names].map((name) => {
+    const own = filters.filter(({ firewall }) => firewall === name);
+    const closed = own.flatMap((filter) => filter.closed ?? []);
+    if (closed.length > 0) return `warning: ${name} would block ${pathsText(closed)} (${note})`;
+    return own.some((filter) => filter.closed === undefined)
+      ? `warning: ${name} is active, and its rules could not be tested (${note})`
+      : `${name} is active and allows what k3s needs`;
+  });
+  return reports.join('; ');
 }
 
 /** If a host has two firewalls, both must allow the same. */

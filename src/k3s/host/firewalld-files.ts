@@ -1,10 +1,11 @@
 import { isIPv6 } from 'node:net';
 import { firewalldFolder, type K3sFirewalld, managedPrefix } from '../facts/firewall.ts';
-import { portText } from '../rules/network-needs.ts';
-import type { FirewallNeeds } from './firewall-needs.ts';
+import { containsNetwork, portText } from '../rules/network-needs.ts';
+import type { FirewallNeeds, ResolvedOpening } from './firewall-needs.ts';
 
 export const podsZone = `${managedPrefix}-pods`;
 export const nodesPolicy = `${managedPrefix}-nodes`;
+export const policyPath = `${firewalldFolder}/policies/${nodesPolicy}.xml`;
 
 /** fleet's files for firewalld, and the entries that firewalld must report once it has loaded them. */
 export interface Desired {
@@ -22,7 +23,12 @@ export function desiredOf(needs: FirewallNeeds, elsewhere: ReadonlySet<string>):
   const ipsets = new Map<string, ReadonlySet<string>>();
   const rules: string[] = [];
   const entries = new Set<string>();
-  const allow = (group: string, sources: readonly string[], what: string): void => {
+  const allow = (group: string, listed: readonly string[], what: string): void => {
+    // firewalld refuses entries that overlap.
+    const wide = listed.filter((source) => source.includes('/'));
+    const sources = listed.filter(
+      (one) => !wide.some((other) => other !== one && containsNetwork(other, one)),
+    );
     for (const family of ['ipv4', 'ipv6'] as const) {
       const own = sources.filter((source) => isIPv6(source.split('/')[0] ?? '') === (family === 'ipv6'));
       if (own.length === 0) continue;
@@ -56,7 +62,7 @@ export function desiredOf(needs: FirewallNeeds, elsewhere: ReadonlySet<string>):
     );
   }
   files.set(
-    `${firewalldFolder}/policies/${nodesPolicy}.xml`,
+    policyPath,
     xml([
       '<policy priority="-100" target="CONTINUE">',
       `  <short>${nodesPolicy}</short>`,
@@ -75,21 +81,19 @@ export function desiredOf(needs: FirewallNeeds, elsewhere: ReadonlySet<string>):
   };
 }
 
-/** Keeps the existing ipset entries while any node is unreachable. */
-export function withUnknown(desired: Desired, firewalld: K3sFirewalld, needs: FirewallNeeds): Desired {
-  if (needs.unknown.length === 0) return desired;
-  const files = new Map(desired.files);
-  const ipsets = new Map(desired.ipsets);
-  for (const [name, sources] of desired.ipsets) {
-    const path = `${firewalldFolder}/ipsets/${name}.xml`;
-    const before = [...(firewalld.files.get(path) ?? '').matchAll(/<entry>([^<]+)<\/entry>/g)].map(
-      ([, entry = '']) => entry,
-    );
-    const all = [...new Set([...sources, ...before])].sort();
-    ipsets.set(name, new Set(all));
-    files.set(path, ipsetXml(name.endsWith('ipv6') ? 'ipv6' : 'ipv4', all));
-  }
-  return { ...desired, files, ipsets };
+/** The addresses of a group in fleet's files. */
+export function writtenSources({ files }: K3sFirewalld, group: ResolvedOpening['group']): readonly string[] {
+  return ['ipv4', 'ipv6'].flatMap((family) => {
+    const text = files.get(`${firewalldFolder}/ipsets/${managedPrefix}-${group}-${family}.xml`) ?? '';
+    return [...text.matchAll(/<entry>([^<]+)<\/entry>/g)].map(([, entry = '']) => entry);
+  });
+}
+
+/** The API clients in fleet's files; `undefined` without such files. */
+export function firewalldClients(firewalld: K3sFirewalld): readonly string[] | undefined {
+  if (firewalld.files.size === 0) return undefined;
+  if (/^ *<port /m.test(firewalld.files.get(policyPath) ?? '')) return ['any'];
+  return writtenSources(firewalld, 'clients');
 }
 
 function ipsetXml(family: 'ipv4' | 'ipv6', sources: readonly string[]): string {

@@ -1,18 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
+import { withSbin } from '../../ansible/facts/sbin.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { change, type Diff, refuse, unchanged } from '../../engine/step.ts';
 import { type FirewalldPart, type K3sFirewalld, managedPrefix } from '../facts/firewall.ts';
 import { rootFile } from '../node/root-files.ts';
-import { containsNetwork, normalNetwork } from '../rules/network-needs.ts';
-import {
-  blockedTraffic,
-  type FirewallNeeds,
-  type FirewallPart,
-  type ResolvedOpening,
-} from './firewall-needs.ts';
-import { type Desired, desiredOf, nodesPolicy, podsZone, withUnknown } from './firewalld-files.ts';
+import { type FirewallNeeds, type FirewallPart, withUnknown } from './firewall-needs.ts';
+import { type Desired, desiredOf, nodesPolicy, podsZone, writtenSources } from './firewalld-files.ts';
 
 /**
  * Uses a zone for the networks of pods and services, and a policy for the ports. If the nodes were sources of a zone,
@@ -22,7 +17,7 @@ export function planFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds): Fi
   if (!firewalld.hasPolicies) {
     return refuse(
       'this firewalld does not support policies (added in 0.9), so fleet cannot open ports without changing your zones',
-      'Open the ports yourself (manage_firewall: check lists them), or install a newer firewalld.',
+      'Open the ports yourself (fleet check lists them), or install a newer firewalld.',
     );
   }
   const taken = [...needs.pods, ...needs.services].flatMap((network) => takenBy(firewalld, network));
@@ -33,10 +28,9 @@ export function planFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds): Fi
       `Remove it: firewall-cmd --permanent --zone=${closed.zone} --remove-source=${closed.network}; or add it to the zone trusted.`,
     );
   }
-  const desired = withUnknown(
-    desiredOf(needs, new Set(taken.map(({ network }) => network))),
-    firewalld,
-    needs,
+  const desired = desiredOf(
+    withUnknown(needs, (group) => writtenSources(firewalld, group)),
+    new Set(taken.map(({ network }) => network)),
   );
   const stale = [...desired.files].filter(([path, text]) => firewalld.files.get(path) !== text);
   const gone = [...firewalld.files.keys()].filter((path) => !desired.files.has(path));
@@ -53,7 +47,12 @@ export function planFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds): Fi
     ...stale.map(([path, after]): Diff => ({ subject: path, before: firewalld.files.get(path), after })),
     ...gone.map((path): Diff => ({ subject: path, before: firewalld.files.get(path), after: undefined })),
   ];
-  return withActions(because, [...writes, ...removals, reload(firewalld)], diff);
+  const isOnlyAddresses =
+    gone.length === 0 &&
+    stale.every(([path]) => path.includes('/ipsets/') && firewalld.files.has(path)) &&
+    whyNotInUse(firewalld, { ...desired, ipsets: new Map() }) === undefined;
+  const load = isOnlyAddresses ? updateIpsets(firewalld, desired) : reload(firewalld);
+  return withActions(because, [...writes, ...removals, load], diff);
 }
 
 /** Removes fleet's files, and reloads firewalld if it runs. */
@@ -85,6 +84,31 @@ function nameIn(path: string): string {
   return `${{ zones: 'zone', policies: 'policy', ipsets: 'ipset' }[kind] ?? kind} ${name}`;
 }
 
+/** Another node or client needs no reload, during which firewalld accepts no new connection. */
+function updateIpsets(firewalld: K3sFirewalld, desired: Desired): Action {
+  const commands = [...desired.ipsets].flatMap(([name, wanted]) => {
+    const loaded = firewalld.ipsets.get(name) ?? new Set<string>();
+    // Removals come first, because firewalld refuses entries that overlap.
+    return [
+      [...loaded].filter((entry) => !wanted.has(entry)).map((entry) => `--remove-entry=${entry}`),
+      [...wanted].filter((entry) => !loaded.has(entry)).map((entry) => `--add-entry=${entry}`),
+    ].flatMap((options) => (options.length === 0 ? [] : [sh`firewall-cmd -q --ipset=${name} ${options}`]));
+  });
+  const script = lines(sh`set -e`, ...commands);
+  return { kind: 'run', what: 'update the addresses in firewalld', danger: 'none', script, survives: true };
+}
+
+/**
+ * A reload may flush the tables of iptables. k3s writes its own rules again, but not those for the host ports of running pods,
+ * through which ServiceLB serves.
+ */
+const reloadKeepingHostPorts = sh`${withSbin}
+host_ports() { "$1-save" -t nat 2>/dev/null | grep -e CNI- || true; }
+put_back() { if [ -n "$2" ] && [ -z "$(host_ports "$1")" ]; then printf '*nat\\n%s\\nCOMMIT\\n' "$2" | "$1-restore" -w --noflush; fi; }
+ipv4=$(host_ports iptables) ipv6=$(host_ports ip6tables)
+firewall-cmd -q --reload
+put_back iptables "$ipv4"; put_back ip6tables "$ipv6"`;
+
 /** New zones and policies need a reload. It drops entries that are not permanent, so these are added again. */
 function reload(firewalld: K3sFirewalld): Action {
   const restored: ShellScript[] = [];
@@ -105,7 +129,7 @@ function reload(firewalld: K3sFirewalld): Action {
         ? 'reload firewalld'
         : `reload firewalld and restore ${restored.length} entries that are not permanent`,
     subject: dangerSubject('firewalld-reload', String(restored.length)),
-    script: lines(sh`set -e`, sh`firewall-cmd -q --check-config`, sh`firewall-cmd -q --reload`, ...restored),
+    script: lines(sh`set -e`, sh`firewall-cmd -q --check-config`, reloadKeepingHostPorts, ...restored),
     survives: true,
   };
 }
@@ -140,79 +164,4 @@ function whyNotInUse(firewalld: K3sFirewalld, desired: Desired): string | undefi
       return `ipset ${name} has different entries`;
   }
   return undefined;
-}
-
-/** The ports of those services of firewalld that k3s also uses. */
-const servicePorts: Readonly<Record<string, readonly string[]>> = {
-  'kube-api': ['6443/tcp'],
-  'kube-apiserver': ['6443/tcp'],
-  'kube-control-plane': ['6443/tcp', '2379-2380/tcp', '10250-10252/tcp'],
-  'kube-control-plane-secure': ['6443/tcp', '2379-2380/tcp', '10250/tcp'],
-  'kube-worker': ['10250/tcp'],
-  kubelet: ['10250/tcp'],
-  'kubelet-worker': ['10250/tcp'],
-  'etcd-server': ['2379-2380/tcp'],
-  'etcd-client': ['2379/tcp'],
-  wireguard: ['51820/udp'],
-};
-
-/** The traffic that firewalld currently blocks, by source. A zone that lists the source takes precedence over the interface zones. */
-export function blockedByFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds): readonly string[] {
-  const desired = desiredOf(needs, new Set());
-  if (firewalld.policies.has(nodesPolicy) && whyNotInUse(firewalld, desired) === undefined) return [];
-  const zonesFor = (source: string): readonly FirewalldPart[] => {
-    const all = [...firewalld.zones];
-    const bySource = all.filter(([, zone]) =>
-      [...zone.entries].some(
-        (entry) => entry.startsWith('source ') && containsNetwork(entry.slice('source '.length), source),
-      ),
-    );
-    if (bySource.length > 0) return bySource.map(([, zone]) => zone);
-    const byInterface = all.filter(
-      ([name, zone]) =>
-        name === firewalld.defaultZone ||
-        [...zone.entries].some((entry) => /^interface (?!lo$|cni|flannel|docker|veth)/.test(entry)),
-    );
-    return byInterface.map(([, zone]) => zone);
-  };
-  const accepts = (source: string, hasRule: (zone: FirewalldPart) => boolean): boolean =>
-    zonesFor(source).every((zone) => zone.target === 'ACCEPT' || hasRule(zone));
-  return blockedTraffic(needs, {
-    port: (source, opening) => accepts(source, (zone) => zoneAllows(zone, source, opening)),
-    vrrp: (source) => accepts(source, (zone) => zoneAllowsVrrp(zone, source)),
-    network: (network) => accepts(network, () => false),
-  });
-}
-
-function zoneAllows(zone: FirewalldPart, source: string, opening: ResolvedOpening): boolean {
-  return [...zone.entries].some((entry) => {
-    if (entry.startsWith('port ')) return coversPort(entry.slice('port '.length), opening);
-    if (entry.startsWith('service '))
-      return (servicePorts[entry.slice('service '.length)] ?? []).some((ports) => coversPort(ports, opening));
-    if (!/^rich rule .*\baccept\b/.test(entry)) return false;
-    const from = /\bsource address="([^"]+)"/.exec(entry)?.[1];
-    const port = /\bport port="([^"]+)" protocol="(\w+)"/.exec(entry);
-    const otherKind = /\b(?:service name|protocol value|ipset|invert|icmp-type|destination)\b/.test(entry);
-    if (otherKind || !containsNetwork(from === undefined ? 'any' : (normalNetwork(from) ?? from), source))
-      return false;
-    return port === null || coversPort(`${port[1]}/${port[2]}`, opening);
-  });
-}
-
-function zoneAllowsVrrp(zone: FirewalldPart, source: string): boolean {
-  return [...zone.entries].some((entry) => {
-    if (entry === 'protocol vrrp') return true;
-    const from = /\bsource address="([^"]+)"/.exec(entry)?.[1];
-    return (
-      /^rich rule .*\bprotocol value="(?:vrrp|112)" accept/.test(entry) &&
-      containsNetwork(from === undefined ? 'any' : (normalNetwork(from) ?? from), source)
-    );
-  });
-}
-
-function coversPort(written: string, opening: ResolvedOpening): boolean {
-  const match = /^(\d+)(?:-(\d+))?\/(\w+)$/.exec(written);
-  if (match === null || match[3] !== opening.protocol) return false;
-  const first = Number(match[1]);
-  return first <= opening.first && Number(match[2] ?? first) >= opening.last;
 }

@@ -10,7 +10,12 @@ import { managedPrefix } from '../facts/firewall.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { portText } from '../rules/network-needs.ts';
 import { type BaseChain, fragmentPath, type K3sNftables } from './facts/nftables.ts';
-import { type FirewallNeeds, type FirewallPart, openingText, vrrpText } from './firewall-needs.ts';
+import {
+  type FirewallNeeds,
+  type FirewallPart,
+  type ResolvedOpening,
+  withUnknown,
+} from './firewall-needs.ts';
 
 const include = `include "${fragmentPath}"`;
 const includeBlock = `# The ports that k3s needs, by fleet.\n${include}\n`;
@@ -30,10 +35,13 @@ export function planNftables(nftables: K3sNftables, needs: FirewallNeeds): Firew
   if (config === undefined) {
     return refuse(
       'nftables filters packets, but its rules are in none of the files that distributions load at boot',
-      'Open the ports in your own rules (manage_firewall: check lists them).',
+      'Open the ports in your own rules (fleet check lists them).',
     );
   }
-  const desired = fragmentOf(nftables.chains, needs);
+  const desired = fragmentOf(
+    nftables.chains,
+    withUnknown(needs, (group) => writtenSources(nftables, group)),
+  );
   const isIncluded = includes(config.text);
   const isWritten = nftables.fragment === desired.text;
   if (isWritten && isIncluded && inUse(nftables, desired)) return unchanged('nftables allows what k3s needs');
@@ -48,7 +56,11 @@ export function planNftables(nftables: K3sNftables, needs: FirewallNeeds): Firew
   }
   if (!isIncluded)
     actions.push(
-      configWith(config.path, sh`printf %s ${includeBlock} >>"$c.fleet~"`, `include it in ${config.path}`),
+      configWith(
+        config.path,
+        sh`{ [ -z "$(tail -c 1 "$c")" ] || echo; printf %s ${includeBlock}; } >>"$c.fleet~"`,
+        `include it in ${config.path}`,
+      ),
     );
   actions.push({
     kind: 'run',
@@ -101,18 +113,24 @@ export function planWithoutNftables(nftables: K3sNftables): FirewallPart {
   });
 }
 
-/**
- * The traffic that nftables may block. fleet does not interpret its rules, and assumes that a chain blocks everything if it drops
- * by default.
- */
-export function blockedByNftables(nftables: K3sNftables, needs: FirewallNeeds): readonly string[] {
-  const drops = nftables.chains.some(({ hook, policy }) => hook === 'input' && policy === 'drop');
-  if (!drops || inUse(nftables, fragmentOf(nftables.chains, needs))) return [];
-  return [
-    ...needs.openings.map((opening) => `${openingText(opening)} from ${opening.sources.join(', ')}`),
-    ...vrrpText(needs.vrrp),
-    `everything from ${[...needs.pods, ...needs.services].join(', ')}`,
-  ];
+/** The rules for ports in fleet's file. */
+function writtenRules({
+  fragment = '',
+}: K3sNftables): readonly { sources: readonly string[]; ports: string }[] {
+  return [...fragment.matchAll(/(?:saddr \{ ([^}]+) \} )?tcp dport \{ ([^}]+) \}/g)].map(
+    ([, sources = 'any', ports = '']) => ({ sources: sources.split(', '), ports }),
+  );
+}
+
+/** The addresses of a group in fleet's file: only nodes may reach the kubelet, and only servers etcd. */
+function writtenSources(nftables: K3sNftables, group: ResolvedOpening['group']): readonly string[] {
+  const marks = { nodes: /\b10250\b/, servers: /\b2379-/, clients: /^(?!10250$)\d+$/ };
+  return writtenRules(nftables).flatMap(({ sources, ports }) => (marks[group].test(ports) ? sources : []));
+}
+
+/** The API clients in fleet's file; `undefined` without that file. */
+export function nftablesClients(nftables: K3sNftables): readonly string[] | undefined {
+  return nftables.fragment === undefined ? undefined : writtenSources(nftables, 'clients');
 }
 
 /** Prints statements that delete all rules with fleet's comment. */

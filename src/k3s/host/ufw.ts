@@ -4,13 +4,8 @@ import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { change, type Diff, unchanged } from '../../engine/step.ts';
 import { managedPrefix } from '../facts/firewall.ts';
-import { containsNetwork, normalNetwork, portText } from '../rules/network-needs.ts';
-import {
-  blockedTraffic,
-  type FirewallNeeds,
-  type FirewallPart,
-  type ResolvedOpening,
-} from './firewall-needs.ts';
+import { normalNetwork, portText } from '../rules/network-needs.ts';
+import type { FirewallNeeds, FirewallPart, ResolvedOpening } from './firewall-needs.ts';
 
 /** A rule of ufw, existing or desired. Without ports it applies to all ports. */
 export interface UfwRule {
@@ -39,16 +34,7 @@ export function planUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean, know
   const missing = [...keys].filter(([key]) => !there.has(key)).map(([, rule]) => rule);
   const obsolete =
     needs.unknown.length > 0 ? [] : present.filter((rule) => isManaged(rule) && !keys.has(keyOf(rule)));
-  const stillBlocked = blockedByUfw(
-    { ...ufw, added: [...ufw.added, ...missing.map((rule) => `${rule.listed} comment '${rule.comment}'`)] },
-    needs,
-    ipv6,
-  );
-  const note =
-    stillBlocked.length === 0
-      ? ''
-      : `; warning: rules that fleet does not manage still block ${stillBlocked.join(', ')}`;
-  if (missing.length + obsolete.length === 0) return unchanged(`ufw allows what k3s needs${note}`);
+  if (missing.length + obsolete.length === 0) return unchanged('ufw allows what k3s needs');
   const because = [
     ...(missing.length > 0
       ? [`ufw lacks ${missing.length} ${missing.length === 1 ? 'rule' : 'rules'} that k3s needs`]
@@ -73,7 +59,7 @@ export function planUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean, know
     script,
     survives: true,
   };
-  return change<never>(`${because.join('; ')}${note}`, [action], {
+  return change<never>(because.join('; '), [action], {
     diff: [diffOf(present, missing, obsolete)],
   });
 }
@@ -124,9 +110,10 @@ function ufwRules(needs: FirewallNeeds, ipv6: boolean, knowsVrrp: boolean): read
     }
   const rules = [...bySource].map(([key, openings]): UfwRule => {
     const [from = '', protocol = ''] = key.split(' ');
-    const ports = openings
-      .map(({ first, last }) => ({ first, last }))
-      .sort((one, other) => one.first - other.first);
+    // A node may be an API client too.
+    const ports = [...new Map(openings.map(({ first, last }) => [first, { first, last }])).values()].sort(
+      (one, other) => one.first - other.first,
+    );
     const what = [...new Set(openings.map((opening) => opening.what))].join(' ');
     return rule({ from, protocol, ports, comment: `${managedPrefix} ${what}` });
   });
@@ -217,25 +204,9 @@ export function readUfwRule(line: string): UfwRule {
   };
 }
 
-/** The traffic that ufw currently blocks. As in ufw, the first matching rule decides. Rules for single interfaces are ignored. */
-export function blockedByUfw(ufw: UfwState, needs: FirewallNeeds, ipv6: boolean): readonly string[] {
-  if (ufw.defaultIncoming === 'allow') return [];
-  const rules = ufw.added.map(readUfwRule).filter((rule) => !rule.special);
-  const isAllowed = (source: string, protocol: string, first: number, last: number): boolean => {
-    if (!ipv6 && isIPv6(source.split('/')[0] ?? '')) return true;
-    const deciding = rules.find(
-      (rule) =>
-        !rule.route &&
-        rule.to === 'any' &&
-        containsNetwork(rule.from, source) &&
-        (rule.protocol === 'any' || rule.protocol === protocol) &&
-        (rule.ports.length === 0 || rule.ports.some((ports) => ports.first <= first && ports.last >= last)),
-    );
-    return deciding !== undefined && (deciding.action === 'allow' || deciding.action === 'limit');
-  };
-  return blockedTraffic(needs, {
-    port: (source, { protocol, first, last }) => isAllowed(source, protocol, first, last),
-    vrrp: (source) => isAllowed(source, 'vrrp', 0, 0),
-    network: (network) => isAllowed(network, 'any', 0, 65535),
-  });
+/** The API clients in fleet's rules; `undefined` without such rules. The rule of a node has further ports. */
+export function ufwClients(ufw: UfwState): readonly string[] | undefined {
+  const own = ufw.added.map(readUfwRule).filter(isManaged);
+  if (own.length === 0) return undefined;
+  return own.filter(({ comment }) => comment === `${managedPrefix} API`).map(({ from }) => from);
 }

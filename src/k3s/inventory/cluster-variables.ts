@@ -90,7 +90,7 @@ export const clusterVariables = {
     k3sRole: 'server',
     default: false,
     description:
-      "Whether nodes share container images with each other through k3s' embedded registry mirror, so that only one node has to pull an image. It applies to the mirrors in registries_config_yaml, or to all registries if there are none. With manage_firewall, its ports are opened between the nodes.",
+      "Whether nodes share container images with each other through k3s' embedded registry mirror, so that only one node has to pull an image. It applies to the mirrors in registries_config_yaml, or to all registries if there are none. In a managed firewall, its ports are opened between the nodes.",
   }),
   extra_service_envs: assignments({
     scope: 'node',

@@ -4,16 +4,15 @@ import { flag, flagOr, seconds, text, trimmed, words } from '../../ansible/inven
 export const machineVariables = {
   manage_firewall: flagOr(['check'])({
     scope: 'node',
-    default: false,
     description:
-      'Whether fleet opens the ports of k3s in an active firewalld, ufw or nftables. `check`: it only reports blocked ports.',
+      'Whether fleet opens the ports of k3s in an active firewalld, ufw or nftables. `check`: it only reports blocked ports. If unset, fleet manages a firewall that would block a node without k3s, and one that has its rules already.',
   }),
   firewall_api_clients: words({
     scope: 'server',
     setting: false,
     default: ['any'],
     description:
-      'With manage_firewall, the addresses and networks that may reach the API, in addition to the nodes.',
+      'The addresses and networks that may reach the API through a managed firewall, in addition to the nodes. The default applies with `manage_firewall: true`; if both are unset, only the control node may.',
     example: ['10.0.0.0/8'],
   }),
   swap: flagOr(['keep', 'limited'])({

@@ -70,7 +70,13 @@ export function listenPortFrom(settings: NodeSettings, cluster: Cluster): number
   return endpoint === undefined || serverAt(endpoint, cluster) !== undefined ? apiPort : undefined;
 }
 
-function serverAt(address: string, { servers }: Cluster): Host | undefined {
+/** `api_endpoint`, if it is neither a virtual IP nor the address of a server. */
+export function loadBalancerOf({ settings, cluster }: K3sNodeView): string | undefined {
+  const endpoint = balancedEndpoint(settings, cluster);
+  return endpoint === undefined || serverAt(endpoint, cluster) !== undefined ? undefined : endpoint;
+}
+
+export function serverAt(address: string, { servers }: Cluster): Host | undefined {
   const desired = address.toLowerCase();
   return servers.find((host) =>
     [host.name, addressOf(host), ...nodeIpsOf(host)].some((one) => one.toLowerCase() === desired),
@@ -96,9 +102,7 @@ export function clientUrl(node: K3sNodeView): string {
   const { cluster, settings, peer } = node;
   if (settings.kubeconfigServer !== undefined) return settings.kubeconfigServer;
   const [virtual] = virtualAddresses(cluster);
-  const endpoint = balancedEndpoint(settings, cluster);
-  const isBalanced = endpoint !== undefined && serverAt(endpoint, cluster) === undefined;
-  if (virtual === undefined || isBalanced) return endpointUrl(node);
+  if (virtual === undefined || loadBalancerOf(node) !== undefined) return endpointUrl(node);
   return httpsUrl(normalAddresses(virtual), listenPortOf(peer(firstServer(node).name)));
 }
 

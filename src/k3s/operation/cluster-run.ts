@@ -3,6 +3,7 @@ import { bundledPlaybook } from '../../ansible/playbook/bundled.ts';
 import type { FleetError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import type { Fleet } from '../../engine/fleet.ts';
+import { type HostView, viewOf } from '../../engine/step.ts';
 import { asData } from '../../engine/tasks/as-data.ts';
 import { clusterName, firstNodeOf } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
@@ -20,6 +21,8 @@ export interface ClusterRun extends PlaybookRun {
   readonly clusterContext: string;
   /** The key of its `KeyedDigests`: the token, or empty if the inventory has none. */
   readonly digestKey: string;
+  /** A server, if the inventory has one. */
+  readonly firstNode: HostView;
 }
 
 interface BundledPlaybook {
@@ -66,6 +69,7 @@ export async function prepareClusterRun(
     clusterName: name,
     clusterContext: settings.clusterContext,
     digestKey: settings.token?.reveal() ?? '',
+    firstNode: viewOf(firstNodeOf(cluster), loaded.fleet),
   };
 }
 

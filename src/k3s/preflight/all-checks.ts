@@ -7,6 +7,7 @@ import { clockChecks } from './clock-findings.ts';
 import { byHost, type CheckList, checksIn, type Explanation } from './define-check.ts';
 import { lookupChecks, loopbackChecks } from './dns-findings.ts';
 import { fapolicydCheck } from './fapolicyd-findings.ts';
+import { apiAccessCheck, firewallCheck } from './firewall-findings.ts';
 import { duplicateChecks, registrationCheck } from './identity-findings.ts';
 import { ipv6Check } from './ipv6-findings.ts';
 import { kernelModulesCheck } from './kernel-findings.ts';
@@ -43,7 +44,9 @@ export const allChecks: CheckList = [
   ),
   networksCheck,
   byHost(routingChecks, lookupChecks),
+  firewallCheck,
   connectivityChecks,
+  apiAccessCheck,
   serviceRouteCheck,
   byHost(registrationCheck, basicProgramsCheck, serviceChecks, requirementChecks, kubeletChecks),
   chartCheck,

@@ -2,13 +2,15 @@ import { hostFacts } from '../../ansible/facts/host.ts';
 import { viewOf } from '../../engine/step.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { askRelease } from '../node/queries.ts';
+import { connectionsTo } from '../operation/connect.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, selectedNodes } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { parseVersion } from '../rules/version.ts';
 import { allChecks } from './all-checks.ts';
 import { type CheckQuery, factOf } from './check-query.ts';
-import { checkedHost } from './checked-host.ts';
+import { checkedHost, excludedNodes } from './checked-host.ts';
+import { apiFailureOf } from './facts/api-access.ts';
 import type { Finding } from './finding.ts';
 import { queriesOf, runChecks } from './run-checks.ts';
 
@@ -36,11 +38,24 @@ export async function checkHosts(
         .fact.read()
         .catch(() => undefined),
   ]);
+  const server = queried.find(
+    ({ host, result }) => result.failed === undefined && nodeViewOf(loaded, host).role === 'server',
+  );
+  const apiFailure =
+    server && (await apiFailureOf(nodeViewOf(loaded, server.host), await connectionsTo(loaded, context)));
+  const excluded = excludedNodes(loaded.cluster().nodes, hosts);
   const reachable = queried.flatMap(({ host, facts, result }) => {
     // A host may have its own k3s_version.
     const version = parseVersion(nodeViewOf(loaded, host).settings.k3sVersion) ?? release;
     const results = { ...facts, ...ofControl };
-    return checkedHost(host, fleet, results, { askedMs: result.durationMs, release: version }) ?? [];
+    return (
+      checkedHost(host, fleet, results, {
+        askedMs: result.durationMs,
+        release: version,
+        excluded,
+        apiFailure,
+      }) ?? []
+    );
   });
   const unreachable = queried.flatMap(({ result }) => {
     const error = result.errorOf(hostFacts);

@@ -12,6 +12,7 @@ import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { configPath, type Role } from '../rules/paths.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { type CheckQueries, perNode, type ResultsOf } from './check-query.ts';
+import type { ApiFailure } from './facts/api-access.ts';
 import { type HostSetup, hostSetup } from './host-setup.ts';
 
 /** What a check sees of a reachable host: the part that all checks share, and the results of its own queries. */
@@ -34,6 +35,10 @@ interface CommonView {
   readonly installed: K3sVersion | undefined;
   /** How long connecting and querying took. The clock was read at some time in between. */
   readonly askedMs: number;
+  /** The nodes of the cluster that `--limit` excludes. */
+  readonly excluded?: ReadonlySet<string>;
+  /** Only `fleet check` tests this before the run. */
+  readonly apiFailure?: ApiFailure;
 }
 
 /** The config files and the unit of k3s. */
@@ -57,7 +62,7 @@ export function checkedHost(
   inventoryHost: Host,
   fleet: Fleet,
   results: Partial<ResultsOf<typeof commonQueries>>,
-  run: Pick<CommonView, 'askedMs' | 'release'>,
+  run: Pick<CommonView, 'askedMs' | 'release' | 'excluded' | 'apiFailure'>,
 ): CheckedHost | undefined {
   const { facts, server, agent, config, parts, written } = results;
   if (facts === undefined) return undefined;
@@ -78,6 +83,12 @@ export function checkedHost(
     setup: hostSetup(node, config && parts && written && { config, parts, written }, results.installation),
     installed: results.binary?.version,
   };
+}
+
+export function excludedNodes(all: readonly Host[], selected: readonly Host[]): ReadonlySet<string> {
+  const names = new Set(all.map(({ name }) => name));
+  for (const { name } of selected) names.delete(name);
+  return names;
 }
 
 /** Whether the k3s service is active. */

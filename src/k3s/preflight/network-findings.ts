@@ -2,13 +2,17 @@ import { isIP } from 'node:net';
 import type { ControlFact } from '../../engine/fact.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { hostProxy, listeners } from '../facts/preflight.ts';
+import { needsOf } from '../host/firewall-needs.ts';
+import type { Path } from '../host/firewall-paths.ts';
+import { listenPortOf } from '../node/api-address.ts';
 import { addressOf, endpointUrl, type K3sNodeView } from '../node/node.ts';
 import { containsNetwork } from '../rules/network-needs.ts';
 import { type CheckedHost, isFresh, runs } from './checked-host.ts';
 import { byHost, byRank, defineCheck } from './define-check.ts';
 import { type SourceReached, sourcesReached } from './facts/sources.ts';
 import { autoFixed, error, type Problem, warning } from './finding.ts';
-import { apiOf, environmentOf, ipAddressesOf, needsOf, probeTarget, reachQueries } from './reach-targets.ts';
+import { adviceForPaths, firewallQueries, opensPorts } from './firewall-findings.ts';
+import { apiOf, environmentOf, ipAddressesOf, probeTarget, reachQueries } from './reach-targets.ts';
 
 /**
  * Only if a server runs, since nothing answers before the first start. If `api_endpoint` is the address of a server,
@@ -18,9 +22,9 @@ const apiEndpointCheck = defineCheck({
   name: 'api-endpoint',
   seen: 'A server runs, but an agent cannot connect to `api_endpoint`.',
   why: 'The agent would retry forever, and its service would hang while it starts.',
-  fix: 'Check `api_endpoint`, the load balancer that it names, and the firewalls in between (`manage_firewall: check`).',
+  fix: 'Check `api_endpoint`, the load balancer that it names, and the firewalls in between.',
   onRunningNode: 'warning',
-  queries: reachQueries,
+  queries: { ...reachQueries, ...firewallQueries },
   judgeAll(hosts) {
     const servers = hosts.filter(({ role }) => role === 'server');
     const isElsewhere = hosts.some(({ node }) => node.servers.length === 0);
@@ -30,21 +34,20 @@ const apiEndpointCheck = defineCheck({
       const server = servers.find((one) => one.host === apiOf(node).server);
       if (server !== undefined && !runs(server)) return [];
       const evidence = `it cannot reach ${endpointUrl(node)}${isElsewhere ? '' : ', though a server runs'}`;
-      if (server !== undefined && opensPorts(server))
-        return [
-          autoFixed(host, evidence, `it opens the port in the firewall of ${server.host} (manage_firewall)`),
-        ];
-      const fix =
-        'Check api_endpoint, name resolution on the host, and the firewalls in between (manage_firewall: true opens those of the servers).';
+      const behind = server === undefined ? servers.filter(runs) : [server];
+      const advice = behind
+        .map((one) =>
+          adviceForPaths(one, hosts, ({ kind, port }) => kind === 'node' && port === listenPortOf(one.node)),
+        )
+        .find((one) => one !== undefined);
+      const opening = behind.find((one) => opensPorts(one, hosts));
+      if (advice === undefined && opening !== undefined)
+        return [autoFixed(host, evidence, `it opens the port in the firewall of ${opening.host}`)];
+      const fix = advice ?? 'Check api_endpoint, name resolution on the host, and the firewalls in between.';
       return [error(host, evidence, fix)];
     });
   },
 });
-
-/** Whether the host has a firewall in which fleet will open the ports itself. */
-function opensPorts({ node, facts }: CheckedHost): boolean {
-  return node.settings.manageFirewall === true && facts.firewalls.length > 0;
-}
 
 /**
  * A proxy that would also receive requests inside of the cluster. Variables in the inventory take precedence over those
@@ -170,13 +173,13 @@ const pathMtuCheck = defineCheck({
   },
 });
 
-const queries = { ...reachQueries, listeners };
+const queries = { ...reachQueries, ...firewallQueries, listeners };
 
 const tcpPortCheck = defineCheck({
   name: 'tcp-port',
   seen: 'A port of another node does not answer, or a firewall rejects the connection: 6443 and 10250, 2379 and 2380 between servers, 5001 with the embedded registry. A port that is only unused refuses the connection at once and is not reported.',
   why: 'Nodes do not join, etcd finds no quorum, and `kubectl logs` and metrics hang.',
-  fix: 'Set `manage_firewall: true` for the firewalls of the nodes. Open security groups and routers by hand.',
+  fix: 'The finding says how to open the firewall of the node. Open security groups and routers by hand.',
   onRunningNode: 'warning',
   queries,
   judgeAll: (hosts) => blockedPorts(hosts, 'tcp'),
@@ -186,7 +189,7 @@ const udpPortCheck = defineCheck({
   name: 'udp-port',
   seen: 'Port 8472 (VXLAN), or 51820 and 51821 (WireGuard), of another node does not answer. A warning, because UDP gives no certain answer.',
   why: 'Pods on different nodes cannot reach each other or the cluster DNS, although all nodes are Ready.',
-  fix: 'Set `manage_firewall: true` for the firewalls of the nodes. Open security groups and routers by hand.',
+  fix: 'The finding says how to open the firewall of the node. Open security groups and routers by hand.',
   onRunningNode: 'warning',
   queries,
   judgeAll: (hosts) => blockedPorts(hosts, 'udp'),
@@ -211,33 +214,48 @@ function blockedPorts(
   kind: 'tcp' | 'udp' | 'outside',
 ): readonly Problem[] {
   const byName = new Map(hosts.map((host) => [host.host, host]));
-  return hosts.flatMap(({ host, node, fleet, reached }) => {
+  return hosts.flatMap((from) => {
+    const { host, node, fleet, reached, excluded } = from;
     if (reached?.isNew !== true) return [];
     return [...reached.ways].flatMap(([probe, end], rank): readonly Problem[] => {
       if (end !== 'silent' && end !== 'forbidden') return [];
       const target = probeTarget(node, fleet, probe);
       const peer = target?.host === undefined ? undefined : byName.get(target.host);
       if (target === undefined || target.host === host) return [];
+      const isExcluded = excluded?.has(target.host ?? '') === true;
       // A host that does not answer fleet either is reported as unreachable.
-      if (target.host !== undefined && peer === undefined) return [];
+      if (target.host !== undefined && peer === undefined && !isExcluded) return [];
       const [protocol = '', address = '', port = ''] = probe.split(' ');
       if (kind !== (target.host === undefined ? 'outside' : protocol)) return [];
       const name = isIP(address) !== 0 && target.host !== undefined ? `${target.host} (${address})` : address;
-      // fleet will open its own firewall later. A used UDP port does not answer either.
-      if (peer !== undefined && opensPorts(peer)) return [];
+      const adviceOf = (at: typeof from, kind: Path['kind']): string | undefined =>
+        adviceForPaths(
+          at,
+          hosts,
+          (path) => path.kind === kind && path.protocol === protocol && path.port === Number(port),
+        );
+      const advice = peer && (adviceOf(peer, 'node') ?? adviceOf(from, 'outgoing'));
+      if (peer !== undefined && advice === undefined && opensPorts(peer, hosts)) return [];
+      // An excluded node may just be down, which stops the new node only if it joins there.
+      const isHarmless =
+        isExcluded && !(target.what === 'API' && node.role === 'agent' && target.host === apiOf(node).server);
+      // A used UDP port does not answer either.
       const isTaken = peer?.listeners?.some((one) => one.protocol === 'udp' && one.port === Number(port));
       if (protocol === 'udp' && end === 'silent' && (peer?.reached?.isNew !== true || isTaken === true))
         return [];
       return [
         {
-          severity: protocol === 'udp' ? 'warning' : 'error',
+          severity: protocol === 'udp' || isHarmless ? 'warning' : 'error',
           host,
           rank,
           evidence: `${port}/${protocol} of ${name} (${target.what}) ${end === 'forbidden' ? 'is refused by a firewall' : 'does not answer'}`,
           fix:
             target.host === undefined
               ? 'Allow the connection, set a proxy, set binary_source: control, or use airgap_dir.'
-              : 'Open it in the firewalls of the host and in between, or set manage_firewall: true (check lists what is blocked).',
+              : isExcluded
+                ? `Include ${target.host} in the run: fleet neither tests nor opens the firewall of a node outside the limit.`
+                : (advice ??
+                  'Open it in the security groups, routers and other firewalls between the nodes.'),
         },
       ];
     });

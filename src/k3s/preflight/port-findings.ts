@@ -1,5 +1,6 @@
 import { commaParts, listed } from '../../core/words.ts';
 import { type Listener, listeners } from '../facts/preflight.ts';
+import { needsOf } from '../host/firewall-needs.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
 import { clusterCharts } from '../node/cluster-charts.ts';
 import { componentFlags } from '../rules/component-settings.ts';
@@ -9,7 +10,6 @@ import type { Role } from '../rules/paths.ts';
 import { type CheckedHost, isFresh } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
 import { error, type Problem, warning } from './finding.ts';
-import { needsOf } from './reach-targets.ts';
 
 interface LocalPort {
   readonly port: number;

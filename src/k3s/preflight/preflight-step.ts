@@ -4,12 +4,13 @@ import type { Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, refuse, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { askNodes, companions } from '../host/companions.ts';
 import { finalRelease } from '../node/coming-releases.ts';
+import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease } from '../node/queries.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { allChecks } from './all-checks.ts';
 import { factOf } from './check-query.ts';
-import { checkedHost } from './checked-host.ts';
+import { checkedHost, excludedNodes } from './checked-host.ts';
 import { overrideBlocksChange, preflightWarnings } from './error-codes.ts';
 import { evidenceOf, type Finding, fixesOf } from './finding.ts';
 import { queriesOf, runChecks } from './run-checks.ts';
@@ -86,12 +87,16 @@ function findingsOf({ release: next, ...results }: Observed, host: HostView): re
     findingsCache.set(first, { ...last, inputs });
     return last.findings;
   }
+  const excluded = excludedNodes(k3sNode(host).cluster.nodes, nodes);
   const hosts = nodes.flatMap((node) => {
     const own = queries.map(([name, query]) => [
       name,
       'onControl' in query ? results[name] : (results[name] as ReadonlyMap<string, unknown>).get(node.name),
     ]);
-    return checkedHost(node, host.fleet, Object.fromEntries(own), { askedMs: slowQueryMs, release }) ?? [];
+    return (
+      checkedHost(node, host.fleet, Object.fromEntries(own), { askedMs: slowQueryMs, release, excluded }) ??
+      []
+    );
   });
   const findings = runChecks(allChecks, hosts);
   findingsCache.set(first, { inputs, findings });

@@ -3,10 +3,9 @@ import { tcpPort } from '../../ansible/facts/port.ts';
 import { oncePer } from '../../core/once-per.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
-import { type FirewallNeeds, firewallNeeds, type ResolvedOpening } from '../host/firewall-needs.ts';
+import { knownOpenings, needsOf, type ResolvedOpening } from '../host/firewall-needs.ts';
 import type { Cluster } from '../inventory/cluster.ts';
-import { defaultOf } from '../inventory/variables.ts';
-import { balancedEndpoint, endpointPort, listenPortOf, mayHaveKeptPort } from '../node/api-address.ts';
+import { balancedEndpoint, endpointPort } from '../node/api-address.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import type { CheckQueries } from './check-query.ts';
 import { lookupS, type ReachTargets, reachOf } from './facts/reach.ts';
@@ -121,11 +120,7 @@ function serverTargetsOf(node: K3sNodeView, fleet: Fleet): readonly Target[] {
   const { servers } = node.cluster;
   const [first] = servers;
   if (first === undefined) return [];
-  const isPortKnown = node.settings.apiPort === defaultOf('api_port') || !mayHaveKeptPort(node);
-  const apiPort = listenPortOf(k3sNode(viewOf(first, fleet)));
-  const openings = needsOf(first, fleet).openings.filter(
-    (opening) => isPortKnown || opening.protocol !== 'tcp' || opening.first !== apiPort,
-  );
+  const openings = knownOpenings(first, fleet);
   return [
     ...servers.flatMap((each) => openings.flatMap((opening) => portsOf(opening, each))),
     ...downloadTargets(node),
@@ -154,17 +149,6 @@ interface Ring {
 function wayOf({ protocol, address, port, what, host }: Target): readonly [string, ProbeTarget] {
   return [`${protocol} ${address} ${port}`, { what, host }];
 }
-
-const noneReported: ReadonlyMap<string, undefined> = new Map();
-
-/** Calculated once, because every node needs the ports of the first server and the first agent. */
-export const needsOf = oncePer(
-  (host: Host, fleet: Fleet): Pick<FirewallNeeds, 'openings' | 'pods' | 'services'> => {
-    const view = viewOf(host, fleet);
-    const needs = firewallNeeds(k3sNode(view), view, undefined, noneReported);
-    return 'because' in needs ? { openings: [], pods: [], services: [] } : needs;
-  },
-);
 
 function portsOf({ what, group, protocol, first, last }: ResolvedOpening, on: Host): readonly Target[] {
   return Array.from({ length: last - first + 1 }, (_, index) => ({

@@ -2,11 +2,14 @@ import type { CompiledPlay } from '../../ansible/playbook/compile-play.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { allEntries, stepsOf } from '../../engine/tasks/entries.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
+import { apiNotReached } from '../host/error-codes.ts';
 import type { KubeconfigOutcome } from '../kubeconfig/fetch-kubeconfig.ts';
 import { type KubeconfigResult, k3sKubeconfigStep, kubeconfigIn } from '../kubeconfig/kubeconfig.ts';
+import { k3sNode } from '../node/node.ts';
 import type { ClusterRun } from '../operation/cluster-run.ts';
-import type { OperationContext } from '../operation/context.ts';
+import { type OperationContext, warn } from '../operation/context.ts';
 import { type ApprovalOptions, applyRun, type RunOutcome, succeeded } from '../operation/run.ts';
+import { apiFailureOf } from '../preflight/facts/api-access.ts';
 
 /** What a user needs after `up`. */
 export interface ClusterSummary extends ClusterState {
@@ -54,7 +57,16 @@ export async function applyUntilUsable(
   const kubeconfig = kubeconfigIn(results.get(k3sKubeconfigStep));
   const merged = kubeconfig === undefined ? {} : { kubeconfig };
   if (!succeeded(outcome) || state === undefined) return { ...outcome, ...merged };
+  if (kubeconfig !== undefined) await warnWithoutApiAccess(run, context);
   return { ...outcome, ...merged, cluster: { ...state, name: run.clusterName, ...merged } };
+}
+
+async function warnWithoutApiAccess(
+  { firstNode, open }: ClusterRun,
+  context: OperationContext,
+): Promise<void> {
+  const failure = await apiFailureOf(k3sNode(firstNode), open);
+  if (failure !== undefined) warn(context, apiNotReached(failure));
 }
 
 /** Nothing was approved, so the play keeps only the steps that wait for a node or check it. */

@@ -4,7 +4,10 @@ import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
 import type { HostView, Plan } from '../../../src/engine/step.ts';
 import { type K3sFirewalld, parseK3sFirewalld, parseNodeAddresses } from '../../../src/k3s/facts/firewall.ts';
 import { k3sFirewallStep } from '../../../src/k3s/host/firewall.ts';
+import { type FirewallNeeds, firewallNeeds } from '../../../src/k3s/host/firewall-needs.ts';
+import { desiredOf, firewalldClients } from '../../../src/k3s/host/firewalld-files.ts';
 import { readUfwRule } from '../../../src/k3s/host/ufw.ts';
+import { k3sNode } from '../../../src/k3s/node/node.ts';
 import {
   containsNetwork,
   normalNetwork,
@@ -302,11 +305,6 @@ describe('ufw', () => {
       }),
     );
     expect(unheard.join('\n')).not.toContain('delete');
-    // A rule of others that blocks a port stays, with a warning.
-    const denied = planOn(host, { ufw: ufwWith(['deny 6443/tcp', ...own]) });
-    expect(denied.because).toContain(
-      'warning: rules that fleet does not manage still block 6443/tcp (API) from any',
-    );
   });
 
   test("absent removes only fleet's rules", async () => {
@@ -323,23 +321,6 @@ describe('ufw', () => {
       'ufw route delete allow to 10.42.0.0/16',
     ]);
     expect(planOn(host, { ufw: ufwWith(['allow 6443/tcp']) }, { state: 'absent' }).verdict).toBe('unchanged');
-  });
-
-  test('check reports what would be blocked', async () => {
-    const host = await cluster(['s1'], ['a1'], { manage_firewall: 'check' }, 's1');
-    const check = (rules: readonly string[], more = '') =>
-      planOn(host, { ufw: ufwWith(rules, more), ufwIpv6: false });
-    expect(check(['allow 22/tcp', 'allow from 10.0.0.1', 'allow 6443/tcp'])).toEqual({
-      verdict: 'unchanged',
-      because:
-        'warning: ufw would block 10250/tcp (kubelet) from 10.0.1.1, 8472/udp (flannel vxlan) from 10.0.1.1, everything from 10.42.0.0/16, 10.43.0.0/16 (manage_firewall is check: nothing is changed)',
-    });
-    expect(check(['allow from 10.0.0.0/8', 'allow 6443']).because).toBe(
-      'ufw is active and allows what k3s needs',
-    );
-    expect(check(['deny 10250/tcp', 'allow from 10.0.0.0/8', 'allow 6443']).because).toContain(
-      'would block 10250/tcp (kubelet) from 10.0.0.1, 10.0.1.1 (',
-    );
   });
 });
 
@@ -379,7 +360,7 @@ const policies = '=policies\nallow-host-ipv6\n  target: CONTINUE\n';
 function firewalldWith(parts: { zones?: string; permanent?: string; policies?: string } = {}): K3sFirewalld {
   const zones = parts.zones ?? publicZone;
   return parseK3sFirewalld(
-    `=installed\n=running\npublic\n=zones\n${zones}\n=permanent\n${parts.permanent ?? zones}\n${parts.policies ?? policies}`,
+    `=installed\n=running\n=zones\n${zones}\n=permanent\n${parts.permanent ?? zones}\n${parts.policies ?? policies}`,
   );
 }
 
@@ -405,8 +386,7 @@ describe('firewalld', () => {
       '<rule family="ipv6"><source ipset="fleet-k3s-servers-ipv6"/><port port="2379-2380" protocol="tcp"/><accept/></rule>',
     );
     const reload = plan.actions.at(-1);
-    expect(reload?.kind === 'run' ? reload.script.text.split('\n') : []).toEqual([
-      'set -e',
+    expect(reload?.kind === 'run' ? reload.script.text.match(/^firewall-cmd .*/gm) : []).toEqual([
       'firewall-cmd -q --check-config',
       'firewall-cmd -q --reload',
       'firewall-cmd -q --zone=public --add-port=8080/tcp',
@@ -430,18 +410,89 @@ describe('firewalld', () => {
     expect(JSON.stringify(plan)).toContain('address=\\"10.43.0.0/16');
   });
 
-  test('check reports what would be blocked', async () => {
-    const host = await cluster(['s1'], ['a1'], { manage_firewall: 'check' }, 'a1');
-    const four = new Map([
-      ['s1', ['10.0.0.1']],
-      ['a1', ['198.51.100.4']],
+  test('other addresses need no reload, and never overlap', async () => {
+    const host = await cluster(['s1'], ['a1'], { manage_firewall: true }, 's1');
+    const { files, ipsets, zoneEntries, policyEntries } = desiredOf(
+      firewallNeeds(k3sNode(host), host, ['192.0.2.1'], addresses) as FirewallNeeds,
+      new Set(),
+    );
+    const firewalld = {
+      ...firewalldWith(),
+      files,
+      ipsets,
+      zones: new Map([['fleet-k3s-pods', { target: 'ACCEPT', entries: zoneEntries }]]),
+      policies: new Map([['fleet-k3s-nodes', { target: 'CONTINUE', entries: policyEntries }]]),
+    };
+    expect(firewalldClients(firewalld)).toEqual(['192.0.2.1']);
+    const plan = planOn(
+      host,
+      { firewalld, addresses: new Map() },
+      { api_clients: ['192.0.2.0/24', '192.0.2.9'] },
+    );
+    const load = plan.verdict === 'change' ? plan.actions.at(-1) : undefined;
+    expect(load?.kind === 'run' && load.script.text.split('\n').slice(1)).toEqual([
+      'firewall-cmd -q --ipset=fleet-k3s-clients-ipv4 --remove-entry=192.0.2.1',
+      'firewall-cmd -q --ipset=fleet-k3s-clients-ipv4 --add-entry=192.0.2.0/24',
     ]);
-    expect(planOn(host, { firewalld: firewalldWith(), addresses: four }).because).toBe(
-      'warning: firewalld would block 10250/tcp (kubelet) from 10.0.0.1, 10.0.1.1, 8472/udp (flannel vxlan) from 10.0.0.1, 10.0.1.1, 198.51.100.4, everything from 10.42.0.0/16, 10.43.0.0/16 (manage_firewall is check: nothing is changed)',
-    );
-    const open = `${publicZone}\ntrusted (active)\n  target: ACCEPT\n  sources: 10.0.0.0/8 198.51.100.0/24\n`;
-    expect(planOn(host, { firewalld: firewalldWith({ zones: open }), addresses: four }).because).toBe(
-      'firewalld is active and allows what k3s needs',
-    );
   });
+});
+
+describe('with manage_firewall unset', () => {
+  const pod = { kind: 'pod', what: 'pods to their node' };
+  const api = (from: string) => `allow from ${from} to any port 6443 proto tcp comment 'fleet-k3s API'`;
+  test.each<
+    [
+      string,
+      {
+        closed?: object[];
+        rules?: string[];
+        vars?: Record<string, unknown>;
+        client?: string;
+        balancers?: string[];
+      },
+      string | undefined,
+    ]
+  >([
+    ['a firewall that blocks pods', { closed: [pod] }, 'the control node (192.0.2.1)'],
+    ['rules that cannot be tested', {}, 'the control node (192.0.2.1)'],
+    ['a firewall that blocks nothing', { closed: [] }, undefined],
+    ['one that blocks only the control node', { closed: [{ kind: 'client' }] }, undefined],
+    [
+      'one that blocks an address that no node has',
+      { closed: [{ kind: 'node', peer: { name: 'a1', address: '203.0.113.1' } }] },
+      undefined,
+    ],
+    ['a colleague', { closed: [], rules: [api('192.0.2.2')] }, 'the control node (192.0.2.1), 192.0.2.2'],
+    ['a drift report', { closed: [], rules: [api('192.0.2.2')], vars: { reports_drift: true } }, '192.0.2.2'],
+    ['rules from manage_firewall: true', { closed: [], rules: [api('any')] }, 'everyone'],
+    [
+      'firewall_api_clients',
+      { closed: [], rules: [api('192.0.2.2')], vars: { firewall_api_clients: ['198.51.100.0/24'] } },
+      '198.51.100.0/24',
+    ],
+    ['firewall_api_clients: any', { closed: [pod], vars: { firewall_api_clients: ['any'] } }, 'everyone'],
+    [
+      'a load balancer, and fleet on a node',
+      { closed: [pod], client: '10.0.1.1', balancers: ['10.0.0.99'] },
+      '10.0.0.99',
+    ],
+  ])(
+    '%s',
+    async (_name, { closed, rules = [], vars = {}, client = '192.0.2.1', balancers = [] }, clients) => {
+      const plan = planOn(
+        await cluster(['s1'], ['a1'], vars, 's1'),
+        { ufw: ufwWith(rules), closedPaths: { filters: [{ firewall: 'ufw', closed }], client, balancers } },
+        { api_clients: vars.firewall_api_clients ?? ['any'] },
+      );
+      expect(plan).toMatchObject(
+        clients === undefined
+          ? { verdict: 'unchanged' }
+          : {
+              dangers: [
+                { kind: 'opens', what: expect.stringContaining(`ufw on s1: 6443/tcp (API) to ${clients};`) },
+              ],
+            },
+      );
+    },
+  );
 });

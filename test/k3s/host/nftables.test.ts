@@ -68,8 +68,8 @@ function fragmentIn(found: Plan<unknown>): string {
 
 test('finds the chains of the user', () => {
   expect(said({ chains }).chains).toEqual([
-    { family: 'inet', table: 'filter', chain: 'input', hook: 'input', policy: 'drop' },
-    { family: 'inet', table: 'filter', chain: 'forward', hook: 'forward', policy: 'drop' },
+    { family: 'inet', table: 'filter', chain: 'input', hook: 'input', isTemporary: false },
+    { family: 'inet', table: 'filter', chain: 'forward', hook: 'forward', isTemporary: false },
   ]);
   expect(said({ config }).config).toEqual({ path: '/etc/nftables.conf', text: config });
 });
@@ -129,10 +129,13 @@ insert rule inet filter forward ip daddr { 10.42.0.0/16 } accept
     expect(await plan(said({ config }))).toMatchObject({ because: 'no firewall is active' });
   });
 
-  test('check changes nothing', async () => {
-    const told = await plan(said({ chains, config }), { manage_firewall: 'check' });
-    expect(told).toMatchObject({ verdict: 'unchanged' });
-    expect(told.because).toMatch(/^warning: nftables would block 6443\/tcp \(API\) from any, 2379-2380\/tcp/);
+  test('keep the addresses of a node that has not reported them', async () => {
+    const fragment = fragmentIn(await plan(said({ chains, config })));
+    const host = (await nodesOf({ servers: ['s1', 's2', 's3'], agents: ['a1', 'a2'] }))('s1');
+    const observed = { addresses: new Map(), ports: new Map(), nftables: said({ chains, config, fragment }) };
+    const next = fragmentIn(k3sFirewallStep.plan(observed, {}, host));
+    expect(next).toContain('ip6 saddr { fd00::1 } udp dport { 8472 }');
+    expect(next).toContain('input tcp dport { 6443 }');
   });
 
   test('absent does nothing without rules of fleet', async () => {

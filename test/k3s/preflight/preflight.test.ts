@@ -45,6 +45,7 @@ const well: HostFacts = {
 const running = { state: 'active' } as InUse;
 const stopped = { state: 'inactive' } as InUse;
 const absent = { state: 'absent' } as InUse;
+const managedUfw = { vars: { manage_firewall: true }, ufw: { active: true, added: [] } };
 
 function host(
   name: string,
@@ -398,10 +399,7 @@ describe('preflight', () => {
     ],
     [
       'a firewall that fleet opens later',
-      [
-        host('s1', { vars: { manage_firewall: true } }, { firewalls: ['ufw'] }),
-        host('a1', { reached: reached({ 'tcp 10.0.0.1 6443': 'silent' }) }),
-      ],
+      [host('s1', managedUfw), host('a1', { reached: reached({ 'tcp 10.0.0.1 6443': 'silent' }) })],
       [],
     ],
     [
@@ -592,11 +590,8 @@ describe('what fleet up mends', () => {
     ],
     [
       'an API behind a firewall that fleet opens',
-      [
-        host('s1', { service: running, vars: { manage_firewall: true } }, { firewalls: ['ufw'] }),
-        host('a1', { apiPort: 'closed' }),
-      ],
-      [['warning a1 api-endpoint, mended', 'it opens the port in the firewall of s1 (manage_firewall)']],
+      [host('s1', { service: running, ...managedUfw }), host('a1', { apiPort: 'closed' })],
+      [['warning a1 api-endpoint, mended', 'it opens the port in the firewall of s1']],
     ],
   ])('%s', async (_name, hosts, desired) => {
     const observed = await rowsOf(...hosts);

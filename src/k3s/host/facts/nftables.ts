@@ -13,7 +13,8 @@ export interface BaseChain {
   readonly table: string;
   readonly chain: string;
   readonly hook: 'input' | 'forward';
-  readonly policy: 'accept' | 'drop';
+  /** The configuration does not create it at boot. */
+  readonly isTemporary: boolean;
 }
 
 /** The rules from nftables' own configuration file, without those of ufw, firewalld, iptables and k3s. */
@@ -31,9 +32,14 @@ export const k3sNftables: Fact<K3sNftables> = {
   key: 'firewall:k3s-nftables',
   sh: sh`${withSbin}
 if [ -f ${fragmentPath} ]; then echo =fragment; cat ${fragmentPath}; fi
-for f in /etc/nftables.conf /etc/sysconfig/nftables.conf /etc/nftables.nft; do if [ -f "$f" ]; then echo "=config $f"; cat "$f"; break; fi; done
+for f in /etc/nftables.conf /etc/sysconfig/nftables.conf /etc/nftables.nft; do if [ -f "$f" ]; then echo "=config $f"; cat "$f"; echo; break; fi; done
 if command -v nft >/dev/null 2>&1; then
-  echo =chains; nft list chains 2>/dev/null
+  chains=$(nft list chains 2>/dev/null); echo =chains; echo "$chains"
+  # With -c the kernel only checks whether the chain would exist after a boot.
+  echo =temporary; echo "$chains" | awk '$1 == "table" { table = $2 " " $3 } $1 == "chain" { chain = $2 } /filter hook (input|forward) / { print table, chain }' |
+    while read -r family table chain; do
+      printf '%s\\n' "delete table $family $table" "include \\"$f\\"" "insert rule $family $table $chain counter" | nft -c -f - >/dev/null 2>&1 || echo "$family $table $chain"
+    done
   echo =marks; nft list ruleset 2>/dev/null | sed -n ${`s/.*comment "${managedPrefix} \\([0-9a-f]*\\)".*/\\1/p`}
 fi; true`,
   parse: ({ stdout }) => parseK3sNftables(stdout),
@@ -41,13 +47,13 @@ fi; true`,
 
 /** The output has sections, each starting with a line `=kind path`. */
 export function parseK3sNftables(stdout: string): K3sNftables {
-  const parts = `\n${stdout}`.split(/\n(?==(?:fragment|config .*|chains|marks)\n)/).slice(1);
+  const parts = `\n${stdout}`.split(/\n(?==(?:fragment|config .*|chains|temporary|marks)\n)/).slice(1);
   const part = (name: string) => parts.find((each) => new RegExp(`^=${name}\\b`).test(each));
   const body = (text: string | undefined) => text?.slice(text.indexOf('\n') + 1);
   const config = part('config');
   const ended = (text: string | undefined) => text?.replace(/\n*$/, '\n');
   return {
-    chains: parseChains(body(part('chains')) ?? ''),
+    chains: parseChains(body(part('chains')) ?? '', (body(part('temporary')) ?? '').split('\n')),
     config:
       config === undefined
         ? undefined
@@ -63,19 +69,26 @@ const foreignTables = /^(?:firewalld|kube-proxy|kube-router|docker|cni|flannel|l
 // table inet filter {
 // 	chain input {
 // 		type filter hook input priority filter; policy drop;
-function parseChains(listing: string): readonly BaseChain[] {
+function parseChains(listing: string, temporary: readonly string[]): readonly BaseChain[] {
   const found: BaseChain[] = [];
   let [family, table, chain] = ['', '', ''];
   for (const line of listing.split('\n')) {
     [, family = family, table = table] = /^table (\S+) (\S+) \{/.exec(line) ?? [];
     [, chain = chain] = /^\s+chain (\S+) \{/.exec(line) ?? [];
-    const [, hook, policy = 'accept'] =
-      /\btype filter hook (input|forward) [^;]*;(?: policy (accept|drop);)?/.exec(line) ?? [];
-    // Names in capitals are from iptables.
+    const [, hook] = /\btype filter hook (input|forward) /.exec(line) ?? [];
+    // Names in capitals are from iptables, which has no tables of the family inet.
     const isOwn =
-      /^(?:inet|ip|ip6)$/.test(family) && !foreignTables.test(table) && chain !== chain.toUpperCase();
+      /^(?:inet|ip|ip6)$/.test(family) &&
+      !foreignTables.test(table) &&
+      (family === 'inet' || chain !== chain.toUpperCase());
     if (isOwn && (hook === 'input' || hook === 'forward'))
-      found.push({ family, table, chain, hook, policy: policy === 'drop' ? 'drop' : 'accept' });
+      found.push({
+        family,
+        table,
+        chain,
+        hook,
+        isTemporary: temporary.includes(`${family} ${table} ${chain}`),
+      });
   }
   return found;
 }

@@ -15,7 +15,7 @@ export interface SourceReached {
 }
 
 /** As for the download itself. The resolver waits 5 s for each DNS server that does not answer. */
-const timeoutMs = scaled(15_000);
+const downloadTimeoutMs = scaled(15_000);
 
 /**
  * Tests whether this machine can connect to the hosts of some URLs, without a download.
@@ -33,7 +33,8 @@ async function sourceReached(url: string): Promise<SourceReached> {
   try {
     const proxy = proxyFor(new URL(url));
     const { hostname, port } = proxy ?? hostAndPort(new URL(url));
-    return { url, proxy: proxy?.host, failure: await connectionFailure(hostname, port) };
+    const error = await connectionError(hostname, port, downloadTimeoutMs);
+    return { url, proxy: proxy?.host, failure: error && whyFailed(error) };
   } catch (error) {
     // The proxy variable is invalid.
     return { url, proxy: undefined, failure: whyFailed(error) };
@@ -48,16 +49,22 @@ export function hostAndPort({ hostname, port, protocol }: URL): {
   return { hostname: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? defaultPort : Number(port) };
 }
 
-function connectionFailure(host: string, port: number): Promise<string | undefined> {
+export function connectionError(
+  host: string,
+  port: number,
+  timeoutMs: number,
+): Promise<NodeJS.ErrnoException | undefined> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });
-    const end = (failure: string | undefined): void => {
+    const end = (failure: Error | undefined): void => {
       cancelDeadline();
       socket.destroy();
       resolve(failure);
     };
-    const cancelDeadline = startDeadline(timeoutMs, () => end(`no answer within ${timeoutMs / 1000} s`));
+    const cancelDeadline = startDeadline(timeoutMs, () =>
+      end(new Error(`no answer within ${timeoutMs / 1000} s`)),
+    );
     socket.once('connect', () => end(undefined));
-    socket.once('error', (error) => end(whyFailed(error)));
+    socket.once('error', end);
   });
 }

@@ -1,0 +1,49 @@
+import { isIP } from 'node:net';
+import { orElse } from '../../../core/or-else.ts';
+import { whyFailed } from '../../../core/system-failure.ts';
+import { scaled } from '../../../core/timeout-factor.ts';
+import type { OpenConnection } from '../../../engine/hosts/sessions.ts';
+import { proxyFor } from '../../../engine/http/proxy.ts';
+import { serverAt } from '../../node/api-address.ts';
+import { clientUrl, type K3sNodeView } from '../../node/node.ts';
+import { lookupS } from './reach.ts';
+import { connectionError, hostAndPort } from './sources.ts';
+
+/** Why the control node cannot connect to the address in its kubeconfig. */
+export interface ApiFailure {
+  readonly url: string;
+  /** The inventory name of the server at that address, if it is a server's. */
+  readonly server: string | undefined;
+  readonly reason: string;
+  readonly isRefused: boolean;
+}
+
+/** Enough for one lost packet, which TCP sends again after a second. */
+const connectTimeoutS = 3;
+
+/** `undefined` if the API answers, and behind a jump host or a proxy, where no direct connection is expected. Source: TCP. */
+export async function apiFailureOf(
+  node: K3sNodeView,
+  { hasJumpHost }: OpenConnection,
+): Promise<ApiFailure | undefined> {
+  const [first] = node.servers;
+  if (first === undefined) return undefined;
+  const url = clientUrl(node.peer(first));
+  const isDirect = orElse(() => proxyFor(new URL(url)) === undefined, false);
+  // The login reports wrong settings of SSH.
+  if (!isDirect || (await hasJumpHost?.(first).catch(() => true))) return undefined;
+  const { hostname, port } = hostAndPort(new URL(url));
+  const error = await connectionError(
+    hostname,
+    port,
+    scaled(1000 * (connectTimeoutS + (isIP(hostname) === 0 ? lookupS : 0))),
+  );
+  return (
+    error && {
+      url,
+      server: serverAt(hostname, node.cluster)?.name,
+      reason: whyFailed(error),
+      isRefused: error.code === 'ECONNREFUSED',
+    }
+  );
+}
