@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
-import { hostname } from 'node:os';
+import { hostname, networkInterfaces, uptime } from 'node:os';
 import { userName } from '../../core/local-system.ts';
+import { orElse } from '../../core/or-else.ts';
 
 /** How a lock names a run of this process. Earlier releases read and write the same line. */
 export function ownerOf(runId: string): string {
@@ -14,23 +15,36 @@ export function isOfThisProcess(owner: string): boolean {
 
 /** Names this boot of this machine and its process namespace: a PID is meaningless outside them. */
 export function machine(): string {
-  try {
-    const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-    return createHash('sha256')
-      .update(`${boot} ${readlinkSync('/proc/self/ns/pid')}`)
-      .digest('hex')
-      .slice(0, 12);
-  } catch {
-    return 'this machine';
-  }
+  return machineIds()[0] ?? 'this machine';
 }
 
-/** The machine and process that a lock's owner names. */
-export function lockOwnerOf(
-  owner: string,
-): { readonly machine: string; readonly process: number } | undefined {
-  const match = /process (\d+) of ([0-9a-f]{12}),/.exec(owner);
-  return match?.[2] === undefined ? undefined : { machine: match[2], process: Number(match[1]) };
+let knownIds: readonly string[] | undefined;
+
+/** The name that this process writes, and those that other processes here may have written. */
+function machineIds(): readonly string[] {
+  knownIds ??= (orElse(linuxIdentity, undefined) ?? orElse(portableIdentities, [])).map((identity) =>
+    createHash('sha256').update(identity).digest('hex').slice(0, 12),
+  );
+  return knownIds;
+}
+
+function linuxIdentity(): readonly string[] {
+  const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  return [`${boot} ${readlinkSync('/proc/self/ns/pid')}`];
+}
+
+/**
+ * For macOS and Windows. Clones of a CI runner share their host name, so the network cards and the boot time count too. macOS keeps
+ * changing the MAC addresses of cards that have only IPv6. The boot time comes from two clocks, and varies by a second or two.
+ */
+function portableIdentities(): readonly string[] {
+  const cards = Object.values(networkInterfaces())
+    .flatMap((addresses = []) => addresses)
+    .filter(({ family, mac }) => family === 'IPv4' && mac !== '00:00:00:00:00:00')
+    .map(({ mac }) => mac)
+    .sort();
+  const bootS = Math.round(Date.now() / 1000 - uptime());
+  return [0, -1, 1, -2, 2].map((offsetS) => `${hostname()} ${cards.join()} ${bootS + offsetS}`);
 }
 
 export function runIdOf(owner: string): string {
@@ -39,10 +53,10 @@ export function runIdOf(owner: string): string {
 
 /** Whether a lock's owner was a process of this machine that has ended. Its lock is taken over at once. */
 export function isDead(owner: string): boolean {
-  const run = lockOwnerOf(owner);
-  if (run === undefined || run.machine !== machine()) return false;
+  const [, pid, id = ''] = /process (\d+) of ([0-9a-f]{12}),/.exec(owner) ?? [];
+  if (!machineIds().includes(id)) return false;
   try {
-    process.kill(run.process, 0);
+    process.kill(Number(pid), 0);
     return false;
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'ESRCH';

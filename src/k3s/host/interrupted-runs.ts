@@ -3,12 +3,11 @@ import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import { count } from '../../core/wording.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask, askControl } from '../../engine/fact.ts';
+import { ask } from '../../engine/fact.ts';
 import { lockDirectory } from '../../engine/locks/lock-files.ts';
-import { lockOwnerOf } from '../../engine/locks/owner.ts';
 import { change, defineStep, unchanged } from '../../engine/step.ts';
 import { k3sNode } from '../node/node.ts';
-import { type Leftovers, type LocalProcesses, leftovers, localProcesses } from './facts/interrupted-runs.ts';
+import { type Leftovers, leftovers } from './facts/interrupted-runs.ts';
 
 const args = argumentsOf([], {
   parts: flag(
@@ -25,10 +24,10 @@ export const leftoversStep = defineStep({
   examples: ['- leftovers:\n', '- leftovers: {parts: true}\n'],
   look(_args, host) {
     const { k3sServerLocation, systemdDir } = k3sNode(host).settings;
-    return { left: ask(leftovers(k3sServerLocation, systemdDir)), here: askControl(localProcesses) };
+    return { left: ask(leftovers(k3sServerLocation, systemdDir)) };
   },
-  plan({ left, here }, args, host) {
-    const dead = left.lock !== undefined && isDead(left.lock, here) ? left.lock : undefined;
+  plan({ left }, args, host) {
+    const dead = left.lock?.isAbandoned === true ? left.lock : undefined;
     if (left.lock !== undefined && dead === undefined)
       return unchanged('another run holds the lock on this host');
     const paths = filesToRemove(left, args);
@@ -64,11 +63,4 @@ export const leftoversStep = defineStep({
 
 function filesToRemove(left: Leftovers, args: Static<typeof leftoversStep.args>): readonly string[] {
   return args.parts === true ? [...left.files, ...left.parts] : left.files;
-}
-
-function isDead(lock: NonNullable<Leftovers['lock']>, here: LocalProcesses): boolean {
-  const run = lockOwnerOf(lock.owner);
-  return (
-    lock.isStale || (run !== undefined && run.machine === here.machine && !here.processes.has(run.process))
-  );
 }

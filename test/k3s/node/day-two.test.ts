@@ -411,37 +411,28 @@ describe('labels and taints', () => {
 });
 
 describe('files of interrupted runs', () => {
-  const here = { machine: '0123456789ab', processes: new Set([7]) };
-  const owner = (process: number, machine = here.machine): string =>
-    `me@desk, process ${process} of ${machine}, run 20261121-000000-abcd`;
   const left = (more: object = {}) => ({ lock: undefined, jobs: [], files: [], parts: [], ...more });
 
   it.each<[string, object, string]>([
     ['nothing', left(), 'unchanged'],
-    ['the lock of a process that is no more', left({ lock: { owner: owner(8), isStale: false } }), 'change'],
-    ['a lock whose heart stands still', left({ lock: { owner: 'x', isStale: true } }), 'change'],
+    ['an abandoned lock', left({ lock: { owner: 'x', isAbandoned: true } }), 'change'],
     [
       'the lock of a run at work, and a job it has just ended',
-      left({ lock: { owner: owner(7), isStale: false }, jobs: ['/run/fleet/jobs/1'] }),
-      'unchanged',
-    ],
-    [
-      'the lock of a run on another machine',
-      left({ lock: { owner: owner(8, 'ba9876543210'), isStale: false } }),
+      left({ lock: { owner: 'x', isAbandoned: false }, jobs: ['/run/fleet/jobs/1'] }),
       'unchanged',
     ],
     ['a finished job', left({ jobs: ['/run/fleet/jobs/1'] }), 'change'],
     ['a file', left({ files: ['/etc/.fleet-0123~'] }), 'change'],
     ['the beginning of an upload', left({ parts: ['/usr/local/bin/.fleet-k3s-1.part'] }), 'unchanged'],
   ])('%s', async (_what, found, verdict) => {
-    const observed = { left: found, here };
+    const observed = { left: found };
     const host = (await nodesOf())('s1');
     expect(decided(leftoversStep, observed, host).verdict).toBe(verdict);
     if (verdict === 'change') expect(settled(leftoversStep, observed, host).verdict).toBe('unchanged');
   });
 
   it('partial uploads are removed if requested', async () => {
-    const observed = { left: left({ parts: ['/usr/local/bin/.fleet-k3s-1.part'] }), here };
+    const observed = { left: left({ parts: ['/usr/local/bin/.fleet-k3s-1.part'] }) };
     const plan = planned(leftoversStep, observed, { parts: true }, (await nodesOf())('s1'));
     expect(actionsIn(plan)).toEqual(['remove /usr/local/bin/.fleet-k3s-1.part']);
   });

@@ -1,21 +1,13 @@
-import { readdirSync } from 'node:fs';
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
-import type { ControlFact, Fact } from '../../../engine/fact.ts';
+import type { Fact } from '../../../engine/fact.ts';
 import { jobsDirectory } from '../../../engine/locks/lock-files.ts';
-import { readLock } from '../../../engine/locks/lock-state.ts';
-import { isOfThisProcess, machine } from '../../../engine/locks/owner.ts';
+import { parseLockState, readLock } from '../../../engine/locks/lock-state.ts';
+import { isOfThisProcess } from '../../../engine/locks/owner.ts';
 
 export interface Leftovers {
   /** Of another process. */
-  readonly lock:
-    | {
-        /** The process and machine of the run. */
-        readonly owner: string;
-        /** Its last heartbeat is so old that the run must have ended. */
-        readonly isStale: boolean;
-      }
-    | undefined;
+  readonly lock: { readonly owner: string; readonly isAbandoned: boolean } | undefined;
   /** Directories of jobs that no longer run. */
   readonly jobs: readonly string[];
   /** Temporary files that were not renamed to their final names. */
@@ -56,12 +48,12 @@ for folder in ${searched}; do
 done
 true`,
     parse: ({ stdout }) => {
-      const [owner] = linesOf(stdout, 'owner');
+      const { holder } = parseLockState(stdout);
       return {
         lock:
-          owner === undefined || isOfThisProcess(owner)
+          holder === undefined || isOfThisProcess(holder.owner)
             ? undefined
-            : { owner, isStale: /^stale$/m.test(stdout) },
+            : { owner: holder.owner, isAbandoned: holder.isAbandoned },
         jobs: linesOf(stdout, 'job'),
         files: linesOf(stdout, 'file'),
         parts: linesOf(stdout, 'part'),
@@ -69,24 +61,3 @@ true`,
     },
   };
 }
-
-/** The processes on the control node, to detect stale locks that it took. */
-export interface LocalProcesses {
-  readonly machine: string;
-  readonly processes: ReadonlySet<number>;
-}
-
-/** Source: /proc. Without it, a lock only expires by its heartbeat. */
-export const localProcesses: ControlFact<LocalProcesses> = {
-  key: 'runs-here',
-  read: async () => {
-    try {
-      return {
-        machine: machine(),
-        processes: new Set(readdirSync('/proc').map(Number).filter(Number.isInteger)),
-      };
-    } catch {
-      return { machine: '', processes: new Set() };
-    }
-  },
-};
