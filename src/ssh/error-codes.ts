@@ -190,26 +190,38 @@ interface RefusedLogin extends Destination, AuthReport {
   readonly mayUseOpenssh: boolean;
 }
 
+function isByPassword(method: string): boolean {
+  return method === 'password' || method === 'keyboard-interactive';
+}
+
 export const loginRefused = declareError('AUTH_FAILED', {
   explanation:
     'A host accepted none of the keys or passwords that fleet offered. With ssh_transport: ssh2, certificates and FIDO keys do not work.',
   message: ({ host, user, tried, hasTooManyAttempts }: RefusedLogin) =>
     `${host} refused the login of ${user}; tried ${tried.length === 0 ? 'nothing, because there is no key, no agent and no password' : tried.map(credentialText).join(', ')}${hasTooManyAttempts ? ' (the server disconnected after too many attempts)' : ''}`,
-  fix: ({
-    command,
-    hasTooManyAttempts,
-    agentErrors = [],
-    keyError,
-    methods,
-    isPasswordWithheld,
-    mayUseOpenssh,
-  }) =>
+  fix: (
+    {
+      command,
+      hasTooManyAttempts,
+      agentErrors = [],
+      keyError,
+      methods,
+      isPasswordWithheld,
+      mayUseOpenssh,
+      tried,
+    },
+    { audience },
+  ) =>
     [
       `Try \`${command}\`.`,
       hasTooManyAttempts && 'Set the right key (ansible_ssh_private_key_file) and set IdentitiesOnly=yes.',
       ...agentErrors.map((reason) => `The agent did not sign: ${reason}.`),
       keyError && `Also: ${keyError.message}.`,
       methods && `The server accepts: ${methods.join(', ')}.`,
+      methods?.some(isByPassword) &&
+        !tried.some(({ kind }) => isByPassword(kind)) &&
+        !isPasswordWithheld &&
+        `To log in with a password, ${audience === 'library' ? '' : 'add -k (--ask-pass) or '}set ansible_password.`,
       isPasswordWithheld && 'No password was sent, because the host key has changed.',
       !mayUseOpenssh && 'Certificates and FIDO keys need ssh_transport: openssh.',
     ]
@@ -459,8 +471,8 @@ export const becomePasswordMissing = declareError('BECOME_PASSWORD_MISSING', {
   explanation: 'Privilege escalation on a host needs a password, and none is set.',
   message: ({ host, loginUser, method, user, output }: Escalation) =>
     `${method} on ${host} asks ${loginUser} for a password to become ${user}${outputSuffix(output)}`,
-  fix: ({ host, loginUser, user }) =>
-    `Set ansible_become_password of ${host} (a vault or an environment variable keeps it out of the file), or let ${loginUser} become ${user} without one.`,
+  fix: ({ loginUser, user }, { audience }) =>
+    `${audience === 'library' ? 'Set' : 'Add -K (--ask-become-pass) to be asked for it. Or set'} ansible_become_password (a vault or an environment variable keeps it out of the file), or let ${loginUser} become ${user} without one.`,
   example: { ...escalation, output: 'sudo: a password is required' },
 });
 
@@ -469,8 +481,8 @@ export const becomePasswordWrong = declareError('BECOME_PASSWORD_WRONG', {
     "A host did not accept the become password. sudo and doas need the login user's password, and su the become user's.",
   message: (details: Escalation) =>
     `${details.method} on ${details.host} refused the password of ${accountOf(details)}${outputSuffix(details.output)}`,
-  fix: (details) =>
-    `Correct ansible_become_password of ${details.host} (the password of ${accountOf(details)}${details.method === 'su' ? '' : ', not of root'}); test it with \`${testCommand(details)}\` as ${details.loginUser}.`,
+  fix: (details, { audience }) =>
+    `Correct ansible_become_password of ${details.host}${audience === 'library' ? '' : ', or your answer to -K'} (the password of ${accountOf(details)}${details.method === 'su' ? '' : ', not of root'}); test it with \`${testCommand(details)}\` as ${details.loginUser}.`,
   example: { ...escalation, output: 'Sorry, try again.' },
 });
 

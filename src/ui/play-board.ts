@@ -3,7 +3,7 @@ import { hostsInWords } from '../core/host-names.ts';
 import { kept } from '../core/once-per.ts';
 import { count, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
-import { problemIn } from '../engine/events/event-error.ts';
+import { isFailedLogin, problemIn } from '../engine/events/event-error.ts';
 import type { Palette } from './color.ts';
 import type { Frame, LiveContent, Row, Summary } from './live-content.ts';
 import { isPassedOn } from './problem-view.ts';
@@ -169,7 +169,12 @@ export class PlayBoard implements LiveContent {
     } else if (event.status === 'failed') {
       const problem = problemIn(event);
       const cause = problem !== undefined && isPassedOn(problem) ? (host.rescued ?? event) : event;
-      this.#failed(event.host, cause, event.error?.code, reasonOf(cause));
+      this.#failed(
+        event.host,
+        isFailedLogin(cause.error) ? undefined : cause,
+        event.error?.code,
+        reasonOf(cause),
+      );
     }
   }
 

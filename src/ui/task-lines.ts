@@ -1,6 +1,7 @@
 import { formatDuration } from '../core/duration-text.ts';
 import { visible } from '../core/terminal-text.ts';
 import { indent, oneLine, taskTitle } from '../core/wording.ts';
+import { isFailedLogin } from '../engine/events/event-error.ts';
 import { stepNamed } from '../k3s/all-steps/step-library.ts';
 import type { Palette } from './color.ts';
 import { diffView } from './diff-view.ts';
@@ -44,6 +45,8 @@ function outcomeOf(event: TaskEnd, { green, yellow, cyan, red, bold }: Palette):
   if (summary !== undefined && status === 'changed') return oneLine(summary.past);
   if (summary !== undefined && status === 'failed')
     return `${red(bold('FAILED'))} to ${oneLine(summary.imperative)}`;
+  if (status === 'failed' && event.rescued !== true && isFailedLogin(event.error))
+    return `${red(bold('FAILED'))} to log in`;
   const words = {
     unchanged: green('unchanged'),
     changed: yellow('changed'),

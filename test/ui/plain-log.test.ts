@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { Event, EventOf } from '../../src/engine/event.ts';
+import { becomePasswordMissing } from '../../src/ssh/error-codes.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { HOLD_MS } from '../../src/ui/grouped-lines.ts';
 import { MAX_SILENCE_MS, type PlainOptions, PlainRenderer } from '../../src/ui/plain.ts';
@@ -261,4 +262,17 @@ describe('a silent log', () => {
     vi.advanceTimersByTime(MAX_SILENCE_MS);
     expect(out.text).toBe('');
   });
+});
+
+test('a missing sudo password names -K, and not the task that came first', () => {
+  const error = { ...becomePasswordMissing.example(), blame: 'run' as const, step: 'k3s_airgap' };
+  begin(['a']);
+  send(
+    did('a', '', { task: 'Check the folder', status: 'failed', summary: undefined, error }),
+    { kind: 'host-failed', host: 'a', error },
+    { kind: 'run-finished', status: 'failed', hosts: {}, durationMs: 1 },
+  );
+  expect(out.text).toContain('a: FAILED to log in');
+  expect(out.text).toContain('fix: Add -K');
+  expect(out.text).not.toMatch(/Check the folder|k3s_airgap/);
 });

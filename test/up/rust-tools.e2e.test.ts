@@ -60,7 +60,7 @@ describe.each(['ssh2', 'openssh'] as const)('sudo-rs over %s', (transport) => {
 
   test.each([
     ['a wrong password', 'ops', 'wrong-one', 'BECOME_PASSWORD_WRONG', 'Correct ansible_become_password'],
-    ['a missing password', 'ops', undefined, 'BECOME_PASSWORD_MISSING', 'Set ansible_become_password'],
+    ['a missing password', 'ops', undefined, 'BECOME_PASSWORD_MISSING', 'Add -K'],
     ['a user without a rule', 'guest', 'guest-password', 'BECOME_FAILED', 'Allow it in the sudoers'],
   ])('names %s', async (_, login, password, code, fix) => {
     await expect(run(login, password)).rejects.toMatchObject({ code, fix: expect.stringContaining(fix) });
