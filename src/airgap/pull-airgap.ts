@@ -88,7 +88,7 @@ export async function pullAirgap(
   const onNote = (text: string): void => note(context, text);
   const web = {
     ...(options.caFile === undefined ? {} : { caFiles: [options.caFile] }),
-    fix: 'Check the URL, the network and HTTPS_PROXY, then run the same command again: the download resumes.',
+    fix: 'Then run the same command again: the download resumes.',
     onRetry: onNote,
   };
   const request = await pullRequest(options, inventory, web);

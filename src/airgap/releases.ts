@@ -1,7 +1,7 @@
 import { usageError } from '../core/errors.ts';
 import { Web } from '../engine/http/web.ts';
 import type { WebOptions } from '../engine/http/web-retry.ts';
-import { type Channels, parseChannels, releaseOn } from '../k3s/rules/channels.ts';
+import { type Channels, exactVersionAdvice, parseChannels, releaseOn } from '../k3s/rules/channels.ts';
 import { type Stop, upgradePath } from '../k3s/rules/upgrade-path.ts';
 import { compareVersions, isChannel, type K3sVersion, mustParseVersion } from '../k3s/rules/version.ts';
 import { upgradePathNeedsTwoVersions } from './error-codes.ts';
@@ -13,9 +13,12 @@ export async function resolveVersions(
   channelsUrl: string,
   web: WebOptions,
 ): Promise<readonly K3sVersion[]> {
+  const fix = exactVersionAdvice(
+    withPath ? 'each minor version instead of an upgrade path' : desired.filter(isChannel).join(', '),
+  );
   const channels: Channels =
     withPath || desired.some(isChannel)
-      ? parseChannels(await new Web(web).text(channelsUrl), channelsUrl)
+      ? parseChannels(await new Web({ ...web, fix }).text(channelsUrl), channelsUrl)
       : new Map();
   return desiredReleases(desired, channels, withPath);
 }

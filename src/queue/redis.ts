@@ -20,6 +20,7 @@ import {
   redisTooOld,
   redisUnreachable,
 } from './error-codes.ts';
+import { RedisConnector } from './redis-connector.ts';
 
 /** Begins every key, also those of BullMQ. */
 export const PREFIX = 'fleet';
@@ -40,6 +41,7 @@ export async function connect(
 ): Promise<Redis> {
   const { host, port, database: db, user: username, password, tls, shown } = address;
   const redis = new Redis({
+    Connector: RedisConnector,
     host,
     port,
     db,

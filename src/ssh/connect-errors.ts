@@ -19,7 +19,7 @@ import {
   unreachableFromJumpHost,
 } from './error-codes.ts';
 import { fingerprint, type HostKeyVerdict, keyTypeOf, knownName } from './known-hosts.ts';
-import { formatAddress, jumpChainKey, knownAs, type Target } from './target.ts';
+import { dialOptionsOf, formatAddress, jumpChainKey, knownAs, type Target } from './target.ts';
 
 export function destinationOf(target: Target): Destination {
   return { host: target.name, address: formatAddress(target), command: sshCommand(target) };
@@ -52,8 +52,14 @@ export function socketError(target: Target, error: NodeJS.ErrnoException): Fleet
         host,
         cause: error,
       });
-    case 'ETIMEDOUT':
-      return connectTimedOut(target, 'dial');
+    case 'ETIMEDOUT': {
+      // One of several addresses has used up its share of the timeout.
+      const connectTimeoutMs =
+        error instanceof AggregateError
+          ? dialOptionsOf(target).autoSelectFamilyAttemptTimeout
+          : target.connectTimeoutMs;
+      return connectTimedOut({ ...target, connectTimeoutMs }, 'dial');
+    }
     case 'ECONNRESET':
     case 'EPIPE':
       return connectionDropped(target, error);

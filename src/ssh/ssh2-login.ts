@@ -18,7 +18,7 @@ import { commandAborted, REFUSED_FOR_MS } from './errors.ts';
 import { desiredHostKeys, type HostKeyContext, hostKeyRefusal } from './host-key.ts';
 import { ProxyCommandStream } from './proxy-command.ts';
 import { AuthAttempts, type SharedKeys } from './ssh2-auth.ts';
-import { jumpChainKey, type Target } from './target.ts';
+import { dialOptionsOf, jumpChainKey, type Target } from './target.ts';
 
 /**
  * A socket that sends the writes of one tick together. ssh2 writes the length, the content and the tag of each packet separately; without
@@ -112,6 +112,7 @@ function openSocket(target: Target): Duplex {
   return new GatheringSocket().setNoDelay().connect({
     host: target.hostName,
     port: target.port,
+    ...dialOptionsOf(target),
     ...(target.addressFamily === 'any' ? {} : { family: target.addressFamily === 'inet' ? 4 : 6 }),
   });
 }

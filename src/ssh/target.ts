@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { type DialOptions, dialOptions } from '../core/dial-options.ts';
 import { FleetError, usageError } from '../core/errors.ts';
 import { urlHost } from '../core/host-address.ts';
 import { expandVariables, userName } from '../core/local-system.ts';
@@ -287,4 +288,8 @@ export function jumpChainKey(jumps: readonly Target[]): string {
 /** The host's name and port in known_hosts. */
 export function knownAs({ hostKeyAlias, hostName, port }: Target): readonly [string, number] {
   return hostKeyAlias === undefined ? [hostName, port] : [hostKeyAlias, 22];
+}
+
+export function dialOptionsOf({ connectTimeoutMs, dialTimeoutMs = connectTimeoutMs }: Target): DialOptions {
+  return dialOptions(Math.min(connectTimeoutMs, dialTimeoutMs));
 }

@@ -35,7 +35,7 @@ export async function cachedRelease(
     true;
   if (has(desired)) return { folder, version: desired };
   const options = {
-    fix: 'Check the network and HTTPS_PROXY, then run the same command again: the download resumes. Or fetch k3s elsewhere with fleet airgap pull, and pass the directory with --from.',
+    fix: 'Then run the same command again: the download resumes. Or fetch k3s elsewhere with fleet airgap pull, and pass the directory with --from.',
     onRetry: listener.onNote,
   };
   const versions = await resolveVersions([desired], false, defaultOf('channels_url'), options);

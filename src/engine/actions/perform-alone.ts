@@ -7,7 +7,7 @@ import { controlNode } from '../hosts/action-clock.ts';
 import type { Known } from '../hosts/fact-store.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import { interrupted, pause } from '../hosts/interruption.ts';
-import { checksumIn, fetchText, fetchVerified } from '../http/download.ts';
+import { checksumIn, fetchText, fetchVerified, releaseAlternative } from '../http/download.ts';
 import { retryTimeoutMs } from '../http/web-retry.ts';
 import { handoverOf } from '../locks/fence.ts';
 import { type LocalFile, localFile } from '../transfer/local-file.ts';
@@ -127,7 +127,7 @@ async function sourceFile(
 ): Promise<LocalFile> {
   if (source.from === 'release') {
     const { url, name } = source.sums;
-    const sha256 = checksumIn(await fetchText(url, onRetry), name, url);
+    const sha256 = checksumIn(await fetchText(url, { onRetry, fix: releaseAlternative(url) }), name, url);
     return localFile(
       await fetchVerified(
         source.url,

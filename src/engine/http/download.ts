@@ -12,22 +12,30 @@ import { sumMissing } from './error-codes.ts';
 import { type OnProgress, partOf, Web } from './web.ts';
 import type { WebOptions } from './web-retry.ts';
 
-const options: WebOptions = {
-  attempts: 5,
-  firstPauseMs: 250,
-  fileMode: 0o600,
-  fix: 'Check the address, the network and HTTPS_PROXY; or set artifact_url to a mirror, or airgap_dir to a folder.',
-};
-const defaultWeb = new Web(options);
-const webWith = (onRetry: WebOptions['onRetry']): Web =>
-  onRetry === undefined ? defaultWeb : new Web({ ...options, onRetry });
+const options: WebOptions = { attempts: 5, firstPauseMs: 250, fileMode: 0o600 };
+
+type Reporting = Pick<WebOptions, 'fix' | 'onRetry'>;
+
+/** By their advice. They are shared, because each client parses the trusted CAs. */
+const clients = new Map<string | undefined, Web>();
+
+function webWith(reporting: Reporting): Web {
+  const create = (): Web => new Web({ ...options, ...reporting });
+  return reporting.onRetry === undefined ? kept(clients, reporting.fix, create) : create();
+}
+
+/** The advice if a file of a k3s release cannot be fetched. Any host but GitHub is a mirror already. */
+export function releaseAlternative(url: string): string {
+  const mirror = url.startsWith('https://github.com/') ? 'artifact_url to a mirror, or ' : '';
+  return `Or set ${mirror}airgap_dir to a folder.`;
+}
 
 /**
  * Fetches a small text, such as a checksum file, a channel or an install script.
  * @throws FleetError DOWNLOAD_FAILED, DOWNLOAD_TOO_LARGE
  */
-export async function fetchText(url: string, onRetry?: (text: string) => void): Promise<string> {
-  return webWith(onRetry).text(url);
+export async function fetchText(url: string, reporting: Reporting = {}): Promise<string> {
+  return webWith(reporting).text(url);
 }
 
 /**
@@ -43,7 +51,9 @@ export async function fetchVerified(
   const path = join(cacheFolder(), 'sha256', sha256);
   // Several hosts may need the same file at once: they share one download.
   return kept(fetching, path, () =>
-    fetchInto(webWith(onRetry), path, url, sha256, onProgress).finally(() => fetching.delete(path)),
+    fetchInto(webWith({ onRetry, fix: releaseAlternative(url) }), path, url, sha256, onProgress).finally(() =>
+      fetching.delete(path),
+    ),
   );
 }
 

@@ -6,6 +6,9 @@ interface FailedDownload {
   readonly url: string;
   /** The URL without secrets, and the proxy on the way to it. */
   readonly place: string;
+  /** The origin that failed, if the URL redirects to another one. */
+  readonly redirect?: string;
+  readonly hasProxy?: boolean;
   readonly reason: string;
   readonly attempts: number;
   /** Of the last response, if it was an error. */
@@ -22,7 +25,11 @@ interface FailedDownload {
 }
 
 function downloadAdvice(download: FailedDownload): string {
-  const { url, misread, caFile, advice = 'Check the address, the network and HTTPS_PROXY.' } = download;
+  const { url, misread, caFile, redirect, hasProxy, advice } = download;
+  const check =
+    redirect === undefined
+      ? `Check the address, the network and ${hasProxy === true ? 'the proxy' : 'HTTPS_PROXY'}.`
+      : `Check that ${hasProxy === true ? 'the proxy' : 'the network'} also allows ${redirect}.`;
   const hint = misread === undefined ? '' : ` In NO_PROXY write ${misread[1]} instead of ${misread[0]}.`;
   const slow = download.isTimeout === true ? ` ${slowHostAdvice}` : '';
   const ca =
@@ -32,7 +39,7 @@ function downloadAdvice(download: FailedDownload): string {
   const trust = caFile === undefined ? '' : `--cacert ${quote(caFile)} `;
   const byHand =
     download.isPlain && /^https?:/i.test(url) ? ` By hand: curl -fLo /dev/null ${trust}${quote(url)}` : '';
-  return `${advice}${hint}${slow}${ca}${byHand}`;
+  return `${check}${advice === undefined ? '' : ` ${advice}`}${hint}${slow}${ca}${byHand}`;
 }
 
 export const downloadFailed = declareError('DOWNLOAD_FAILED', {

@@ -1,9 +1,10 @@
 import type { SecureContext } from 'node:tls';
 import type { Dispatcher, ProxyAgent } from 'undici';
+import type { DialOptions } from '../../core/dial-options.ts';
 import { kept } from '../../core/once-per.ts';
 import { proxyFor, type WebProxy } from './proxy.ts';
 
-interface Connecting {
+interface Connecting extends DialOptions {
   readonly timeout: number;
   readonly secureContext: SecureContext;
 }
@@ -27,6 +28,8 @@ export async function dispatcherByEnvironment(
           token: authorization,
           requestTls: connect,
           proxyTls: connect,
+          // Otherwise the proxy has undici's five minutes to answer CONNECT.
+          clientFactory: (proxy, options) => new undici.Pool(proxy, { ...options, ...timeouts }),
         }),
     );
   return new undici.Agent({ ...timeouts, connect }).compose((dispatch) => (request, handler) => {

@@ -3,4 +3,4 @@
  * `default`.
  * @see https://esbuild.github.io/content-types/#default-interop
  */
-export { Agent, fetch, ProxyAgent } from 'undici';
+export { Agent, fetch, Pool, ProxyAgent } from 'undici';

@@ -30,7 +30,7 @@ interface WebFailure {
 /** OpenSSL's codes for a chain of certificates that ends at no trusted CA. */
 const untrusted = /SELF_SIGNED_CERT|^UNABLE_TO_(?:GET_ISSUER_CERT|VERIFY_LEAF_SIGNATURE)/;
 
-const timeouts = ['UND_ERR_BODY_TIMEOUT', 'UND_ERR_CONNECT_TIMEOUT', 'UND_ERR_HEADERS_TIMEOUT'];
+const timeouts = ['ETIMEDOUT', 'UND_ERR_BODY_TIMEOUT', 'UND_ERR_CONNECT_TIMEOUT', 'UND_ERR_HEADERS_TIMEOUT'];
 
 /**
  * Transient failures of networks and busy servers. All others are permanent: unknown host names and schemes, untrusted certificates, full
@@ -46,7 +46,6 @@ const transientCodes = new Set([
   'ENETDOWN',
   'ENETUNREACH',
   'EPIPE',
-  'ETIMEDOUT',
   'UND_ERR_SOCKET',
   ...timeouts,
 ]);

@@ -2,7 +2,7 @@ import { FleetError } from '../../core/errors.ts';
 import { retry } from '../../core/retry.ts';
 import { withHiddenParts } from '../../core/secret.ts';
 import { downloadFailed } from './error-codes.ts';
-import { misreadEntry, proxyFor } from './proxy.ts';
+import { misreadEntry, proxyFor, type WebProxy } from './proxy.ts';
 import { HttpStatusError, webFailureOf } from './web-failure.ts';
 
 /** Credentials for a server. */
@@ -24,7 +24,7 @@ export interface WebOptions {
   readonly deadlineMs?: number;
   /** The mode of downloaded files. Default 0644. */
   readonly fileMode?: number;
-  /** The `fix` of the error if a server cannot be reached. */
+  /** Follows the advice to check the connection, in the `fix` of the error. */
   readonly fix?: string;
   /** Called before each retry, with the reason and the delay. */
   readonly onRetry?: (text: string) => void;
@@ -45,11 +45,14 @@ interface RetryHooks {
   readonly isPlain?: boolean;
 }
 
+/** Called for a request, and for each redirect that it follows. Without path and query, which may hold a signature. */
+export type OnOrigin = (origin: string) => void;
+
 /** Retries a request after transient failures, honouring `Retry-After`. @throws FleetError DOWNLOAD_FAILED */
 export async function withRetries<Result>(
   url: string,
   options: WebOptions,
-  attempt: () => Promise<Result>,
+  attempt: (onOrigin: OnOrigin) => Promise<Result>,
   {
     access,
     progress = async () => 0,
@@ -62,7 +65,12 @@ export async function withRetries<Result>(
   let hasAuthenticated = false;
   let since = Date.now();
   let failedAttempts = 0;
-  return retry(attempt, async (cause) => {
+  let last = URL.canParse(url) ? new URL(url) : undefined;
+  const tracked = (): Promise<Result> =>
+    attempt((origin) => {
+      last = new URL(origin);
+    });
+  return retry(tracked, async (cause) => {
     const { isTransient, ...failure } = webFailureOf(cause);
     const { status, headers } = cause instanceof HttpStatusError ? cause : {};
     if (status === 401 && access !== undefined && !hasAuthenticated) {
@@ -89,21 +97,26 @@ export async function withRetries<Result>(
     const own = firstPauseMs * 2 ** (failedAttempts - 1);
     const pauseMs = Math.min(longestPauseMs, Math.max(asked, own));
     const isTooLate = Date.now() + pauseMs - since > retryTimeoutMs;
+    const proxy = last && proxyFor(last);
+    const redirect = last && last.origin !== new URL(url).origin ? last.origin : undefined;
+    const place = placeOf(url, redirect, proxy);
     if (!isTransient || failedAttempts >= attempts || isTooLate) {
       const problem = downloadFailed({
         ...failure,
         url,
-        place: placeOf(url),
+        place,
+        redirect,
+        hasProxy: proxy !== undefined,
         attempts: failedAttempts,
         status,
         isPlain,
         caFile: options.caFiles?.[0],
-        misread: URL.canParse(url) && proxyFor(new URL(url)) ? misreadEntry(new URL(url)) : undefined,
+        misread: last && proxy && misreadEntry(last),
         advice: options.fix,
       });
       throw new FleetError({ ...problem, cause });
     }
-    onRetry(`${placeOf(url)}: ${failure.reason}; the next attempt is in ${Math.ceil(pauseMs / 1000)} s`);
+    onRetry(`${place}: ${failure.reason}; the next attempt is in ${Math.ceil(pauseMs / 1000)} s`);
     return pauseMs;
   });
 }
@@ -115,10 +128,9 @@ function secondsOf(header: string | null | undefined): number {
   return Number.isNaN(seconds) ? 0 : Math.max(0, seconds);
 }
 
-/** The address, with the proxy on the way to it. */
-function placeOf(url: string): string {
-  const proxy = URL.canParse(url) ? proxyFor(new URL(url)) : undefined;
-  const shown = shownAddress(url);
+/** The address, the server that it has redirected to, and the proxy on the way there. */
+function placeOf(url: string, redirect: string | undefined, proxy: WebProxy | undefined): string {
+  const shown = `${shownAddress(url)}${redirect === undefined ? '' : `, redirected to ${redirect}`}`;
   return proxy === undefined ? shown : `${shown} through the proxy ${proxy.origin} (${proxy.variable})`;
 }
 

@@ -1,6 +1,7 @@
 import { open, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { Dispatcher, Response } from 'undici';
+import { dialOptions } from '../../core/dial-options.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { replaceFile } from '../../core/local-system.ts';
 import { readNamedFile } from '../../core/readable.ts';
@@ -10,10 +11,11 @@ import { addressPassword, downloadDamaged, downloadTooLarge } from './error-code
 import { dispatcherByEnvironment } from './proxy-dispatcher.ts';
 import { trustingContext } from './trusted-cas.ts';
 import { HttpStatusError, TruncatedResponse } from './web-failure.ts';
-import { type Access, shownAddress, type WebOptions, withRetries } from './web-retry.ts';
+import { type Access, type OnOrigin, shownAddress, type WebOptions, withRetries } from './web-retry.ts';
 
 /** How long a server may send nothing. A large file may take as long as its bytes keep coming. */
 const idleTimeoutMs = 60_000;
+const connectTimeoutMs = 15_000;
 const largestTextBytes = 4 * 1024 * 1024;
 
 export interface Answer {
@@ -50,8 +52,14 @@ export class Web {
   /** @throws FleetError DOWNLOAD_FAILED, DOWNLOAD_TOO_LARGE */
   answer(url: string, asking: Asking = {}): Promise<Answer> {
     const { accept, access, form, largestBytes = largestTextBytes } = asking;
-    const attempt = async (): Promise<Answer> => {
-      const response = await this.#request(url, access, accept === undefined ? {} : { accept }, form);
+    const attempt = async (onOrigin: OnOrigin): Promise<Answer> => {
+      const response = await this.#request(
+        url,
+        onOrigin,
+        access,
+        accept === undefined ? {} : { accept },
+        form,
+      );
       const chunks: Uint8Array[] = [];
       let size = 0;
       for await (const chunk of bodyOf(response)) {
@@ -104,9 +112,14 @@ export class Web {
   ): Promise<boolean> {
     const before = await sizeOf(part);
     let from = before;
-    const attempt = async (): Promise<void> => {
+    const attempt = async (onOrigin: OnOrigin): Promise<void> => {
       from = await sizeOf(part);
-      const response = await this.#request(url, access, from === 0 ? {} : { range: `bytes=${from}-` });
+      const response = await this.#request(
+        url,
+        onOrigin,
+        access,
+        from === 0 ? {} : { range: `bytes=${from}-` },
+      );
       const isRest =
         response.status === 206 &&
         response.headers.get('content-range')?.startsWith(`bytes ${from}-`) === true;
@@ -142,6 +155,7 @@ export class Web {
 
   async #request(
     url: string,
+    onOrigin: OnOrigin,
     access: Access | undefined,
     headers: Record<string, string>,
     form?: Readonly<Record<string, string>>,
@@ -152,7 +166,10 @@ export class Web {
     this.#dispatcher ??= this.#open();
     const { deadlineMs } = this.#options;
     const response = await fetch(url, {
-      dispatcher: await this.#dispatcher,
+      dispatcher: (await this.#dispatcher).compose((dispatch) => (request, handler) => {
+        onOrigin(String(request.origin));
+        return dispatch(request, handler);
+      }),
       redirect: 'follow',
       ...(deadlineMs === undefined ? {} : { signal: AbortSignal.timeout(scaled(deadlineMs)) }),
       // When redirected to another origin, fetch removes the authorization.
@@ -165,10 +182,14 @@ export class Web {
   }
 
   async #open(): Promise<Dispatcher> {
-    const { caFiles = [] } = this.#options;
+    const { caFiles = [], deadlineMs = connectTimeoutMs } = this.#options;
     const named = caFiles.map((file) => readNamedFile(file, 'Give a file with certificates in PEM.'));
     const secureContext = await trustingContext(await Promise.all(named));
-    return dispatcherByEnvironment(scaled(idleTimeoutMs), { timeout: scaled(15_000), secureContext });
+    return dispatcherByEnvironment(scaled(idleTimeoutMs), {
+      timeout: scaled(connectTimeoutMs),
+      ...dialOptions(scaled(Math.min(connectTimeoutMs, deadlineMs))),
+      secureContext,
+    });
   }
 }
 

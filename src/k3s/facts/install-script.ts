@@ -15,6 +15,10 @@ import {
 /** Larger than any install script so far, and small enough to send within a shell script. */
 const largestBytes = 1024 * 1024;
 
+/** The advice if the install script cannot be fetched. */
+export const installScriptAlternative =
+  'Or set k3s_install_script to a local copy of the script, or airgap_dir to a folder.';
+
 /** The source of the official install script, and its sha256 if the inventory has one. */
 export interface InstallScriptSource {
   /** A path on the control node, or an https URL. */
@@ -31,7 +35,7 @@ export function installScript(source: InstallScriptSource): ControlFact<string> 
     lasts: /^https?:/.test(source.from) ? 'run' : 'until-local-action',
     read: async () => {
       const text = /^https?:/.test(source.from)
-        ? await fetchText(source.from)
+        ? await fetchText(source.from, { fix: installScriptAlternative })
         : runnableText(await readScript(source.from));
       return checkedInstallScript(text, source);
     },

@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import { fetchText } from '../../engine/http/download.ts';
-import { parseChannels, releaseOn } from '../rules/channels.ts';
+import { exactVersionAdvice, parseChannels, releaseOn } from '../rules/channels.ts';
 import type { Stop } from '../rules/upgrade-path.ts';
 import { compareVersions, isChannel, type K3sVersion, mustParseVersion } from '../rules/version.ts';
 import { airgapFolder, releaseFolders } from './airgap-folder.ts';
@@ -24,7 +24,8 @@ export function desiredRelease(
     read: async () => {
       if (!isChannel(desired)) return mustParseVersion(desired);
       if (airgapDir !== undefined) return newestIn(airgapDir, desired);
-      return releaseOn(parseChannels(await fetchText(channelsUrl), channelsUrl), desired);
+      const fix = `${exactVersionAdvice(`${desired} (k3s_version, or the target of an upgrade)`)} fleet status shows the installed version.`;
+      return onChannel(desired, channelsUrl, fix);
     },
   };
 }
@@ -35,7 +36,12 @@ export function desiredRelease(
  */
 export async function releaseAt(stop: Stop, channelsUrl: string, airgapDir?: string): Promise<K3sVersion> {
   if (airgapDir !== undefined) return newestIn(airgapDir, stop.minor, stop);
-  return desiredRelease(stop.release ?? stop.minor, channelsUrl).read();
+  if (stop.release !== undefined) return mustParseVersion(stop.release);
+  return onChannel(stop.minor, channelsUrl, exactVersionAdvice(`${stop.minor} in the upgrade path`));
+}
+
+async function onChannel(channel: string, channelsUrl: string, fix: string): Promise<K3sVersion> {
+  return releaseOn(parseChannels(await fetchText(channelsUrl, { fix }), channelsUrl), channel);
 }
 
 async function newestIn(folder: string, channel: string, stop?: Stop): Promise<K3sVersion> {

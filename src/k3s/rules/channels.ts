@@ -1,5 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import { channelsUnreadable, channelUnknown } from './error-codes.ts';
+import { exampleVersion } from './example-version.ts';
 import { compareVersions, type K3sVersion, mustParseVersion } from './version.ts';
 
 /** The release that each channel points to. @see https://docs.k3s.io/upgrades/manual#release-channels */
@@ -44,4 +45,9 @@ export function notOlder(
     (newest, other) => (other !== undefined && compareVersions(other, newest) > 0 ? other : newest),
     channelVersion,
   );
+}
+
+/** The advice if the channel server cannot be reached. */
+export function exactVersionAdvice(channel: string): string {
+  return `Or give an exact version for ${channel}, in the form ${exampleVersion}: that needs no channel server.`;
 }

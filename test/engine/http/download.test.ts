@@ -5,8 +5,12 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { resolveVersions } from '../../../src/airgap/releases.ts';
 import { cacheFolder } from '../../../src/core/cache-folder.ts';
+import type { FleetError } from '../../../src/core/errors.ts';
 import { checksumIn, fetchText, fetchVerified } from '../../../src/engine/http/download.ts';
+import { installScript } from '../../../src/k3s/facts/install-script.ts';
+import { desiredRelease } from '../../../src/k3s/facts/release.ts';
 
 type Answer = (response: ServerResponse, request: IncomingMessage) => void;
 
@@ -179,7 +183,7 @@ describe('a small text', () => {
   it('is fetched again if it arrives incomplete, and says so', async () => {
     answers = [cut, (response) => response.end('sums')];
     const told: string[] = [];
-    expect(await fetchText(url, (text) => told.push(text))).toBe('sums');
+    expect(await fetchText(url, { onRetry: (text) => told.push(text) })).toBe('sums');
     expect(told).toEqual([expect.stringMatching(`^${url}: .*; the next attempt is in 1 s$`)]);
   });
 
@@ -242,4 +246,51 @@ it('environment variables decide where the cache is', () => {
   vi.stubEnv('XDG_CACHE_HOME', '/xdg');
   expect(cacheFolder()).toBe('/xdg/fleet');
   expect(existsSync('/xdg/fleet')).toBe(false);
+});
+
+describe('the error of a download', () => {
+  const errorOf = (download: Promise<unknown>): Promise<FleetError> =>
+    download.then(
+      () => expect.unreachable(),
+      (error) => error,
+    );
+  const signed = 'https://assets.invalid/p4th?sig=s1gned';
+
+  it.each([() => fetchText(url), () => fetchVerified(url, sha256)])(
+    'names the host of a redirect, without its signature',
+    async (download) => {
+      vi.stubEnv('no_proxy', '*');
+      answers = [status(302, { location: signed })];
+      const { message, fix } = await errorOf(download());
+      expect(message).toBe(
+        `cannot fetch ${url}, redirected to https://assets.invalid: the name does not resolve`,
+      );
+      expect(fix).toContain('the network also allows https://assets.invalid.');
+      expect(fix).not.toMatch(/p4th|s1gned/);
+    },
+  );
+
+  it('names the proxy that refuses only the second host', async () => {
+    const { origin } = new URL(url);
+    vi.stubEnv('https_proxy', origin);
+    server.on('connect', (_request, socket) => socket.end('HTTP/1.1 403 Forbidden\r\n\r\n'));
+    answers = [status(302, { location: signed })];
+    const { message, fix } = await errorOf(fetchText(url));
+    expect(message).toContain(
+      `https://assets.invalid through the proxy ${origin} (https_proxy): the proxy answered 403`,
+    );
+    expect(fix).toContain('the proxy also allows');
+  });
+
+  it.each([
+    ['a channel', () => desiredRelease('stable', url).read(), 'exact version for stable (k3s_version'],
+    ['a channel for a bundle', () => resolveVersions(['v1.34'], false, url, {}), 'exact version for v1.34'],
+    ['the install script', () => installScript({ from: url }).read(), 'set k3s_install_script'],
+    ['a file on a mirror', () => fetchVerified(url, sha256), 'set airgap_dir'],
+  ])('advises a setting that helps for %s', async (_what, download, advice) => {
+    answers = [status(403)];
+    const { fix } = await errorOf(download());
+    expect(fix).toContain(advice);
+    expect(fix).not.toContain('artifact_url');
+  });
 });

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { startDeadline } from '../../../core/deadline.ts';
+import { dialOptions } from '../../../core/dial-options.ts';
 import { whyFailed } from '../../../core/system-failure.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import type { ControlFact } from '../../../engine/fact.ts';
@@ -55,7 +56,7 @@ export function connectionError(
   timeoutMs: number,
 ): Promise<NodeJS.ErrnoException | undefined> {
   return new Promise((resolve) => {
-    const socket = connect({ host, port });
+    const socket = connect({ host, port, ...dialOptions(timeoutMs) });
     const end = (failure: Error | undefined): void => {
       cancelDeadline();
       socket.destroy();
