@@ -8,7 +8,10 @@ import { effectiveSetting } from '../rules/effective-setting.ts';
 import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/env-file.ts';
 import { inventoryTokenDiffers } from '../rules/error-codes.ts';
 import { passwordOf } from '../rules/membership.ts';
+import { noProxyNames, proxyVariables } from '../rules/no-proxy.ts';
+import { agentNoProxy } from './agent-no-proxy.ts';
 import { isRollback } from './coming-releases.ts';
+import { installedUnit } from './effective-unit.ts';
 import { noTokenYet } from './error-codes.ts';
 import { agentJoinUrl } from './join-url.ts';
 import type { K3sNodeView } from './node.ts';
@@ -56,6 +59,28 @@ const managedNamesVariable = 'FLEET_VARIABLES';
  * @param hasData whether the node has data of a cluster. Without it fleet alone decides which cluster the node joins.
  */
 export function completeEnv(
+  host: HostView,
+  desired: ReadonlyMap<string, string>,
+  there: Installation,
+  hasData: boolean,
+): ReadonlyMap<string, string> {
+  const merged = mergedEnv(desired, there.env, hasData);
+  if (keepsNoProxy(there, merged)) return merged;
+  const noProxy = [...agentNoProxy(host, merged)];
+  // A variable that fleet creates counts as desired, so that it is removed with the proxy.
+  const created = noProxy.filter(([name]) => !merged.has(name));
+  return new Map([...mergedEnv(new Map([...desired, ...created]), there.env, hasData), ...noProxy]);
+}
+
+/** fleet's entries in NO_PROXY are not worth a restart, and must not hide the value of a systemd drop-in. */
+function keepsNoProxy(there: Installation, env: ReadonlyMap<string, string>): boolean {
+  const isUnchanged = proxyVariables.every((name) => env.get(name) === there.env.get(name)?.reveal());
+  if (there.args !== undefined && isUnchanged) return true;
+  const ofUnit = installedUnit(there).env;
+  return noProxyNames.some((name) => ofUnit.has(name) && !there.env.has(name));
+}
+
+function mergedEnv(
   desired: ReadonlyMap<string, string>,
   there: ReadonlyMap<string, Secret>,
   hasData: boolean,

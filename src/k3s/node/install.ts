@@ -99,7 +99,7 @@ export const k3sInstallStep = nodeStep<Observed>({
     }
     const own = observed.servers.get(host.name);
     const hasData = node.role === 'agent' || (own !== undefined && own.datastore !== 'none');
-    const complete = completeEnv(env.variables, there.env, hasData);
+    const complete = completeEnv(host, env.variables, there, hasData);
     const otherConfig = env.variables.has('K3S_CONFIG_FILE') ? undefined : complete.get('K3S_CONFIG_FILE');
     if (otherConfig !== undefined && otherConfig !== configPath) {
       return refuse(

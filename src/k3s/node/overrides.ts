@@ -10,6 +10,7 @@ import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting, isList, isSet, settingValues } from '../rules/effective-setting.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { type MergedUnit, withVariables } from '../rules/merged-unit.ts';
+import { noProxyNames } from '../rules/no-proxy.ts';
 import { binaryPath, configPath, fleetConfigPath, nodeNamePath } from '../rules/paths.ts';
 import { longName, readFlags } from '../rules/read-flags.ts';
 import { desiredUnit, managedVariables } from './effective-unit.ts';
@@ -97,7 +98,11 @@ function variableOverrides(node: K3sNodeView, there: Installation, unit: MergedU
       if (value === undefined ? !managed.has(name) : isSameValue(name, value, desired)) return [];
       const effect =
         value === undefined ? `removes ${name} from the environment` : `sets ${name} to another value`;
-      return [{ path, of: 'environment', effect, undoesChange: there.env.get(name)?.reveal() !== desired }];
+      const written = there.env.get(name)?.reveal();
+      // See `agentNoProxy`.
+      const isExtended =
+        node.role === 'agent' && noProxyNames.includes(name) && written?.startsWith(`${desired},`);
+      return [{ path, of: 'environment', effect, undoesChange: written !== desired && !isExtended }];
     },
   );
 }

@@ -5,16 +5,18 @@ import { argsWithoutSecrets } from '../rules/command-line.ts';
 import { isKeptByInstallScript, splitAssignment } from '../rules/env-file.ts';
 import { unitName } from '../rules/paths.ts';
 import { readFlags } from '../rules/read-flags.ts';
+import { agentNoProxy } from './agent-no-proxy.ts';
 import { k3sNode } from './node.ts';
 import { secretsOfVariables } from './shown-settings.ts';
 
 /** The flags and variables that the inventory sets for a service that is not installed yet. */
 export function newServiceDiff(host: HostView): readonly ShortDiff[] {
   const { extraInstallEnvs, extraServiceEnvs } = k3sNode(host).settings;
-  const variables = new Map([
+  const written = new Map([
     ...Object.entries(extraInstallEnvs).filter(([name]) => isKeptByInstallScript(name)),
     ...extraServiceEnvs.map(splitAssignment).filter((pair) => pair !== undefined),
   ]);
+  const variables = new Map([...written, ...agentNoProxy(host, written)]);
   return [flagsDiff(host, []), ...environmentDiff(host, new Map(), variables, [...variables.keys()])];
 }
 

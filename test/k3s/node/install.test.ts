@@ -531,6 +531,72 @@ describe('variables for the install script', () => {
   });
 });
 
+describe('NO_PROXY of an agent', () => {
+  const proxy = { HTTPS_PROXY: 'http://p:3128' };
+  const added = '.svc,.cluster.local,10.42.0.0/16,10.43.0.0/16';
+  const joined = { K3S_TOKEN: clusterToken, K3S_URL: 'https://10.0.0.1:6443' };
+  const agentWith = (env: object, there: Installation, more = {}) => {
+    const extra_service_envs = Object.entries(env).map((pair) => pair.join('='));
+    return planned({
+      host: 'a1',
+      nodes: { ...withAgent, vars: { extra_service_envs, ...more } },
+      there,
+      servers: servers(live),
+    });
+  };
+  const dropIn = {
+    path: '/etc/systemd/system/k3s-agent.service.d/proxy.conf',
+    kind: 'drop-in' as const,
+    text: new Secret('[Service]\nEnvironment=NO_PROXY=.lan\n'),
+  };
+
+  it.each<[string, object, Installation, object, object?]>([
+    ['is extended', { ...proxy, NO_PROXY: '.lan' }, nothing('agent'), { NO_PROXY: `.lan,${added}` }],
+    ['keeps its spelling', { ...proxy, no_proxy: '.lan' }, nothing('agent'), { no_proxy: `.lan,${added}` }],
+    ['is created', proxy, nothing('agent'), { NO_PROXY: added }],
+    ['stays a wildcard', { ...proxy, NO_PROXY: '*' }, nothing('agent'), { NO_PROXY: '*' }],
+    ['is not needed without a proxy', { HTTPS_PROXY: '' }, nothing('agent'), {}],
+    ['does not hide that of a drop-in', proxy, { ...nothing('agent'), unitFiles: [dropIn] }, {}],
+    [
+      'may come from the host',
+      {},
+      installed('agent', { ...proxy, NO_PROXY: '.lan' }, { args: undefined }),
+      { NO_PROXY: `.lan,${added}` },
+    ],
+    [
+      'has the networks and the domain of the servers',
+      proxy,
+      nothing('agent'),
+      { NO_PROXY: '.svc,.k3s.lan,10.60.0.0/16,10.43.0.0/16' },
+      { server_config_yaml: 'cluster-cidr: 10.60.0.0/16\ncluster-domain: k3s.lan' },
+    ],
+    [
+      'is extended when the proxy changes',
+      proxy,
+      installed('agent', { ...joined, HTTPS_PROXY: 'http://old' }),
+      { NO_PROXY: added },
+    ],
+  ])('%s', async (_what, env, there, expected, vars) => {
+    const { plan, all, view } = await agentWith(env, there, vars);
+    const written = [...parseEnvFile(writtenBy(plan, agentEnv).text)].filter(([name]) =>
+      /^no_proxy$/i.test(name),
+    );
+    expect(Object.fromEntries(written)).toEqual(expected);
+    expect(settled(k3sInstallStep, all, view).verdict).toBe('unchanged');
+  });
+
+  it.each([proxy, { ...proxy, NO_PROXY: '.lan' }])('does not restart an installed agent: %o', async (env) => {
+    const { plan } = await agentWith(env, installed('agent', { ...joined, ...env }));
+    expect(plan.verdict).toBe('unchanged');
+  });
+
+  it('is removed with the proxy, if fleet has created it', async () => {
+    const first = parseEnvFile(writtenBy((await agentWith(proxy, nothing('agent'))).plan, agentEnv).text);
+    const { plan } = await agentWith({}, installed('agent', Object.fromEntries(first)));
+    expect(writtenBy(plan, agentEnv).text).not.toContain('PROXY');
+  });
+});
+
 describe('no secret is shown', () => {
   const secretArgs = `--token ${password} --datastore-endpoint=postgres://u:${password}@db/k3s --disable traefik`;
 
