@@ -116,8 +116,10 @@ describe('problems that k3s would only show by hanging', () => {
     const address = node('debian').address;
     await Promise.all([
       onNode('rocky', `systemd-run -q -u taken python3 -m http.server 10250 && ${untilListening(10250)}`),
-      onNode('arch', 'mkdir -p /etc/kubernetes && touch /etc/kubernetes/kubelet.conf'),
-      onNode('opensuse', 'ip link set eth0 mtu 1280'),
+      onNode(
+        'arch',
+        'mkdir -p /etc/kubernetes && touch /etc/kubernetes/kubelet.conf && systemd-run -q -u kubelet sleep infinity',
+      ),
       onNode('ubuntu', 'cp /etc/resolv.conf /run/resolv.conf.before && : >/etc/resolv.conf'),
       onNode('debian', `iptables -I INPUT -p tcp --dport 6443 -s ${node('alpine').address} -j DROP`),
     ]);
@@ -134,7 +136,6 @@ describe('problems that k3s would only show by hanging', () => {
     expect(failures).toEqual({
       [family.rocky]: expect.stringContaining('python3 listens on 10250/tcp, which k3s needs (kubelet)'),
       [family.arch]: expect.stringContaining('another Kubernetes distribution is installed: kubeadm'),
-      [family.opensuse]: expect.stringContaining('its MTU is 1280: pods would be left with less than 1280'),
       [family.alpine]: expect.stringContaining(`6443/tcp of server-1 (${address}) (API) does not answer`),
     });
     expect(ofKind(ended.events, 'warning').map(({ host, message }) => `${host}: ${message}`)).toContainEqual(
@@ -142,8 +143,7 @@ describe('problems that k3s would only show by hanging', () => {
     );
     await Promise.all([
       onNode('rocky', 'systemctl stop taken'),
-      onNode('arch', 'rm -r /etc/kubernetes'),
-      onNode('opensuse', 'ip link set eth0 mtu 1500'),
+      onNode('arch', 'rm -r /etc/kubernetes && systemctl stop kubelet'),
       onNode('ubuntu', 'cat /run/resolv.conf.before >/etc/resolv.conf'),
       onNode('debian', 'iptables -D INPUT 1'),
     ]);

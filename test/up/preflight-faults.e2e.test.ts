@@ -91,8 +91,8 @@ const batches: readonly (readonly [
           on: 'agent-1',
           ...clone,
           finds: [
-            ['error agent-1 machine-id', 'is also used by agent-2', 'systemd-machine-id-setup'],
-            ['error agent-2 machine-id', 'is also used by agent-1', 'systemd-machine-id-setup'],
+            ['warning agent-1 machine-id', 'is also used by agent-2', 'systemd-machine-id-setup'],
+            ['warning agent-2 machine-id', 'is also used by agent-1', 'systemd-machine-id-setup'],
           ],
         },
         {
@@ -134,8 +134,8 @@ const batches: readonly (readonly [
         },
         {
           on: 'agent-3',
-          ...smallDisk('1g'),
-          finds: [['error agent-3 disk', "1.0 GiB are free for k3s' data", 'Free up space']],
+          ...smallDisk('512m'),
+          finds: [['error agent-3 disk', "0.5 GiB are free for k3s' data", 'Free up space']],
         },
         {
           on: 'server-2',
@@ -167,8 +167,8 @@ const batches: readonly (readonly [
         },
         {
           on: 'agent-2',
-          put: 'mkdir /etc/kubernetes && touch /etc/kubernetes/kubelet.conf',
-          takeAway: 'rm -r /etc/kubernetes',
+          put: 'mkdir /etc/kubernetes && touch /etc/kubernetes/kubelet.conf && systemd-run -q -u kubelet sleep infinity',
+          takeAway: 'rm -r /etc/kubernetes && systemctl stop kubelet',
           finds: [
             [
               'error agent-2 other-kubernetes',
@@ -183,9 +183,9 @@ const batches: readonly (readonly [
           takeAway: 'rmdir /var/lib/k0s',
           finds: [
             [
-              'error agent-3 other-kubernetes',
-              'another Kubernetes distribution is installed: k0s',
-              'agent-3 out of the inventory',
+              'warning agent-3 other-kubernetes',
+              'another Kubernetes distribution has left files: k0s',
+              'Keep its services disabled',
             ],
           ],
         },
@@ -214,9 +214,9 @@ const batches: readonly (readonly [
           takeAway: ': >/etc/environment; rm /etc/sudoers.d/proxy',
           finds: [
             [
-              'error agent-2 proxy',
-              'that is set system-wide, and NO_PROXY lacks 10.43.0.0/16',
-              'NO_PROXY=10.42.0.0/16,127.0.0.1,10.43.0.0/16',
+              'warning agent-2 proxy',
+              `that is set system-wide, and NO_PROXY lacks ${addressOf('server-1')}`,
+              `NO_PROXY=10.42.0.0/16,${addressOf('server-1')}`,
             ],
           ],
         },
@@ -385,12 +385,12 @@ const batches: readonly (readonly [
           ...clonedCard(2),
           finds: [
             [
-              'error server-2 mac',
+              'warning server-2 mac',
               'mac 02:00:00:00:00:07 is also used by server-3',
               'network card with its own address',
             ],
             [
-              'error server-3 mac',
+              'warning server-3 mac',
               'mac 02:00:00:00:00:07 is also used by server-2',
               'network card with its own address',
             ],
@@ -418,7 +418,7 @@ const batches: readonly (readonly [
           takeAway: 'ip link set eth0 mtu 1500',
           finds: [
             [
-              'error server-3 mtu',
+              'warning server-3 mtu',
               'its MTU is 1280: pods would be left with less than 1280',
               'Raise the MTU',
             ],
@@ -472,7 +472,7 @@ const batches: readonly (readonly [
           on: 'agent-3',
           finds: [
             [
-              'error agent-3 proxy',
+              'warning agent-3 proxy',
               `its k3s goes through a proxy, and NO_PROXY lacks ${addressOf('server-1')}`,
               'NO_PROXY=10.0.0.0/8',
             ],

@@ -123,6 +123,8 @@ export const readOnlySystem: Fact<boolean> = {
 export interface OtherKubernetes {
   /** `kubeadm`, `rke2`, `k0s`, `microk8s`. */
   readonly found: readonly string[];
+  /** Distributions that have left files, but whose systemd services neither run nor start at boot. */
+  readonly unused?: readonly string[];
   /** K3S_URL of an agent that is installed. */
   readonly follows: string | undefined;
 }
@@ -130,15 +132,28 @@ export interface OtherKubernetes {
 /** Source: the state directories of the other distributions, and the environment file of the k3s agent. */
 export const otherKubernetes: Fact<OtherKubernetes> = {
   key: 'k3s:others',
-  sh: sh`[ ! -e /etc/kubernetes/kubelet.conf ] || echo 'found kubeadm'
-[ ! -d /var/lib/rancher/rke2 ] || echo 'found rke2'
-[ ! -d /var/lib/k0s ] || echo 'found k0s'
-[ ! -d /var/snap/microk8s/current ] || echo 'found microk8s'
+  sh: sh`distribution() {
+  [ -e "$2" ] || return 0
+  name=$1; shift 2; state=found
+  if [ -d /run/systemd/system ]; then
+    state=unused
+    for unit; do
+      case $(systemctl is-active "$unit" 2> /dev/null) in inactive | failed | unknown) ;; *) state=found ;; esac
+      if systemctl is-enabled --quiet "$unit" 2> /dev/null; then state=found; fi
+    done
+  fi
+  echo "$state $name"
+}
+distribution kubeadm /etc/kubernetes/kubelet.conf kubelet
+distribution rke2 /var/lib/rancher/rke2 rke2-server rke2-agent
+distribution k0s /var/lib/k0s k0scontroller k0sworker
+distribution microk8s /var/snap/microk8s/current snap.microk8s.daemon-kubelite snap.microk8s.daemon-containerd
 for file in /etc/systemd/system/k3s-agent.service.env /etc/rancher/k3s/k3s-agent.env; do
   if [ -r "$file" ]; then sed -n 's/^K3S_URL=/follows /p' "$file"; fi
 done; true`,
   parse: ({ stdout }) => ({
     found: linesOf(stdout, 'found'),
+    unused: linesOf(stdout, 'unused'),
     follows: /^follows ["']?(\S+?)["']?$/m.exec(stdout)?.[1],
   }),
 };

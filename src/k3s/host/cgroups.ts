@@ -40,8 +40,7 @@ export const k3sCgroupsStep = k3sStep({
     const lacking = missingControllers(boot);
     if (lacking.length === 0) return unchanged('the kernel has the cgroup controllers that k3s needs');
     const missing = `${noController(lacking)}, which k3s needs`;
-    if (boot.memory && !runsKubelet(writtenSettings(k3sNode(host))))
-      return unchanged('the host runs no kubelet');
+    if (!runsKubelet(writtenSettings(k3sNode(host)))) return unchanged('the host runs no kubelet');
     // The installed k3s may run without a kubelet, and this step would reboot all nodes at once. The preflight checks
     // report the problem.
     if (boot.memory && boot.hasK3s === true) return unchanged(`${missing}; k3s is already installed`);

@@ -17,21 +17,21 @@ const cgroupsCheck = defineCheck({
   queries,
   judge(observed) {
     const boot = bootOf(observed);
-    if (boot.memory && !runsKubelet(observed.setup.desired)) return [];
+    if (!runsKubelet(observed.setup.desired)) return [];
     return [...mounts(observed.host, boot), ...(boot.memory ? controllers(observed, boot) : [])];
   },
 });
 
 const cgroupMemoryCheck = defineCheck({
   name: 'cgroup-memory',
-  seen: 'The kernel has no cgroup controller `memory`.',
+  seen: 'The kernel has no cgroup controller `memory`. Not checked on servers with `disable-agent`.',
   why: 'k3s does not start without it. The firmware of Raspberry Pis turns it off.',
   fix: 'On a Raspberry Pi set `allow_reboot: true`: `fleet up` then edits cmdline.txt and reboots. Elsewhere add `cgroup_enable=cpuset cgroup_memory=1 cgroup_enable=memory` to the kernel command line and reboot.',
   onRunningNode: 'warning',
   queries,
   judge(observed) {
     const boot = bootOf(observed);
-    return boot.memory ? [] : controllers(observed, boot);
+    return boot.memory || !runsKubelet(observed.setup.desired) ? [] : controllers(observed, boot);
   },
 });
 

@@ -7,9 +7,12 @@ import { autoFixed, error, warning } from './finding.ts';
 
 const queries = { clock: clockReading, time: timeService };
 
+/** The API server accepts a service account token up to a minute before it is valid (`DefaultLeeway` of go-jose). */
+const tokenLeewayS = 60;
+
 const clockCheck = defineCheck({
   name: 'clock',
-  seen: 'The clock is more than 2 s away from the time that most clocks agree on, after allowing for the round-trip time. In a tie, the clock of the machine that runs fleet decides.',
+  seen: 'The clock is more than 2 s (a warning) or a minute (an error) away from the time that most clocks agree on, after allowing for the round-trip time. In a tie, the clock of the machine that runs fleet decides.',
   why: 'Certificates are not yet valid or have expired, tokens are refused, and etcd leases end early.',
   fix: 'Set `time_sync: true`: `fleet up` then lets a time service set the clock, and waits until it is right. Or install one yourself (chrony or systemd-timesyncd), or set the clock once with `date -s`.',
   onRunningNode: 'warning',
@@ -24,9 +27,10 @@ const clockCheck = defineCheck({
       const offsetS = reading && clockError(reading, agreedS);
       if (offsetS === undefined) return [];
       const evidence = `its clock is about ${differenceText(offsetS)}${offsetS > 0 ? ' of' : ''} the others`;
+      const report = Math.abs(offsetS) > tokenLeewayS ? error : warning;
       if (time?.guest === true)
         return [
-          error(
+          report(
             host,
             evidence,
             'It shares the clock of its host machine: run a time service there. Certificates and etcd need synchronized clocks.',
@@ -38,7 +42,7 @@ const clockCheck = defineCheck({
         ];
       const fix =
         'Set time_sync: true, and fleet up lets a time service set it. Or run one yourself (systemd-timesyncd, chrony): certificates and etcd need synchronized clocks.';
-      return [error(host, evidence, fix)];
+      return [report(host, evidence, fix)];
     });
   },
 });

@@ -56,7 +56,7 @@ const nodeNameCheck = defineCheck({
 
 const machineIdCheck = defineCheck({
   name: 'machine-id',
-  seen: 'Two hosts have the same /etc/machine-id.',
+  seen: 'Two hosts have the same /etc/machine-id. A warning: k3s does not use it.',
   why: 'They are clones. DHCP servers may give them the same address, and logs, storage and monitoring confuse them.',
   fix: 'On all but one run `rm /etc/machine-id && systemd-machine-id-setup`, then reboot.',
   onRunningNode: 'warning',
@@ -64,7 +64,6 @@ const machineIdCheck = defineCheck({
     duplicateFindings(
       hosts,
       'machine-id',
-      error,
       ({ facts }) => facts.machineId,
       'They are clones: run rm /etc/machine-id && systemd-machine-id-setup on all but one, then reboot.',
     ),
@@ -80,7 +79,6 @@ const productUuidCheck = defineCheck({
     duplicateFindings(
       hosts,
       'product-uuid',
-      warning,
       ({ facts }) => (facts.container === '' ? facts.productUuid : ''),
       'They are clones: let the hypervisor give each virtual machine its own UUID.',
     ),
@@ -88,7 +86,7 @@ const productUuidCheck = defineCheck({
 
 const macCheck = defineCheck({
   name: 'mac',
-  seen: 'The network cards of the default routes of two hosts have the same MAC address.',
+  seen: 'The network cards of the default routes of two hosts have the same MAC address. A warning: it is harmless on separate networks, such as the NAT cards of Vagrant machines.',
   why: 'Switches send packets to whichever host they heard last, so connections stall at random.',
   fix: 'Give each virtual machine a network card with its own address.',
   onRunningNode: 'warning',
@@ -96,9 +94,8 @@ const macCheck = defineCheck({
     duplicateFindings(
       hosts,
       'mac',
-      error,
       macOf,
-      'They are clones: give each virtual machine a network card with its own address. Machines with the same address lose packets.',
+      'They are clones: give each virtual machine a network card with its own address. On one network, machines with the same address lose packets.',
     ),
 });
 
@@ -191,7 +188,6 @@ function nodeNameFix(nameFrom: NodeNames['nameFrom'], hosts: readonly CheckedHos
 function duplicateFindings(
   hosts: readonly CheckedHost[],
   what: string,
-  report: typeof error,
   identityOf: (host: CheckedHost) => string,
   fix: string,
 ): readonly Problem[] {
@@ -200,7 +196,7 @@ function duplicateFindings(
     const value = identityOf(host);
     const duplicates = others(byIdentity, value, host);
     if (value === '' || duplicates.length === 0) return [];
-    return [report(host.host, evidenceOf(what, value, duplicates), fix)];
+    return [warning(host.host, evidenceOf(what, value, duplicates), fix)];
   });
 }
 

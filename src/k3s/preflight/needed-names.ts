@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { asDict } from '../../core/dict.ts';
+import { balancedEndpoint } from '../node/api-address.ts';
 import { addressOf, type K3sNodeView } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { configOf } from '../rules/config-text.ts';
@@ -21,9 +22,19 @@ export interface NeededName {
 /** @param server a server of its cluster, because agents do not have all settings */
 export function neededNames(node: K3sNodeView, server: K3sNodeView): readonly NeededName[] {
   const { settings, cluster } = node;
+  const endpoint = balancedEndpoint(settings, cluster);
+  // An agent learns the IP addresses of the servers once it has joined.
+  const mayJoinAt = (name: string): boolean =>
+    node.role === 'server' ? cluster.servers.length > 1 : (endpoint ?? name) === name;
   const all: readonly NeededName[] = [
     ...[settings.apiEndpoint ?? '', ...cluster.servers.map((one) => addressOf(one))].map(
-      (name): NeededName => ({ name, what: 'a server', isServer: true, isVital: true, from: 'nodes' }),
+      (name): NeededName => ({
+        name,
+        what: 'a server',
+        isServer: true,
+        isVital: mayJoinAt(name),
+        from: 'nodes',
+      }),
     ),
     ...(datastoreEndpoint(k3sSetting(server, 'datastore-endpoint') ?? '')?.targets ?? []).map(
       ({ address }): NeededName => ({ name: address, what: 'the database', isVital: true, from: 'server' }),

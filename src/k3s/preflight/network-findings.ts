@@ -1,18 +1,22 @@
 import { isIP } from 'node:net';
 import type { ControlFact } from '../../engine/fact.ts';
+import { releaseAlternative } from '../../engine/http/download.ts';
+import { viewOf } from '../../engine/step.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
+import { installScriptAlternative } from '../facts/install-script.ts';
 import { hostProxy, listeners } from '../facts/preflight.ts';
-import { needsOf } from '../host/firewall-needs.ts';
 import type { Path } from '../host/firewall-paths.ts';
 import { listenPortOf } from '../node/api-address.ts';
+import { needsIpv6 } from '../node/cluster-networks.ts';
 import { addressOf, endpointUrl, type K3sNodeView } from '../node/node.ts';
-import { containsNetwork } from '../rules/network-needs.ts';
-import { type CheckedHost, isFresh, runs } from './checked-host.ts';
+import { effectiveSetting } from '../rules/effective-setting.ts';
+import { type CheckedHost, runs } from './checked-host.ts';
 import { byHost, byRank, defineCheck } from './define-check.ts';
 import { type SourceReached, sourcesReached } from './facts/sources.ts';
 import { autoFixed, error, type Problem, warning } from './finding.ts';
 import { adviceForPaths, firewallQueries, opensPorts } from './firewall-findings.ts';
-import { apiOf, environmentOf, ipAddressesOf, probeTarget, reachQueries } from './reach-targets.ts';
+import { proxyCheck } from './proxy-findings.ts';
+import { apiOf, probeTarget, reachQueries } from './reach-targets.ts';
 
 /**
  * Only if a server runs, since nothing answers before the first start. If `api_endpoint` is the address of a server,
@@ -49,46 +53,6 @@ const apiEndpointCheck = defineCheck({
   },
 });
 
-/**
- * A proxy that would also receive requests inside of the cluster. Variables in the inventory take precedence over those
- * of the host.
- */
-const proxyCheck = defineCheck({
-  name: 'proxy',
-  seen: 'k3s uses a proxy, and NO_PROXY lacks the networks of the pods, the services or the nodes. The proxy comes from `extra_service_envs`, from `extra_install_envs`, or from the environment of the host, which the install script copies.',
-  why: 'Requests inside of the cluster go to the proxy, which cannot reach it: webhooks, `kubectl logs` and joining nodes hang.',
-  fix: 'Set NO_PROXY in `extra_service_envs`. The finding contains the complete value.',
-  onRunningNode: 'warning',
-  queries: { proxy: hostProxy },
-  judge(observed) {
-    const { host, node } = observed;
-    const value = (name: string): string | undefined =>
-      environmentOf(node.settings)
-        .flatMap((one) => (one.toUpperCase().startsWith(`${name}=`) ? [one.slice(name.length + 1)] : []))
-        .at(-1);
-    const inherited = isFresh(observed) ? observed.proxy : undefined;
-    const isInInventory = value('HTTP_PROXY') !== undefined || value('HTTPS_PROXY') !== undefined;
-    if (!isInInventory && inherited?.isSet !== true) return [];
-    const exempt =
-      value('NO_PROXY')
-        ?.split(',')
-        .map((word) => word.trim())
-        .filter((word) => word !== '') ??
-      inherited?.spared ??
-      [];
-    const { pods, services } = needsOf(observed.inventoryHost, observed.fleet);
-    const missing = [...pods, ...services, ...ipAddressesOf(node.cluster.nodes)].filter(
-      (network) => !exempt.some((word) => word === '*' || word === network || containsNetwork(word, network)),
-    );
-    if (missing.length === 0) return [];
-    const desired = [...new Set([...exempt, '127.0.0.1', ...missing, '.svc', '.cluster.local'])].join(',');
-    const from = isInInventory ? '' : ' that is set system-wide';
-    const evidence = `its k3s goes through a proxy${from}, and NO_PROXY lacks ${missing.join(', ')}`;
-    const fix = `Add to extra_service_envs: NO_PROXY=${desired}.`;
-    return [error(host, evidence, fix)];
-  },
-});
-
 const defaultRouteCheck = defineCheck({
   name: 'default-route',
   seen: 'The host has no default route. A warning, only on hosts without k3s.',
@@ -112,10 +76,22 @@ function mtuOf({ facts }: CheckedHost): number | undefined {
   return name === undefined || isInnerInterface(name) ? undefined : facts.mtus.get(name);
 }
 
+/** Whether IPv6 pods depend on the MTU of the default route's card. IPv4 works with less than 1280. */
+function tunnelsIpv6({ inventoryHost, fleet, facts, setup }: CheckedHost): boolean {
+  const backend = setup.ofServer && effectiveSetting('flannel-backend', setup.ofServer);
+  const card = (facts.defaultIpv4 ?? facts.defaultIpv6)?.interface;
+  return (
+    needsIpv6(viewOf(inventoryHost, fleet)) &&
+    backend !== 'none' &&
+    backend !== 'host-gw' &&
+    (effectiveSetting('flannel-iface', setup.desired) ?? card) === card
+  );
+}
+
 /** Nodes with a higher MTU than others, which lose their large packets. */
 const mtuCheck = defineCheck({
   name: 'mtu',
-  seen: 'The MTU of the network card is below 1330 (an error), or higher than that of other nodes (a warning).',
+  seen: 'The MTU of the network card is below 1330, or higher than that of other nodes. A warning; a low MTU is an error if flannel tunnels IPv6 pod networks through that card.',
   why: 'flannel needs 50 to 80 bytes of each packet, and IPv6 at least 1280. If nodes differ, large packets between them are lost: connections open, and then hang.',
   fix: 'Set the same MTU on all nodes of a network.',
   onRunningNode: 'warning',
@@ -128,7 +104,7 @@ const mtuCheck = defineCheck({
       if (mtu < 1330) {
         const evidence = `its MTU is ${mtu}: pods would be left with less than 1280`;
         const fix = 'Raise the MTU of its interface. The usual value is 1500.';
-        return [error(host.host, evidence, fix)];
+        return [(tunnelsIpv6(host) ? error : warning)(host.host, evidence, fix)];
       }
       if (mtu === smallest) return [];
       const evidence = `its MTU is ${mtu}, but other nodes have ${smallest}`;
@@ -199,10 +175,15 @@ const outsideCheck = defineCheck({
   name: 'outside',
   seen: 'The machine that runs fleet cannot reach `artifact_url` or `k3s_install_url`; or, with `binary_source: node`, a node cannot reach `artifact_url`.',
   why: 'k3s is downloaded from there.',
-  fix: 'Allow the connection, set a proxy (HTTPS_PROXY here, `extra_service_envs` for nodes), set `artifact_url` to a mirror, or use `airgap_dir`.',
+  fix: 'Allow the connection, set a proxy (HTTPS_PROXY in the environment of the machine that downloads), set `artifact_url` to a mirror, or use `airgap_dir`.',
   onRunningNode: 'warning',
-  queries,
-  judgeAll: (hosts) => blockedPorts(hosts, 'outside'),
+  queries: { ...queries, proxy: hostProxy },
+  // The test connects directly, but curl and wget use the proxy of the host.
+  judgeAll: (hosts) =>
+    blockedPorts(
+      hosts.filter(({ proxy }) => proxy?.isSet !== true),
+      'outside',
+    ),
 });
 
 /**
@@ -273,8 +254,9 @@ const downloadCheck = outsideCheck.situation({
       if (failure === undefined) return [];
       const what = proxy === undefined ? url : `the proxy ${proxy} on the way to ${url}`;
       const evidence = `the machine that runs fleet, which downloads k3s for the nodes, cannot reach ${what}: ${failure}`;
-      const fix =
-        'Allow the connection, set HTTPS_PROXY, set artifact_url and k3s_install_url to a mirror, or use airgap_dir.';
+      const alternative =
+        url === first.node.settings.artifactUrl ? releaseAlternative(url) : installScriptAlternative;
+      const fix = `Allow the connection, or ${proxy === undefined ? 'set HTTPS_PROXY' : 'correct the address of the proxy'}. ${alternative}`;
       return [error(first.host, evidence, fix)];
     });
   },

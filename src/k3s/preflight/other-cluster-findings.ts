@@ -8,19 +8,27 @@ import { endpointsOf } from './reach-targets.ts';
 
 const otherKubernetesCheck = defineCheck({
   name: 'other-kubernetes',
-  seen: 'There are files of kubeadm, RKE2, k0s or MicroK8s.',
+  seen: 'There are files of kubeadm, RKE2, k0s or MicroK8s. A warning if systemd neither runs their services nor starts them at boot.',
   why: 'Two Kubernetes distributions on one host compete for ports, containers, iptables rules and network plugins.',
   fix: 'Uninstall it with its own tool, or remove the host from the inventory.',
   onRunningNode: 'warning',
   queries: { others: otherKubernetes },
   judge({ host, others }) {
-    return (others?.found ?? []).map((name) =>
+    const installed = (others?.found ?? []).map((name) =>
       error(
         host,
         `another Kubernetes distribution is installed: ${name}`,
         `Uninstall it first: both would use the same ports, networks and containers. Or take ${host} out of the inventory.`,
       ),
     );
+    const unused = (others?.unused ?? []).map((name) =>
+      warning(
+        host,
+        `another Kubernetes distribution has left files: ${name}`,
+        'Keep its services disabled: both would use the same ports, networks and containers.',
+      ),
+    );
+    return [...installed, ...unused];
   },
 });
 

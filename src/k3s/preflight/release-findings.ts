@@ -1,5 +1,7 @@
 import { cgroupBoot } from '../host/facts/cgroup-boot.ts';
 import { k3sSetting } from '../node/written-settings.ts';
+import { effectiveSetting } from '../rules/effective-setting.ts';
+import { runsKubelet } from '../rules/kubelet-kernel.ts';
 import { defineCheck } from './define-check.ts';
 import { allowsCgroupV1 } from './facts/cgroup-v1.ts';
 import { error } from './finding.ts';
@@ -7,12 +9,13 @@ import { cgroupV1Argument, isOlderKernel, nftablesKernel, refusesCgroupV1 } from
 
 const cgroupV1Check = defineCheck({
   name: 'cgroup-v1',
-  seen: 'The host has cgroup v1, and the desired version is v1.35 or newer.',
+  seen: 'The host has cgroup v1, and the desired version is v1.35 or newer. Not checked on servers with `disable-agent`.',
   why: 'In these versions the kubelet exits immediately on cgroup v1, which Kubernetes will drop altogether. An upgrade would stop at its first node.',
   fix: 'Use a system with cgroup v2 (Debian 11, Ubuntu 22.04, RHEL 9 and newer), or boot with `systemd.unified_cgroup_hierarchy=1` (OpenRC: `rc_cgroup_mode="unified"` in /etc/rc.conf). Until then, `kubelet-arg: ["fail-cgroupv1=false"]` in `server_config_yaml` and `agent_config_yaml` lets the kubelet start.',
   onRunningNode: 'error',
   queries: { boot: cgroupBoot, allowsCgroupV1: ({ settings }) => allowsCgroupV1(settings.k3sServerLocation) },
-  judge({ host, node, facts, boot, release, installed, allowsCgroupV1: hostAllows }) {
+  judge({ host, node, facts, setup, boot, release, installed, allowsCgroupV1: hostAllows }) {
+    if (!runsKubelet(setup.desired)) return [];
     const version = facts.cgroupVersion ?? boot?.unmounted?.serviceMounts;
     if (version !== 1 || release === undefined || !refusesCgroupV1(release)) return [];
     if (hostAllows === true || k3sSetting(node, 'kubelet-arg')?.includes(cgroupV1Argument)) return [];
@@ -33,7 +36,11 @@ export const kernelCheck = defineCheck({
   why: 'kube-proxy or flannel exits on startup, and k3s with it.',
   fix: 'Install a newer kernel or its extra modules, or remove the setting.',
   onRunningNode: 'error',
-  judge({ host, node, facts }) {
+  judge({ host, node, facts, setup: { desired, ofServer } }) {
+    if (!runsKubelet(desired) || (ofServer && effectiveSetting('disable-kube-proxy', ofServer)) === 'true')
+      return [];
+    // For kernels with backports. Source: pkg/proxy/nftables/supported.go of Kubernetes.
+    if (desired.env.get('KUBE_PROXY_NFTABLES_SKIP_KERNEL_VERSION_CHECK')) return [];
     const usesNftables = k3sSetting(node, 'kube-proxy-arg')?.includes('proxy-mode=nftables');
     if (usesNftables !== true || !isOlderKernel(facts.kernel, nftablesKernel)) return [];
     const evidence = `its kernel ${facts.kernel} is older than ${nftablesKernel}, which kube-proxy needs for proxy-mode=nftables`;

@@ -24,7 +24,7 @@ const memoryCheck = defineCheck({
 
 const diskCheck = defineCheck({
   name: 'disk',
-  seen: 'Less than 2 GiB (an error) or 10 GiB (a warning) are free in the k3s data directory.',
+  seen: 'Less than 1 GiB (an error) or 10 GiB (a warning) are free in the k3s data directory.',
   why: 'Images and etcd need space, and the kubelet evicts pods when the disk is nearly full.',
   fix: 'Free some space, or set `k3s_server_location` to a directory on another disk. With SELinux, mount that disk at /var/lib/rancher instead.',
   onRunningNode: 'warning',
@@ -32,7 +32,7 @@ const diskCheck = defineCheck({
   judge({ host, facts, freeKiB }) {
     if (freeKiB === undefined || freeKiB >= 10 * GIB) return [];
     const evidence = `${(freeKiB / GIB).toFixed(1)} GiB are free for k3s' data`;
-    if (freeKiB >= 2 * GIB)
+    if (freeKiB >= GIB)
       return [
         warning(
           host,
@@ -40,7 +40,7 @@ const diskCheck = defineCheck({
           'The kubelet evicts pods when less than a tenth is free: 10 GiB is recommended.',
         ),
       ];
-    const fix = `Free up space, or ${facts.selinux === 'enforcing' ? 'mount another disk at the data directory' : 'set k3s_server_location to a directory on another disk'}: k3s needs at least 2 GiB, and 10 GiB is recommended.`;
+    const fix = `Free up space, or ${facts.selinux === 'enforcing' ? 'mount another disk at the data directory' : 'set k3s_server_location to a directory on another disk'}: k3s needs at least 1 GiB, and 10 GiB is recommended.`;
     return [error(host, evidence, fix)];
   },
 });

@@ -73,7 +73,7 @@ describe('the names that k3s must resolve', () => {
 
   it.each<[NonNullable<Nodes['vars']>, readonly string[]]>([
     [{}, []],
-    [{ api_endpoint: 'k3s.local' }, ['k3s.local: a server for nodes']],
+    [{ api_endpoint: 'k3s.local' }, ['k3s.local: a server for nodes, not vital']],
     [
       { server_config_yaml: 'datastore-endpoint: "postgres://k3s:pw@db.local:5432/k3s"' },
       ['db.local: the database for server'],

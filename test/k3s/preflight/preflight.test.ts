@@ -107,8 +107,8 @@ describe('preflight', () => {
       'clones',
       [host('s1', {}, { productUuid: 'u' }), host('s2', {}, { machineId: 'id-s1', productUuid: 'u' })],
       [
-        'error s1 machine-id: machine-id id-s1 is also used by s2',
-        'error s2 machine-id: machine-id id-s1 is also used by s1',
+        'warning s1 machine-id: machine-id id-s1 is also used by s2',
+        'warning s2 machine-id: machine-id id-s1 is also used by s1',
         'warning s1 product-uuid: product-uuid u is also used by s2',
         'warning s2 product-uuid: product-uuid u is also used by s1',
       ],
@@ -124,7 +124,7 @@ describe('preflight', () => {
     [
       'a clock',
       [host('s1'), host('s2', {}, { clockS: well.clockS + 2 }), host('s3', {}, { clockS: well.clockS - 30 })],
-      ['error s3 clock: its clock is about 30 s behind the others'],
+      ['warning s3 clock: its clock is about 30 s behind the others'],
     ],
     [
       'a Pi without memory cgroups',
@@ -140,7 +140,7 @@ describe('preflight', () => {
       ],
       [
         'warning s1 memory: it has 1.0 GiB of memory',
-        "error s1 disk: 1.0 GiB are free for k3s' data",
+        "warning s1 disk: 1.0 GiB are free for k3s' data",
         "warning a1 disk: 5.0 GiB are free for k3s' data",
         'error a2 memory: it has 0.3 GiB of memory',
       ],
@@ -184,7 +184,7 @@ describe('preflight', () => {
     [
       'the same network card twice',
       [host('s1', {}, { macs: card('aa') }), host('a1', {}, { macs: card('aa') })],
-      ['error s1 mac: mac aa is also used by a1', 'error a1 mac: mac aa is also used by s1'],
+      ['warning s1 mac: mac aa is also used by a1', 'warning a1 mac: mac aa is also used by s1'],
     ],
     [
       "somebody else's Kubernetes",
@@ -210,7 +210,7 @@ describe('preflight', () => {
         }),
         away('s2'),
       ],
-      ['error s1 proxy: its k3s goes through a proxy, and NO_PROXY lacks 10.43.0.0/16, 10.0.0.1, 10.0.0.2'],
+      ['warning s1 proxy: its k3s goes through a proxy, and NO_PROXY lacks 10.0.0.1, 10.0.0.2'],
     ],
     [
       'a proxy that is kept out of the cluster',
@@ -315,7 +315,7 @@ describe('preflight', () => {
         }),
       ],
       [
-        'error a1 proxy: its k3s goes through a proxy that is set system-wide, and NO_PROXY lacks 10.43.0.0/16, 10.0.0.1, 10.0.0.2',
+        'warning a1 proxy: its k3s goes through a proxy that is set system-wide, and NO_PROXY lacks 10.0.0.1, fd00::1',
       ],
     ],
     [
@@ -368,7 +368,7 @@ describe('preflight', () => {
     [
       'a tunnel for a network',
       [host('a1', {}, { mtus: new Map([['eth0', 1280]]) })],
-      ['error a1 mtu: its MTU is 1280: pods would be left with less than 1280'],
+      ['warning a1 mtu: its MTU is 1280: pods would be left with less than 1280'],
     ],
     [
       'closed ports between servers',
@@ -689,9 +689,10 @@ test('what a host without k3s could reach', () => {
 
 test('other Kubernetes distributions', () => {
   const read = (stdout: string) => otherKubernetes.parse({ stdout, stderr: '', code: 0 });
-  expect(read('')).toEqual({ found: [], follows: undefined });
-  expect(read("found k0s\nfollows 'https://10.0.0.9:6443'\n")).toEqual({
+  expect(read('')).toEqual({ found: [], unused: [], follows: undefined });
+  expect(read("found k0s\nunused rke2\nfollows 'https://10.0.0.9:6443'\n")).toEqual({
     found: ['k0s'],
+    unused: ['rke2'],
     follows: 'https://10.0.0.9:6443',
   });
 });

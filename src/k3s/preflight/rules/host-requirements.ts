@@ -133,8 +133,6 @@ const pathSettings: readonly (readonly [setting: string, kind: RequirementKind, 
   ['datastore-cafile', 'file', true],
   ['datastore-certfile', 'file', true],
   ['datastore-keyfile', 'file', true],
-  ['flannel-conf', 'file', true],
-  ['flannel-cni-conf', 'file', true],
   ['resolv-conf', 'file', true],
   ['private-registry', 'file', false],
   ['image-credential-provider-config', 'file', false],
@@ -144,7 +142,12 @@ const pathSettings: readonly (readonly [setting: string, kind: RequirementKind, 
 /** Variables that the libraries of k3s read. */
 const fileVariables: readonly string[] = ['SSL_CERT_FILE', 'AWS_SHARED_CREDENTIALS_FILE', 'AWS_CONFIG_FILE'];
 
-function pathRequirements({ sources, hasEtcd, registries }: NodeSetup): readonly Requirement[] {
+function pathRequirements({
+  sources,
+  hasEtcd,
+  registries,
+  flannelBackend,
+}: NodeSetup): readonly Requirement[] {
   const value = (key: string): string | undefined => effectiveSetting(key, sources);
   const config = absolute(value('config') ?? sources.env.get('K3S_CONFIG_FILE'));
   const databaseFiles = (value('datastore-endpoint') ?? '').matchAll(
@@ -157,6 +160,9 @@ function pathRequirements({ sources, hasEtcd, registries }: NodeSetup): readonly
   const group = value('write-kubeconfig-group');
   return [
     ...pathSettings.flatMap(([key, kind, isFatal]) => required(kind, absolute(value(key)), key, isFatal)),
+    ...['flannel-conf', 'flannel-cni-conf'].flatMap((key) =>
+      required('file', absolute(value(key)), key, flannelBackend !== 'none'),
+    ),
     ...required('file', config === configPath ? undefined : config, 'config'),
     ...[...databaseFiles].flatMap(([, key, path]) => required('file', path, `${key} in datastore-endpoint`)),
     ...objectStoreCas.flatMap((path) => required('file', path, 'etcd-s3-endpoint-ca', false)),
