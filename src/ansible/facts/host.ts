@@ -49,9 +49,6 @@ section dns; if [ -r /etc/resolv.conf ]; then while read -r a b || [ -n "$a" ]; 
 section cgroup; if [ -r /sys/fs/cgroup/cgroup.controllers ]; then echo 2; line /sys/fs/cgroup/cgroup.controllers; else ${cgroupV1OrNone}; while read -r a b b k; do [ "$k" != 1 ] || echo "$a"; done </proc/cgroups; fi 2>/dev/null
 section lsm; line /sys/fs/selinux/enforce || echo off; line /sys/module/apparmor/parameters/enabled || echo N
 section container; if [ -r /run/systemd/container ]; then line /run/systemd/container; elif [ -e /.dockerenv ]; then echo docker; else { tr '\\0' '\\n' </proc/1/environ | sed -n 's/^container=//p'; } 2>/dev/null; fi
-section firewalls; if [ -e /etc/ufw/ufw.conf ] && grep -q '^ENABLED=yes' /etc/ufw/ufw.conf; then echo ufw; fi
-if [ -d /run/systemd/system ]; then for u in firewalld nftables; do if [ -e "/usr/lib/systemd/system/$u.service" ] || [ -e "/lib/systemd/system/$u.service" ]; then if systemctl is-active -q "$u" 2>/dev/null; then echo "$u"; fi; fi; done
-elif command -v rc-service >/dev/null 2>&1; then for u in firewalld nftables; do if [ -e "/etc/init.d/$u" ] && rc-service "$u" status >/dev/null 2>&1; then echo "$u"; fi; done; fi
 section reboot; ${rebootChecks}
 section user; i=$(id); u=\${i#uid=}; g=\${i#*gid=}; u=\${u%%[!0-9]*}; g=\${g%%[!0-9]*}
 n=\${i%%)*}; n=\${n#uid="$u"}; case $n in '('*) n=\${n#?} ;; *) n=$u ;; esac; echo "$n"; echo "$u"; echo "$g"; echo "$HOME"; echo "$SHELL"
@@ -150,7 +147,6 @@ export function parseHostFacts(answer: Answer) {
     piModel: read('product').startsWith('Raspberry Pi') ? read('product') : '',
     /** `docker`, `lxc`, `wsl` …; empty on physical and virtual machines. */
     container: isWsl ? 'wsl' : (rows('container')[0] ?? ''),
-    firewalls: (['ufw', 'firewalld', 'nftables'] as const).filter((name) => rows('firewalls').includes(name)),
     /** The OS requests a reboot, or a new kernel was installed since the last boot. */
     // The kernel of a container belongs to its host.
     rebootPending:

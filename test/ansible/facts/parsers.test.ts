@@ -570,11 +570,10 @@ IST
   test.each([
     [
       'a machine',
-      '===product\nPowerEdge R640\n===container\n===firewalls\nfirewalld\n===reboot\n===lsm\n1\nN\n',
+      '===product\nPowerEdge R640\n===container\n===reboot\n===lsm\n1\nN\n',
       {
         piModel: '',
         container: '',
-        firewalls: ['firewalld'],
         rebootPending: false,
         appArmor: false,
         cgroupMemory: false,
@@ -587,11 +586,10 @@ IST
     ],
     [
       'Debian 11',
-      '===lsm\noff\nY\n===cgroup\n1\ncpuset\nmemory\n===firewalls\nufw\nnftables\n===reboot\nkernel\n',
+      '===lsm\noff\nY\n===cgroup\n1\ncpuset\nmemory\n===reboot\nkernel\n',
       {
         appArmor: true,
         cgroupMemory: true,
-        firewalls: ['ufw', 'nftables'],
         rebootPending: true,
       },
     ],
