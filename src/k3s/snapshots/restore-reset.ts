@@ -162,7 +162,8 @@ function resetScript(
   ];
   return sh`umask 077
 if [ -r ${observed.there.envPath} ]; then set -a; . ${observed.there.envPath}; set +a; fi
-rm -f ${`${folder}/db/reset-flag`}
+# k3s refuses to start with a tombstone and no server to join, also for a restore.
+rm -f ${`${folder}/db/reset-flag`} ${`${folder}/db/etcd/tombstone`}
 log=/run/fleet/k3s-restore.log; mkdir -p /run/fleet
 before=$(ls -d ${folder}/db/etcd-old-* 2> /dev/null)
 # Snapshots of the time until now open only with the present token.
