@@ -10,14 +10,18 @@ export function whyNotJoin(
   builder: WaveBuilder,
   joiner: NodeView,
 ): RefusedCluster | undefined {
-  if (builder.apis.size === 0) return noApi(joiner);
+  // A server that has passed its gates can look unhealthy again: after `--cluster-reset` its member has a new name, and k3s reports
+  // the Node as no member until it has that name too (`manageLearners` in pkg/etcd).
+  const hasPassed = ({ host }: NodeView): boolean =>
+    view.policy.done?.includes(host) === true && view.readyApis.has(host);
+  if (builder.apis.size === 0 && !view.servers.some(hasPassed)) return noApi(joiner);
   if (!joiner.desired.holdsEtcd) return undefined;
   const doubtful = view.nodes?.find(
     ({ name, etcdVoter }) =>
       etcdVoter === false &&
       name !== joiner.desired.nodeName &&
       builder.members.get(name) === false &&
-      !view.servers.some((one) => one.desired.nodeName === name && one.workable),
+      !view.servers.some((one) => one.desired.nodeName === name && (one.workable || hasPassed(one))),
   );
   if (doubtful === undefined) return undefined;
   return refused(memberNotVoting({ node: doubtful.name }), joiner.host);
