@@ -37,7 +37,7 @@ export const planNotSaved = declareError('PLAN_NOT_SAVED', {
   explanation: '`fleet plan --out` saves only a complete plan, and a host or a cluster has failed.',
   message: ({ path, failedClusters }: { path: string; failedClusters?: readonly string[] }) =>
     `${path} was not written, because ${failedClusters === undefined ? 'the plan has errors' : `there are errors in ${nameList(failedClusters)}`}`,
-  fix: 'Fix the errors and run it again. To skip unreachable hosts, add --tolerate-down.',
+  fix: 'Fix the errors and run it again.',
   example: { path: 'lab.plan' },
 });
 

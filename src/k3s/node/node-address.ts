@@ -41,7 +41,8 @@ export function addressing(
   if (nodeIp !== undefined || isSetByUser(node, 'node-ip') || isSetByUser(node, 'vpn-auth'))
     return { config: given };
   const retained = retainedAddress(observed, onDisk, hasIpv6);
-  const chosen = retained === undefined ? chosenAddress(observed.routes, hasIpv6) : { config: retained };
+  const chosen =
+    retained === undefined ? chosenAddress(node, observed.routes, hasIpv6) : { config: retained };
   if (!('config' in chosen)) return chosen;
   const config = { ...unlessSet(chosen.config), ...given };
   return { config: { ...besideVirtualIp(node, observed.routes, hasIpv6), ...config } };
@@ -91,13 +92,13 @@ function provenConfig({ inUse, keptConfig }: AddressFacts, onDisk: Config): Conf
   return isActive ? onDisk : undefined;
 }
 
-function chosenAddress(routes: NodeRoutes, hasIpv6: boolean): Addressing {
+function chosenAddress(node: K3sNodeView, routes: NodeRoutes, hasIpv6: boolean): Addressing {
   const found = chooseNodeIp(routes);
   if (found.is === 'unclear') {
     const among = found.among.map((each) => `${each.address} (${each.interface})`).join(' and ');
     return {
       unclear: `the host reaches the other nodes from several addresses: ${among}. fleet cannot choose a node IP`,
-      fix: 'Set node_ip and flannel_iface for this host in the inventory, for example node_ip: 10.0.0.11.',
+      fix: `Set node_ip${k3sSetting(node, 'flannel-iface') === undefined ? ' and flannel_iface' : ''} for this host in the inventory, for example node_ip: 10.0.0.11.`,
     };
   }
   if (found.is === 'usual') {

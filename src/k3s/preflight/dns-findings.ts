@@ -55,12 +55,12 @@ const nameCheck = defineCheck({
       if (end === 'refused')
         return report(
           `it cannot resolve ${name}`,
-          'Repair its name resolution, or use an address in the inventory. For the names of nodes set hosts_entries: true.',
+          `Repair its name resolution, or use an address in the inventory.${node.settings.hostsEntries ? '' : ' For the names of nodes set hosts_entries: true.'}`,
         );
       const address = reached?.heard?.get(name);
       return report(
         `it finds ${name} (${needed.what}) only through mDNS or another NSS module, but k3s uses only /etc/hosts and DNS`,
-        needed.isServer === true
+        needed.isServer === true && !node.settings.hostsEntries
           ? `Set hosts_entries: true, so that fleet up writes the addresses of all nodes to /etc/hosts. Or use its address in the inventory (ansible_host, api_endpoint)${address === undefined ? '' : `: ${address}`}.`
           : `Use its address in place of the name, or add it to /etc/hosts on the nodes${address === undefined ? '' : `: ${address} ${name}`}.`,
       );
