@@ -190,7 +190,7 @@ describe('three servers and two agents', () => {
     const refused = await lab.cli.run(['up', '--yes', '--output', 'json'], { expect: 1 });
     expect(endedAs(refused.events, 'changed')).toEqual([]);
     for (const { stdout, stderr } of [status, refused])
-      expect(stdout + stderr).toContain('fleet reset --limit server-1.');
+      expect(stdout + stderr).toContain('Take the other servers out of the inventory.');
     await on(
       lab,
       first,

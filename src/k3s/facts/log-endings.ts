@@ -65,6 +65,8 @@ export function messageOf(line: string): string {
   const message = quoted === undefined ? (/ msg=(\S+)/.exec(line)?.[1] ?? line) : unquoted(quoted);
   const requested = /^Shutdown request received: "(.*)"$/s.exec(message)?.[1];
   const reason = (requested === undefined ? message : unquoted(requested)).replace(/^Error: /, '').trim();
+  // This message gives its reason after a list of files, all of which the advice must name.
+  if (reason.includes(' newer than datastore')) return reason;
   return reason.length > longestMessage ? `${reason.slice(0, longestMessage)}…` : reason;
 }
 

@@ -78,6 +78,6 @@ export function whyNotRename(
   if (keepsName || nodeNameProblem(name) !== undefined) return undefined;
   return refuse(
     `the host is already the node ${name} and would join as a different node if renamed to ${after}`,
-    `Remove hostname from the inventory, or set node-name: ${name} in its config. To rename the node, run fleet remove first.`,
+    `Remove hostname from the inventory, or set node-name: ${name} in its config. To rename the node, see docs/cluster-changes.md#renamed-hosts.`,
   );
 }

@@ -124,9 +124,9 @@ export const serverNeeded = declareError('NO_SERVER', {
   explanation: 'The operation needs a server, and the inventory has none that it can use.',
   message: ({ command, agentGroup }: { command: string; agentGroup: string }) =>
     `${command} needs a server, and the inventory has only agents (group "${agentGroup}") of a cluster that is managed elsewhere`,
-  fix: 'Run it where the servers are managed. To uninstall k3s from an agent, run fleet reset --limit HOST, then on a server: sudo k3s kubectl delete node NAME.',
+  fix: 'Run it where the servers are managed. Only to uninstall k3s from an agent and delete its local volumes, run fleet reset --limit HOST, then on a server: sudo k3s kubectl delete node NAME.',
   library: {
-    fix: 'Use the inventory of the servers. To uninstall k3s from an agent, call reset on a cluster that is loaded with the option limit, then run on a server: sudo k3s kubectl delete node NAME.',
+    fix: 'Use the inventory of the servers. Only to uninstall k3s from an agent and delete its local volumes, call reset on a cluster that is loaded with the option limit, then run on a server: sudo k3s kubectl delete node NAME.',
   },
   example: { command: 'fleet kubeconfig', agentGroup: 'agent' },
 });

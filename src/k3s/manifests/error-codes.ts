@@ -74,8 +74,8 @@ export const removedManifestEdited = declareError('MANIFEST_LEFT', {
     'A manifest was removed from the inventory, but its file or its objects are still in the cluster.',
   message: ({ host, folder, name }: ServerFile) =>
     `${name} left the inventory, but somebody has changed ${folder}/${name} on ${host}, so fleet does not remove it`,
-  fix: ({ host, folder, name }) =>
-    `Add it to extra_manifests, or delete its objects and the file on ${host}: sudo k3s kubectl delete -f ${folder}/${name}; sudo rm ${folder}/${name}`,
+  fix: ({ host, folder }) =>
+    `Add it to extra_manifests, or move the file out of ${folder} on ${host}, which keeps its objects. Deleting them with kubectl also deletes the data of its volumes and namespaces.`,
   example: { host: 'server1', folder: exampleFolder, name: 'shop.yaml' },
 });
 

@@ -7,19 +7,13 @@ import {
 } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
-import { type FailedWait, refused, waitHopeless, waitTimedOut } from '../../engine/error-codes.ts';
+import { refused, waitHopeless, waitTimedOut } from '../../engine/error-codes.ts';
 import { argsQuoteUnclosed } from '../inventory/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 import { causeText } from '../rules/log-causes.ts';
 import { configPath } from '../rules/paths.ts';
 import { renameAdvice } from './rename-advice.ts';
-import {
-  failureHeading,
-  failureReason,
-  failureText,
-  type StartFailure,
-  type StartStage,
-} from './start-failure.ts';
+import { failureHeading, failureText, type StartFailure, type StartStage } from './start-failure.ts';
 import { type StrandedVolume, volumeText } from './volume-text.ts';
 
 /** The part of the k3s log that an error quotes. */
@@ -82,16 +76,6 @@ export const startTimedOut = waitTimedOut.variant({
   },
 });
 
-export const membershipCheckFailed = waitHopeless.variant({
-  message: ({ wait, failure }: { wait: FailedWait; failure: StartFailure }, context) =>
-    waitHopeless({ ...wait, reason: failureReason(failure, context) }).message,
-  fix: ({ wait }, context) => wordedFor(waitHopeless(wait), context).fix,
-  example: {
-    wait: { what: 'k3s to start, or to hear that its etcd member was removed', reason: '', evidence: '' },
-    failure: { hasExited: true, logged: 'no space left on device' },
-  },
-});
-
 interface Rollback {
   readonly failure: ProblemTexts;
   readonly restored: readonly string[];
@@ -134,7 +118,7 @@ export const nodeNameChanged = declareError('NODE_NAME_CHANGED', {
   }) =>
     `the host is the node ${name.registered}, and would register as a second node, ${name.other}, because of ${name.setIn === undefined ? 'its host name' : `node-name in ${name.setIn}`}`,
   fix: ({ registered, hasNodeId, files }) =>
-    `Set node-name to ${registered}${hasNodeId ? ', without with-node-id' : ''}. To rename the node, run fleet remove first. ${renameAdvice(files)}`,
+    `Set node-name to ${registered}${hasNodeId ? ', without with-node-id' : ''}. ${renameAdvice(files)}`,
   example: {
     registered: 'node1',
     other: 'node2',

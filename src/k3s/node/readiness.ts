@@ -23,7 +23,7 @@ import { mayBeReady } from './facts/start-probes.ts';
 import { withProcess } from './facts/with-process.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { inDataFolder } from './queries.ts';
-import { brief, startFailure, startProgress } from './start-failure.ts';
+import { brief, startFailure, startProgress, withAdvice } from './start-failure.ts';
 import { failsWithK3s } from './start-fault.ts';
 import { k3sSetting } from './written-settings.ts';
 
@@ -123,7 +123,7 @@ export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wai
     deadlineMs: settings.nodeReadyTimeoutS * 1000,
     // k3s may be in a crash loop.
     ...failsWithK3s<{ readonly process: StartState }>(role, 'ready', (now, first) =>
-      startFailure(now.process, first.process),
+      withAdvice(startFailure(now.process, first.process), node, name),
     ),
   });
 }

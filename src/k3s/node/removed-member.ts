@@ -1,19 +1,17 @@
 import { type Action, waitUntil } from '../../engine/action.ts';
-import { waitHopeless } from '../../engine/error-codes.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { lastLogLines, type StartState } from '../facts/start.ts';
 import { unitName } from '../rules/paths.ts';
 import { answeringServer } from './cluster-nodes.ts';
-import { membershipCheckFailed } from './error-codes.ts';
 import { withProcess } from './facts/with-process.ts';
 import { observedNodeName } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import type { ObservedNodes } from './own-node.ts';
 import { askNodes, askServerData, askService } from './queries.ts';
 import { startAction } from './service.ts';
-import { failureReason, type StartFailure, startFailure, startProgress } from './start-failure.ts';
+import { failureReason, startFailure, startProgress, withAdvice } from './start-failure.ts';
 
 interface Observed extends ObservedNodes {
   readonly service: InUse;
@@ -47,21 +45,16 @@ export const k3sRemovedMemberStep = nodeStep<Observed>({
     if (answer.nodes.some((one) => one.name === name)) return unchanged(`the cluster has the node ${name}`);
     const unit = unitName(node.role);
     const isOld = ({ invocation }: StartState): boolean => restarts && invocation === service.invocation;
-    let failure: StartFailure | undefined;
     const waitForStart: Action = waitUntil({
       what: `${unit} to start, or to hear that its etcd member was removed`,
       fact: withProcess(node.role, serverData(node.settings.k3sServerLocation)),
       holds: ({ process, value }) =>
         value.left === true || (process.state === 'active' && !isOld(process)) || startProgress(process),
       hopeless: (now, first) => {
-        failure = isOld(now.process) ? undefined : startFailure(now.process, first.process);
+        const failure = isOld(now.process)
+          ? undefined
+          : withAdvice(startFailure(now.process, first.process), node, name);
         return failure && failureReason(failure);
-      },
-      fault: (_reason, standard) => {
-        const wait = waitHopeless.detailsOf(standard);
-        return wait === undefined || failure === undefined
-          ? standard
-          : membershipCheckFailed({ wait, failure });
       },
       deadlineMs: node.settings.k3sStartTimeoutS * 1000,
       evidence: lastLogLines(node.role),

@@ -37,7 +37,7 @@ import { askInstallation, askNodes, askServerData, askService } from './queries.
 import { holdsEtcd, nodeWait, serverToAsk, withReadyNode } from './readiness.ts';
 import { runsOtherVersion, staleFlagsNotice } from './running-process.ts';
 import { restoreLabels } from './selinux-labels.ts';
-import { startFailure, startProgress } from './start-failure.ts';
+import { startFailure, startProgress, withAdvice } from './start-failure.ts';
 import { failsWithK3s } from './start-fault.ts';
 
 interface Observed extends ObservedNodes, ConfigFiles {
@@ -117,7 +117,7 @@ export const k3sServiceStep = nodeStep<Observed>({
       actions.push(
         ...(observed.data.left === true ? [writeTombstone(node)] : []),
         ...(continues ? [] : [startAction(node, restarts)]),
-        startWait(node, service, continues),
+        startWait(node, service, continues, name),
         nodeWait(node, name),
       );
     const [first, ...rest] = actions;
@@ -255,8 +255,9 @@ else rc-service ${unit} ${verb}; fi`,
 /**
  * Waits until the service is active with a new process.
  * @param continues also accepts a start that is already in progress, because it has read the current files
+ * @param name the name of its Node, for advice
  */
-export function startWait(node: K3sNodeView, before: InUse, continues = false): Action {
+export function startWait(node: K3sNodeView, before: InUse, continues = false, name?: string): Action {
   // After a restart was requested, the old process and its log may still be there for a while.
   const isOld = (now: StartState) => now.invocation === before.invocation;
   return waitUntil({
@@ -268,7 +269,9 @@ export function startWait(node: K3sNodeView, before: InUse, continues = false): 
     glance: hasFinishedStarting(node.role),
     deadlineMs: node.settings.k3sStartTimeoutS * 1000,
     ...failsWithK3s<StartState>(node.role, 'started', (now, first) =>
-      isOld(now) && now.restarts === first.restarts ? undefined : startFailure(now, first),
+      isOld(now) && now.restarts === first.restarts
+        ? undefined
+        : withAdvice(startFailure(now, first), node, name),
     ),
   });
 }

@@ -1,6 +1,7 @@
-import type { TextContext } from '../../core/declare-error.ts';
 import { isSame, type StartState } from '../facts/start.ts';
 import { causeOf, causeText, type LogCause } from '../rules/log-causes.ts';
+import { advisedNode } from './advised-node.ts';
+import type { K3sNodeView } from './node-view.ts';
 
 /** What a start waits for, as one short sentence. */
 export function startProgress({ state, ending, complaint }: StartState): string {
@@ -73,6 +74,17 @@ function failureOf(logged: string, hasExited: boolean): StartFailure {
   return { hasExited, logged, cause: causeOf(logged) };
 }
 
+/** A failure with the advice that fits this node. @param name the name of its Node */
+export function withAdvice(
+  failure: StartFailure | undefined,
+  node: K3sNodeView,
+  name?: string,
+): StartFailure | undefined {
+  if (failure?.cause?.adviceOn === undefined) return failure;
+  const advice = failure.cause.adviceOn(advisedNode(node, name), failure.logged);
+  return { ...failure, cause: { ...failure.cause, advice } };
+}
+
 /** What a wait for k3s waits for: its service, or its Node. */
 export type StartStage = 'started' | 'ready';
 
@@ -85,7 +97,7 @@ export function failureText({ hasExited, logged }: StartFailure): string {
 }
 
 /** A failure with its likely cause, in one line. */
-export function failureReason(failure: StartFailure, context?: TextContext): string {
-  const cause = failure.cause === undefined ? '' : ` (likely: ${causeText(failure.cause, context)})`;
+export function failureReason(failure: StartFailure): string {
+  const cause = failure.cause === undefined ? '' : ` (likely: ${causeText(failure.cause)})`;
   return `${failureText(failure)}${cause}`;
 }

@@ -5,6 +5,7 @@ import { nodeNameTwice, serverNeeded } from '../inventory/error-codes.ts';
 import { formatInstant } from '../inventory/maintenance-window.ts';
 import { clusterMayBeAway, minorDowngrade, minorSkipped } from '../rules/error-codes.ts';
 import { quorumOf } from '../rules/quorum.ts';
+import { lostQuorumPage } from '../rules/recovery-advice.ts';
 import { supportedReleases } from '../rules/supported-releases.ts';
 
 type Hosts = readonly string[];
@@ -50,7 +51,7 @@ function fixErrorsOf(hosts: Hosts): string {
 export const serversUnreachable = hostsUnavailable.variant({
   message: ({ servers }: { servers: Hosts }) =>
     `${listed(servers)} cannot be reached, and no node is restarted while a server is missing`,
-  fix: 'Bring the servers back, or remove those that are gone for good (fleet remove HOST); then run again.',
+  fix: 'Bring the servers back, or remove those whose machines are gone for good (fleet remove HOST); then run again.',
   example: { servers: ['server2'] },
 });
 
@@ -93,7 +94,7 @@ export const memberNotVoting = declareError('MEMBER_NOT_WELL', {
   explanation: 'A server cannot join, because an etcd member is down or is still a learner.',
   message: ({ node }: { node: string }) =>
     `the etcd member of ${node} is not a voting member, and etcd accepts no new member until it is`,
-  fix: ({ node }) => `Bring ${node} back, or remove it if it is gone for good: fleet remove ${node}`,
+  fix: ({ node }) => `Bring ${node} back, or remove it if its machine is gone for good: fleet remove ${node}`,
   example: { node: 'server2' },
 });
 
@@ -114,7 +115,7 @@ export const quorumAtRisk = declareError('QUORUM_AT_RISK', {
   fix: ({ action }) =>
     action === 'stopping'
       ? 'Stop all servers (fleet stop without --limit), or fewer of them.'
-      : 'Bring the unhealthy members back, or remove those that are gone for good (fleet remove HOST); then run again.',
+      : 'Bring the unhealthy members back, or remove those whose machines are gone for good (fleet remove HOST); then run again.',
   example: { action: 'restarting', leaving: ['server1'], votes: 1, size: 3, unhealthy: ['server3'] },
 });
 
@@ -124,8 +125,7 @@ interface LostQuorum {
   readonly missing: readonly { readonly host: string; readonly isReachable: boolean }[];
 }
 
-const bringMembersBack =
-  'Bring the missing members back with their data, or wait if the servers have only just started. If the data is gone for good, restore a snapshot';
+const bringMembersBack = `Bring the missing members back with their data, or wait if the servers have only just started. If they are gone for good, continue with the data of a remaining server: see ${lostQuorumPage}. Only if that fails, restore a snapshot, which undoes all later changes`;
 
 export const quorumLost = declareError('QUORUM_LOST', {
   explanation: 'Too few etcd members run with their data to form a quorum, so no API server becomes ready.',
@@ -215,7 +215,8 @@ export const etcdDisabledOnMember = declareError('ETCD_DROPPED', {
     'disable-etcd is set for a server that is an etcd member. k3s would stop the member without removing it.',
   message: ({ host }: { host: string }) =>
     `${host} is an etcd member, and disable-etcd would leave a dead member in the cluster`,
-  fix: ({ host }) => `Run fleet remove ${host}, then let it rejoin without etcd.`,
+  fix: ({ host }) =>
+    `Take disable-etcd out of the settings of ${host}, and set it only for new servers. Converting a member needs fleet remove, which deletes its local volumes.`,
   example: { host: 'server3' },
 });
 
@@ -250,7 +251,7 @@ export const lastServerDemoted = declareError('LAST_SERVER', {
 
 export const lastServerRemoved = lastServerDemoted.variant({
   message: ({ node }: { node: string }) => `${node} is the last server of its cluster`,
-  fix: 'fleet reset removes a whole cluster.',
+  fix: 'Add another server and run fleet up first. Only to delete the whole cluster, with its datastore and its volumes, use fleet reset.',
   example: { node: 'server1' },
 });
 
@@ -284,7 +285,7 @@ export const clusterDataLost = declareError('CLUSTER_DATA_LOST', {
     'Agents have joined a cluster, but every server is empty. A new cluster would have another CA, and none of the workloads.',
   message: ({ agents, servers }: { agents: Hosts; servers: Hosts }) =>
     `${listed(agents)} ${agents.length === 1 ? 'is an agent' : 'are agents'} of a cluster whose data no server has (${listed(servers)}): this would create a second, empty cluster`,
-  fix: "Restore the cluster from a snapshot: fleet snapshot restore FILE. To discard it, including the agents' local volumes: fleet reset, then fleet up.",
+  fix: "Check that the inventory names the right servers, and that their data disks are mounted. If the data is lost, restore a snapshot: fleet snapshot restore FILE. To discard the cluster, including the agents' local volumes: fleet reset, then fleet up.",
   example: { agents: ['node1', 'node2'], servers: ['server1'] },
 });
 
@@ -322,7 +323,7 @@ export const serversTooFarApart = minorSkipped.variant({
   message: ({ host, version, server, running }: Skew & { previousMinor: string }) =>
     `${host} would run ${version} while ${server} runs ${running}: servers may be at most one minor version apart`,
   fix: ({ server, previousMinor }) =>
-    `Upgrade ${server} to ${previousMinor} first, or remove it from the cluster.`,
+    `Upgrade ${server} to ${previousMinor} first. If its machine is gone for good, remove it from the cluster.`,
   example: {
     host: 'server2',
     version: 'v1.35.1+k3s1',
@@ -342,8 +343,8 @@ export const olderServerJoins = minorDowngrade.variant({
 export const agentDowngrade = minorDowngrade.variant({
   message: ({ host, version, running }: VersionChange & { running: string }) =>
     `${running} runs on ${host}, and a node cannot go back to ${version}`,
-  fix: ({ host }) =>
-    `Keep the minor version, or drain and remove the node (fleet remove ${host}) and let fleet up add it again.`,
+  fix: ({ host, running }) =>
+    `To stay, set k3s_version: ${running} for ${host}. To go back and keep its volumes, drain its Node, on a server run \`sudo k3s kubectl delete node NODE\`, then run \`fleet up\`.`,
   example: { host: 'node1', version: 'v1.33.4+k3s1', running: 'v1.34.1+k3s1' },
 });
 
@@ -353,7 +354,7 @@ export const agentNewer = declareError('AGENT_NEWER', {
   message: ({ host, version, server, running }: Skew) =>
     `${host} would run ${version} while the server ${server} runs ${running}: an agent must not be newer than a server`,
   fix: ({ server, version }) =>
-    `Upgrade ${server} to ${version} first or in the same run, while it is a server; or remove it from the cluster.`,
+    `Upgrade ${server} to ${version} first or in the same run, while it is a server. If its machine is gone for good, remove it from the cluster.`,
   example: { host: 'node1', version: 'v1.34.1+k3s1', server: 'server1', running: 'v1.33.4+k3s1' },
 });
 

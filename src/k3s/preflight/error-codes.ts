@@ -69,7 +69,7 @@ export const dataDirSetOnHost = networkSettingChanged.variant({
   message: ({ directory, current, desired }: SettingChange<'data-dir'> & { directory: string }) =>
     `a file in ${directory} on the host sets data-dir to ${current}, but the inventory has ${desired}`,
   fix: ({ current }) =>
-    `Write it into the inventory (k3s_server_location: ${current}), or remove it from the file.`,
+    `Write it into the inventory (k3s_server_location: ${current}). Without that setting k3s would not find its data there.`,
   example: {
     setting: 'data-dir',
     directory: '/etc/rancher/k3s',

@@ -4,6 +4,7 @@ import { hostUnknown } from '../../engine/hosts/error-codes.ts';
 import { notAK3sNode } from '../node/error-codes.ts';
 import { limitMeaningless } from '../operation/error-codes.ts';
 import { hostsUnavailable, lastServerDemoted } from '../planner/error-codes.ts';
+import { lostQuorumPage } from '../rules/recovery-advice.ts';
 import { goneHostReachable, noApiReady } from '../snapshots/error-codes.ts';
 
 export const hostOutsideCluster = notAK3sNode.variant({
@@ -31,12 +32,11 @@ export const nodeToRemoveUnmanaged = hostUnknown.variant({
 export const removingAllServers = lastServerDemoted.variant({
   message: ({ servers }: { servers: readonly string[] }) =>
     `without ${nameList(servers)} the cluster has no server`,
-  fix: 'fleet reset removes a whole cluster.',
+  fix: 'Keep a server, or add another one and run fleet up first. Only to delete the whole cluster, with its datastore and its volumes, use fleet reset.',
   example: { servers: ['server1'] },
 });
 
-const startOrRestore =
-  'Bring the servers up first: fleet start. If most of them are permanently lost, restore a snapshot on the rest:';
+const startOrRestore = `Bring the servers up first: fleet start. If most of them are permanently lost, continue with the data of a remaining server: see ${lostQuorumPage}. Only if that fails, restore a snapshot:`;
 
 export const noRemainingServerAnswers = noApiReady.variant({
   message: 'none of the remaining servers answers, so nothing can be removed from the cluster',
@@ -79,7 +79,7 @@ export const leftBehind = declareError('LEFT_BEHIND', {
   explanation: 'Files, devices or processes remain on a host after k3s was uninstalled.',
   message: ({ host, leftovers }: { host: string; leftovers: readonly string[] }) =>
     `${host} still has ${leftovers.join(', ')}`,
-  fix: 'fleet keeps these, because other programs may use them. Remove files by hand if you do not need them. Devices and processes end with a reboot. Snapshots and token files contain secrets of the cluster.',
+  fix: 'fleet keeps these, because other programs may use them. Remove files by hand if you do not need them. Devices and processes end with a reboot. Snapshots and token files contain secrets of the cluster, and may be its only backup.',
   example: { host: 'node1', leftovers: ['/etc/cni/net.d', '/opt/cni/bin'] },
 });
 

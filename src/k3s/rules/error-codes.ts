@@ -1,9 +1,9 @@
 import { declareError } from '../../core/declare-error.ts';
 import { fileUnreadable } from '../../core/error-codes.ts';
-import { quote } from '../../core/shell.ts';
 import { listed } from '../../core/words.ts';
 import { apiVipFix } from './api-vip-fix.ts';
 import { exampleMinor, exampleVersion } from './example-version.ts';
+import { renameServerFolder } from './recovery-advice.ts';
 
 export const versionMalformed = declareError('K3S_VERSION_FORM', {
   explanation: `A k3s version is none of the three forms: a release such as ${exampleVersion}, a minor version such as "${exampleMinor}", or a channel.`,
@@ -178,17 +178,15 @@ export const inventoryTokenDiffers = tokenDiffers.variant({
 
 type Servers = readonly string[];
 
+/** Neither the size of a cluster nor its place in the inventory shows that it is the wanted one. */
+const chooseCluster = `Find the cluster that has your workloads, with sudo k3s kubectl get pods -A on each server. Take the other servers out of the inventory. Or let them join it: stop k3s on them, ${renameServerFolder}, and run fleet up. Their old datastore and their volumes stay on the disk.`;
+
 export const twoClusters = declareError('TWO_CLUSTERS', {
   explanation:
-    'Servers of the inventory belong to different clusters. Run `fleet status`, then remove or reset the servers of the unwanted cluster.',
+    'Servers of the inventory belong to different clusters. fleet cannot know which of them has your workloads.',
   message: ({ largest, others }: { largest: Servers; others: readonly Servers[] }) =>
     `the servers belong to ${others.length + 1} clusters: ${[largest, ...others].map((names) => listed(names)).join('; ')}`,
-  fix: ({ largest, others }) =>
-    `To keep the cluster on ${listed(largest)}, wipe the rest: fleet reset --limit ${quote(others.flat().join(','))}. Then run fleet up again.`,
-  library: {
-    fix: ({ largest, others }) =>
-      `To keep the cluster on ${listed(largest)}, wipe the rest: ${resetCall(others.flat())}. Then call apply again.`,
-  },
+  fix: chooseCluster,
   example: { largest: ['server1', 'server2'], others: [['server3']] },
 });
 
@@ -200,33 +198,20 @@ export const clusterMayBeAway = declareError('CLUSTER_MAY_BE_AWAY', {
   example: { unreachable: ['server2'] },
 });
 
-const wipeServer = {
-  fix: ({ host }: { host: string }): string =>
-    `If the data of ${host} is not needed, wipe it first: fleet reset --limit ${quote(host)}`,
-  library: {
-    fix: ({ host }: { host: string }): string =>
-      `If the data of ${host} is not needed, wipe it first: ${resetCall([host])}.`,
-  },
-};
-
 export const sqliteBesideEtcd = declareError<'OWN_DATA', { host: string; members: Servers }>('OWN_DATA', {
   explanation:
     'A server runs a separate SQLite cluster, while the others form an etcd cluster or have a SQLite cluster too.',
   message: ({ host, members }) =>
     `${host} has its own cluster on SQLite, and ${members.join(', ')} ${members.length === 1 ? 'has' : 'have'} one on etcd`,
-  ...wipeServer,
+  fix: chooseCluster,
   example: { host: 'server3', members: ['server1', 'server2'] },
 });
 
 export const sqliteOnTwoServers = sqliteBesideEtcd.variant<{ host: string; other: string }>({
   message: ({ host, other }) => `${other} and ${host} each have their own cluster on SQLite`,
-  ...wipeServer,
+  fix: chooseCluster,
   example: { host: 'server2', other: 'server1' },
 });
-
-function resetCall(hosts: Servers): string {
-  return `call reset on a cluster that is loaded with the option limit set to ${hosts.join(',')}`;
-}
 
 export const localFileNotUtf8 = fileUnreadable.variant({
   message: ({ path, reason }: { path: string; reason: string; correction: string }) =>

@@ -1,4 +1,11 @@
 import type { TextContext } from '../../core/declare-error.ts';
+import {
+  type AdvisedNode,
+  damagedEtcdAdvice,
+  newerFilesAdvice,
+  restoreAdvice,
+  unsetAddressVariables,
+} from './recovery-advice.ts';
 
 /** The most likely cause of a line in the log of k3s. */
 export interface LogCause {
@@ -6,8 +13,8 @@ export interface LogCause {
   /** Short enough for the line that is shown while waiting. */
   readonly cause: string;
   readonly advice?: string;
-  /** Replaces an `advice` that names a flag, for users of the library. */
-  readonly libraryAdvice?: string;
+  /** Makes an `advice` that depends on the node or its cluster. */
+  readonly adviceOn?: (node: AdvisedNode, logged: string) => string;
   /** Replaces an `advice` that lists variables, once the one that caused the error is known. */
   readonly adviceFor?: (variable: string) => string;
   /** More about a cause that has no `advice`. */
@@ -41,7 +48,8 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /invalid downgrade; server version is lower/,
     cause: 'a newer minor version of etcd has written its database',
-    advice: 'set the newer k3s_version again, or go back to a snapshot with fleet rollback',
+    advice:
+      'run `fleet up` with the newer k3s_version, which keeps the data. To go back to a snapshot and lose all later changes, use fleet rollback',
     final: true,
   },
   {
@@ -53,30 +61,32 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /tombstone file has been detected but --server is empty/,
     cause: 'its Node was deleted, which removed it from etcd',
-    advice: 'fleet up lets it join again',
+    adviceOn: ({ otherMembers }) =>
+      otherMembers.length > 0
+        ? '`fleet up` lets it join again'
+        : `add the other servers of its cluster to the inventory. If they are lost, ${restoreAdvice}`,
     final: true,
   },
   {
     line: /newer than datastore/,
-    cause: 'its disk has newer CAs, passwords or encryption settings than the database, as after a restore',
-    advice: 'fleet reset --limit HOST, then fleet up lets it join again',
-    libraryAdvice:
-      'call reset on a cluster that is loaded with the option limit set to HOST, then apply lets it join again',
+    cause:
+      'its disk has newer CAs, passwords or encryption settings than the database, as after a restore or an edit',
+    adviceOn: newerFilesAdvice,
     final: true,
   },
   {
     // Before the causes for an external database: k3s repeats this too after "Failed to ping database connection".
     line: /database disk image is malformed|file is (?:encrypted or is )?not a database|malformed database schema/,
     cause: 'its SQLite database is damaged',
-    advice: 'fleet snapshot ls shows the snapshots, and fleet snapshot restore NAME restores one',
+    advice: `${restoreAdvice}. Without a snapshot, try the .recover command of sqlite3 on a copy of server/db`,
     final: true,
     stays: true,
   },
   {
-    line: /wal(?:pb)?: crc mismatch|snap: crc mismatch|failed to recover v3 backend from snapshot|failed to open database.*(?:invalid database|checksum error)/,
+    // The panics of etcd omit the error, which is in an earlier line.
+    line: /wal(?:pb)?: crc mismatch|snap: crc mismatch|failed to recover v3 backend from snapshot|panic: failed to open database|failed to read consistent index|failed to open database.*(?:invalid database|checksum error)/,
     cause: 'its etcd data is damaged',
-    advice:
-      'if the other servers have a quorum, run fleet remove HOST and then fleet up, otherwise fleet snapshot restore NAME',
+    adviceOn: damagedEtcdAdvice,
     final: true,
   },
   {
@@ -137,9 +147,10 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /snapshotter cannot be enabled/,
     cause: 'the file system of the data directory does not support the snapshotter',
-    advice: 'set snapshotter: native, or fuse-overlayfs, in server_config_yaml and agent_config_yaml',
-    adviceFor: (variable) =>
-      `check ${variable}; the snapshotters native and fuse-overlayfs support more file systems`,
+    adviceOn: ({ setting }) =>
+      setting('snapshotter') === undefined
+        ? 'set snapshotter: native, or fuse-overlayfs, in server_config_yaml and agent_config_yaml'
+        : `change snapshotter to ${['native', 'fuse-overlayfs'].filter((one) => one !== setting('snapshotter')).join(' or ')}`,
     setting: 'snapshotter',
     final: false,
     stays: true,
@@ -153,14 +164,17 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /Node password rejected|duplicate hostname/i,
     cause: 'another node has the same host name, or this machine was reinstalled',
-    advice: 'delete the old Node (on a server: `sudo k3s kubectl delete node NAME`), or use another name',
+    // Deleting the Node would also delete its pods, its labels and its etcd member.
+    adviceOn: ({ name = 'NODE' }) =>
+      `if another machine is the node ${name}, give this host another name. Otherwise on a server run \`sudo k3s kubectl delete secret -n kube-system ${name}.node-password.k3s\`, which keeps the Node`,
     final: false,
     stays: true,
   },
   {
     line: /duplicate node name found/,
     cause: 'an old Node with this name is still an etcd member',
-    advice: 'delete it (on a server: `sudo k3s kubectl delete node NAME`), then run again',
+    adviceOn: ({ name = 'NODE' }) =>
+      `if another machine is the node ${name}, give this host another name. Otherwise on another server run \`sudo k3s kubectl delete node ${name}\`, which keeps the volumes`,
     final: true,
   },
   {
@@ -172,8 +186,9 @@ export const logCauses: readonly LogCause[] = [
   },
   {
     line: /certificate has expired or is not yet valid|certificate is not valid yet|current time .* is (?:before|after)/i,
-    cause:
-      'the clock of this host or of the server is wrong (fleet check compares them), or the certificates have expired (fleet certs)',
+    cause: 'the clock of this host or of the server is wrong, or the certificates have expired',
+    advice:
+      'fleet check compares the clocks, and fleet certs shows the dates. fleet up and fleet restart renew expired certificates other than CAs, and write the kubeconfigs',
     final: false,
   },
   {
@@ -186,19 +201,24 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /failed to find memory cgroup/i,
     cause: 'the kernel has no memory cgroups',
-    advice: 'set allow_reboot: true, or add cgroup_enable=memory to its command line',
+    advice: 'add cgroup_enable=memory to its command line, and reboot',
     final: true,
   },
   {
     line: /no default routes? found/i,
     cause: 'the host has no default route, from which k3s takes its address',
-    advice: 'set node_ip and flannel_iface',
+    adviceOn: (node) => {
+      const unset = unsetAddressVariables(node);
+      return unset === undefined ? 'add one' : `add one, or set ${unset}`;
+    },
     final: true,
   },
   {
     line: /running with swap on is not supported/i,
     cause: 'swap is on',
-    advice: 'set swap: off, or swap: limited',
+    // k3s itself sets failSwapOn to false.
+    advice: 'take fail-swap-on (failSwapOn) out of the settings of the kubelet, or switch swap off',
+    setting: 'fail-swap-on',
     final: true,
   },
   {
@@ -244,10 +264,10 @@ export function causeOf(line: string): LogCause | undefined {
 
 /** A cause with its advice or remark. */
 export function causeText(
-  { cause, advice, libraryAdvice = advice, adviceFor, remark }: LogCause,
-  { audience, variable }: TextContext = {},
+  { cause, advice, adviceFor, remark }: LogCause,
+  { variable }: TextContext = {},
 ): string {
   if (adviceFor !== undefined && variable !== undefined) return `${cause}: ${adviceFor(variable)}`;
-  if (advice !== undefined) return `${cause}: ${audience === 'library' ? libraryAdvice : advice}`;
+  if (advice !== undefined) return `${cause}: ${advice}`;
   return remark === undefined ? cause : `${cause}; ${remark}`;
 }

@@ -8,6 +8,7 @@ import { refused } from '../../engine/error-codes.ts';
 import { hostUnknown } from '../../engine/hosts/error-codes.ts';
 import { serverNeeded } from '../inventory/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
+import { lostQuorumPage, renameServerFolder } from '../rules/recovery-advice.ts';
 
 const exampleSnapshot = 'nightly-server1-1763682000';
 
@@ -36,7 +37,7 @@ export const noApiReady = declareError('NO_SERVER_ANSWERS', {
   explanation: 'The command needs the Kubernetes API, and none of the servers that it can use responds.',
   message: ({ reason }: { reason: string | undefined }) =>
     `no server's API is ready${reason === undefined ? '' : ` (${reason})`}`,
-  fix: 'Bring the servers up first: fleet start. If the quorum is permanently lost: fleet snapshot restore.',
+  fix: `Bring the servers up first: fleet start. If etcd has permanently lost its quorum, see ${lostQuorumPage}.`,
   example: { reason: 'server1: connection refused' },
 });
 
@@ -89,7 +90,7 @@ export const objectStoreUnreadable = declareError('OBJECT_STORE_UNKNOWN', {
 export const objectStoreNotConfigured = objectStoreUnreadable.variant({
   message: ({ host, reason }: { host: string; reason: string }) =>
     `${host} cannot restore from an object store: ${reason}`,
-  fix: 'Put etcd-s3: true, etcd-s3-endpoint, etcd-s3-bucket and the keys into server_config_yaml for the restore and run fleet up; or fetch the snapshot with the tools of the object store and restore the file.',
+  fix: 'Complete the etcd-s3 settings in server_config_yaml (a restore cannot read them from a Secret) and run fleet up; or fetch the snapshot with the tools of the object store and restore the file.',
   example: { host: 'server1', reason: 'etcd-s3 is not set' },
 });
 
@@ -182,18 +183,28 @@ export const otherDatastore = declareError('OTHER_DATASTORE', {
     host: string;
     isSqlite: boolean;
     isServerEmpty: boolean;
+    hasClusterInit: boolean;
   }) =>
     isSqlite
       ? `${oneLine(snapshot)} is a SQLite snapshot, but ${host} uses etcd`
       : `${oneLine(snapshot)} is not a SQLite snapshot, but ${host} uses SQLite`,
-  fix: ({ isSqlite, isServerEmpty }) => {
-    if (isServerEmpty)
-      return 'Take cluster-init out of server_config_yaml and restore. To move to etcd afterwards, set it again and run fleet up.';
-    return isSqlite
-      ? 'Restore it on a single server without cluster-init: fleet reset, take cluster-init out of server_config_yaml, fleet up, and restore. To return to etcd then, set cluster-init again and run fleet up.'
-      : 'Convert the server to etcd first: set `cluster-init: true` in server_config_yaml and run fleet up.';
+  fix: ({ isSqlite, isServerEmpty, hasClusterInit }) => {
+    if (!isSqlite)
+      return `Convert the server to etcd first: ${hasClusterInit ? '' : 'set `cluster-init: true` in server_config_yaml and '}run fleet up.`;
+    const restore = hasClusterInit
+      ? 'Take cluster-init out of the inventory and restore the file. To move to etcd afterwards, set it again and run fleet up.'
+      : 'Then restore the file.';
+    return isServerEmpty
+      ? restore
+      : `Name an etcd snapshot: see fleet snapshot ls. To use this one, download it with fleet snapshot get unless it is a local file, and run fleet stop. On every server, ${renameServerFolder}, which keeps the present datastore and the volumes. ${restore}`;
   },
-  example: { snapshot: exampleSnapshot, host: 'server1', isSqlite: false, isServerEmpty: false },
+  example: {
+    snapshot: exampleSnapshot,
+    host: 'server1',
+    isSqlite: false,
+    isServerEmpty: false,
+    hasClusterInit: false,
+  },
 });
 
 export const snapshotDamaged = declareError('SNAPSHOT_DAMAGED', {

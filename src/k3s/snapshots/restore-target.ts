@@ -101,9 +101,9 @@ function holdsSqlite(file: string): boolean {
  */
 export function refuseOtherDatastore(snapshot: string, { data, host, node }: ServerState): void {
   const isSqlite = isSqliteSnapshot(snapshot);
-  const willBeEtcd = data?.datastore === 'none' && k3sSetting(node, 'cluster-init') === 'true';
+  const isServerEmpty = data?.datastore === 'none';
+  const hasClusterInit = k3sSetting(node, 'cluster-init') === 'true';
+  const willBeEtcd = isServerEmpty && hasClusterInit;
   if (isSqlite ? data?.datastore !== 'etcd' && !willBeEtcd : data?.datastore !== 'sqlite') return;
-  throw usageError(
-    otherDatastore({ snapshot, host: host.name, isSqlite, isServerEmpty: data?.datastore === 'none' }),
-  );
+  throw usageError(otherDatastore({ snapshot, host: host.name, isSqlite, isServerEmpty, hasClusterInit }));
 }

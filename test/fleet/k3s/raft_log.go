@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 )
@@ -100,6 +101,7 @@ func (d *raftDisk) load() (img raftImage, hard hardState, log []entry, err error
 		return
 	}
 	if err = json.Unmarshal(data, &img); err != nil {
+		err = errors.New("panic: failed to open database")
 		return
 	}
 	hard.Term, hard.Commit = img.Term, img.Index

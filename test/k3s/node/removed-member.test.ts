@@ -1,6 +1,4 @@
 import { expect, it } from 'vitest';
-import { wordedForLibrary } from '../../../src/core/declare-error.ts';
-import { waitHopeless } from '../../../src/engine/error-codes.ts';
 import type { K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sRemovedMemberStep } from '../../../src/k3s/node/removed-member.ts';
@@ -67,13 +65,9 @@ it.each([
   expect(decided(k3sRemovedMemberStep, { ...seen, ...more }, host).verdict).toBe('unchanged');
 });
 
-it('a k3s whose files are newer than the datastore is reported with a flag, or with an option of the library', async () => {
+it('a k3s whose files are newer than the datastore is reported with advice for its host', async () => {
   const plan = decided(k3sRemovedMemberStep, seen, (await nodesOf({ servers }))('s1'));
   const wait = plan.verdict === 'change' ? plan.actions.find((action) => action.kind === 'wait') : undefined;
   const poll = { process: { state: 'failed', restarts: 0, lastLog: 'ca.crt newer than datastore' } };
-  const standard = waitHopeless({ what: 'k3s', reason: wait?.hopeless?.(poll, poll) ?? '', evidence: 'log' });
-  const problem = wait?.fault?.('', standard) ?? standard;
-  expect(problem).toMatchObject({ message: standard.message, fix: standard.fix });
-  expect(problem.message).toContain('fleet reset --limit HOST');
-  expect(wordedForLibrary(problem).message).toContain('the option limit set to HOST');
+  expect(wait?.hopeless?.(poll, poll)).toContain('On s1 run `for f in ca.crt; do sudo mv');
 });

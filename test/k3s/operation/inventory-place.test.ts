@@ -198,12 +198,6 @@ it('has the line of the version if its checksum is not published', () => {
   expect(explained({ ...missing, step: 'k3s_stage' }).where?.line).toBe(4);
 });
 
-it('names an option instead of a flag to users of the library', async () => {
-  const error = await failure('server-ca.crt newer than datastore', [config]);
-  expect(error.message).toContain('as after a restore: fleet reset --limit HOST, then');
-  expect(wordedForLibrary(error.toFault()).message).toContain('the option limit set to HOST');
-});
-
 it("never has fleet's playbook as its place", () => {
   expect(
     explained({ code: 'REFUSED', message: 'no', where: { file: bundledPlaybook('k3s') } }).where,

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
-import { wordedForLibrary } from '../../../src/core/declare-error.ts';
 import { FleetError } from '../../../src/core/errors.ts';
 import type { Host } from '../../../src/engine/fleet.ts';
 import { type AnyStep, problemOf, viewOf } from '../../../src/engine/step.ts';
@@ -146,12 +145,11 @@ it.each<[string, string, AnyStep, object, object?]>([
   expect([error.code, text?.slice(0, setting.length)]).toEqual([code, setting]);
 });
 
-it('a server that cannot join is refused by its code, with advice for the command line or the library', async () => {
+it('a server that cannot join is refused by its code', async () => {
   const servers = new Map([
     ['s1', { ...member, datastore: 'sqlite' }],
     ['s2', member],
   ]);
   const [error] = await refusal(k3sMembershipStep, { servers }, {});
-  expect(error).toMatchObject({ code: 'OWN_DATA', fix: expect.stringContaining('fleet reset --limit s1') });
-  expect(wordedForLibrary(error.toFault()).fix).toContain('the option limit set to s1');
+  expect(error).toMatchObject({ code: 'OWN_DATA', fix: expect.stringContaining('out of the inventory') });
 });

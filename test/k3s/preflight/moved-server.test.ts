@@ -63,11 +63,15 @@ describe('the way out', () => {
   };
 
   it.each<[number, number, RegExp]>([
-    [3, 1, /^Run fleet remove server-1, then fleet up/],
-    [5, 2, /^Run fleet remove server-1, then fleet up/],
+    [3, 1, /on server-1 run `sudo touch \S+tombstone`, then run `fleet up`/],
+    [5, 2, /on server-1 run `sudo touch \S+tombstone`, then run `fleet up`/],
     [3, 2, /^Without 2 of 3 servers etcd has no quorum.*10\.0\.0\.1 again/],
     [2, 1, /^Without 1 of 2 servers etcd has no quorum/],
-    [1, 1, /10\.0\.0\.1 again.*k3s server --cluster-reset; timeout 120 k3s server --disable-network-policy/],
+    [
+      1,
+      1,
+      /10\.0\.0\.1 again.*k3s server --cluster-reset --server=.*timeout 120 k3s server --disable-network-policy/,
+    ],
   ])('of %i servers with %i that moved works in that state', async (servers, moved, fix) => {
     const all = await fixes(servers, moved);
     expect(all).toHaveLength(moved);

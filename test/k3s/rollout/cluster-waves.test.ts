@@ -477,7 +477,7 @@ describe('what ends it', () => {
       previews: { s1: refuses, s2: refuses, s3: refuses },
     });
     expect(decision).toMatchObject({
-      error: { code: 'TWO_CLUSTERS', fix: expect.stringContaining('fleet reset --limit s1.') },
+      error: { code: 'TWO_CLUSTERS', fix: expect.stringContaining('out of the inventory') },
       mayPass: false,
     });
   });

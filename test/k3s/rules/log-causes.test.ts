@@ -15,7 +15,7 @@ const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[]
   ],
   [
     "Node password rejected, duplicate hostname or contents of '/etc/rancher/node/password' may not match server node-passwd entry, try enabling a unique node name with the --with-node-id flag",
-    /kubectl delete node/,
+    /same host name/,
     false,
   ],
   [
@@ -46,7 +46,7 @@ const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[]
   ],
   [
     'Waiting to retrieve agent configuration; server is not ready: "overlayfs" snapshotter cannot be enabled for "/var/lib/rancher/k3s/agent/containerd", try using "fuse-overlayfs" or "native"',
-    /snapshotter: native/,
+    /does not support the snapshotter/,
     false,
   ],
   ...[
@@ -57,7 +57,12 @@ const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[]
     /SQLite database is damaged.*fleet snapshot restore/,
     true,
   ]),
-  ['failed to start etcd: walpb: crc mismatch', /etcd data is damaged.*fleet snapshot restore/, true],
+  ['failed to start etcd: walpb: crc mismatch', /etcd data is damaged/, true],
+  [
+    'failed to create temporary datastore client: panic: failed to open database',
+    /etcd data is damaged/,
+    true,
+  ],
   ['exec: "k3s-server": executable file not found in $PATH', /noexec/, true],
   [
     'interface ens18 does not have a correct global unicast ip: no such network interface',

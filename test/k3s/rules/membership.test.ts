@@ -105,7 +105,7 @@ describe('the role of each server', () => {
     expect(membershipOf('s1', servers, true)).toMatchObject({
       kind: 'refused',
       because: expect.stringMatching(/s2 and s3; s1/),
-      fix: expect.stringContaining('fleet reset --limit'),
+      fix: expect.stringContaining('out of the inventory'),
     });
   });
 

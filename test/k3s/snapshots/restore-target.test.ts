@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { otherDatastore } from '../../../src/k3s/snapshots/error-codes.ts';
 import {
   nameOnServer,
   refuseOtherDatastore,
@@ -93,6 +94,23 @@ describe('a snapshot of SQLite', () => {
     const restore = () => refuseOtherDatastore(name, target);
     if (isRefused) expect(restore).toThrow(expect.objectContaining({ code: 'OTHER_DATASTORE' }));
     else expect(restore).not.toThrow();
+  });
+
+  it.each([
+    [true, true, true],
+    [true, false, false],
+    [false, true, false],
+    [false, false, true],
+  ])('SQLite %s, cluster-init %s: the advice names cluster-init: %s', (isSqlite, hasClusterInit, isNamed) => {
+    const { fix } = otherDatastore({
+      snapshot: 'a',
+      host: 's1',
+      isSqlite,
+      isServerEmpty: false,
+      hasClusterInit,
+    });
+    expect(fix?.includes('cluster-init')).toBe(isNamed);
+    expect(fix).not.toContain('fleet reset');
   });
 });
 

@@ -1,0 +1,104 @@
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { realReleases } from '../fleet/k3s-artifacts.ts';
+import {
+  adviceOf,
+  damage,
+  expectHealthyWithData,
+  follow,
+  savedSnapshot,
+  serverFolder,
+  upWithData,
+  whileStopped,
+  withoutAddons,
+} from './follow-advice.ts';
+import { type Lab, on, startLab } from './lab.ts';
+import { startUpgradeLab } from './upgrade-lab.ts';
+
+const vars = { server_config_yaml: withoutAddons };
+const withEtcd = { server_config_yaml: `${withoutAddons}\ncluster-init: true` };
+let lab: Lab;
+
+function useCluster(servers: number, agents: number): void {
+  beforeAll(async () => {
+    lab = await startLab({ servers, agents, vars, user: 'root' });
+    await upWithData(lab);
+  });
+  afterEach(() => expectHealthyWithData(lab));
+  afterAll(() => lab?.stop());
+}
+
+/** k3s ignores a difference of less than three seconds. */
+const edit = (files: string): string => `for f in ${files}; do echo >> $f; touch -d '10 seconds' $f; done`;
+
+describe('the advice repairs the only server and its agent', () => {
+  useCluster(1, 1);
+
+  test('a file that is newer than the SQLite database', async () => {
+    await whileStopped(lab, 'server-1', edit('cred/passwd'));
+    await follow(lab, await adviceOf(lab, 'newer than datastore'));
+    await on(lab, 'server-1', `ls ${serverFolder}/cred/passwd.old-*`);
+  });
+
+  test('a rejected node password', async () => {
+    const uid = () => on(lab, 'server-1', 'k3s kubectl get node agent-1 -o jsonpath={.metadata.uid}');
+    const before = await uid();
+    await on(lab, 'agent-1', 'systemctl stop k3s-agent; echo other > /etc/rancher/node/password');
+    await follow(lab, await adviceOf(lab, 'Node password rejected'));
+    expect(await uid()).toBe(before);
+  });
+
+  test('a damaged SQLite database', async () => {
+    const snapshot = await savedSnapshot(lab, 'sqlite');
+    await whileStopped(lab, 'server-1', `rm -f db/state.db-*; ${damage('db/state.db')}`);
+    await follow(lab, await adviceOf(lab, 'SQLite database is damaged'), snapshot);
+    await on(lab, 'server-1', `ls ${serverFolder}/db-before-restore-*/state.db`);
+  });
+
+  test('many files that are newer than etcd', async () => {
+    await lab.nodes.writeInventory(withEtcd);
+    await lab.cli.up();
+    await whileStopped(lab, 'server-1', edit('cred/passwd tls/*-ca.key tls/*-ca.crt tls/etcd/*-ca.key'));
+    await follow(lab, await adviceOf(lab, 'newer than datastore'));
+  });
+
+  test('damaged etcd data', async () => {
+    const snapshot = await savedSnapshot(lab, 'single');
+    await whileStopped(lab, 'server-1', damage('db/etcd/member/snap/db'));
+    await follow(lab, await adviceOf(lab, 'etcd data is damaged'), snapshot);
+    await on(lab, 'server-1', `ls ${serverFolder}/db/etcd-old-*/member/snap/db`);
+  });
+
+  test('a removed member without a server to join', async () => {
+    const snapshot = await savedSnapshot(lab, 'removed');
+    await whileStopped(lab, 'server-1', 'touch db/etcd/tombstone');
+    await follow(lab, await adviceOf(lab, 'tombstone', ['start', '--yes']), snapshot);
+  });
+});
+
+describe('the advice repairs one of three servers', () => {
+  useCluster(3, 0);
+
+  test('damaged etcd data on the server that began the cluster', async () => {
+    await whileStopped(lab, 'server-1', damage('db/etcd/member/snap/db'));
+    await follow(lab, await adviceOf(lab, 'etcd data is damaged'));
+  });
+
+  test('a member whose data was deleted', async () => {
+    await whileStopped(lab, 'server-3', 'rm -r db/etcd');
+    await follow(lab, await adviceOf(lab, 'duplicate node name'));
+  });
+});
+
+test.skipIf(realReleases() !== undefined)('the advice for a downgrade keeps the data', async () => {
+  const [old, next] = ['v1.33.10+k3s1', 'v1.34.1+k3s1'];
+  await using lab = await startUpgradeLab({ servers: 1, agents: 1, vars: withEtcd }, [next, old]);
+  await upWithData(lab);
+  await lab.write({ k3s_version: `{{ '${old}' if inventory_hostname == 'agent-1' else '${next}' }}` });
+  await follow(lab, await adviceOf(lab, 'a node cannot go back'), 'agent-1');
+
+  const url = `${lab.releases.releasesUrl}/download/${encodeURIComponent(old)}/k3s`;
+  await whileStopped(lab, 'server-1', `curl -fsSLo /tmp/k3s ${url} && install /tmp/k3s /usr/local/bin/k3s`);
+  await follow(lab, await adviceOf(lab, 'invalid downgrade', ['start', '--yes']));
+  await expectHealthyWithData(lab);
+  expect(await lab.versions()).toEqual({ 'server-1': next, 'agent-1': old });
+});
