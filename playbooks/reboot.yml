@@ -8,3 +8,6 @@
   strategy: rolling
   steps:
     - import: reboot-node.yml
+
+- name: Update the kubeconfigs
+  import_playbook: renewed-kubeconfigs.yml

@@ -15,3 +15,6 @@
     - name: Restart k3s
       k3s_running:
         state: restarted
+
+- name: Update the kubeconfigs
+  import_playbook: renewed-kubeconfigs.yml

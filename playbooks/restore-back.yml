@@ -57,3 +57,6 @@
     - name: Keep the working state for a rollback
       when: not (restore_lost | default(false))
       k3s_keep:
+
+- name: Update the kubeconfigs
+  import_playbook: renewed-kubeconfigs.yml

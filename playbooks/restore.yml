@@ -123,6 +123,8 @@
   strategy: rolling
   vars:
     rollout_in_place: join the restored cluster
+    # A plan still sees the servers running, but each has stopped by now, and renews its certificates when it starts.
+    rollout_ignores_expiry: true
   steps:
     - name: Membership in the cluster
       k3s_membership:

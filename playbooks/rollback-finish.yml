@@ -75,6 +75,8 @@
       run_once: true
     - name: Scheduled snapshots of SQLite
       k3s_snapshot_schedule:
+    - name: Certificate of the login user
+      k3s_renewed_user_kubectl:
     - name: Merge the kubeconfig
       k3s_kubeconfig:
       run_once: true

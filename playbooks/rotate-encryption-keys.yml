@@ -94,3 +94,6 @@
   steps:
     - name: Compare the keys
       k3s_encryption_agreed:
+
+- name: Update the kubeconfigs
+  import_playbook: renewed-kubeconfigs.yml

@@ -73,3 +73,6 @@
         path: "{{ rotate_note }}"
     - name: Finish the rotation
       k3s_token_rotation_end:
+
+- name: Update the kubeconfigs
+  import_playbook: renewed-kubeconfigs.yml

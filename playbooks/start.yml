@@ -21,6 +21,12 @@
   steps:
     - name: Node is ready
       k3s_ready:
+    - name: Certificate of the login user
+      k3s_renewed_user_kubectl:
+    - name: Certificate on this machine
+      k3s_renewed_kubeconfig:
+      run_once: true
+      tags: kubeconfig
 
 - name: Agents
   hosts: "{{ lookup('setting', 'agent_group') }}"

@@ -18,3 +18,6 @@
     - import: reboot-node.yml
       vars:
         reboot_if_needed: true
+
+- name: Update the kubeconfigs
+  import_playbook: renewed-kubeconfigs.yml

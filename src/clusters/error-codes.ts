@@ -184,5 +184,6 @@ export const workloadsUnhealthy = stillUnhealthy.variant({
 export const certificatesExpired = declareError('CERTIFICATE_ENDED', {
   explanation: '`fleet certs --all` has found a cluster with a certificate that is past its expiry date.',
   message: 'certificates have expired',
-  fix: 'k3s renews them when it starts: fleet restart.',
+  fix: ({ fix = '' }: { fix: string | undefined }) => fix,
+  example: { fix: 'k3s renews them when it starts: fleet restart.' },
 });

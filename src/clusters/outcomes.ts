@@ -55,11 +55,13 @@ export function checkOutcome(
 export function certificatesOutcome({
   isHealthy,
   nodes,
-}: CertificateStatus): MemberOutcome<Pick<CertificateStatus, 'nodes'>> {
-  const report = { nodes };
+  kubeconfig,
+  expired,
+}: CertificateStatus): MemberOutcome<Pick<CertificateStatus, 'nodes' | 'kubeconfig'>> {
+  const report = { nodes, kubeconfig };
   if (isHealthy) return { status: 'unchanged', report };
   const fault = firstUnreachable(nodes) ?? {
-    ...certificatesExpired(),
+    ...certificatesExpired({ fix: expired?.fix }),
     host: nodes.find(({ certificates: [first] }) => first !== undefined && first.days < 0)?.host,
   };
   return { status: 'failed', report, summary: { fault } };

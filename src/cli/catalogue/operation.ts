@@ -123,7 +123,7 @@ export const operationCommands = [
     name: 'certs',
     summary: 'Show when the certificates of every node expire',
     details:
-      'Warns about certificates that expire within 30 days. Exit code 1 if one has expired or a node is unreachable.',
+      'Warns about certificates that expire within 30 days, also in the kubeconfig on this machine. Exit code 1 if one has expired or a node is unreachable.',
     groups: readOnlyClusterGroups,
     usual: ['inventory', 'all', 'output'],
     examples: [

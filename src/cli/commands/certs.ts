@@ -2,11 +2,8 @@ import { overallStatus } from '../../clusters/context.ts';
 import { certificatesOutcome } from '../../clusters/outcomes.ts';
 import { count } from '../../core/wording.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
-import {
-  certificateStatus,
-  expiryWarningDays,
-  type NodeCertificateStatus,
-} from '../../k3s/status/certificate-status.ts';
+import { certificateStatus, type NodeCertificateStatus } from '../../k3s/status/certificate-status.ts';
+import { expiryWarningDays, type KubeconfigExpiry } from '../../k3s/status/expiry-problems.ts';
 import type { Cell, Table } from '../../ui/table.ts';
 import type { RunCommand } from '../command.ts';
 import { exit, exitCodeOfRun } from '../exit-codes.ts';
@@ -19,12 +16,12 @@ export const certs: RunCommand = (invocation) => {
     invocation,
     async (inventory) => {
       const context = noticeContext(invocation);
-      const { isHealthy, nodes, warnings, errors } = await certificateStatus(
+      const { isHealthy, nodes, kubeconfig, warnings, errors } = await certificateStatus(
         await loadCluster(inventory, context),
         context,
       );
-      if (settings.output === 'json') console.json({ nodes });
-      else console.table(certificatesTable(nodes));
+      if (settings.output === 'json') console.json({ nodes, kubeconfig });
+      else console.table(certificatesTable(nodes, kubeconfig));
       for (const warning of warnings) console.warn(warning);
       console.errors(errors);
       return isHealthy ? exit.ok : exit.failed;
@@ -35,9 +32,10 @@ export const certs: RunCommand = (invocation) => {
           certificatesOutcome(await certificateStatus(await loadCluster(inventory, context), context)),
         {
           head: ['DAYS LEFT', 'CA DAYS LEFT'],
-          cells: ({ nodes }) =>
+          cells: ({ nodes, kubeconfig }) =>
             (['certificates', 'authorities'] as const).map((kind) => {
               const days = nodes.flatMap((node) => node[kind].map((one) => one.days));
+              if (kind === 'certificates' && kubeconfig !== undefined) days.push(kubeconfig.days);
               return days.length === 0 ? '-' : String(Math.min(...days));
             }),
         },
@@ -47,7 +45,10 @@ export const certs: RunCommand = (invocation) => {
   );
 };
 
-function certificatesTable(nodes: readonly NodeCertificateStatus[]): Table {
+function certificatesTable(
+  nodes: readonly NodeCertificateStatus[],
+  kubeconfig: KubeconfigExpiry | undefined,
+): Table {
   const rows = nodes.map(
     ({ host, role, certificates: [first], authorities: [ca], error }): (string | Cell)[] => [
       host,
@@ -58,6 +59,17 @@ function certificatesTable(nodes: readonly NodeCertificateStatus[]): Table {
       ca === undefined ? '-' : { text: count(ca.days, 'day'), paint: paintOf(ca.days) },
     ],
   );
+  if (kubeconfig !== undefined) {
+    const { ends, days } = kubeconfig;
+    rows.push([
+      'control node',
+      '-',
+      'kubeconfig',
+      ends.slice(0, 10),
+      { text: String(days), paint: paintOf(days) },
+      '-',
+    ]);
+  }
   return { head: ['HOST', 'ROLE', 'FIRST TO EXPIRE', 'EXPIRES', 'DAYS', 'CA'], rows };
 }
 

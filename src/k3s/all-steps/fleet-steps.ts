@@ -63,6 +63,7 @@ export { k3sTimeSyncStep } from '../host/time-sync.ts';
 export { k3sTimeZoneStep } from '../host/time-zone.ts';
 export { k3sClusterAuthorityStep } from '../kubeconfig/cluster-authority.ts';
 export { k3sKubeconfigStep } from '../kubeconfig/kubeconfig.ts';
+export { k3sRenewedKubeconfigStep, k3sRenewedUserKubectlStep } from '../kubeconfig/renewed-kubeconfigs.ts';
 export { k3sUserKubectlStep } from '../kubeconfig/user-kubectl.ts';
 export { k3sAppliedManifestsStep } from '../manifests/applied-manifests.ts';
 export { k8sInfoStep, kubectlStep } from '../manifests/kubectl.ts';

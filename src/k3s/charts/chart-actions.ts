@@ -1,9 +1,10 @@
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { jsonText } from '../../core/whole-number.ts';
-import { type Action, type Wait, waitUntil } from '../../engine/action.ts';
+import type { Action, Wait } from '../../engine/action.ts';
 import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
+import { waitOnApi } from '../node/wait-obstacles.ts';
 import { objectReady } from '../rules/object-readiness.ts';
 import { kubectl } from '../rules/paths.ts';
 import { isHelmTimeout, isPermanent, isTransient, keepsFailing } from './chart-errors.ts';
@@ -175,7 +176,7 @@ const beginsWithinMs = 60_000;
 function installWait(chart: Chart): Wait {
   let retryAt = 0;
   let since: number | undefined;
-  return waitUntil({
+  return waitOnApi({
     what: `Helm to install ${chart.name}`,
     fact: helmRun(chart.name, chart.namespace),
     holds: (run) => {
@@ -210,7 +211,7 @@ function installWait(chart: Chart): Wait {
 
 /** Helm is not interrupted, even if it works with old settings. */
 function idleWait(chart: Chart): Wait {
-  return waitUntil({
+  return waitOnApi({
     what: `Helm to end its work on ${chart.name}`,
     fact: helmRun(chart.name, chart.namespace),
     holds: (run) =>
@@ -228,7 +229,7 @@ function progressOf(run: Exclude<HelmRun, { unavailable: string }>): string {
 }
 
 function runningWait(chart: Chart): Wait {
-  return waitUntil({
+  return waitOnApi({
     what: `the pods of ${chart.name} to run`,
     fact: helmWorkloads(chart.name, chart.namespace),
     holds: (result) => {

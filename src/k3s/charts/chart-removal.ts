@@ -1,6 +1,7 @@
 import { sh } from '../../core/shell.ts';
-import { type Action, type Wait, waitUntil } from '../../engine/action.ts';
+import type { Action, Wait } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
+import { waitOnApi } from '../node/wait-obstacles.ts';
 import { kubectl } from '../rules/paths.ts';
 import { chartUninstallFailed } from './error-codes.ts';
 import { chartAnnotation, type HelmChart, jobLabel } from './facts/helm-charts.ts';
@@ -62,7 +63,7 @@ ${kubectl} delete helmcharts.helm.cattle.io ${name} -n kube-system --wait=false 
 }
 
 export function goneWait({ name, targetNamespace }: HelmChart): Wait {
-  return waitUntil({
+  return waitOnApi({
     what: `Helm to uninstall ${name}`,
     fact: helmRun(name, targetNamespace),
     holds: (run) =>

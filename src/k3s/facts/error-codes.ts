@@ -1,6 +1,8 @@
 import { declareError } from '../../core/declare-error.ts';
 import { fileUnreadable } from '../../core/error-codes.ts';
 import { quote } from '../../core/shell.ts';
+import { listed } from '../../core/words.ts';
+import { waitHopeless } from '../../engine/error-codes.ts';
 import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 import { officialInstallUrl } from '../rules/paths.ts';
@@ -95,4 +97,36 @@ export const installScriptUnreadable = fileUnreadable.variant({
   message: ({ path }: { path: string }) => `cannot read the k3s install script ${path}`,
   fix: `Save ${officialInstallUrl} there, or correct k3s_install_script.`,
   example: { path: 'files/k3s-install.sh' },
+});
+
+export const renewalComesFirst = declareError('RENEWAL_NEEDED', {
+  explanation:
+    'Certificates of servers have expired, and this run cannot renew them safely: it leaves some of these servers out, or would also upgrade or reboot them.',
+  message: ({ servers }: { servers: readonly string[] }) =>
+    `certificates of ${listed(servers)} have expired, and must be renewed before this change`,
+  fix: 'Run fleet restart for the whole cluster, which renews them. Then repeat this change.',
+  example: { servers: ['server1', 'server2'] },
+});
+
+export const authorityExpired = declareError('CA_EXPIRED', {
+  explanation: 'A CA of the cluster has expired, so no certificate that it has signed is valid.',
+  message: ({ host, path }: { host: string; path: string }) =>
+    `the CA ${path} on ${host} has expired, and no restart renews a CA`,
+  fix: ({ host }) =>
+    `Check the clock of ${host}. If it is right, leave k3s running, and back up the directory server in its data directory. fleet replaces CAs only while the API answers (fleet rotate ca); otherwise see https://docs.k3s.io/cli/certificate.`,
+  example: { host: 'server1', path: '/var/lib/rancher/k3s/server/tls/server-ca.crt' },
+});
+
+export const certificateRejected = waitHopeless.variant({
+  message: ({ what, output }: { what: string; output: string }) =>
+    `stopped waiting for ${what}: a certificate is rejected: ${output}`,
+  fix: 'Run fleet certs: it shows which certificates have expired, and how to renew them. If none has, fleet check compares the clocks.',
+  example: { what: 'node1 to be Ready', output: 'error: You must be logged in to the server (Unauthorized)' },
+});
+
+export const nothingStartsK3s = waitHopeless.variant({
+  message: ({ what }: { what: string }) =>
+    `stopped waiting for ${what}: k3s is stopped, and systemd is not starting it`,
+  fix: 'fleet up starts k3s and enables it at boot. If it stays stopped, systemctl status "k3s*" on the host shows why.',
+  example: { what: 'node1 to be Ready' },
 });

@@ -9,6 +9,8 @@ import { type ProcessStart, processStart, processStartIn } from './process-start
 /** The service state and log findings of a starting k3s. */
 export interface StartState {
   readonly state: string;
+  /** It is inactive, and systemd has queued no start, as it does during a boot. */
+  readonly staysStopped?: true;
   readonly invocation: string;
   /** How often systemd has restarted it since it was last started by hand. */
   readonly restarts: number;
@@ -41,7 +43,7 @@ export function startQueries(role: Role): ShellScript {
   const unit = unitName(role);
   return sh`unit=${unit}; ${orFormerUnit}
 if [ -d /run/systemd/system ]; then
-  shown=$(systemctl show --no-pager -p ActiveState,SubState,InvocationID,NRestarts,MainPID "$unit.service")
+  shown=$(systemctl show --no-pager -p ActiveState,SubState,InvocationID,NRestarts,MainPID,Job "$unit.service")
   id= pid=; for line in $shown; do case $line in InvocationID=*) id=\${line#*=} ;; MainPID=*) pid=\${line#*=} ;; esac; done
   started="/run/systemd/units/invocation:$unit.service"
   printf '%s\n' "$shown"
@@ -82,6 +84,7 @@ export function startStateIn(stdout: string): StartState {
   const complaint = complaintIn(k3sLines);
   return {
     state,
+    ...(state === 'inactive' && values.get('Job') === '' ? { staysStopped: true } : {}),
     invocation: values.get('InvocationID') ?? '',
     restarts: Number(counted ?? earlier.length),
     ...(started === undefined ? {} : { started }),

@@ -10,6 +10,7 @@ import { prepareStep } from '../operation/single-step.ts';
 import { kubeconfigWithoutCluster, noKubeconfigYet } from './error-codes.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
 import { type KubeconfigResult, k3sKubeconfigStep, kubeconfigIn } from './kubeconfig.ts';
+import { freshestKubeconfig } from './rules/admin-credentials.ts';
 import { entryFromK3s, mergeKubeconfig } from './rules/kubeconfig.ts';
 
 export interface KubeconfigOutcome extends RunOutcome {
@@ -44,14 +45,14 @@ export async function installKubeconfig(
   return { ...(await applyRun({ ...run, plays }, options, context)), kubeconfig };
 }
 
-/** The kubeconfig of the first server that has one, with the name and address of the inventory. */
+/** The kubeconfig of a server, with the name and address of the inventory. */
 export async function fetchKubeconfig(loaded: LoadedCluster, context: OperationContext): Promise<string> {
   requireServer(loaded.cluster(), 'fleet kubeconfig');
   const servers = await queryHosts(loaded, context, loaded.cluster().servers, () => ({
     text: serverKubeconfig,
   }));
-  const { host, facts } = servers.find((server) => server.facts.text !== undefined) ?? {};
-  const text = facts?.text;
+  const text = freshestKubeconfig(servers.map(({ facts }) => facts.text));
+  const host = servers.find(({ facts }) => facts.text === text)?.host;
   if (host === undefined || text === undefined) {
     const [failed] = servers.flatMap(({ result }) => result.failed ?? []);
     throw failed ?? new FleetError(noKubeconfigYet());

@@ -43,6 +43,7 @@ import {
   localOf,
   withSaved,
 } from './facts/local-kubeconfig.ts';
+import { freshestKubeconfig } from './rules/admin-credentials.ts';
 import {
   authorityOf,
   describes,
@@ -118,7 +119,7 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
     const chosen = chooseContext(observed.local, identity);
     if (chosen.name === undefined) return refuseWith(contextTaken(conflictOf(chosen, url)));
     if (args.state === 'free') return unchanged(`no other cluster has the context ${chosen.name}`);
-    const remote = [...observed.remote.values()].find((one) => one !== undefined);
+    const remote = freshestKubeconfig(observed.remote.values());
     if (remote === undefined) {
       return refuseWith(noKubeconfigYet());
     }
@@ -216,7 +217,7 @@ function queriesFor(host: HostView): Queries<Observed> {
 }
 
 /** These files, and the backups of those that exist. */
-function writtenFiles(files: readonly LocalKubeconfig[]): readonly string[] {
+export function writtenFiles(files: readonly LocalKubeconfig[]): readonly string[] {
   return files.flatMap(({ path, text }) => (text === undefined ? [path] : [path, `${path}.bak`]));
 }
 

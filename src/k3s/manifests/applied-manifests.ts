@@ -4,13 +4,14 @@ import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { type Wait, waitUntil } from '../../engine/action.ts';
+import type { Wait } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, unchanged } from '../../engine/step.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
+import { waitOnApi } from '../node/wait-obstacles.ts';
 import { disabledComponents } from '../rules/addons.ts';
 import { manifestFailed, manifestWaitFailed } from './error-codes.ts';
 import {
@@ -148,7 +149,7 @@ function appliedWait(desired: LocalManifests, host: HostView): Wait {
     );
     return Date.now() - since >= scaled(graceS * 1000);
   };
-  return waitUntil({
+  return waitOnApi({
     what: 'k3s to apply the manifests',
     fact: manifestStates(manifestsFolder(host)),
     holds: (states) =>

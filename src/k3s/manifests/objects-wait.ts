@@ -1,6 +1,7 @@
 import { anything, dictionary, flag, ignored, optional, text, whole } from '../../ansible/steps/arguments.ts';
-import { type Wait, waitUntil } from '../../engine/action.ts';
+import type { Wait } from '../../engine/action.ts';
 import type { Fact } from '../../engine/fact.ts';
+import { waitOnApi } from '../node/wait-obstacles.ts';
 import { type DesiredCondition, objectReady } from '../rules/object-readiness.ts';
 import type { FoundObjects } from './facts/kubernetes.ts';
 
@@ -53,7 +54,7 @@ export function objectsWait(
   args: Waiting,
   missing?: string,
 ): Wait {
-  return waitUntil({
+  return waitOnApi({
     what,
     fact,
     host,

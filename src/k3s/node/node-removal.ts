@@ -1,10 +1,11 @@
 import { sh } from '../../core/shell.ts';
-import { type Action, changedMeanwhile, waitUntil } from '../../engine/action.ts';
+import { type Action, changedMeanwhile } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { type K3sNodes, k3sNodes, type ObservedObject } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { ServerAnswer } from './cluster-nodes.ts';
+import { waitOnApi } from './wait-obstacles.ts';
 
 const removalDeadlineMs = 180_000;
 
@@ -43,7 +44,7 @@ password=$(${kubectl} get secret ${secret} -n kube-system --ignore-not-found ${o
 delete ${`/api/v1/nodes/${name}`} ${preconditions(observed)}
 [ -z "$password" ] || delete ${`/api/v1/namespaces/kube-system/secrets/${secret}`} '{"uid":"'"$password"'"}'`,
     },
-    waitUntil({
+    waitOnApi({
       what: `the cluster to remove ${name}`,
       fact: k3sNodes,
       host: server,

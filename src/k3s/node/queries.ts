@@ -11,6 +11,7 @@ import {
 } from '../../engine/fact.ts';
 import { airgapFolder, noAirgapFolder } from '../facts/airgap-folder.ts';
 import { installedBinary } from '../facts/binary.ts';
+import { type NodeCertificates, nodeCertificates } from '../facts/certificates.ts';
 import { inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
@@ -33,6 +34,10 @@ export function askInstallation({ role, settings }: K3sNodeView) {
 
 export function askIdentity({ settings }: K3sNodeView): HostQuery<NodeIdentity> {
   return ask(nodeIdentity(settings.k3sServerLocation));
+}
+
+export function askCertificates({ settings }: K3sNodeView): HostQuery<NodeCertificates> {
+  return ask(nodeCertificates(settings.k3sServerLocation));
 }
 
 export function askServerData({ settings }: K3sNodeView) {

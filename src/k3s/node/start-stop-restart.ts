@@ -1,11 +1,12 @@
 import type { Static } from '@sinclair/typebox';
-import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { argumentsOf, choice, flag } from '../../ansible/steps/arguments.ts';
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { sh } from '../../core/shell.ts';
 import { type Run, waitUntil } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { change, type HostView, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import type { NodeCertificates } from '../facts/certificates.ts';
+import { authorityExpired } from '../facts/error-codes.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { startState } from '../facts/start.ts';
@@ -15,11 +16,18 @@ import {
   restartInterruptsApi,
   whyNotStop,
 } from '../planner/may-server-stop.ts';
-import { killallPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
+import { killallPath, runningUnit, unitName } from '../rules/paths.ts';
+import {
+  afterRenewal,
+  expiredAuthority,
+  kubeconfigTouches,
+  nodesForQuorumCheck,
+  touchesOfRenewal,
+} from './certificate-renewal.ts';
 import { placesOf, uninstallExclusionsOf } from './k3s-places.ts';
 import { k3sStep } from './k3s-step.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
-import { askIdentity, askService } from './queries.ts';
+import { askCertificates, askIdentity, askService } from './queries.ts';
 import {
   askServers,
   currentNodes,
@@ -44,6 +52,7 @@ const args = argumentsOf(['state'], {
 interface Observed extends ObservedServers {
   readonly hostName: NodeIdentity;
   readonly service: InUse;
+  readonly certificates: NodeCertificates;
 }
 
 const stopDeadlineMs = 180_000;
@@ -62,6 +71,7 @@ export const k3sRunningStep = k3sStep<typeof args, Observed>({
     return {
       hostName: askIdentity(node),
       service: askService(node),
+      certificates: askCertificates(node),
       ...askServers(node),
     };
   },
@@ -84,12 +94,13 @@ export const k3sRunningStep = k3sStep<typeof args, Observed>({
   },
 });
 
-function started({ service }: Observed, node: K3sNodeView, unit: string): Plan<Observed> {
+function started({ service, certificates }: Observed, node: K3sNodeView, unit: string): Plan<Observed> {
   if (service.state === 'active' || service.state === 'activating') {
     return unchanged(`${unit} is ${service.state}`);
   }
   return change(`${unit} is ${service.state}`, [startAction(node, false)], {
-    after: { service: { ...service, state: 'activating' } },
+    touches: touchesOfRenewal(node, certificates),
+    after: { service: { ...service, state: 'activating' }, certificates: afterRenewal(node, certificates) },
   });
 }
 
@@ -152,11 +163,14 @@ function stoppedWith(host: HostView): readonly string[] {
 
 function restarted(observed: Observed, host: HostView, unit: string): Plan<Observed> {
   const node = k3sNode(host);
-  const { service } = observed;
+  const { service, certificates } = observed;
   const runs = !isStopped(service);
   const name = observedNodeName(node, observed.hostName);
-  const refused = runs ? restartRefusal(node, name, currentNodes(observed, host)) : undefined;
+  const nodes = nodesForQuorumCheck(node, certificates, currentNodes(observed, host));
+  const refused = runs ? restartRefusal(node, name, nodes) : undefined;
   if (refused !== undefined) return refused;
+  // No refusal, because the restart may load a new CA from the datastore.
+  const path = expiredAuthority(node, certificates);
   return change(
     runs ? 'a restart was requested' : `${unit} is ${service.state}`,
     [startAction(node, runs), startWait(node, service), nodeWait(node, name)],
@@ -164,10 +178,11 @@ function restarted(observed: Observed, host: HostView, unit: string): Plan<Obser
       does: runs ? undefined : ['start k3s'],
       imperative: true,
       dangers: runs && isOnlyApi(node) ? [apiInterrupted(host.name)] : [],
-      // A server writes its kubeconfig when it starts, with the current certificates.
-      touches: node.role === 'server' ? ['k3s:kubeconfig', ...touchesOfPath(kubeconfigPath)] : [],
+      ...(path === undefined ? {} : { warning: authorityExpired({ host: host.name, path }) }),
+      touches: node.role === 'server' ? kubeconfigTouches : [],
       after: {
         service: { ...service, state: 'active', newerThanStart: [] },
+        certificates: afterRenewal(node, certificates),
         nodes: withReadyNode(node, name, observed.nodes),
       },
     },

@@ -57,6 +57,10 @@ export interface ObservedHost {
   readonly everVoted?: readonly string[] | undefined;
   /** The sha256 of the CA that its token names. Two different ones among the servers mean two clusters. */
   readonly caHash: string | undefined;
+  /** Set if k3s runs with expired certificates that a restart renews. */
+  readonly expired?: ExpiredCertificates | undefined;
+  /** The path of an expired CA of a running server. */
+  readonly expiredAuthority?: string | undefined;
   readonly pending: PendingWork;
   /** With `pending: 'restart'`: how its steps disrupt the node. Default: `restart`. */
   readonly effect?: DisruptiveEffect | undefined;
@@ -64,6 +68,12 @@ export interface ObservedHost {
   readonly onlyPrepares?: boolean;
   /** Why its steps restart k3s, if they can be planned already. */
   readonly restartReason?: string | undefined;
+}
+
+interface ExpiredCertificates {
+  readonly includesEtcd: boolean;
+  /** How the steps of the play disrupt the node, also in an in-place rollout. */
+  readonly effect: DisruptiveEffect | undefined;
 }
 
 /** A Node object, as a healthy API server has it. */

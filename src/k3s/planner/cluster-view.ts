@@ -98,6 +98,11 @@ export function needsMigration(view: ClusterView, server: NodeView): boolean {
   return view.desired.datastore === 'etcd' && data === 'sqlite' && pending === 'restart';
 }
 
+/** Whether a server runs with expired certificates. It may then reject fleet while its etcd member still votes. */
+export function hasExpired(server: NodeView): boolean {
+  return server.observed?.expired !== undefined;
+}
+
 export function isStopped(one: NodeView): boolean {
   const service = one.observed?.service;
   return service === 'inactive' || service === 'failed' || service === 'absent';

@@ -8,6 +8,7 @@ import {
   isStopped,
   type NodeView,
 } from './cluster-view.ts';
+import { renewEtcdMembers } from './expired-certificates.ts';
 import { restartProblem } from './may-server-stop.ts';
 import { isRefused, mayPass, refused } from './refusal.ts';
 import { reasonOf, restartImpact } from './server-waves.ts';
@@ -19,7 +20,7 @@ import { noDisruption, WaveBuilder } from './wave-builder.ts';
  */
 export function inPlaceWaves(view: ClusterView): readonly ClusterWave[] | RefusedCluster {
   const builder = new WaveBuilder(view);
-  const refusal = restartServers(view, builder);
+  const refusal = renewEtcdMembers(view, builder) ?? restartServers(view, builder);
   if (refusal !== undefined) return refusal;
   const agents = agentWaves(view, new Set());
   if (isRefused(agents)) return agents;
@@ -39,6 +40,7 @@ function restartServers(view: ClusterView, builder: WaveBuilder): RefusedCluster
   const pending = view.servers.filter(
     (one) =>
       one.workable &&
+      !builder.has(one) &&
       (one.observed?.pending === 'restart' || (one.observed?.pending === 'live' && !isHealthy(view, one))),
   );
   const stopped = pending.filter((one) => isStopped(one) && one.observed?.data === 'etcd');

@@ -25,12 +25,13 @@ export function serversToStart(view: ClusterView, members: Members): readonly No
   if (outside.length > 0 && !starters.some(isStopped)) {
     return refused(stoppedServersOutsideLimit({ servers: hostsOf(outside) }), outside[0]?.host);
   }
-  return whyNotEnough(view, joined) ?? (starters.length > 0 ? starters : apiUnavailable(joined));
+  return whyNotEnough(view) ?? (starters.length > 0 ? starters : apiUnavailable(joined));
 }
 
-function whyNotEnough(view: ClusterView, joined: readonly NodeView[]): RefusedCluster | undefined {
+/** Why the servers that are left cannot form a quorum. */
+export function whyNotEnough(view: ClusterView): RefusedCluster | undefined {
   if (view.desired.datastore !== 'etcd') return undefined;
-  const withData = joined.filter(({ observed }) => observed?.data === 'etcd');
+  const withData = view.servers.filter((one) => hasJoined(view, one) && one.observed?.data === 'etcd');
   const demoted = view.agents.filter((one) => needsDemotion(one) && one.observed?.data === 'etcd');
   const running = demoted.filter((one) => !isStopped(one));
   const known = withData.length + demoted.length;

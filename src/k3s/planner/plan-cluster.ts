@@ -24,6 +24,7 @@ import {
   serverFailed,
   serversUnreachable,
 } from './error-codes.ts';
+import { whyNotAuthorities } from './expired-certificates.ts';
 import { whyNotOneCluster } from './identity.ts';
 import { inPlaceWaves } from './in-place-waves.ts';
 import { isRefused, refused } from './refusal.ts';
@@ -50,6 +51,7 @@ export function planCluster(desired: DesiredCluster, observed: ObservedCluster, 
         whyNotReached(view, withoutUnreachable) ??
         whyNotContinue(view) ??
         whyNotOneCluster(view) ??
+        whyNotAuthorities(view) ??
         whyNotVersions(view) ??
         convergingWaves(view));
   if (isRefused(waves)) return waves;

@@ -3,6 +3,7 @@ import { compareVersions } from '../rules/version.ts';
 import type { ClusterWave, RefusedCluster, VersionChange, WaveImpact } from './cluster-plan.ts';
 import {
   type ClusterView,
+  hasExpired,
   hasJoined,
   hostsOf,
   inRolloutOrder,
@@ -16,8 +17,9 @@ import {
   firstServerOutsideLimit,
   sqliteServerOutsideLimit,
 } from './error-codes.ts';
+import { renewEtcdMembers, whyNotRenew } from './expired-certificates.ts';
 import { membershipIn } from './identity.ts';
-import { serversToStart } from './lost-quorum.ts';
+import { serversToStart, whyNotEnough } from './lost-quorum.ts';
 import { restartInterruptsApi, restartProblem } from './may-server-stop.ts';
 import { isRefused, refused } from './refusal.ts';
 import { demote, promote } from './role-changes.ts';
@@ -52,16 +54,18 @@ export function serverWaves(view: ClusterView): ServerWaves | RefusedCluster {
   const outcome = { waves: builder.waves, apis: [...builder.apis], isPartial: false };
   if (refusal === undefined) return outcome;
   // Starting the servers may remove the reason for the refusal.
-  const isStart = view.nodes === undefined && builder.waves[0]?.kind === 'start';
+  const isStart =
+    view.nodes === undefined && (builder.waves[0]?.kind === 'start' || view.servers.some(hasExpired));
   return isStart ? { ...outcome, waves: builder.waves.slice(0, begun), isPartial: true } : refusal;
 }
 
-/** Bootstraps the cluster, or starts stopped servers. All other waves need a working API. */
+/** Bootstraps the cluster, starts stopped servers, or renews expired certificates. All other waves need a working API. */
 function begin(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefined {
   const withData = view.servers.filter(({ observed }) => (observed?.data ?? 'none') !== 'none');
   if (withData.length === 0) return bootstrap(view, builder);
   const migrating = view.servers.find((server) => needsMigration(view, server));
   if (migrating !== undefined) return migrate(view, builder, migrating);
+  if (view.servers.some(hasExpired)) return renew(view, builder);
   if (view.nodes === undefined) {
     const starters = serversToStart(view, builder.members);
     if (isRefused(starters)) return starters;
@@ -77,9 +81,27 @@ function begin(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefi
     }
     return undefined;
   }
-  const idle = view.servers.filter((one) => one.workable && hasJoined(view, one) && !isHealthy(view, one));
+  startIdle(view, builder);
+  return undefined;
+}
+
+function renew(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefined {
+  const refusal =
+    (view.nodes === undefined ? whyNotEnough(view) : undefined) ??
+    whyNotRenew(view, builder.members) ??
+    renewEtcdMembers(view, builder);
+  if (refusal !== undefined) return refusal;
+  startIdle(view, builder);
+  return restartPending(view, builder, hasExpired);
+}
+
+/** Starts stopped servers, and waits for unhealthy ones that need no restart. */
+function startIdle(view: ClusterView, builder: WaveBuilder): void {
+  const idle = view.servers.filter(
+    (one) => one.workable && !builder.has(one) && hasJoined(view, one) && !isHealthy(view, one),
+  );
   const starters = idle.filter((one) => isStopped(one) || one.observed?.pending !== 'restart');
-  if (starters.length === 0) return undefined;
+  if (starters.length === 0) return;
   const stopped = starters.filter(isStopped);
   builder.up(
     'start',
@@ -89,7 +111,6 @@ function begin(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefi
       : `k3s is stopped on ${listed(hostsOf(stopped))}`,
     noDisruption('the other servers serve meanwhile'),
   );
-  return undefined;
 }
 
 function bootstrap(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefined {
@@ -182,13 +203,12 @@ function restartPending(
   builder: WaveBuilder,
   isSelected: (one: NodeView) => boolean,
 ): RefusedCluster | undefined {
-  const done = new Set(builder.waves.flatMap(({ hosts }) => hosts));
   const pending = view.servers.filter(
     (one) =>
       one.workable &&
       one.observed?.pending === 'restart' &&
       hasJoined(view, one) &&
-      !done.has(one.host) &&
+      !builder.has(one) &&
       isSelected(one),
   );
   const ordered = inRolloutOrder(view, pending, (one) =>

@@ -1,5 +1,5 @@
 import type { ClusterWave, DisruptiveEffect, Gate, WaveImpact, WaveKind } from './cluster-plan.ts';
-import { type ClusterView, hostsOf, isHealthy, type NodeView } from './cluster-view.ts';
+import { type ClusterView, hasExpired, hostsOf, isHealthy, type NodeView } from './cluster-view.ts';
 import type { Members } from './may-server-stop.ts';
 
 export function noDisruption(reason?: string): WaveImpact {
@@ -27,6 +27,11 @@ export class WaveBuilder {
 
   get members(): Members {
     return this.#members;
+  }
+
+  /** Whether a wave already changes this server. */
+  has({ host }: NodeView): boolean {
+    return this.waves.some(({ hosts }) => hosts.includes(host));
   }
 
   /** Adds a wave that changes `servers`, after which all `awaited` servers are healthy. */
@@ -79,7 +84,7 @@ function membersOf(view: ClusterView): Members {
   }
   for (const [name, host] of hosts) {
     if (host.observed?.data === 'etcd' && !members.has(name) && !isTakenOut(view, host))
-      members.set(name, false);
+      members.set(name, isVoting(view, host));
   }
   return members;
 }
@@ -90,5 +95,8 @@ function isTakenOut(view: ClusterView, { desired, node }: NodeView): boolean {
 }
 
 function isVoting(view: ClusterView, host: NodeView): boolean {
-  return host.observed?.data === 'etcd' && host.node?.etcdVoter === true && isHealthy(view, host);
+  if (host.observed?.data !== 'etcd') return false;
+  // If every server rejects fleet, no vote can be read before the first restart.
+  if (hasExpired(host)) return view.nodes === undefined || host.node?.etcdVoter === true;
+  return host.node?.etcdVoter === true && isHealthy(view, host);
 }

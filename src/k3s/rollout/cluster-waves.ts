@@ -1,7 +1,7 @@
 import { FleetError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { listed } from '../../core/words.ts';
-import { type Wait, waitUntil } from '../../engine/action.ts';
+import type { Wait } from '../../engine/action.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import type { Play } from '../../engine/play.ts';
 import { effectsOf, viewOf } from '../../engine/step.ts';
@@ -25,6 +25,7 @@ import { k3sBinaryStep } from '../node/binary.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName } from '../node/node.ts';
 import { askIdentity, askRelease } from '../node/queries.ts';
 import { nodeWait, reportWait } from '../node/readiness.ts';
+import { rejectionIn, waitUnlessBlocked } from '../node/wait-obstacles.ts';
 import type { ClusterWave, DesiredCluster, Gate, ObservedHost, Policy } from '../planner/cluster-plan.ts';
 import { viewOf as clusterView } from '../planner/cluster-view.ts';
 import { planCluster } from '../planner/plan-cluster.ts';
@@ -327,10 +328,11 @@ class ClusterWaveSource implements WaveSource {
   }
 
   #apiGate(server: string): WaveGate {
-    const wait = waitUntil({
+    const wait = waitUnlessBlocked({
       what: `the API of ${server} to be ready`,
       fact: apiReady,
       holds: (ready) => ready,
+      obstacle: (ready) => rejectionIn({ unavailable: ready }),
       deadlineMs: this.#deadlineMs(server),
     });
     return { host: server, askedOn: server, wait };

@@ -5,6 +5,7 @@ import { viewOf } from '../../engine/step.ts';
 import type { PreviewedHost, RolloutInput } from '../../engine/waves.ts';
 import { agentCaChecksum } from '../facts/agent-ca.ts';
 import { installedBinary } from '../facts/binary.ts';
+import { nodeCertificates } from '../facts/certificates.ts';
 import { etcdUse, etcdVoters } from '../facts/etcd-history.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
@@ -13,14 +14,16 @@ import { type K3sNode, type K3sNodes, k3sNodes, unreportedNode } from '../facts/
 import { serverData } from '../facts/server-data.ts';
 import { preparedHostName } from '../host/preparation.ts';
 import type { Cluster } from '../inventory/cluster.ts';
+import { expiredAuthority, expiredCertificates } from '../node/certificate-renewal.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName } from '../node/node.ts';
 import { ownNodeOf } from '../node/queries.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import type { ObservedCluster, ObservedHost, ObservedNode } from '../planner/cluster-plan.ts';
+import { isEtcdCertificate } from '../rules/certificate-files.ts';
 import { caHashOf } from '../rules/membership.ts';
 import { binaryPath, type Role } from '../rules/paths.ts';
-import { pendingWork } from './pending-work.ts';
+import { pendingEffect, pendingWork } from './pending-work.ts';
 
 /** The observed cluster, with the Node name of each reachable host. */
 export interface Observation extends ObservedCluster {
@@ -43,6 +46,7 @@ export function queriesFor(host: Host, fleet: Fleet): readonly Fact<unknown>[] {
     nodeIdentity(settings.k3sServerLocation),
     inUse(role, settings.systemdDir),
     installation(role, settings.systemdDir),
+    nodeCertificates(settings.k3sServerLocation),
   ];
   if (node.servers.length === 0) return [...ofBoth, ownNodeOf(node)];
   return role === 'agent' ? ofBoth : [...ofBoth, serverData(settings.k3sServerLocation), k3sNodes];
@@ -177,8 +181,29 @@ async function observeHost(
           ? await outlook.ask(host.name, etcdVoters(settings.k3sServerLocation))
           : undefined,
       caHash: data?.token === undefined ? undefined : caHashOf(data.token),
+      ...(await expiryOf(node, own, outlook, preview)),
       ...pendingWork(preview, service, outlook.play),
     },
+  };
+}
+
+async function expiryOf(
+  node: K3sNodeView,
+  service: InUse,
+  outlook: RolloutInput,
+  preview: PreviewedHost | undefined,
+): Promise<Pick<ObservedHost, 'expired' | 'expiredAuthority'>> {
+  if (service.state !== 'active' || outlook.play.vars.rollout_ignores_expiry === true) return {};
+  const certificates = await outlook.ask(node.host, nodeCertificates(node.settings.k3sServerLocation));
+  if (certificates === undefined) return {};
+  const expired = expiredCertificates(node, certificates);
+  const includesEtcd = expired.some(({ path }) => isEtcdCertificate(path));
+  return {
+    expired:
+      expired.length === 0
+        ? undefined
+        : { includesEtcd, effect: preview && pendingEffect(preview, service, outlook.play) },
+    expiredAuthority: expiredAuthority(node, certificates),
   };
 }
 

@@ -17,6 +17,20 @@ export function mostSevere(effects: readonly (PossibleEffect | undefined)[]): Di
 }
 
 /** If the steps of a host cannot be planned yet, any step of the play may act. */
+export function pendingEffect(
+  preview: PreviewedHost,
+  service: InUse,
+  play: Play,
+): DisruptiveEffect | undefined {
+  // A k3s that is starting with the files that are on disk now needs no restart.
+  const isStarting = service.state === 'activating' && service.newerThanStart.length === 0;
+  const counts = ({ step, changes, isUndecided }: Intent): boolean =>
+    changes && !(isStarting && step?.k3s?.rollout?.converges) && !(isUndecided && step?.k3s?.prepares);
+  return preview.error === undefined
+    ? mostSevere(preview.intents.filter(counts).flatMap(({ effects }) => effects))
+    : (mostSevere(stepsOf(play).flatMap((step) => effectsOf(step))) ?? 'undeclared');
+}
+
 export function pendingWork(
   preview: PreviewedHost | undefined,
   service: InUse,
@@ -24,14 +38,7 @@ export function pendingWork(
 ): Pick<ObservedHost, 'pending' | 'effect' | 'onlyPrepares' | 'restartReason'> {
   if (preview === undefined) return { pending: 'nothing' };
   const changing = preview.intents.filter(({ changes }) => changes);
-  // A k3s that is starting with the files that are on disk now needs no restart.
-  const isStarting = service.state === 'activating' && service.newerThanStart.length === 0;
-  const counts = ({ step, isUndecided }: Intent): boolean =>
-    !(isStarting && step?.k3s?.rollout?.converges) && !(isUndecided && step?.k3s?.prepares);
-  const effect =
-    preview.error === undefined
-      ? mostSevere(changing.filter(counts).flatMap(({ effects }) => effects))
-      : (mostSevere(stepsOf(play).flatMap((step) => effectsOf(step))) ?? 'undeclared');
+  const effect = pendingEffect(preview, service, play);
   return {
     pending: effect !== undefined ? 'restart' : changing.length > 0 ? 'live' : 'nothing',
     effect: inPlaceWork(play) === undefined ? effect : undefined,

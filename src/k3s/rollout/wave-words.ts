@@ -34,7 +34,9 @@ export function wordsOf(wave: ClusterWave, known: Known): WaveSummary & Partial<
     servers.some(({ host }) => wave.hosts.includes(host));
   const role = isServer(known.desired) ? 'server' : 'agent';
   const interrupts = interruptionOf(wave, role, effectOf(wave, known.hosts));
-  const dangers = known.work === undefined ? dangersOf(wave, known) : [];
+  // No step knows that other servers restart with its own.
+  const isJointOutage = wave.isApiDown === true && wave.hosts.length > 1;
+  const dangers = known.work === undefined || isJointOutage ? dangersOf(wave, known) : [];
   return {
     ...(known.work === undefined || wave.kind === 'live' ? workOf(wave, role, known) : { what: known.work }),
     role,
@@ -88,8 +90,9 @@ function dangersOf(
   }
   if (isApiDown === true) {
     const effect = effectOf(wave, observed);
+    const servers = hosts.length > 1 ? `${hosts.length} servers together` : host;
     const work = effect === 'undeclared' ? 'run tasks on' : effect;
-    dangers.push({ ...apiInterrupted(host), what: `${work} ${host}: the API is away ${outageOf(effect)}` });
+    dangers.push({ ...apiInterrupted(host), what: `${work} ${servers}: ${apiOutage(hosts, effect)}` });
   }
   if (kind === 'upgrade' && laterVersions.length > 0) {
     const what = `drain and restart the nodes again for each later upgrade: ${laterVersions.join(', ')}`;
@@ -129,8 +132,11 @@ function workOf(
           ? 'start k3s'
           : 'wait for k3s to be ready',
       };
-    case 'restart':
-      return { what: workByEffect[effectOf(wave, observed)] };
+    case 'restart': {
+      const effect = effectOf(wave, observed);
+      const renews = effect === 'restart' && hosts.some((host) => observed.get(host)?.expired !== undefined);
+      return { what: `${renews ? 'renew expired certificates and ' : ''}${workByEffect[effect]}` };
+    }
     case 'upgrade': {
       if (versions.length === 0) return { what: `upgrade to ${release}` };
       const steps = versions.map(({ from, to }) => `${from} → ${to}`);
@@ -152,12 +158,17 @@ function workOf(
 }
 
 function interruptionOf(
-  { kind, isApiDown }: ClusterWave,
+  { kind, hosts, isApiDown }: ClusterWave,
   role: 'server' | 'agent',
   effect: DisruptiveEffect,
 ): string | undefined {
-  if (isApiDown === true) return `the API is away ${outageOf(effect)}`;
+  if (isApiDown === true) return apiOutage(hosts, effect);
   return role === 'server' && effect !== 'drain' && (kind === 'restart' || kind === 'upgrade')
     ? `the API of each is away ${outageOf(effect)}, while the others serve`
     : undefined;
+}
+
+/** Servers that have lost their quorum can take 90 s to stop. */
+function apiOutage(hosts: readonly string[], effect: DisruptiveEffect): string {
+  return `the API is away ${hosts.length > 1 ? 'for some minutes' : outageOf(effect)}`;
 }

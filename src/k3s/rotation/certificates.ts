@@ -1,9 +1,10 @@
 import { sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { change, refuse } from '../../engine/step.ts';
+import { afterRenewal, nodesForQuorumCheck } from '../node/certificate-renewal.ts';
 import { dataFolderOption, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askIdentity, askService } from '../node/queries.ts';
+import { askCertificates, askIdentity, askService } from '../node/queries.ts';
 import { askServers, currentNodes, nodeWait, withReadyNode } from '../node/readiness.ts';
 import { restoreLabels } from '../node/selinux-labels.ts';
 import { restartRefusal, startWait } from '../node/service.ts';
@@ -24,6 +25,7 @@ export const k3sCertificatesStep = nodeStep({
   look: (node) => ({
     hostName: askIdentity(node),
     service: askService(node),
+    certificates: askCertificates(node),
     ...askServers(node),
   }),
   plan(observed, node, host) {
@@ -33,7 +35,8 @@ export const k3sCertificatesStep = nodeStep({
     if (observed.service.state !== 'active') {
       return refuse(`${unit} is ${observed.service.state}`, 'Start the cluster first: fleet start.');
     }
-    const refused = restartRefusal(node, name, currentNodes(observed, host));
+    const nodes = nodesForQuorumCheck(node, observed.certificates, currentNodes(observed, host));
+    const refused = restartRefusal(node, name, nodes);
     if (refused !== undefined) return refused;
     return change(
       'new certificates were requested',
@@ -56,8 +59,11 @@ exit "$code"`,
       ],
       {
         imperative: true,
-        touches: ['k3s:certificates:*', 'k3s:first-certificate:*', 'k3s:kubeconfig', 'file:*', 'content:*'],
-        after: { nodes: withReadyNode(node, name, observed.nodes) },
+        touches: ['k3s:kubeconfig', 'file:*', 'content:*'],
+        after: {
+          certificates: afterRenewal(node, observed.certificates),
+          nodes: withReadyNode(node, name, observed.nodes),
+        },
       },
     );
   },

@@ -18,7 +18,7 @@ export function rotateCertificates(
   options: PlaybookOptions,
   context: OperationContext,
 ): Promise<RunOutcome> {
-  const question = 'Give every node new certificates, one server at a time?';
+  const question = 'Give every node new certificates?';
   return confirmPlaybook(loaded, { command: 'rotate', playbook: 'rotate-certs', question }, options, context);
 }
 

@@ -1,14 +1,17 @@
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { type Action, waitUntil } from '../../engine/action.ts';
+import type { Action } from '../../engine/action.ts';
 import { change, type Plan } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
-import { lastLogLines, startState } from '../facts/start.ts';
+import { startState } from '../facts/start.ts';
 import { observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askService } from '../node/queries.ts';
 import { startAction } from '../node/service.ts';
+import { startFailure } from '../node/start-failure.ts';
+import { failsWithK3s } from '../node/start-fault.ts';
+import { stoppedService, waitUnlessBlocked } from '../node/wait-obstacles.ts';
 import { kubectl, unitName } from '../rules/paths.ts';
 
 interface Observed {
@@ -35,13 +38,14 @@ export const k3sRestoreStartedStep = nodeStep<Observed>({
     const unit = unitName(role);
     const { state } = observed.service;
     const secret = `${observedNodeName(node, observed.hostName)}.node-password.k3s`;
-    const wait = waitUntil({
+    const wait = waitUnlessBlocked({
       what: `${unit} to start, or to report why its node is refused`,
       fact: startState(role),
       holds: (now) =>
         now.state === 'active' || now.lastLog.includes(refused) || `it is ${now.state}: ${now.lastLog}`,
       deadlineMs: settings.k3sStartTimeoutS * 1000,
-      evidence: lastLogLines(role),
+      obstacle: stoppedService,
+      ...failsWithK3s(role, 'started', startFailure),
     });
     const forget: Action = {
       kind: 'run',

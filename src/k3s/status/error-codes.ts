@@ -25,14 +25,34 @@ export const waitWithoutServer = flagNeedsAll.variant({
   },
 });
 
+function expiryText(days: number, verb: 'expire' | 'expires'): string {
+  return days < 0 ? `expired ${count(-days, 'day')} ago` : `${verb} in ${count(days, 'day')}`;
+}
+
 export const certificatesExpire = declareError('CERTIFICATE_ENDS', {
-  explanation: 'Certificates of a node expire within 30 days, or have expired.',
+  explanation:
+    "Certificates of a node or of the control node's kubeconfig expire within 30 days, or have expired.",
   message: ({ host, days }: { host: string; days: number }) =>
-    days < 0
-      ? `certificates of ${host} expired ${count(-days, 'day')} ago`
-      : `certificates of ${host} expire in ${count(days, 'day')}`,
+    `certificates of ${host} ${expiryText(days, 'expire')}`,
   fix: 'k3s renews them when it starts: fleet restart. For new keys too: fleet rotate certs.',
   example: { host: 'node1', days: 12 },
+});
+
+export const otherCertificateExpires = certificatesExpire.variant({
+  message: (certificate: { host: string; days: number; path: string }) =>
+    `${certificatesExpire(certificate).message}: ${certificate.path}`,
+  fix: 'Current versions of k3s do not renew this file. Replace it if it is yours, or move it away if nothing uses it.',
+  example: { host: 'node1', days: 12, path: '/var/lib/rancher/k3s/server/tls/client-cloud-controller.crt' },
+});
+
+export const kubeconfigExpires = certificatesExpire.variant({
+  message: ({ path, context, days }: { path: string; context: string; days: number; isRenewed: boolean }) =>
+    `the certificate of the context ${context} in the kubeconfig ${path} ${expiryText(days, 'expires')}`,
+  fix: ({ isRenewed }) =>
+    isRenewed
+      ? 'The servers have a newer one. Fetch it: fleet kubeconfig.'
+      : 'fleet updates it when it renews the certificates of the servers.',
+  example: { path: '/home/ops/.kube/config', context: 'production', days: 12, isRenewed: true },
 });
 
 export const caExpires = declareError('AUTHORITY_ENDS', {

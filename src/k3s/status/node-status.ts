@@ -2,6 +2,7 @@ import type { ErrorCode } from '../../core/declare-error.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
+import { type NodeCertificates, nodeCertificates } from '../facts/certificates.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
@@ -9,6 +10,7 @@ import { type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
 import { type WrongLabel, wrongLabels } from '../facts/selinux-labels.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { type SelinuxPolicy, selinuxPolicy } from '../host/facts/selinux-policy.ts';
+import { serverKubeconfig } from '../kubeconfig/facts/kubeconfig.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
 import { whyNotReady } from '../node/facts/ready.ts';
 import { type K3sNodeView, observedNodeName } from '../node/node.ts';
@@ -21,7 +23,6 @@ import { movedEvidence } from '../preflight/moved-findings.ts';
 import type { Role } from '../rules/paths.ts';
 import type { FailedSnapshot } from '../snapshots/facts/failed-snapshot.ts';
 import { scheduleFailureOf } from '../snapshots/schedule-failure.ts';
-import { certificateExpiry, daysUntil } from './facts/certificates.ts';
 
 /** One node, as the inventory, the host and the API describe it. */
 export interface NodeStatus {
@@ -57,7 +58,8 @@ export function lacksK3s({ service }: NodeStatus): boolean {
 export interface StatusFacts {
   readonly binary: Fact<InstalledBinary>;
   readonly service: Fact<InUse>;
-  readonly certificates: ReturnType<typeof certificateExpiry>;
+  readonly certificates: Fact<NodeCertificates>;
+  readonly kubeconfig: typeof serverKubeconfig | undefined;
   readonly identity: Fact<NodeIdentity>;
   /** For a server, and for an agent whose server is managed elsewhere. */
   readonly nodes: Fact<K3sNodes> | undefined;
@@ -74,7 +76,8 @@ export function statusFacts(loaded: LoadedCluster, host: Host, role: Role): Stat
   return {
     binary: installedBinary,
     service: inUse(role, node.settings.systemdDir),
-    certificates: certificateExpiry(node.settings.k3sServerLocation),
+    certificates: nodeCertificates(node.settings.k3sServerLocation),
+    kubeconfig: role === 'server' ? serverKubeconfig : undefined,
     identity: nodeIdentity(node.settings.k3sServerLocation),
     nodes: role === 'server' ? k3sNodes : node.servers.length === 0 ? ownNodeOf(node) : undefined,
     snapshotFailure: scheduleFailureOf(node),
@@ -99,7 +102,6 @@ export function nodeStatus(input: {
   const { result, facts, host, role, nodes, loaded } = input;
   const view = nodeViewOf(loaded, host);
   const name = observedNodeName(view, result.of(facts.identity));
-  const expiry = result.of(facts.certificates);
   const own = result.of(facts.nodes);
   const found = input.isElsewhere ? undefined : nodes?.find((one) => one.name === name);
   // While one etcd member is dead, the API can report that a healthy one does not vote.
@@ -128,7 +130,7 @@ export function nodeStatus(input: {
     ...(reason === undefined ? {} : { reason }),
     voter: runs ? node?.etcdVoter : undefined,
     cordoned: node?.unschedulable ?? false,
-    certificateDays: expiry && daysUntil(expiry.at),
+    certificateDays: result.of(facts.certificates)?.leaves[0]?.days,
     drift: undefined,
     ...(result.failed === undefined
       ? {}

@@ -13,13 +13,14 @@ import {
 } from '../manifests/facts/manifest-states.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { observedServers } from '../node/membership.ts';
-import type { LoadedCluster } from '../operation/loaded-cluster.ts';
+import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { HostQueries, QueryResult } from '../operation/query-hosts.ts';
 import { type SeveralClusters, severalClusters } from '../rules/membership.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
 import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
 import { nodeUnderPressure, selinuxMismatch } from './error-codes.ts';
+import { type ExpiryProblem, kubeconfigExpiry, nodeExpiryProblems } from './expiry-problems.ts';
 import { clusterServices } from './facts/cluster-services.ts';
 import { type ServedAddress, servedAddresses } from './facts/cluster-services-addresses.ts';
 import { type NotRunning, podsNotRunning } from './facts/pods.ts';
@@ -39,6 +40,7 @@ export interface ObservedCluster {
   readonly snapshotErrors?: readonly FleetError[];
   readonly selinuxWarnings?: readonly Problem[];
   readonly pressureWarnings?: readonly Problem[] | undefined;
+  readonly expiry?: readonly ExpiryProblem[];
   readonly quorum?: Problem | undefined;
   readonly api: ApiAddress;
   /** `undefined` if no API has listed them. */
@@ -146,10 +148,29 @@ export class ClusterObserver {
       pressureWarnings: found?.flatMap(({ name, pressure }) =>
         pressure === undefined ? [] : nodeUnderPressure({ name, pressure }),
       ),
+      expiry: await this.#expiryProblems(resultOf),
       quorum: found && quorumWarning(found, nodes),
       api: apiAddress(this.loaded, this.#vip, ofCluster, this.#isLimited),
       ...servicesIn(listed, listed && this.#manifestsOf(listed.host), unreadyNodes(found, nodes)),
     };
+  }
+
+  async #expiryProblems(results: ReadonlyMap<string, QueryResult>): Promise<readonly ExpiryProblem[]> {
+    const nodes = this.#targets.map(({ host, facts }) => {
+      const result = results.get(host.name);
+      // A k3s that is starting is about to renew its certificates.
+      const isStarting = result?.of(facts.service)?.state === 'activating';
+      return {
+        node: nodeViewOf(this.loaded, host),
+        found: isStarting ? undefined : result?.of(facts.certificates),
+        kubeconfig: result?.of(facts.kubeconfig),
+      };
+    });
+    const local = await kubeconfigExpiry(
+      this.loaded,
+      nodes.map(({ kubeconfig }) => kubeconfig),
+    );
+    return [...nodeExpiryProblems(nodes), ...local.problems];
   }
 
   /** Agents of a server that is managed elsewhere may each read their own Node, and no other. */

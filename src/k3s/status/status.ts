@@ -51,7 +51,7 @@ export interface StatusReport extends Partial<Omit<ObservedServices, 'pods'>> {
   /** Nodes that are not in the inventory. */
   readonly strangers: readonly string[];
   readonly warnings: readonly Problem[];
-  /** Failed manifests, charts and scheduled snapshots. */
+  /** Expired certificates, and failed manifests, charts and scheduled snapshots. */
   readonly errors: readonly Problem[];
   readonly api: ApiAddress;
   readonly pods: readonly Omit<NotRunning, 'isStarting'>[] | undefined;
@@ -114,7 +114,12 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
   const { apiAnswers, several, quorum, services, snapshotErrors = [], selinuxWarnings = [] } = observed;
   const isStarting = ({ service }: NodeStatus): boolean => service === 'activating';
   const isApiStarting = !apiAnswers && observed.nodes.some((one) => one.role === 'server' && isStarting(one));
-  const errors = [...snapshotErrors, ...(services === undefined ? [] : serviceErrors(services))];
+  const { expiry = [] } = observed;
+  const errors = [
+    ...expiry.flatMap(({ problem, breaksNode }) => (breaksNode ? new FleetError(problem) : [])),
+    ...snapshotErrors,
+    ...(services === undefined ? [] : serviceErrors(services)),
+  ];
   return {
     cluster: loaded.cluster().name,
     apiAnswers,
@@ -129,6 +134,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
       ...(several === undefined ? [] : [problemOf(several)]),
       ...(quorum === undefined ? [] : [quorum]),
       ...(observed.pressureWarnings ?? []),
+      ...expiry.flatMap(({ problem, breaksNode }) => (breaksNode ? [] : problem)),
       ...selinuxWarnings,
       ...drift.warnings,
     ],

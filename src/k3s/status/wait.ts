@@ -15,13 +15,13 @@ const maxReported = 3;
 /** Unchanged problems are reported again after this time. */
 const remindEveryMs = 60_000;
 
-/** Whether only a change of the inventory can make the cluster healthy. */
-export function isHopeless({ services }: ObservedCluster): boolean {
-  return services?.charts.some(hasFailedPermanently) === true;
+/** Whether only a change of the inventory or new certificates can make the cluster healthy. */
+export function isHopeless({ services, expiry = [] }: ObservedCluster): boolean {
+  return services?.charts.some(hasFailedPermanently) === true || expiry.some(({ breaksNode }) => breaksNode);
 }
 
 /**
- * Polls a cluster until it is healthy, the timeout is over, or a chart has failed permanently. A pod that cannot start is awaited
+ * Polls a cluster until it is healthy, the timeout is over, or waiting cannot help. A pod that cannot start is awaited
  * too: it is reported at once, and somebody may fix it.
  * @param report receives the problems whenever they change
  * @returns the last state

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
+import { nodeCertificates } from '../../../src/k3s/facts/certificates.ts';
 import { restoreMarker, restoreState } from '../../../src/k3s/facts/restore-state.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
 import { rotationMarker, tokenRotation } from '../../../src/k3s/facts/token-rotation.ts';
 import { encryptionStatus } from '../../../src/k3s/rotation/facts/encryption.ts';
 import { oldTokens, tokenAt } from '../../../src/k3s/snapshots/facts/old-tokens.ts';
 import { snapshotFolder, storedSnapshots } from '../../../src/k3s/snapshots/facts/snapshots.ts';
-import { nodeCertificates } from '../../../src/k3s/status/facts/certificates.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 
 const now = new Date('2026-11-21T00:30:00Z');
@@ -127,9 +127,9 @@ describe('files on a disk', () => {
     make('etcd/server-client.crt', 20);
     make('server-ca.crt', 3650);
     writeFileSync(join(tls, 'broken.crt'), 'half');
-    const { renewed, authorities } = asked(nodeCertificates(folder));
+    const { leaves, authorities } = asked(nodeCertificates(folder));
     const names = (list: readonly { path: string }[]) => list.map(({ path }) => path.slice(tls.length + 1));
-    expect(names(renewed)).toEqual(['etcd/server-client.crt', 'client-admin.crt']);
+    expect(names(leaves)).toEqual(['etcd/server-client.crt', 'client-admin.crt']);
     expect(names(authorities)).toEqual(['server-ca.crt']);
     expect(existsSync(tls) && readdirSync(tls).length).toBe(4);
   });

@@ -36,6 +36,8 @@ interface Case {
   readonly service: InUse;
   readonly data?: ServerData;
   readonly domain?: WrongDomain;
+  /** Days left, by path in the data directory. */
+  readonly days?: Readonly<Record<string, number>>;
   readonly seen?: ReadonlyMap<string, K3sNodes | undefined>;
 }
 
@@ -45,11 +47,14 @@ async function planned({
   service,
   data = member,
   domain,
+  days = {},
   seen = new Map([['s1', api(node('s1'))]]),
 }: Case) {
   const view = (await nodesOf(nodes))(on);
   const hostName = { ...host.hostName, inUse: on };
+  const leaves = Object.entries(days).map(([path, days]) => ({ path: `/data/${path}.crt`, days }));
   const all = {
+    certificates: { leaves, authorities: [] },
     service,
     data,
     domain,
@@ -575,4 +580,37 @@ it.each<[string, InUse]>([
   ['enabled k3s at boot and waited for k3s to start', { ...running, state: 'activating', enabled: false }],
 ])('the summary of a change is: %s', async (phrase, service) => {
   expect(phraseOf(k3sServiceStep, (await planned({ service })).plan)).toBe(phrase);
+});
+
+describe('certificates', () => {
+  it.each([
+    ['s1', 'server/tls/client-admin', -1, 'change'],
+    ['s1', 'server/tls/etcd/server-client', -1, 'change'],
+    ['a1', 'agent/client-kubelet', -1, 'change'],
+    ['s1', 'server/tls/client-admin', 0, 'unchanged'],
+    ['s1', 'server/tls/client-kube-proxy', -1, 'unchanged'],
+    ['a1', 'server/tls/client-admin', -1, 'unchanged'],
+  ])('on %s, %s with %i days left: %s', async (on, path, left, verdict) => {
+    const seen = new Map([['s1', api(node('s1'), node('a1'))]]);
+    const { plan, all, view } = await planned({
+      on,
+      nodes: { agents: ['a1'] },
+      service: running,
+      seen,
+      days: { [path]: left },
+    });
+    expect(plan.verdict).toBe(verdict);
+    if (verdict === 'change') expect(settled(k3sServiceStep, all, view).verdict).toBe('unchanged');
+  });
+
+  it.each([
+    [100, true],
+    [200, false],
+  ])('a restart with %i days left changes the kubeconfig: %s', async (left, changes) => {
+    const { plan } = await planned({
+      service: stale('/etc/rancher/k3s/config.yaml'),
+      days: { 'server/tls/client-admin': left },
+    });
+    expect(plan.verdict === 'change' && plan.touches?.includes('k3s:kubeconfig')).toBe(changes);
+  });
 });

@@ -29,6 +29,8 @@ interface Found {
   version?: string;
   pending?: ObservedHost['pending'];
   ca?: string;
+  expired?: ObservedHost['expired'];
+  expiredAuthority?: string;
   /** `undefined`: the cluster has no such node. */
   node?: Partial<ObservedNode> | undefined;
   wants?: string | undefined;
@@ -114,6 +116,8 @@ function described(situation: Situation): { desired: DesiredCluster; observed: O
       pending,
       data,
       everVoted: found.everVoted,
+      expired: found.expired,
+      expiredAuthority: found.expiredAuthority,
       runningVersion: running,
       lastVersion: installedRole === undefined ? undefined : (found.version ?? runs),
       caHash: data === 'none' ? undefined : (found.ca ?? 'a').repeat(64),
@@ -916,5 +920,66 @@ describe('a plan', () => {
     const { desired, observed } = described({ servers: { s1: well }, agents: { a1: well } });
     const twins = { ...desired, agents: desired.agents.map((one) => ({ ...one, nodeName: 's1' })) };
     expect(shown(planCluster(twins, observed, easy))).toBe('NODE_NAME_TWICE');
+  });
+});
+
+describe('expired certificates', () => {
+  const expired = (includesEtcd: boolean, effect: 'restart' | 'reboot' = 'restart'): Found => ({
+    ...busy,
+    api: false,
+    expired: { includesEtcd, effect },
+  });
+  const [admin, etcd] = [expired(false), expired(true)];
+  const all = (found: Found) => ({ s1: found, s2: found, s3: found });
+  const inTurn = ['restart s1', 'restart s2', 'restart s3'];
+
+  const restarts: Example[] = [
+    [
+      'the only server, then its agent',
+      { servers: { s1: etcd }, agents: { a1: admin } },
+      ['restart s1', 'restart a1'],
+    ],
+    ['admin certificates: one at a time', { servers: all(admin) }, inTurn],
+    ['the other two still vote', { servers: { ...all(admin), s1: well } }, inTurn.slice(1)],
+    [
+      'no quorum is risked for them',
+      { servers: { s1: well, s2: admin, s3: gone }, policy: { tolerateDown: true } },
+      'QUORUM_AT_RISK',
+    ],
+    [
+      'a stopped member starts first',
+      { servers: { ...all(admin), s3: stopped } },
+      ['start s3', 'restart s1', 'restart s2'],
+    ],
+    ['etcd certificates: together', { servers: all(etcd) }, ['restart s1 s2 s3']],
+    ['also with a stopped member', { servers: { ...all(etcd), s2: stopped } }, ['restart s1 s2 s3']],
+    ['before any other member', { servers: { ...all(etcd), s1: busy } }, ['restart s2 s3', 'restart s1']],
+    ['an external database has no members', { servers: all(etcd), datastore: 'external' }, inTurn],
+    [
+      'one member alone would not come back',
+      { servers: all(etcd), policy: { limit: ['s1'] } },
+      'RENEWAL_NEEDED',
+    ],
+    ['members never reboot together', { servers: all(expired(true, 'reboot')) }, 'RENEWAL_NEEDED'],
+    ['the only server may reboot', { servers: { s1: expired(true, 'reboot') } }, ['restart s1']],
+  ];
+
+  it.each(restarts)('in any rollout: %s', (_what, situation, outcome) => {
+    for (const inPlace of [false, true])
+      expect(shown(planned({ ...situation, policy: { ...situation.policy, inPlace } }))).toEqual(outcome);
+  });
+
+  it.each<Example>([
+    ['before a server joins', { servers: { ...all(etcd), s4: blank } }, ['restart s1 s2 s3', 'join s4']],
+    ['not with an upgrade', { servers: { s1: admin }, version: v33 }, 'RENEWAL_NEEDED'],
+    [
+      'not without the server',
+      { servers: { s1: admin }, agents: { a1: busy }, policy: { limit: ['a1'] } },
+      'RENEWAL_NEEDED',
+    ],
+    ['not without a quorum', { servers: { s1: etcd, s2: away, s3: away } }, 'QUORUM_LOST'],
+    ['not with an expired CA', { servers: { s1: { ...admin, expiredAuthority: '/ca.crt' } } }, 'CA_EXPIRED'],
+  ])('in up: %s', (_what, situation, outcome) => {
+    expect(shown(planned(situation))).toEqual(outcome);
   });
 });

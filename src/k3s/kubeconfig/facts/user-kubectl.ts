@@ -1,5 +1,7 @@
-import { sh } from '../../../core/shell.ts';
+import type { Secret } from '../../../core/secret.ts';
+import { type ShellScript, sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
+import { serverKubeconfig } from './kubeconfig.ts';
 
 /** The kubectl settings of a user on a server. */
 export interface UserKubectl {
@@ -13,12 +15,11 @@ export interface UserKubectl {
   readonly profile: string;
 }
 
-/** `undefined` if there is no such user. Source: `getent passwd`, or else /etc/passwd. */
+/** `undefined` if there is no such user. */
 export function userKubectl(name: string): Fact<UserKubectl | undefined> {
   return {
     key: `user-kubectl:${name}`,
-    sh: sh`name=${name}; entry=$(getent passwd "$name" 2> /dev/null || grep "^$name:" /etc/passwd) || exit 0
-home=\${entry#*:*:*:*:*:}; home=\${home%%:*}; id -gn "$name"; echo "$home"
+    sh: sh`${findHome(name)}; id -gn "$name"; echo "$home"
 if [ -e "$home/.kube/config" ]; then
   sum=$(sha256sum < "$home/.kube/config"); others=
   if grep -E '^[ -]*server:' "$home/.kube/config" | grep -Eqv '//(127\\.0\\.0\\.1|\\[::1\\]):'; then others=others; fi
@@ -38,4 +39,19 @@ cat "$home/.bashrc" 2> /dev/null; true`,
       };
     },
   };
+}
+
+/** The text of a user's ~/.kube/config. */
+export function userKubeconfig(name: string): Fact<Secret | undefined> {
+  return {
+    key: `user-kubeconfig:${name}`,
+    sh: sh`${findHome(name)}; cat "$home/.kube/config" 2> /dev/null; true`,
+    parse: serverKubeconfig.parse,
+  };
+}
+
+/** Sets `$name` and `$home`, or exits if there is no such user. Source: `getent passwd`, or else /etc/passwd. */
+function findHome(name: string): ShellScript {
+  return sh`name=${name}; entry=$(getent passwd "$name" 2> /dev/null || grep "^$name:" /etc/passwd) || exit 0
+home=\${entry#*:*:*:*:*:}; home=\${home%%:*}`;
 }

@@ -66,6 +66,13 @@ export function mergeKubeconfig(
   return textOf(document, existing);
 }
 
+/** Sets fields of a user, and leaves all else as it is. */
+export function withUserFields(existing: string, name: string, fields: Fields): string {
+  const document = kubeconfigDocument(existing);
+  put(document, 'users', name, fields);
+  return textOf(document, existing);
+}
+
 /** Whether a kubeconfig already has exactly this entry. */
 export function describes(
   existing: string | undefined,

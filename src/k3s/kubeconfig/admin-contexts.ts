@@ -1,0 +1,36 @@
+import type { Secret } from '../../core/secret.ts';
+import type { ControlFact } from '../../engine/fact.ts';
+import type { HostView } from '../../engine/step.ts';
+import { k3sNode } from '../node/node.ts';
+import { existingContexts, identityOf } from './context-choice.ts';
+import { kubeconfigFiles, type LocalKubeconfig, localKubeconfig, localOf } from './facts/local-kubeconfig.ts';
+import { adminExpiry, isSameCluster } from './rules/admin-credentials.ts';
+
+/** A context that fleet wrote on the control node. */
+export interface AdminContext {
+  readonly name: string;
+  readonly path: string;
+  readonly text: Secret;
+  readonly expires: Date;
+}
+
+/** `undefined` if it cannot be read, which must not prevent a restart or a status. */
+export function readableKubeconfig(host: HostView): ControlFact<LocalKubeconfig | undefined> {
+  const { settings } = k3sNode(host);
+  const { key, read } = localKubeconfig(kubeconfigFiles(settings.kubeconfig), settings.clusterContext);
+  return { key: `${key} if readable`, read: () => read().catch(() => undefined) };
+}
+
+/** The contexts that have one of the cluster's names, its CA, and an admin certificate. */
+export function adminContexts(
+  host: HostView,
+  local: LocalKubeconfig,
+  ofServer: Secret,
+): readonly AdminContext[] {
+  return existingContexts(local, identityOf(k3sNode(host), host, [])).flatMap(({ name, path }) => {
+    const { text } = localOf(name, local);
+    if (text === undefined || !isSameCluster(text, name, ofServer)) return [];
+    const expires = adminExpiry(text, name);
+    return expires === undefined ? [] : { name, path, text, expires };
+  });
+}
