@@ -79,6 +79,8 @@ export interface RolloutWave extends Wave, WaveSummary {
   readonly pause?: WavePause;
   /** Why the wave must not start now: the run ends before it. */
   readonly held?: FleetError;
+  /** Its hosts wait for each other, as for a quorum, so `forks` does not limit them. */
+  readonly needsAllAtOnce?: boolean;
 }
 
 /** A pause between two waves. */

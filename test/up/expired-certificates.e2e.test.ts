@@ -39,14 +39,14 @@ async function expectRenewed(): Promise<void> {
   for (const host of servers) await on(lab, host, 'cmp /etc/rancher/k3s/k3s.yaml /home/debian/.kube/config');
 }
 
-test('up renews all certificates of all etcd members', async () => {
+test('up renews all certificates of all etcd members together, whatever --forks says', async () => {
   await expire(servers, `${tls}/*.crt ${tls}/etcd/*.crt`);
   const status = await lab.cli.run(['status', '--wait'], { expect: 1 });
   expect(status.stderr).toContain('certificates of server-3 expired');
   expect(status.stderr).toContain(`${lab.cli.kubeconfig} expired`);
   const plan = await lab.cli.run(['plan'], { expect: 2 });
   expect(plan.stdout).toContain('Renew expired certificates and restart k3s');
-  await lab.cli.up();
+  await lab.cli.run(['up', '--yes', '--forks', '1'], { expect: 0 });
   await expectRenewed();
 });
 

@@ -248,7 +248,8 @@ export class Rolling {
       number,
       of: number + left - 1,
     });
-    if (!(await this.#runHosts(hosts)) || context.signal.aborted) return false;
+    const forks = wave.needsAllAtOnce === true ? Math.max(hosts.length, this.forks) : this.forks;
+    if (!(await this.#runHosts(hosts, forks)) || context.signal.aborted) return false;
     await afterWave(context, wave, this.between);
     return true;
   }
@@ -263,9 +264,9 @@ export class Rolling {
   }
 
   /** @returns whether the play's failure limits let the run continue. The source decides how a failure affects other hosts */
-  async #runHosts(hosts: readonly Host[]): Promise<boolean> {
+  async #runHosts(hosts: readonly Host[], forks: number = this.forks): Promise<boolean> {
     const { play, context } = this;
-    const { isStopped, haveAllFailed, ended } = await runBatch(context, play, hosts, this.forks);
+    const { isStopped, haveAllFailed, ended } = await runBatch(context, play, hosts, forks);
     if (ended === 'play') this.#remaining.clear();
     return !(isStopped || haveAllFailed) || !(play.anyErrorsFatal || play.maxFailPercentage !== undefined);
   }

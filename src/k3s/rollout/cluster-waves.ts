@@ -305,6 +305,7 @@ class ClusterWaveSource implements WaveSource {
       hosts,
       because,
       harmless,
+      needsAllAtOnce: (kind === 'start' || kind === 'restart') && hosts.every((host) => this.#isServer(host)),
       awaits: [...gates.map(awaited), ...(length === undefined ? [] : [pauseText(length)])],
       gates: () => this.#gates(asked, reported),
       pause: length && { after, ...length },
