@@ -1,4 +1,4 @@
-import { type Wait, waitUntil } from '../../engine/action.ts';
+import type { Wait } from '../../engine/action.ts';
 import { askEach, type Queries } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
@@ -25,6 +25,7 @@ import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { inDataFolder } from './queries.ts';
 import { brief, startFailure, startProgress, withAdvice } from './start-failure.ts';
 import { failsWithK3s } from './start-fault.ts';
+import { rejectionIn, stoppedService, waitOnApi, waitUnlessBlocked } from './wait-obstacles.ts';
 import { k3sSetting } from './written-settings.ts';
 
 /** The nodes as each server reports them, and the state of k3s on the servers. */
@@ -111,13 +112,15 @@ export function serverToAsk(node: K3sNodeView, self: string, nodes: NodesByServe
  */
 export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wait {
   const { role, settings } = node;
-  return waitUntil({
+  return waitUnlessBlocked({
     what: `${name} to be Ready${role === 'server' ? ' and, with etcd, a voter' : ''}`,
     fact: withProcess(role, role === 'server' ? k3sNodes : agentNode(settings.k3sServerLocation)),
     holds: ({ value, process }) =>
       process.ending === undefined
         ? nodeIsReady(node, name, value, mustVote, process)
         : startProgress(process),
+    obstacle: ({ value, process }) =>
+      process.state === 'active' ? rejectionIn(value) : stoppedService(process),
     glance: mayBeReady(role),
     tells: role === 'server' ? { fact: k3sNodes, from: ({ value }) => value } : undefined,
     deadlineMs: settings.nodeReadyTimeoutS * 1000,
@@ -130,7 +133,7 @@ export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wai
 
 /** Waits until the Node of a server has the `EtcdIsVoter` condition, so that other clients see the member too. */
 export function reportWait({ settings }: K3sNodeView, name: string): Wait {
-  return waitUntil({
+  return waitOnApi({
     what: `the leader of etcd to report the member of ${name}`,
     fact: k3sNodes,
     holds: (result) => {

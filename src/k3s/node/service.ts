@@ -1,7 +1,6 @@
-import { touchesOfPath } from '../../ansible/facts/file.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { type Action, waitUntil } from '../../engine/action.ts';
+import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import {
@@ -15,6 +14,7 @@ import {
   unchangedBut,
 } from '../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
+import type { NodeCertificates } from '../facts/certificates.ts';
 import { etcdUse } from '../facts/etcd-history.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
@@ -23,8 +23,15 @@ import { k3sDomain, type WrongDomain, wrongDomain } from '../facts/selinux-domai
 import type { ServerData } from '../facts/server-data.ts';
 import { type StartState, startState } from '../facts/start.ts';
 import { membersAmong, restartProblem } from '../planner/may-server-stop.ts';
-import { binaryPath, kubeconfigPath, runningUnit, unitName } from '../rules/paths.ts';
+import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
 import { inputsChange } from '../rules/startup-inputs.ts';
+import {
+  afterRenewal,
+  kubeconfigTouches,
+  nodesForQuorumCheck,
+  renewalReason,
+  touchesOfRenewal,
+} from './certificate-renewal.ts';
 import { nodeListWithVotes } from './cluster-nodes.ts';
 import { installedUnit } from './effective-unit.ts';
 import { whyNotReady } from './facts/ready.ts';
@@ -33,18 +40,20 @@ import { askConfigFiles, type ConfigFiles, installedSettings } from './host-sett
 import { addressOf, type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { type ObservedNodes, ownNode } from './own-node.ts';
-import { askInstallation, askNodes, askServerData, askService } from './queries.ts';
+import { askCertificates, askInstallation, askNodes, askServerData, askService } from './queries.ts';
 import { holdsEtcd, nodeWait, serverToAsk, withReadyNode } from './readiness.ts';
 import { runsOtherVersion, staleFlagsNotice } from './running-process.ts';
 import { restoreLabels } from './selinux-labels.ts';
 import { startFailure, startProgress, withAdvice } from './start-failure.ts';
 import { failsWithK3s } from './start-fault.ts';
+import { stoppedService, waitUnlessBlocked } from './wait-obstacles.ts';
 
 interface Observed extends ObservedNodes, ConfigFiles {
   readonly there: Installation;
   readonly binary: InstalledBinary;
   readonly service: InUse;
   readonly data: ServerData;
+  readonly certificates: NodeCertificates;
   readonly domain?: WrongDomain | undefined;
 }
 
@@ -61,7 +70,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     isDocumented: true,
   },
   summary:
-    'k3s is enabled and runs with the binary, config, arguments and variables on disk, and in its SELinux domain. After a start the step waits until the node is Ready and, on a server with etcd, until it is a voting member.',
+    'k3s is enabled and runs with the binary, config, arguments and variables on disk, with valid certificates, and in its SELinux domain. After a start the step waits until the node is Ready and, on a server with etcd, until it is a voting member.',
   does: 'start or restart k3s',
   alters: ['service', 'data', 'nodes'],
   outcome: ({ nodes, hostName: called }, _args, host) => {
@@ -72,6 +81,7 @@ export const k3sServiceStep = nodeStep<Observed>({
   look: (node) => ({
     service: askService(node),
     data: askServerData(node),
+    certificates: askCertificates(node),
     domain: ask(wrongDomain(node.role)),
     ...askNodes(node),
     there: askStable(askInstallation(node).fact),
@@ -79,7 +89,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     ...askConfigFiles(askStable),
   }),
   plan(observed, node, host): Plan<Observed> {
-    const { service } = observed;
+    const { service, certificates } = observed;
     const unit = unitName(node.role);
     const { name, own } = ownNode(node, host, observed);
     if (service.state === 'absent') {
@@ -93,7 +103,8 @@ export const k3sServiceStep = nodeStep<Observed>({
     const runs = service.state === 'active';
     const nodeDeleted = runs && (observed.data.left === true || isNodeDeleted(node, host, name, observed));
     const domain = observed.domain?.needsRestart === true ? observed.domain.domain : undefined;
-    const isOutdated = stale.length > 0 || domain !== undefined;
+    const renewal = runs ? renewalReason(node, certificates) : undefined;
+    const isOutdated = stale.length > 0 || domain !== undefined || renewal !== undefined;
     if (runs && !isOutdated && service.enabled && !nodeDeleted) {
       // A wrapper script may add flags.
       const isComparable = reported !== undefined && installedUnit(observed.there).program === binaryPath;
@@ -107,7 +118,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     const starts = !runs || isOutdated || nodeDeleted;
     if (runs && starts) {
       const answer = nodeListWithVotes(host, observed.nodes, [host.name]);
-      const refused = restartRefusal(node, name, answer?.nodes);
+      const refused = restartRefusal(node, name, nodesForQuorumCheck(node, certificates, answer?.nodes));
       if (refused !== undefined) return refused;
     }
     const needsRestart = isOutdated || observed.data.left === true;
@@ -122,14 +133,16 @@ export const k3sServiceStep = nodeStep<Observed>({
       );
     const [first, ...rest] = actions;
     if (first === undefined) return unchanged(`${unit} runs`);
-    const because = becauseOf({ ...service, newerThanStart: stale }, unit, nodeDeleted, domain);
+    const because = becauseOf({ ...service, newerThanStart: stale }, unit, nodeDeleted, domain, renewal);
     const start = continues ? 'wait for k3s to start' : `${restarts ? 'restart' : 'start'} k3s`;
     return change(because, [first, ...rest], {
       does: [
         ...(!starts || (continues && !service.enabled) ? ['enable k3s at boot'] : []),
         ...(starts ? [start] : []),
       ],
-      ...(node.role === 'server' ? { touches: alteredByServer(node, observed.data) } : {}),
+      ...(node.role === 'server'
+        ? { touches: [...alteredByServer(node, observed.data), ...touchesOfRenewal(node, certificates)] }
+        : {}),
       ...(continues && service.enabled ? { changesNothing: true } : {}),
       after: {
         service: {
@@ -139,6 +152,7 @@ export const k3sServiceStep = nodeStep<Observed>({
           newerThanStart: [],
         },
         nodes: withReadyNode(node, name, observed.nodes),
+        certificates: afterRenewal(node, certificates),
         ...(domain === undefined ? {} : { domain: undefined }),
         ...(observed.data.left === true ? { data: joinedAgain(observed.data) } : {}),
       },
@@ -170,14 +184,7 @@ function alteredByServer(
 ): readonly string[] {
   const ofEtcd = etcdUse(folder).key;
   if (data.datastore !== 'none') return [ofEtcd];
-  return [
-    ofEtcd,
-    'k3s:server-data:*',
-    'k3s:kubeconfig',
-    ...touchesOfPath(kubeconfigPath),
-    `file:${folder}/*`,
-    `content:${folder}/*`,
-  ];
+  return [ofEtcd, 'k3s:server-data:*', ...kubeconfigTouches, `file:${folder}/*`, `content:${folder}/*`];
 }
 
 /**
@@ -196,12 +203,19 @@ function isNodeDeleted(node: K3sNodeView, host: HostView, name: string, { data, 
   return isWhole && !result.nodes.some((one) => one.name === name);
 }
 
-function becauseOf(service: InUse, unit: string, nodeDeleted: boolean, domain: string | undefined): string {
+function becauseOf(
+  service: InUse,
+  unit: string,
+  nodeDeleted: boolean,
+  domain: string | undefined,
+  renewal: string | undefined,
+): string {
   const { plannedInputs = {} } = service;
   const outdated = service.state === 'active' || isActivating(service) ? service.newerThanStart : [];
   const planned = outdated.flatMap((path) => plannedInputs[path] ?? []);
   const changed = outdated.filter((path) => plannedInputs[path] === undefined);
   const reasons = [
+    ...(renewal === undefined ? [] : [renewal]),
     ...(domain === undefined ? [] : [`it runs in the SELinux domain ${domain} instead of ${k3sDomain}`]),
     ...(nodeDeleted ? ['its Node was deleted, and k3s registers only when it starts'] : []),
     ...(service.enabled ? [] : ['it is not enabled at boot']),
@@ -260,12 +274,13 @@ else rc-service ${unit} ${verb}; fi`,
 export function startWait(node: K3sNodeView, before: InUse, continues = false, name?: string): Action {
   // After a restart was requested, the old process and its log may still be there for a while.
   const isOld = (now: StartState) => now.invocation === before.invocation;
-  return waitUntil({
+  return waitUnlessBlocked({
     what: `${unitName(node.role)} to start`,
     fact: startState(node.role),
     holds: (now) =>
       (now.state === 'active' && now.ending === undefined && (continues || !isOld(now))) ||
       startProgress(now),
+    obstacle: stoppedService,
     glance: hasFinishedStarting(node.role),
     deadlineMs: node.settings.k3sStartTimeoutS * 1000,
     ...failsWithK3s<StartState>(node.role, 'started', (now, first) =>

@@ -240,6 +240,7 @@ describe('cluster nodes that are missing from the inventory', () => {
 });
 
 describe('stop, start and restart', () => {
+  const certificates = { leaves: [], authorities: [] };
   const three = { servers: ['s1', 's2', 's3'], agents: ['a1'] };
   const healthy = told(three.servers, [node('s1'), node('s2'), node('s3'), node('a1')]);
   const oneDown = told(three.servers, [node('s1'), node('s2'), node('s3', { ready: false }), node('a1')]);
@@ -262,7 +263,14 @@ describe('stop, start and restart', () => {
     ['two of three', ['s1', 's2'], healthy, 'refuse'],
     ['the one that is away', ['s3'], oneDown, 'change'],
   ])('stop %s', async (_what, hosts, nodes, verdict, services = allRun) => {
-    const observed = { hostName: hostName(hosts[0] ?? ''), names, services, service: running, nodes };
+    const observed = {
+      hostName: hostName(hosts[0] ?? ''),
+      names,
+      certificates,
+      services,
+      service: running,
+      nodes,
+    };
     const host = await inPlay(hosts[0] ?? '', hosts);
     const plan = planned(k3sRunningStep, observed, { state: 'stopped' }, host);
     expect(plan.verdict).toBe(verdict);
@@ -271,7 +279,14 @@ describe('stop, start and restart', () => {
   });
 
   it('stop ends the pods only if requested', async () => {
-    const observed = { hostName: hostName('a1'), names, services: allRun, service: running, nodes: healthy };
+    const observed = {
+      hostName: hostName('a1'),
+      names,
+      certificates,
+      services: allRun,
+      service: running,
+      nodes: healthy,
+    };
     const plan = planned(
       k3sRunningStep,
       observed,
@@ -291,7 +306,14 @@ describe('stop, start and restart', () => {
     ['restarted', running, 'restarted k3s'],
     ['restarted', stopped, 'started k3s'],
   ])('has a summary for the state %s', async (state, service, phrase) => {
-    const observed = { hostName: hostName('a1'), names, services: allRun, service, nodes: healthy };
+    const observed = {
+      hostName: hostName('a1'),
+      names,
+      certificates,
+      services: allRun,
+      service,
+      nodes: healthy,
+    };
     const plan = planned(k3sRunningStep, observed, { state }, await inPlay('a1', ['a1']));
     expect(phraseOf(k3sRunningStep, plan, { state })).toBe(phrase);
   });
@@ -300,6 +322,7 @@ describe('stop, start and restart', () => {
     const observed = {
       hostName: hostName('s1'),
       names,
+      certificates,
       services: allRun,
       service: stopped,
       nodes: new Map(),
@@ -314,7 +337,7 @@ describe('stop, start and restart', () => {
     const restart = (nodes: Map<string, K3sNodes>, services = allRun): AnyPlan =>
       planned(
         k3sRunningStep,
-        { hostName: hostName('s1'), names, services, service: running, nodes },
+        { hostName: hostName('s1'), names, certificates, services, service: running, nodes },
         { state: 'restarted' },
         host,
       );
