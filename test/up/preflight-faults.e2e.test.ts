@@ -173,7 +173,7 @@ const batches: readonly (readonly [
             [
               'error agent-2 other-kubernetes',
               'another Kubernetes distribution is installed: kubeadm',
-              'Uninstall it first',
+              'and uninstall it',
             ],
           ],
         },

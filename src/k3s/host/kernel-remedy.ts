@@ -78,7 +78,7 @@ export function kernelRemedy(observed: KernelFacts, options: KernelOptions): Ker
     fix:
       newest === undefined
         ? `Enable the repository that has ${name}-modules-extra (BaseOS).`
-        : `Run "dnf install ${name}-${newest} ${name}-modules-extra-${newest}" on the host and reboot it${options.isNode ? '' : `${orAllow} or system_upgrade: true`}.`,
+        : `Run "dnf install ${name}-${newest} ${name}-modules-extra-${newest}" on the host and reboot it${orAllow}.`,
     isFatal: true,
   };
 }

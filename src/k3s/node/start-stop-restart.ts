@@ -173,7 +173,7 @@ function restarted(observed: Observed, host: HostView, unit: string): Plan<Obser
   const path = expiredAuthority(node, certificates);
   return change(
     runs ? 'a restart was requested' : `${unit} is ${service.state}`,
-    [startAction(node, runs), startWait(node, service), nodeWait(node, name)],
+    [startAction(node, runs), startWait(node, service, false, name), nodeWait(node, name)],
     {
       does: runs ? undefined : ['start k3s'],
       imperative: true,

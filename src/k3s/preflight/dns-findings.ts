@@ -38,7 +38,7 @@ const nameServerCheck = defineCheck({
 
 const nameCheck = defineCheck({
   name: 'name',
-  seen: 'The host cannot resolve the name of a server or of `api_endpoint`, or resolves it to its own loopback address.',
+  seen: 'The host cannot resolve the name of a server or of `api_endpoint`, or resolves it to its own loopback address. A warning if the host never joins through that name.',
   why: 'It joins the cluster through that name.',
   fix: 'Repair its name resolution, set `hosts_entries: true`, or use addresses in the inventory.',
   onRunningNode: 'warning',

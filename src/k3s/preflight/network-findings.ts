@@ -6,10 +6,12 @@ import { isInnerInterface } from '../facts/firewall.ts';
 import { installScriptAlternative } from '../facts/install-script.ts';
 import { hostProxy, listeners } from '../facts/preflight.ts';
 import type { Path } from '../host/firewall-paths.ts';
+import { advisedNode } from '../node/advised-node.ts';
 import { listenPortOf } from '../node/api-address.ts';
 import { needsIpv6 } from '../node/cluster-networks.ts';
 import { addressOf, endpointUrl, type K3sNodeView } from '../node/node.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
+import { unsetAddressVariables } from '../rules/recovery-advice.ts';
 import { type CheckedHost, runs } from './checked-host.ts';
 import { byHost, byRank, defineCheck } from './define-check.ts';
 import { type SourceReached, sourcesReached } from './facts/sources.ts';
@@ -59,11 +61,13 @@ const defaultRouteCheck = defineCheck({
   why: 'k3s uses the address of the default route as its own, and exits if there is none.',
   fix: 'Set `node_ip` and `flannel_iface` for the host. If it has only one address, fleet does this itself.',
   onRunningNode: 'warning',
-  judge({ host, facts, service }) {
+  judge({ host, facts, service, node }) {
     if (facts.defaultIpv4 !== undefined || facts.defaultIpv6 !== undefined || service?.state !== 'absent')
       return [];
     const evidence = 'it has no default route, which k3s needs to find its own address';
-    const fix = 'Set node_ip and flannel_iface for it. If it has only one address, fleet does this itself.';
+    const unset = unsetAddressVariables(advisedNode(node));
+    if (unset === undefined) return [];
+    const fix = `Set ${unset} for it. If it has only one address, fleet does this itself.`;
     return [warning(host, evidence, fix)];
   },
 });

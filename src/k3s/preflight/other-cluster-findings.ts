@@ -10,7 +10,7 @@ const otherKubernetesCheck = defineCheck({
   name: 'other-kubernetes',
   seen: 'There are files of kubeadm, RKE2, k0s or MicroK8s. A warning if systemd neither runs their services nor starts them at boot.',
   why: 'Two Kubernetes distributions on one host compete for ports, containers, iptables rules and network plugins.',
-  fix: 'Uninstall it with its own tool, or remove the host from the inventory.',
+  fix: 'Remove the host from the inventory. Or back up the datastore and volumes of that distribution, and uninstall it with its own tool.',
   onRunningNode: 'warning',
   queries: { others: otherKubernetes },
   judge({ host, others }) {
@@ -18,7 +18,7 @@ const otherKubernetesCheck = defineCheck({
       error(
         host,
         `another Kubernetes distribution is installed: ${name}`,
-        `Uninstall it first: both would use the same ports, networks and containers. Or take ${host} out of the inventory.`,
+        `Both would use the same ports, networks and containers: take ${host} out of the inventory. Or back up the datastore and volumes of ${name}, and uninstall it.`,
       ),
     );
     const unused = (others?.unused ?? []).map((name) =>
@@ -40,7 +40,7 @@ const otherClusterCheck = defineCheck({
   name: 'other-cluster',
   seen: 'The installed k3s agent uses a server address that is not in the inventory, and does not have the CA of the servers that were checked. A warning.',
   why: '`fleet up` would move the node from that cluster to this one.',
-  fix: 'Nothing, if the address is that of a removed server or a former `api_endpoint`. Otherwise take the host out of this inventory, or run `fleet remove HOST` with the inventory of the other cluster first.',
+  fix: 'Nothing, if the address is that of a removed server or a former `api_endpoint`. Otherwise take the host out of this inventory, or run `fleet remove HOST` with the inventory of the other cluster first, which deletes its local volumes.',
   onRunningNode: 'warning',
   queries: {
     others: otherKubernetes,
@@ -56,7 +56,7 @@ const otherClusterCheck = defineCheck({
     );
     if (caChecksum !== undefined && clusterCas.has(caChecksum)) return [];
     const isForeign = caChecksum !== undefined && clusterCas.size > 0;
-    const removalAdvice = `take ${host} out of this inventory, or drain it and remove it from that cluster first (fleet remove ${quote(host)}, with the inventory of that cluster)`;
+    const removalAdvice = `take ${host} out of this inventory, or drain it and remove it from that cluster first (fleet remove ${quote(host)}, with the inventory of that cluster), which deletes its local volumes`;
     const evidence = `its k3s agent connects to ${others?.follows}, which is not an address of this cluster${isForeign ? ', and trusts another CA' : ''}`;
     const fix = isForeign
       ? `It belongs to another cluster: ${removalAdvice}.`

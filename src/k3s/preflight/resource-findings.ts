@@ -29,7 +29,8 @@ const diskCheck = defineCheck({
   fix: 'Free some space, or set `k3s_server_location` to a directory on another disk. With SELinux, mount that disk at /var/lib/rancher instead.',
   onRunningNode: 'warning',
   queries: { freeKiB: ({ settings }) => freeSpace(settings.k3sServerLocation) },
-  judge({ host, facts, freeKiB }) {
+  judge(observed) {
+    const { host, facts, freeKiB } = observed;
     if (freeKiB === undefined || freeKiB >= 10 * GIB) return [];
     const evidence = `${(freeKiB / GIB).toFixed(1)} GiB are free for k3s' data`;
     if (freeKiB >= GIB)
@@ -40,7 +41,7 @@ const diskCheck = defineCheck({
           'The kubelet evicts pods when less than a tenth is free: 10 GiB is recommended.',
         ),
       ];
-    const fix = `Free up space, or ${facts.selinux === 'enforcing' ? 'mount another disk at the data directory' : 'set k3s_server_location to a directory on another disk'}: k3s needs at least 1 GiB, and 10 GiB is recommended.`;
+    const fix = `Free up space, or ${!isFresh(observed) ? 'enlarge the file system' : facts.selinux === 'enforcing' ? 'mount another disk at the data directory' : 'set k3s_server_location to a directory on another disk'}: k3s needs at least 1 GiB, and 10 GiB is recommended.`;
     return [error(host, evidence, fix)];
   },
 });
@@ -55,7 +56,7 @@ const rebootCheck = defineCheck({
     const fix =
       observed.preparation.allowReboot && isFresh(observed)
         ? 'Nothing to do: fleet up reboots it if modules of the running kernel are missing (allow_reboot).'
-        : 'Reboot it before k3s is installed, or set allow_reboot: true. Modules of the running kernel may be missing.';
+        : `Reboot it${isFresh(observed) ? ' before k3s is installed, or set allow_reboot: true' : ' with fleet reboot'}. Modules of the running kernel may be missing.`;
     return observed.facts.rebootPending ? [warning(observed.host, 'a reboot is pending', fix)] : [];
   },
 });

@@ -4,12 +4,12 @@ import type { Action } from '../../engine/action.ts';
 import { change, type Plan } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
-import { startState } from '../facts/start.ts';
+import { type StartState, startState } from '../facts/start.ts';
 import { observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askService } from '../node/queries.ts';
 import { startAction } from '../node/service.ts';
-import { startFailure } from '../node/start-failure.ts';
+import { startFailure, withAdvice } from '../node/start-failure.ts';
 import { failsWithK3s } from '../node/start-fault.ts';
 import { stoppedService, waitUnlessBlocked } from '../node/wait-obstacles.ts';
 import { kubectl, unitName } from '../rules/paths.ts';
@@ -45,7 +45,9 @@ export const k3sRestoreStartedStep = nodeStep<Observed>({
         now.state === 'active' || now.lastLog.includes(refused) || `it is ${now.state}: ${now.lastLog}`,
       deadlineMs: settings.k3sStartTimeoutS * 1000,
       obstacle: stoppedService,
-      ...failsWithK3s(role, 'started', startFailure),
+      ...failsWithK3s<StartState>(role, 'started', (now, first) =>
+        withAdvice(startFailure(now, first), node),
+      ),
     });
     const forget: Action = {
       kind: 'run',

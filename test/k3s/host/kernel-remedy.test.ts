@@ -34,12 +34,7 @@ interface Case extends InstalledKernels {
 test.each<[string, Case, string | RegExp, string]>([
   ['the package is there', { available: all }, `install ${extra(old)}`, 'fixed'],
   ['dnf does not answer', {}, `install ${extra(old)}`, 'fixed'],
-  [
-    'it is gone',
-    { available: laterOnly },
-    /do not have .*allow_reboot: true or system_upgrade: true/,
-    'error',
-  ],
+  ['it is gone', { available: laterOnly }, /do not have .*allow_reboot: true/, 'error'],
   [
     'it is gone, with allow_reboot',
     { available: laterOnly, allowReboot: true },

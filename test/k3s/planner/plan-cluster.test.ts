@@ -833,6 +833,11 @@ describe('found by random clusters', () => {
       'VERSION_UNKNOWN',
     ],
     [
+      'a server joins one that this run has started, although its vote is not reported yet',
+      { servers: { s1: wiped, s2: { node: { etcdVoter: false } } }, policy: { done: ['s2'] } },
+      ['join s1'],
+    ],
+    [
       'a host is worked on once in a run',
       { servers: { s1: well, s2: stopped, s3: well }, policy: { done: ['s2'] } },
       [],
@@ -890,7 +895,7 @@ describe('a plan', () => {
   it('names the hosts of each cluster if there are two', () => {
     expect(planned({ servers: { s1: well, s2: { ca: 'b' }, s3: well } })).toMatchObject({
       message: expect.stringMatching(/s1 and s3; s2$/),
-      fix: expect.stringContaining('fleet reset --limit'),
+      fix: expect.stringContaining('out of the inventory'),
     });
   });
 
