@@ -196,7 +196,7 @@ test('a reset removes it from the servers, also if keepalived was killed', async
     'server-1',
     'systemctl stop fleet-api-vip.service; systemctl stop fleet-api-vip-spare.service',
   );
-  await on(lab, 'server-1', `ip addr replace ${virtual}/32 dev eth0`);
+  await on(lab, 'server-1', `ip addr replace ${virtual}/32 dev eth0; touch /run/fleet-api-vip.pid`);
   await lab.cli.run(['reset', '--yes', '--confirm', 'k3s-ansible'], { expect: 0 });
   expect(await holders()).toEqual([]);
   for (const { name } of lab.nodes.servers) expect(await leftOn(name)).toBe('');

@@ -38,6 +38,7 @@ import {
   haveSameAddresses,
   notifyScript,
   peersIn,
+  pidFiles,
   type VipInstance,
   vipConfig,
   vipUnits,
@@ -280,7 +281,7 @@ rm -f ${`${unitFolder}/${spareUnit}`}
 systemctl daemon-reload
 systemctl stop ${servingUnit} ${spareUnit} 2> /dev/null
 ${removeAddresses}
-rm -f ${[vipConfigPath, `${unitFolder}/${servingUnit}`, vipLoadedMarker, notifyScriptPath]}
+rm -f ${[vipConfigPath, `${unitFolder}/${servingUnit}`, vipLoadedMarker, notifyScriptPath, ...Object.values(pidFiles)]}
 rmdir ${`${unitFolder}/k3s.service.wants`} 2> /dev/null
 systemctl daemon-reload
 systemctl reset-failed ${servingUnit} ${spareUnit} 2> /dev/null; true`,

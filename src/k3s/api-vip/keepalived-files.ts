@@ -2,6 +2,9 @@ import { isIPv6 } from 'node:net';
 import { parseNetwork } from '../../core/ip.ts';
 import { notifyScriptPath, spareUnit, vipConfigPath } from '../facts/keepalived.ts';
 
+/** A keepalived that is killed leaves them. */
+export const pidFiles = { main: '/run/fleet-api-vip.pid', vrrp: '/run/fleet-api-vip-vrrp.pid' };
+
 /** One virtual IP on one server. */
 export interface VipInstance {
   readonly virtual: string;
@@ -115,7 +118,7 @@ export function peersIn(config: string, virtual: string): readonly string[] {
  */
 export function vipUnits(program: string): { readonly serving: string; readonly spare: string } {
   const start = (id: string): string =>
-    `${program} --dont-fork --vrrp --use-file=${vipConfigPath} --config-id=${id} --pid=/run/fleet-api-vip.pid --vrrp_pid=/run/fleet-api-vip-vrrp.pid`;
+    `${program} --dont-fork --vrrp --use-file=${vipConfigPath} --config-id=${id} --pid=${pidFiles.main} --vrrp_pid=${pidFiles.vrrp}`;
   const common = `ExecReload=/bin/kill -HUP $MAINPID
 Restart=always
 RestartSec=1
