@@ -46,6 +46,8 @@ test('up renews all certificates of all etcd members together, whatever --forks 
   expect(status.stderr).toContain(`${lab.cli.kubeconfig} expired`);
   const plan = await lab.cli.run(['plan'], { expect: 2 });
   expect(plan.stdout).toContain('Renew expired certificates and restart k3s');
+  const withChange = await lab.cli.run(['plan', '-e', 'extra_server_args=--debug'], { expect: 1 });
+  expect(withChange.stdout + withChange.stderr).toContain('RENEWAL_NEEDED');
   await lab.cli.run(['up', '--yes', '--forks', '1'], { expect: 0 });
   await expectRenewed();
 });

@@ -101,7 +101,7 @@ export const installScriptUnreadable = fileUnreadable.variant({
 
 export const renewalComesFirst = declareError('RENEWAL_NEEDED', {
   explanation:
-    'Certificates of servers have expired, and this run cannot renew them safely: it leaves some of these servers out, or would also upgrade or reboot them.',
+    'Certificates of servers have expired, and this run cannot renew them safely: it leaves some of these servers out, or would also upgrade, reconfigure or reboot them.',
   message: ({ servers }: { servers: readonly string[] }) =>
     `certificates of ${listed(servers)} have expired, and must be renewed before this change`,
   fix: 'Run fleet restart for the whole cluster, which renews them. Then repeat this change.',

@@ -72,6 +72,8 @@ export interface ObservedHost {
 
 interface ExpiredCertificates {
   readonly includesEtcd: boolean;
+  /** The restart would also bring new settings, which must be tried on one server first. */
+  readonly hasNewSettings?: boolean;
   /** How the steps of the play disrupt the node, also in an in-place rollout. */
   readonly effect: DisruptiveEffect | undefined;
 }

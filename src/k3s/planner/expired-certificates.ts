@@ -65,5 +65,6 @@ function keepsVersion({ version, target }: NodeView): boolean {
 }
 
 function onlyRestarts(one: NodeView): boolean {
-  return isDisrupted(one) && keepsVersion(one) && one.observed?.expired?.effect === 'restart';
+  const { effect, hasNewSettings = false } = one.observed?.expired ?? {};
+  return isDisrupted(one) && keepsVersion(one) && effect === 'restart' && !hasNewSettings;
 }

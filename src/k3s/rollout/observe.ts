@@ -198,11 +198,14 @@ async function expiryOf(
   if (certificates === undefined) return {};
   const expired = expiredCertificates(node, certificates);
   const includesEtcd = expired.some(({ path }) => isEtcdCertificate(path));
+  const hasNewSettings = preview?.intents.some(
+    ({ step, change }) => step?.onlyFiles === true && (change?.diff?.length ?? 0) > 0,
+  );
   return {
     expired:
       expired.length === 0
         ? undefined
-        : { includesEtcd, effect: preview && pendingEffect(preview, service, outlook.play) },
+        : { includesEtcd, hasNewSettings, effect: preview && pendingEffect(preview, service, outlook.play) },
     expiredAuthority: expiredAuthority(node, certificates),
   };
 }
