@@ -3,6 +3,7 @@ import { listed } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
+import { clusterContaining } from '../inventory/cluster.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { rootFile } from '../node/root-files.ts';
@@ -40,7 +41,8 @@ export const k3sCgroupsStep = k3sStep({
     const lacking = missingControllers(boot);
     if (lacking.length === 0) return unchanged('the kernel has the cgroup controllers that k3s needs');
     const missing = `${noController(lacking)}, which k3s needs`;
-    if (!runsKubelet(writtenSettings(k3sNode(host)))) return unchanged('the host runs no kubelet');
+    const isNode = clusterContaining(host.fleet, host.name) !== undefined;
+    if (isNode && !runsKubelet(writtenSettings(k3sNode(host)))) return unchanged('the host runs no kubelet');
     // The installed k3s may run without a kubelet, and this step would reboot all nodes at once. The preflight checks
     // report the problem.
     if (boot.memory && boot.hasK3s === true) return unchanged(`${missing}; k3s is already installed`);
