@@ -41,8 +41,12 @@ export async function checkHosts(
   const server = queried.find(
     ({ host, result }) => result.failed === undefined && nodeViewOf(loaded, host).role === 'server',
   );
+  const held = queried
+    .flatMap(({ result }) => result.of(hostFacts)?.addresses ?? [])
+    .map(({ address }) => address);
   const apiFailure =
-    server && (await apiFailureOf(nodeViewOf(loaded, server.host), await connectionsTo(loaded, context)));
+    server &&
+    (await apiFailureOf(nodeViewOf(loaded, server.host), await connectionsTo(loaded, context), held));
   const excluded = excludedNodes(loaded.cluster().nodes, hosts);
   const reachable = queried.flatMap(({ host, facts, result }) => {
     // A host may have its own k3s_version.

@@ -210,10 +210,10 @@ export const apiAccessCheck = defineCheck({
     const [first] = targets;
     if (blocked.length > 0 || first === undefined || targets.some((server) => opensPorts(server, hosts)))
       return blocked;
-    // Until a server runs, it refuses the connection, and a virtual IP or a load balancer may be silent.
+    // Until a server runs, it refuses the connection, and a load balancer may be silent.
     if (!targets.some(runs) && (access.isRefused || access.server === undefined)) return [];
     const fix =
-      "The servers' firewalls are not the cause. Check the address, and the routes, security groups and load balancers in between.";
+      'fleet has found no rule on the servers that blocks it. Check the address, and the routes, security groups and load balancers in between.';
     return [warning(first.host, `${evidence}: ${access.reason}`, fix)];
   },
 });

@@ -4,9 +4,12 @@ import { k3sKubeconfigStep } from '../../../src/k3s/kubeconfig/kubeconfig.ts';
 import type { ClusterRun } from '../../../src/k3s/operation/cluster-run.ts';
 import type { PreparedRun, RunOutcome } from '../../../src/k3s/operation/run.ts';
 import { applyUntilUsable, type UpOutcome } from '../../../src/k3s/up/usable-cluster.ts';
+import { nodesOf } from '../rules/inventory-of.ts';
 
 const run = {
   clusterName: 'shop',
+  firstNode: (await nodesOf({ servers: ['s1'] }))('s1'),
+  open: { hasJumpHost: async () => true },
   plays: [
     { name: 'Nodes', tasks: [] },
     { name: 'Cluster DNS', tasks: [{ kind: 'task', step: k3sDnsStep }] },

@@ -4,8 +4,10 @@ import { whyFailed } from '../../../core/system-failure.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import type { OpenConnection } from '../../../engine/hosts/sessions.ts';
 import { proxyFor } from '../../../engine/http/proxy.ts';
-import { serverAt } from '../../node/api-address.ts';
+import { firstNodeOf } from '../../inventory/cluster.ts';
+import { addressOf, httpsUrl, listenPortOf, serverAt, virtualAddresses } from '../../node/api-address.ts';
 import { clientUrl, type K3sNodeView } from '../../node/node.ts';
+import { normalAddresses } from '../../rules/cidr.ts';
 import { lookupS } from './reach.ts';
 import { connectionError, hostAndPort } from './sources.ts';
 
@@ -21,14 +23,23 @@ export interface ApiFailure {
 /** Enough for one lost packet, which TCP sends again after a second. */
 const connectTimeoutS = 3;
 
-/** `undefined` if the API answers, and behind a jump host or a proxy, where no direct connection is expected. Source: TCP. */
+/**
+ * `undefined` if the API answers, and behind a jump host or a proxy, where no direct connection is expected. Source: TCP.
+ * @param held the addresses of the nodes. Until a virtual IP is among them, the first server is tested in its place
+ */
 export async function apiFailureOf(
   node: K3sNodeView,
   { hasJumpHost }: OpenConnection,
+  held?: readonly string[],
 ): Promise<ApiFailure | undefined> {
   const [first] = node.servers;
   if (first === undefined) return undefined;
-  const url = clientUrl(node.peer(first));
+  const server = node.peer(first);
+  const [virtual] = virtualAddresses(node.cluster).map(normalAddresses);
+  const urlAt = (address: string): string => httpsUrl(address, listenPortOf(server));
+  const isAbsent =
+    virtual !== undefined && clientUrl(server) === urlAt(virtual) && held?.includes(virtual) === false;
+  const url = isAbsent ? urlAt(addressOf(firstNodeOf(node.cluster))) : clientUrl(server);
   const isDirect = orElse(() => proxyFor(new URL(url)) === undefined, false);
   // The login reports wrong settings of SSH.
   if (!isDirect || (await hasJumpHost?.(first).catch(() => true))) return undefined;
