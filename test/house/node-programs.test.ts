@@ -15,10 +15,10 @@ less bc uuidgen xxd hexdump`.split(/\s+/);
 
 /** The files that may run such a program, because they do without it or report that it is missing. */
 const handled: Readonly<Record<string, string>> = {
-  bash: 'reach api-vip',
+  bash: 'reach api-vip closed-paths',
   curl: 'api-get binary download-source file-server-script',
   flock: 'lock-scripts',
-  getent: 'reach requirements leftovers user-kubectl',
+  getent: 'reach requirements leftovers user-kubectl closed-paths firewall-copy',
   gzip: 'helm-charts installed-charts save-sqlite restore-sqlite snapshot-content',
   nc: 'reach api-vip',
   nslookup: 'reach',

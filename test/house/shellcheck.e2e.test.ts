@@ -48,6 +48,9 @@ const accepted: readonly (readonly [codes: readonly number[], text: RegExp, reas
   [[1089], /^"\$UNKNOWN"if command -v curl/, 'the unknown value is empty or ends with a newline'],
 ];
 
+/** The only file whose scripts run in bash. */
+const bashScripts = 'k3s/host/facts/firewall-copy.ts';
+
 interface Finding {
   readonly file: string;
   readonly line: number;
@@ -66,25 +69,20 @@ function isAssigned(name: string, scripts: readonly NodeScript[]): boolean {
 async function lint(scripts: readonly NodeScript[]): Promise<{ problems: string[]; checked: Set<string> }> {
   const directory = mkdtempSync(join(tmpdir(), 'fleet-shellcheck-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const files = scripts.map(({ text }, index) => {
-    writeFileSync(join(directory, String(index)), `${text}\n`);
+  const files = scripts.map(({ text, origins }, index) => {
+    const shell = origins.every((origin) => origin.startsWith(bashScripts)) ? 'bash' : 'sh';
+    writeFileSync(join(directory, String(index)), `#!/bin/${shell}\n${text}\n`);
     return join(directory, String(index));
   });
-  const options = [
-    '--norc',
-    '--shell=sh',
-    '--severity=info',
-    '--format=json1',
-    `--exclude=${Object.keys(excluded)}`,
-  ];
+  const options = ['--norc', '--severity=info', '--format=json1', `--exclude=${Object.keys(excluded)}`];
   const { stdout } = await runProgram('shellcheck', [...options, ...files], { timeoutMs: 600_000 });
   const { comments } = JSON.parse(stdout) as { readonly comments: readonly Finding[] };
   const problems = comments.flatMap(({ file, line, code, message }) => {
     const script = scripts[files.indexOf(file)];
-    const text = script?.text.split('\n')[line - 1] ?? '';
+    const text = script?.text.split('\n')[line - 2] ?? '';
     if (accepted.some(([codes, pattern]) => codes.includes(code) && pattern.test(text))) return [];
     if (code === 2154 && isAssigned(message.split(' ')[0] ?? '', scripts)) return [];
-    return [`${script?.origins[line - 1]}: SC${code} ${message} ${text.trim()}`];
+    return [`${script?.origins[line - 2]}: SC${code} ${message} ${text.trim()}`];
   });
   const unparsed = new Set(
     comments.filter(({ code, level }) => code < 2000 && level === 'error').map(({ file }) => file),

@@ -134,6 +134,7 @@ describe('problems that k3s would only show by hanging', () => {
     const taken = ofKind(ended.events, 'host-failed').find(({ host }) => host === family.rocky);
     expect(taken?.error.fix).toMatch(/^Stop python3, .* More: fleet explain port\.$/);
     expect(failures).toEqual({
+      [family.debian]: expect.stringContaining('iptables blocks 6443/tcp (API)'),
       [family.rocky]: expect.stringContaining('python3 listens on 10250/tcp, which k3s needs (kubelet)'),
       [family.arch]: expect.stringContaining('another Kubernetes distribution is installed: kubeadm'),
       [family.alpine]: expect.stringContaining(`6443/tcp of server-1 (${address}) (API) does not answer`),

@@ -4,9 +4,9 @@ import { withSbin } from '../../../ansible/facts/sbin.ts';
 import { sh } from '../../../core/shell.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { hasK3sUnit, innerInterfaces } from '../../facts/firewall.ts';
+import { hasK3sUnit } from '../../facts/firewall.ts';
 import type { Path } from '../firewall-paths.ts';
-import { testCopy } from './firewall-copy.ts';
+import { resolvePaths, testCopy } from './firewall-copy.ts';
 
 /** Rules that drop or reject packets. A packet must pass each filter of a node. */
 export interface Filter {
@@ -68,35 +68,6 @@ while [ -z "$client" ] && [ "\${pid:-0}" -gt 1 ]; do
   pid=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$pid/status")
 done`;
 
-/** For bash: turns the paths in its arguments into the lines of `testCopy`, by the node's routes. Paths to the node's own address drop out. */
-const resolve = sh`declare -A routes outer
-for family in 4 6; do
-  outer[$family]=$(ip -$family -o addr show scope global | awk ${`$2 !~ /^(${innerInterfaces.join('|')})/ { sub("/.*", "", $4); print $4, $2; exit }`})
-done
-end() {
-  case $1 in
-    self) address=self link=lo ;;
-    *@*) address=\${1%@*} link=\${1#*@}
-      [[ $1 = *:* ]] && family=6 || family=4
-      self=\${outer[$family]% *}; [ "$link" != outer ] || link=\${outer[$family]#* }
-      [ "$self" ] && [ "$has_pods" ] ;;
-    *) if [ -z "\${routes[$1]}" ]; then
-        address=$1; [ "$1" != client ] || address=$client
-        [[ $address = *:* || $address != *[!0-9.]* ]] || read -r address _ < <(timeout "$seconds" getent ahostsv4 "$address")
-        routes[$1]="$address $(ip -o route get "$address")"
-      fi
-      [[ \${routes[$1]} =~ ^([^ ]+).*\\ dev\\ ([^ ]+).*\\ src\\ ([^ ]+) ]] || return
-      address=\${BASH_REMATCH[1]} link=\${BASH_REMATCH[2]} self=\${BASH_REMATCH[3]}; [ "$link" != lo ] ;;
-  esac
-}
-set -f
-for path; do
-  set -- $path
-  end "$4" || continue; from=$address in=$link
-  end "$5" || continue; from=\${from/self/$self} to=\${address/self/$self}
-  [[ $from = *:* && $to = *:* || $from$to != *:* ]] && echo "$1 $2 $3 $from $in $to $link $6"
-done; true`;
-
 /** For one copy of the rules, which usually takes less than a second. */
 const copyTimeoutS = 15;
 
@@ -115,16 +86,16 @@ prepare() {
   origin=$(readlink /proc/self/ns/net) links=$(ls /sys/class/net) has_pods=yes
   ${findClient}
   echo "client $client"
-  for name in ${balancer ?? []}; do timeout $seconds getent ahosts "$name" | awk '{ print "balancer", $1 }' | sort -u; done
+  for name in ${balancer ?? []}; do timeout "$seconds" getent ahosts "$name" | awk '{ print "balancer", $1 }' | sort -u; done
   # An adopted cluster may have another pod network than the inventory implies.
   if ${hasK3sUnit}; then
     if ${String(hasCustomCni)} || { [ -e /run/flannel/subnet.env ] && ! grep -qF ${`=${pods[0]}`} /run/flannel/subnet.env; }; then has_pods=; fi
   fi
-  paths=$(bash -c ${resolve.text} bash ${words})
+  paths=$(bash -c ${resolvePaths.text} bash ${words})
 }
 try() {
   [ -n "$origin" ] || prepare
-  if closed=$(printf '%s\\n' "$2" | timeout $seconds unshare -n bash -c ${testCopy.text}); then echo "filter $1$closed"; else echo "filter $1 untested"; return 1; fi
+  if closed=$(printf '%s\\n' "$2" | timeout "$seconds" unshare -n bash -c ${testCopy.text}); then echo "filter $1$closed"; else echo "filter $1 untested"; return 1; fi
   [ -n "$closed" ]
 }
 with_ufw_rule() { printf '%s\\n' "$rules" | awk -v how="$1" -v chains="$2" '$2 ~ "^:ufw6?-user-(" chains ")$" { more = more $1 " " how " " substr($2, 2) " -j ACCEPT\\n" } $2 == "COMMIT" { printf "%s", more; more = "" } 1'; }
@@ -160,21 +131,24 @@ fi; true`;
 // filter inet:filter untested
 function parseClosedPaths(stdout: string, paths: readonly Path[]): ClosedPaths {
   const copies = linesOf(stdout, 'filter').map((line) => {
-    const [name = '', ...ids] = line.split(' ');
-    return { name, closed: ids[0] === 'untested' ? undefined : ids.flatMap((id) => paths[Number(id)] ?? []) };
+    const [label = '', ...ids] = line.split(' ');
+    return {
+      label,
+      closed: ids[0] === 'untested' ? undefined : ids.flatMap((id) => paths[Number(id)] ?? []),
+    };
   });
   const closedBy = (copy: string): readonly Path[] =>
-    copies.flatMap(({ name, closed = [] }) => (name === copy ? closed : []));
-  const filters = copies.flatMap(({ name, closed }): readonly Filter[] => {
-    if (name === 'ufw-appended') return [];
-    if (name === 'iptables') return [{ firewall: name, closed }];
-    if (name === 'firewalld' || name === 'inet:firewalld') return [{ firewall: 'firewalld', closed }];
-    if (name !== 'ufw') return [{ firewall: 'nftables', table: name.replace(':', ' '), closed }];
+    copies.flatMap(({ label, closed = [] }) => (label === copy ? closed : []));
+  const filters = copies.flatMap(({ label, closed }): readonly Filter[] => {
+    if (label === 'ufw-appended') return [];
+    if (label === 'iptables') return [{ firewall: label, closed }];
+    if (label === 'firewalld' || label === 'inet:firewalld') return [{ firewall: 'firewalld', closed }];
+    if (label !== 'ufw') return [{ firewall: 'nftables', table: label.replace(':', ' '), closed }];
     // ufw shares its table with plain rules of iptables.
     const ofIptables = closedBy('iptables');
     return [
       {
-        firewall: name,
+        firewall: label,
         closed: closed?.filter((path) => !ofIptables.includes(path)),
         denied: closedBy('ufw-appended'),
       },

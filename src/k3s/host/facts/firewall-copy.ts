@@ -1,4 +1,7 @@
 import { sh } from '../../../core/shell.ts';
+import { innerInterfaces } from '../../facts/firewall.ts';
+
+/** The scripts in this file are for bash, which can send packets. */
 
 /**
  * Sends the first packet of each path, and waits for no answer: a process that sleeps in connect() has sent its SYN. bash cannot
@@ -64,7 +67,7 @@ const withIptables = sh`load() {
     while read -r id protocol port from in to out service; do
       case $family:$to in 4:*:*|6:*.*) continue ;; esac
       if [ "$protocol" = vrrp ]; then match='-p 112'; else match="-p $protocol --dport $port"; fi
-      case lo in "$out") first=INPUT last=INPUT ;; "$in") first=OUTPUT last=POSTROUTING ;; *) first=FORWARD last=POSTROUTING ;; esac
+      case $in:$out in *:lo) first=INPUT last=INPUT ;; lo:*) first=OUTPUT last=POSTROUTING ;; *) first=FORWARD last=POSTROUTING ;; esac
       before+="-A $first -s $from -d $to $match -m comment --comment before-$id"$'\\n'
       after+="-A $last -s $from -d $to $match -m comment --comment after-$id"$'\\n'
       [ -z "$service" ] || after+="-A PREROUTING -d $service -j DNAT --to-destination $to"$'\\n'
@@ -80,7 +83,7 @@ const withIptables = sh`load() {
 counted() { for one in $used; do "$one-save" -c; done | sed -En 's/^.[1-9].*--comment "?((before|after)-[0-9]+).*/\\1/p'; }`;
 
 /**
- * A bash script for a new network namespace, which ends with it. It loads the firewall rules from its input, lets the kernel judge one
+ * A script for a new network namespace, which ends with it. It loads the firewall rules from its input, lets the kernel judge one
  * packet of each path, and prints the ids of the closed paths. It fails if a packet has not reached the rules, except
  * for VRRP, which only Python can send.
  *
@@ -97,8 +100,36 @@ fi
 ${connect}
 load || exit
 nsenter -t "$others" -n bash -c "$(declare -f send); send others"; send node
-seen=" $(echo $(counted)) "
+seen=" $(counted | tr '\\n' ' ') "
 while read -r id protocol _; do
   if [[ $seen != *" before-$id "* ]]; then [ "$protocol" = vrrp ] || exit
   elif [[ $seen != *" after-$id "* ]]; then printf ' %s' "$id"; fi
 done <<<"$paths"`;
+
+/** Turns the paths in its arguments into the lines of `testCopy`, by the node's routes. Paths to the node's own address drop out. */
+export const resolvePaths = sh`declare -A routes outer
+for family in 4 6; do
+  outer[$family]=$(ip -$family -o addr show scope global | awk ${`$2 !~ /^(${innerInterfaces.join('|')})/ { sub("/.*", "", $4); print $4, $2; exit }`})
+done
+end() {
+  case $1 in
+    self) address=self link=lo ;;
+    *@*) address=\${1%@*} link=\${1#*@}
+      [[ $1 = *:* ]] && family=6 || family=4
+      self=\${outer[$family]% *}; [ "$link" != outer ] || link=\${outer[$family]#* }
+      [ "$self" ] && [ "$has_pods" ] ;;
+    *) if [ -z "\${routes[$1]}" ]; then
+        address=$1; [ "$1" != client ] || address=$client
+        [[ $address = *:* || $address != *[!0-9.]* ]] || read -r address _ < <(timeout "$seconds" getent ahostsv4 "$address")
+        routes[$1]="$address $(ip -o route get "$address")"
+      fi
+      [[ \${routes[$1]} =~ ^([^ ]+).*\\ dev\\ ([^ ]+).*\\ src\\ ([^ ]+) ]] || return
+      address=\${BASH_REMATCH[1]} link=\${BASH_REMATCH[2]} self=\${BASH_REMATCH[3]}; [ "$link" != lo ] ;;
+  esac
+}
+for path; do
+  read -r id protocol port source target service <<<"$path"
+  end "$source" || continue; from=$address in=$link
+  end "$target" || continue; from=\${from/self/$self} to=\${address/self/$self}
+  [[ $from = *:* && $to = *:* || $from$to != *:* ]] && echo "$id $protocol $port $from $in $to $link $service"
+done; true`;
