@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { withSbin } from '../../ansible/facts/sbin.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
+import { dangerOfScript } from '../../engine/approval/detect-dangers.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { change, type Diff, refuse, unchanged } from '../../engine/step.ts';
 import { type FirewalldPart, type K3sFirewalld, managedPrefix } from '../facts/firewall.ts';
@@ -51,7 +52,9 @@ export function planFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds): Fi
     gone.length === 0 &&
     stale.every(([path]) => path.includes('/ipsets/') && firewalld.files.has(path)) &&
     whyNotInUse(firewalld, { ...desired, ipsets: new Map() }) === undefined;
-  const load = isOnlyAddresses ? updateIpsets(firewalld, desired) : reload(firewalld);
+  const load = isOnlyAddresses
+    ? updateIpsets(firewalld, desired)
+    : reload(firewalld, undoOf(firewalld, diff));
   return withActions(because, [...writes, ...removals, load], diff);
 }
 
@@ -102,15 +105,26 @@ function updateIpsets(firewalld: K3sFirewalld, desired: Desired): Action {
  * A reload may flush the tables of iptables. k3s writes its own rules again, but not those for the host ports of running pods,
  * through which ServiceLB serves.
  */
-const reloadKeepingHostPorts = sh`${withSbin}
+const reloadKeepingHostPorts = (undo: readonly ShellScript[]): ShellScript => sh`${withSbin}
 host_ports() { "$1-save" -t nat 2>/dev/null | grep -e CNI- || true; }
 put_back() { if [ -n "$2" ] && [ -z "$(host_ports "$1")" ]; then printf '*nat\\n%s\\nCOMMIT\\n' "$2" | "$1-restore" -w --noflush; fi; }
 ipv4=$(host_ports iptables) ipv6=$(host_ports ip6tables)
-firewall-cmd -q --reload
+status=0; { firewall-cmd --check-config && firewall-cmd --reload; } >/dev/null || status=$?
+if [ "$status" != 0 ]; then
+${lines(...undo, sh`firewall-cmd -q --check-config && firewall-cmd -q --reload || true`)}
+fi
 put_back iptables "$ipv4"; put_back ip6tables "$ipv6"`;
 
+/** firewalld may lose all its rules over files that it cannot load, so it gets the earlier ones back. */
+function undoOf({ files }: K3sFirewalld, diff: readonly Diff[]): readonly ShellScript[] {
+  return diff.map(({ subject: path }) => {
+    const before = files.get(path);
+    return before === undefined ? sh`rm -f ${path}` : sh`printf %s ${before} >${path}`;
+  });
+}
+
 /** New zones and policies need a reload. It drops entries that are not permanent, so these are added again. */
-function reload(firewalld: K3sFirewalld): Action {
+function reload(firewalld: K3sFirewalld, undo: readonly ShellScript[] = []): Action {
   const restored: ShellScript[] = [];
   for (const [zone, now] of firewalld.zones) {
     const kept = firewalld.permanentZones.get(zone);
@@ -129,7 +143,8 @@ function reload(firewalld: K3sFirewalld): Action {
         ? 'reload firewalld'
         : `reload firewalld and restore ${restored.length} entries that are not permanent`,
     subject: dangerSubject('firewalld-reload', String(restored.length)),
-    script: lines(sh`set -e`, sh`firewall-cmd -q --check-config`, reloadKeepingHostPorts, ...restored),
+    danger: dangerOfScript(lines(...restored).text),
+    script: lines(sh`set -e`, reloadKeepingHostPorts(undo), ...restored, sh`exit "$status"`),
     survives: true,
   };
 }

@@ -23,11 +23,11 @@ export const reachQueries = {
   reached: (node, { fleet }) => reachOf(targetsOf(node, fleet)),
 } satisfies CheckQueries;
 
-export const ipAddressesOf = oncePer((hosts: readonly Host[]): readonly string[] =>
+const ipAddressesOf = oncePer((hosts: readonly Host[]): readonly string[] =>
   hosts.map((host) => addressOf(host)).filter((address) => isIP(address) !== 0),
 );
 
-export function environmentOf(settings: K3sNodeView['settings']): readonly string[] {
+function environmentOf(settings: K3sNodeView['settings']): readonly string[] {
   return [
     ...Object.entries(settings.extraInstallEnvs).map(([name, value]) => `${name}=${value}`),
     ...settings.extraServiceEnvs,

@@ -214,4 +214,21 @@ describe('firewalld', () => {
     await settles('absent', tested);
     expect(await everywhere(traces)).toEqual(before);
   });
+
+  test('that cannot load the rules keeps filtering as before', async () => {
+    // This backend needs the program ipset, which the node lacks.
+    await on(
+      lab,
+      'agent-1',
+      "sed -i 's/^FirewallBackend=.*/FirewallBackend=iptables/' /etc/firewalld/firewalld.conf; systemctl restart firewalld; firewall-cmd --state",
+    );
+    const before = await on(lab, 'agent-1', 'iptables -S | sort');
+    expect(before).toContain('-A INPUT -j REJECT');
+    const failed = await run('present', '--limit', 'agent-1');
+    expect(await on(lab, 'agent-1', 'find /etc/firewalld -name "*fleet*"; firewall-cmd --state')).toBe(
+      'running',
+    );
+    expect(await on(lab, 'agent-1', 'iptables -S | sort')).toBe(before);
+    expect(failed.stdout).toContain('INVALID_TYPE');
+  });
 });

@@ -386,11 +386,9 @@ describe('firewalld', () => {
       '<rule family="ipv6"><source ipset="fleet-k3s-servers-ipv6"/><port port="2379-2380" protocol="tcp"/><accept/></rule>',
     );
     const reload = plan.actions.at(-1);
-    expect(reload?.kind === 'run' ? reload.script.text.match(/^firewall-cmd .*/gm) : []).toEqual([
-      'firewall-cmd -q --check-config',
-      'firewall-cmd -q --reload',
-      'firewall-cmd -q --zone=public --add-port=8080/tcp',
-    ]);
+    expect(reload?.kind === 'run' && reload.script.text).toMatch(
+      /--check-config && firewall-cmd --reload.*\nfirewall-cmd -q --zone=public --add-port=8080\/tcp\n/s,
+    );
   });
 
   test('an old version, or a network in another zone, is refused', async () => {
