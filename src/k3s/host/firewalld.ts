@@ -102,13 +102,19 @@ function updateIpsets(firewalld: K3sFirewalld, desired: Desired): Action {
 }
 
 /**
- * A reload may flush the tables of iptables. k3s writes its own rules again, but not those for the host ports of running pods,
- * through which ServiceLB serves.
+ * A reload may flush the tables of iptables. Services would be away until kube-proxy notices, and the host ports of running pods,
+ * through which ServiceLB serves, for good. So the NAT rules of each program are put back, unless it was quicker.
  */
-const reloadKeepingHostPorts = (undo: readonly ShellScript[]): ShellScript => sh`${withSbin}
-host_ports() { "$1-save" -t nat 2>/dev/null | grep -e CNI- || true; }
-put_back() { if [ -n "$2" ] && [ -z "$(host_ports "$1")" ]; then printf '*nat\\n%s\\nCOMMIT\\n' "$2" | "$1-restore" -w --noflush; fi; }
-ipv4=$(host_ports iptables) ipv6=$(host_ports ip6tables)
+const reloadKeepingNat = (undo: readonly ShellScript[]): ShellScript => sh`${withSbin}
+nat() { "$1-save" -t nat 2>/dev/null || true; }
+put_back() {
+  for owner in KUBE- CNI- FLANNEL; do
+    if own=$(printf '%s\\n' "$2" | grep -E "^(:|-A |-A [A-Z]* .*-j )$owner") && ! nat "$1" | grep -q "^-A $owner"; then
+      printf '*nat\\n%s\\nCOMMIT\\n' "$own" | "$1-restore" -w --noflush || status=$?
+    fi
+  done
+}
+ipv4=$(nat iptables) ipv6=$(nat ip6tables)
 status=0; { firewall-cmd --check-config && firewall-cmd --reload; } >/dev/null || status=$?
 if [ "$status" != 0 ]; then
 ${lines(...undo, sh`firewall-cmd -q --check-config && firewall-cmd -q --reload || true`)}
@@ -144,7 +150,7 @@ function reload(firewalld: K3sFirewalld, undo: readonly ShellScript[] = []): Act
         : `reload firewalld and restore ${restored.length} entries that are not permanent`,
     subject: dangerSubject('firewalld-reload', String(restored.length)),
     danger: dangerOfScript(lines(...restored).text),
-    script: lines(sh`set -e`, reloadKeepingHostPorts(undo), ...restored, sh`exit "$status"`),
+    script: lines(sh`set -e`, reloadKeepingNat(undo), ...restored, sh`exit "$status"`),
     survives: true,
   };
 }
