@@ -33,18 +33,22 @@ function linuxIdentity(): readonly string[] {
   return [`${boot} ${readlinkSync('/proc/self/ns/pid')}`];
 }
 
+type System = Pick<typeof import('node:os'), 'hostname' | 'networkInterfaces' | 'uptime'>;
+
 /**
  * For macOS and Windows. Clones of a CI runner share their host name, so the network cards and the boot time count too. macOS keeps
  * changing the MAC addresses of cards that have only IPv6. The boot time comes from two clocks, and varies by a second or two.
  */
-function portableIdentities(): readonly string[] {
-  const cards = Object.values(networkInterfaces())
+export function portableIdentities(
+  system: System = { hostname, networkInterfaces, uptime },
+): readonly string[] {
+  const cards = Object.values(system.networkInterfaces())
     .flatMap((addresses = []) => addresses)
     .filter(({ family, mac }) => family === 'IPv4' && mac !== '00:00:00:00:00:00')
     .map(({ mac }) => mac)
     .sort();
-  const bootS = Math.round(Date.now() / 1000 - uptime());
-  return [0, -1, 1, -2, 2].map((offsetS) => `${hostname()} ${cards.join()} ${bootS + offsetS}`);
+  const bootS = Math.round(Date.now() / 1000 - system.uptime());
+  return [0, -1, 1, -2, 2].map((offsetS) => `${system.hostname()} ${cards.join()} ${bootS + offsetS}`);
 }
 
 export function runIdOf(owner: string): string {

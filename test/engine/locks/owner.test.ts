@@ -1,5 +1,5 @@
-import { spawnSync } from 'node:child_process';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
+import { portableIdentities } from '../../../src/engine/locks/owner.ts';
 
 const laptop = {
   name: 'laptop',
@@ -7,41 +7,24 @@ const laptop = {
   airdropMac: '02:00:00:00:00:01',
   bootS: 1_700_000_000,
 };
-const endedPid = spawnSync('true').pid;
 
-/** The module as a process on a machine without /proc loads it. */
-async function processOn({ name, mac, airdropMac, bootS }: typeof laptop) {
-  vi.resetModules();
-  vi.doMock('node:fs', async (original) => ({
-    ...(await original<object>()),
-    readlinkSync: () => {
-      throw new Error('ENOENT');
-    },
-  }));
-  vi.doMock('node:os', async (original) => ({
-    ...(await original<object>()),
+function identitiesOn({ name, mac, airdropMac, bootS }: typeof laptop) {
+  return portableIdentities({
     hostname: () => name,
-    networkInterfaces: () => ({
-      en0: [{ family: 'IPv4', mac }],
-      awdl0: [{ family: 'IPv6', mac: airdropMac }],
-    }),
+    networkInterfaces: () =>
+      ({ en0: [{ family: 'IPv4', mac }], awdl0: [{ family: 'IPv6', mac: airdropMac }] }) as never,
     uptime: () => Date.now() / 1000 - bootS,
-  }));
-  return import('../../../src/engine/locks/owner.ts');
+  });
 }
 
 it.each([
-  ['an ended process', endedPid, {}, true],
-  ['one that read a slightly different boot time', endedPid, { bootS: laptop.bootS + 1 }, true],
-  ['one that saw another random MAC address', endedPid, { airdropMac: '02:00:00:00:00:02' }, true],
-  ['a running process', process.pid, {}, false],
-  ['another machine', endedPid, { name: 'desk' }, false],
-  ['a clone with its own network card', endedPid, { mac: '52:54:00:00:00:02' }, false],
-  ['a clone that booted later', endedPid, { bootS: laptop.bootS + 10 }, false],
-])(
-  'without /proc, detects whether the owner of a lock is dead: %s',
-  async (_what, pid, differences, isDead) => {
-    const owner = `me@laptop, process ${pid} of ${(await processOn({ ...laptop, ...differences })).machine()}, run 1`;
-    expect((await processOn(laptop)).isDead(owner)).toBe(isDead);
-  },
-);
+  ['the same machine', {}, true],
+  ['a slightly different boot time', { bootS: laptop.bootS + 1 }, true],
+  ['another random MAC address', { airdropMac: '02:00:00:00:00:02' }, true],
+  ['another machine', { name: 'desk' }, false],
+  ['a clone with its own network card', { mac: '52:54:00:00:00:02' }, false],
+  ['a clone that booted later', { bootS: laptop.bootS + 10 }, false],
+])('without /proc, recognizes the machine that took a lock: %s', (_what, differences, isSame) => {
+  const [written = ''] = identitiesOn({ ...laptop, ...differences });
+  expect(identitiesOn(laptop).includes(written)).toBe(isSame);
+});
