@@ -113,13 +113,17 @@ export function firewallVerdict(
   );
   const areClientsSet =
     apiClients !== undefined &&
-    (host.vars.has('firewall_api_clients') ||
-      !isDeepStrictEqual(apiClients, defaultOf('firewall_api_clients')));
+    (hasApiClients(host) || !isDeepStrictEqual(apiClients, defaultOf('firewall_api_clients')));
   const clients =
     manageFirewall === true || areClientsSet ? apiClients : controlNodes(chosen, observed, host);
   const needs = firewallNeeds(node, host, clients, observed.addresses, observed.ports);
   if ('because' in needs) return refuse(needs.because, needs.fix);
   return { needs, filters, active, managed: chosen.map((one) => ({ ...one, part: one.plan(needs) })) };
+}
+
+/** A key without a value counts as unset: its default would open the API to everyone. */
+export function hasApiClients({ vars }: Pick<Host, 'vars'>): boolean {
+  return (vars.get('firewall_api_clients') ?? '') !== '';
 }
 
 /** A node behind NAT does not use its address in the inventory. */

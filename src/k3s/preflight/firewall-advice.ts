@@ -1,7 +1,7 @@
 import type { Filter } from '../host/facts/closed-paths.ts';
 import { type FirewallNeeds, openingText, vrrpText } from '../host/firewall-needs.ts';
 import type { Path } from '../host/firewall-paths.ts';
-import type { FirewallVerdict } from '../host/firewall-verdict.ts';
+import { type FirewallVerdict, hasApiClients } from '../host/firewall-verdict.ts';
 import { portText } from '../rules/network-needs.ts';
 import type { CheckedHost } from './checked-host.ts';
 
@@ -35,7 +35,7 @@ export function firewallAdvice(
     table === undefined || active.some(hasFilter)
       ? ''
       : ', if the configuration of nftables creates this table at boot,';
-  const isForAll = role === 'server' && !inventoryHost.vars.has('firewall_api_clients');
+  const isForAll = role === 'server' && !hasApiClients(inventoryHost);
   return `${byHand}, or${condition} set manage_firewall: true${isForAll ? ', with firewall_api_clients unless everyone may reach the API' : ''}.`;
 }
 

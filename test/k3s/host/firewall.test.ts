@@ -468,6 +468,11 @@ describe('with manage_firewall unset', () => {
       { closed: [], rules: [api('192.0.2.2')], vars: { firewall_api_clients: ['198.51.100.0/24'] } },
       '198.51.100.0/24',
     ],
+    [
+      'firewall_api_clients without a value',
+      { closed: [pod], vars: { firewall_api_clients: null } },
+      'the control node (192.0.2.1)',
+    ],
     ['firewall_api_clients: any', { closed: [pod], vars: { firewall_api_clients: ['any'] } }, 'everyone'],
     [
       'a load balancer, and fleet on a node',
