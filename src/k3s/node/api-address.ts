@@ -136,12 +136,10 @@ function firstServer(node: K3sNodeView): Host {
  * Whether the servers may listen on a port that the inventory does not imply: earlier fleet versions configured `api_port` even
  * behind a load balancer, and those servers keep that port.
  */
-export function mayHaveKeptPort({ settings, cluster, peer, servers }: K3sNodeView): boolean {
-  const [first] = servers;
-  const endpoint = balancedEndpoint(settings, cluster);
-  if (endpoint === undefined || first === undefined || serverAt(endpoint, cluster) !== undefined)
-    return false;
-  return k3sSetting(peer(first), 'https-listen-port') === undefined;
+export function mayHaveKeptPort(node: K3sNodeView): boolean {
+  const [first] = node.servers;
+  if (first === undefined || loadBalancerOf(node) === undefined) return false;
+  return k3sSetting(node.peer(first), 'https-listen-port') === undefined;
 }
 
 /** Queries fleet's config drop-in on the servers, if it may set a listen port. */

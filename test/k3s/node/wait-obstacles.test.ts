@@ -1,9 +1,9 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { awakeMs } from '../../../src/core/awake-clock.ts';
 import { scaled } from '../../../src/core/timeout-factor.ts';
 import { startStateIn } from '../../../src/k3s/facts/start.ts';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { nodeWait } from '../../../src/k3s/node/readiness.ts';
+import { passTime } from '../../core/pass-time.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 afterEach(() => void vi.useRealTimers());
@@ -26,8 +26,7 @@ it.each([
   const free = { process: startStateIn('ActiveState=active\n'), value: { nodes: [] } };
   vi.useFakeTimers({ toFake: ['Date'] });
   const verdicts = [blocked, free, blocked, blocked].map((now) => {
-    // One long step would count as a suspension.
-    for (const end = awakeMs() + scaled(10_000); awakeMs() < end; ) vi.advanceTimersByTime(1000);
+    passTime(scaled(10));
     return wait.hopeless?.(now, blocked);
   });
   expect(verdicts).toEqual([undefined, undefined, undefined, reason && expect.stringContaining(reason)]);
