@@ -88,7 +88,7 @@ const database: Entries = [
 
 const history: Entries = [
   ['snapshots', 'snapshots'],
-  ['etcd-old-[0-9]*', 'old_db'],
+  ['etcd-old-[0-9]* etcd-backup-[0-9]*', 'old_db'],
   ['etcd-tmp .metadata', 'tree'],
 ];
 

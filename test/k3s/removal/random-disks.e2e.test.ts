@@ -27,6 +27,7 @@ function secretsOf(data: string): readonly string[] {
     ...[...replaced, 'agent/client-kubelet.key', 'agent/etc/containerd/config.toml'].map(
       (name) => `${data}/${name}`,
     ),
+    `${data}/server/db/etcd-backup-1798740000/member/snap/db`,
     `${data}/agent/containerd/containerd.log`,
     `${data}/server/manifests/coredns.yaml`,
     `${data}/data/.lock`,
