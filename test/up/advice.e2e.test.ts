@@ -1,4 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { fleetConfigPath, keptFolder } from '../../src/k3s/rules/paths.ts';
 import { realReleases } from '../fleet/k3s-artifacts.ts';
 import {
   adviceOf,
@@ -85,7 +86,24 @@ describe('the advice repairs one of three servers', () => {
 
   test('a member whose data was deleted', async () => {
     await whileStopped(lab, 'server-3', 'rm -r db/etcd');
-    await follow(lab, await adviceOf(lab, 'duplicate node name'));
+    await follow(lab, await adviceOf(lab, 'duplicate node name', ['start', '--yes']));
+  });
+
+  test('a failed join of the server that began the cluster', async () => {
+    // An earlier join has replaced its `cluster-init`, also in the files for a rollback.
+    const configs = `${fleetConfigPath} ${keptFolder}/*/files${fleetConfigPath}`;
+    await whileStopped(
+      lab,
+      'server-1',
+      `rm -r db/etcd; sed -i 's/^server: .*/cluster-init: true/' ${configs}`,
+    );
+    await adviceOf(lab, 'second cluster', ['start', '--yes']);
+    const mistake = '/etc/rancher/k3s/config.yaml.d/mistake.yaml';
+    await on(lab, 'server-1', `echo 'disable-helm-controller: true' > ${mistake}`);
+    await adviceOf(lab, 'critical configuration value mismatch');
+    expect(await on(lab, 'server-1', `cat ${fleetConfigPath}`)).not.toContain('cluster-init');
+    await on(lab, 'server-1', `rm ${mistake}`);
+    await lab.cli.up();
   });
 });
 

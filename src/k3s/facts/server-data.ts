@@ -1,5 +1,5 @@
 import { Secret } from '../../core/secret.ts';
-import { sh } from '../../core/shell.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { configFolder, configPath } from '../rules/paths.ts';
 import { kubeletListens } from './late-agent.ts';
@@ -27,6 +27,16 @@ export interface ServerData {
    * again.
    */
   readonly left?: true;
+  /**
+   * `datastore` is `etcd`, but only other files are left, such as a backup. Without `member/wal` k3s joins or creates a cluster at
+   * its next start. Source: `IsInitialized` in pkg/etcd of k3s.
+   */
+  readonly isUninitialized?: true;
+}
+
+/** Whether k3s would start as an existing etcd member. */
+export function hasMemberData(data: ServerData | undefined): boolean {
+  return data?.datastore === 'etcd' && data.isUninitialized !== true;
 }
 
 /**
@@ -34,7 +44,7 @@ export interface ServerData {
  * k3s usually misses the message and waits for etcd forever.
  * Source: `StartETCD` in pkg/executor/embed/etcd of k3s, `ErrMemberRemoved` in etcd.
  */
-const loggedRemoval = sh`if ${kubeletListens}; then false
+export const loggedRemoval: ShellScript = sh`if ${kubeletListens}; then false
 elif [ -d /run/systemd/units ]; then
   start=$(readlink /run/systemd/units/invocation:k3s.service) &&
     journalctl "_SYSTEMD_INVOCATION_ID=$start" -o cat --no-pager 2> /dev/null | head -n ${searchedLines} | grep -q ${removalMessage}
@@ -49,11 +59,12 @@ export function serverData(dataFolder: string): Fact<ServerData> {
     key: `k3s:server-data:${dataFolder}`,
     sh: sh`data=${dataFolder}/server
 if [ -e "$data/db/etcd/tombstone" ]; then echo left
-elif [ -d "$data/db/etcd/member" ]; then if ${loggedRemoval}; then echo left; else echo etcd; fi
+elif [ -d "$data/db/etcd/member/wal" ]; then if ${loggedRemoval}; then echo left; else echo etcd; fi
 elif [ -e "$data/db/state.db" ]; then echo sqlite
+elif [ -d "$data/db/etcd/member" ]; then echo uninitialized
 elif [ -e "$data/token" ] && [ -n "$(find -L "$data/db" \\( -name snapshots -o -name 'etcd-old-*' -o -name reset-flag \\) -prune -o -type f -print 2> /dev/null)" ]; then
   # The database has an unknown file name, so the settings of k3s decide its kind.
-  if grep -Eqs '^(cluster-init|server):' ${configPath} ${configFolder}/config.yaml.d/*.yaml; then echo etcd; else echo sqlite; fi
+  if grep -Eqs '^(cluster-init|server):' ${configPath} ${configFolder}/config.yaml.d/*.yaml; then echo uninitialized; else echo sqlite; fi
 elif [ -e "$data/tls/server-ca.crt" ] && { [ -e "$data/token" ] || [ -e "$data/node-token" ]; }; then echo external
 else echo none; fi
 if [ -d /run/systemd/units ] && [ ! -L /run/systemd/units/invocation:k3s.service ]; then echo stopped
@@ -64,7 +75,8 @@ true`,
     parse: ({ stdout }) => {
       const [datastore, running, token = '', agentToken = ''] = stdout.split('\n');
       const left = datastore === 'left';
-      const kind = left ? 'none' : datastores.find((one) => one === datastore);
+      const isUninitialized = datastore === 'uninitialized';
+      const kind = left ? 'none' : isUninitialized ? 'etcd' : datastores.find((one) => one === datastore);
       if (kind === undefined) throw new Error(`unknown datastore ${JSON.stringify(datastore)}`);
       const secretOf = (text: string) => (text.trim() === '' ? undefined : new Secret(text.trim()));
       return {
@@ -73,6 +85,7 @@ true`,
         agentToken: agentToken.trim() === token.trim() ? undefined : secretOf(agentToken),
         running: running === 'running',
         ...(left ? { left } : {}),
+        ...(isUninitialized ? { isUninitialized } : {}),
       };
     },
   };

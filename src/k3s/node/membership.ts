@@ -104,7 +104,11 @@ export function observedServers(
   return new Map(
     [...servers].map(([name, data]) => [
       name,
-      data && { ...data, caHash: data.token === undefined ? undefined : caHashOf(data.token) },
+      data && {
+        ...data,
+        datastore: data.isUninitialized === true ? 'none' : data.datastore,
+        caHash: data.token === undefined ? undefined : caHashOf(data.token),
+      },
     ]),
   );
 }

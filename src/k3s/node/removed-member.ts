@@ -1,7 +1,7 @@
 import { type Action, waitUntil } from '../../engine/action.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
-import { type ServerData, serverData } from '../facts/server-data.ts';
+import { hasMemberData, type ServerData, serverData } from '../facts/server-data.ts';
 import { lastLogLines, type StartState } from '../facts/start.ts';
 import { unitName } from '../rules/paths.ts';
 import { answeringServer } from './cluster-nodes.ts';
@@ -37,7 +37,7 @@ export const k3sRemovedMemberStep = nodeStep<Observed>({
     const starts = isStopped(service);
     const restarts = service.state === 'active' && answeringServer(observed.nodes, [host.name]) === undefined;
     const mayBeRemoved = starts || restarts || service.state === 'activating';
-    if (node.role === 'agent' || data.datastore !== 'etcd' || !mayBeRemoved)
+    if (node.role === 'agent' || !hasMemberData(data) || !mayBeRemoved)
       return unchanged('the host is not an etcd member, or its API is working');
     const others = node.servers.filter((server) => server !== host.name);
     const answer = answeringServer(observed.nodes, others);

@@ -1,9 +1,9 @@
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, refuse, unchanged } from '../../engine/step.ts';
-import { etcdUse } from '../facts/etcd-history.ts';
 import { hasNodePassword, notJoinedYet } from '../facts/node-password.ts';
 import { answeringServer, withoutNode } from './cluster-nodes.ts';
+import { lacksMemberData } from './member-data.ts';
 import { addressOf, observedNodeName } from './node.ts';
 import { deleteNode } from './node-removal.ts';
 import { nodeStep } from './node-step.ts';
@@ -26,20 +26,22 @@ export const k3sStaleNodeStep = nodeStep({
   look: (node) => ({
     ...askNodes(node),
     data: askServerData(node),
-    etcd: ask(etcdUse(node.settings.k3sServerLocation)),
     hasPassword: ask(hasNodePassword),
   }),
   plan(observed, node, host) {
     const name = observedNodeName(node, observed.hostName);
-    // A start that was refused leaves a password, and a name for the etcd member that could not join.
-    const hasNoData =
-      observed.data.datastore === 'none' || (observed.data.datastore === 'etcd' && observed.etcd === 'none');
-    const isFresh = !observed.hasPassword || (node.role === 'server' && hasNoData && !node.externalDatastore);
+    const isWiped = node.role === 'server' && !node.externalDatastore && observed.data.datastore === 'none';
+    // A start that was refused leaves a password.
+    const isFresh = !observed.hasPassword || isWiped || lacksMemberData(node, observed.data);
     if (!isFresh) return unchanged(`${name} has not been reinstalled`);
     const answer = answeringServer(observed.nodes);
     if (answer === undefined) return unchanged('no server answers yet');
     const known = answer.nodes.find((one) => one.name === name);
     if (known === undefined) return unchanged(`the cluster has no node ${name}`);
+    // A server with `disable-etcd` has only certificates too, and the inventory may lack that setting.
+    const worksWithoutEtcd = observed.data.running || known.etcdVoter === undefined;
+    if (observed.hasPassword && observed.data.datastore === 'external' && worksWithoutEtcd)
+      return unchanged(`${name} works without an etcd member`);
     if (known.ready && !known.addresses.includes(addressOf(host))) {
       return refuse(
         `the cluster has a Ready node called ${name} at ${known.addresses.join(', ')}, which is not this host`,

@@ -4,11 +4,14 @@ import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { sh } from '../../core/shell.ts';
 import { type Run, waitUntil } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
+import { askStable } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import type { NodeCertificates } from '../facts/certificates.ts';
 import { authorityExpired } from '../facts/error-codes.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
+import type { Installation } from '../facts/installation.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
+import type { ServerData } from '../facts/server-data.ts';
 import { startState } from '../facts/start.ts';
 import {
   apiInterrupted,
@@ -24,10 +27,12 @@ import {
   nodesForQuorumCheck,
   touchesOfRenewal,
 } from './certificate-renewal.ts';
+import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
 import { placesOf, uninstallExclusionsOf } from './k3s-places.ts';
 import { k3sStep } from './k3s-step.ts';
+import { createsSecondCluster } from './member-data.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
-import { askCertificates, askIdentity, askService } from './queries.ts';
+import { askCertificates, askIdentity, askInstallation, askServerData, askService } from './queries.ts';
 import {
   askServers,
   currentNodes,
@@ -49,7 +54,9 @@ const args = argumentsOf(['state'], {
   ),
 });
 
-interface Observed extends ObservedServers {
+interface Observed extends ObservedServers, ConfigFiles {
+  readonly there: Installation;
+  readonly data: ServerData;
   readonly hostName: NodeIdentity;
   readonly service: InUse;
   readonly certificates: NodeCertificates;
@@ -62,7 +69,8 @@ export const k3sRunningStep = k3sStep<typeof args, Observed>({
   name: 'k3s_running',
   nodeEffect: 'restart',
   k3s: { report: { partOf: 'wave', errorsFrom: 'start' }, isDocumented: true },
-  summary: 'Starts, stops or restarts k3s. Refused if etcd would lose its quorum unintentionally.',
+  summary:
+    'Starts, stops or restarts k3s. Refused if etcd would lose its quorum unintentionally, or if a server without etcd data would create a second cluster.',
   does: ({ state }) => `${state === 'stopped' ? 'stop' : state === 'started' ? 'start' : 'restart'} k3s`,
   args,
   examples: ['- k3s_running: {state: stopped}\n', '- k3s_running: {state: restarted}\n'],
@@ -73,6 +81,9 @@ export const k3sRunningStep = k3sStep<typeof args, Observed>({
       service: askService(node),
       certificates: askCertificates(node),
       ...askServers(node),
+      data: askStable(askServerData(node).fact),
+      there: askStable(askInstallation(node).fact),
+      ...askConfigFiles(askStable),
     };
   },
   plan(observed, args, host): Plan<Observed> {
@@ -82,6 +93,13 @@ export const k3sRunningStep = k3sStep<typeof args, Observed>({
       return args.state === 'stopped'
         ? unchanged('k3s is not installed')
         : refuse(`the unit ${unit} is not installed`, 'Install it: fleet up.');
+    }
+    const starts = args.state === 'restarted' || (args.state === 'started' && isStopped(observed.service));
+    if (starts && createsSecondCluster(node, observed.data, installedSettings(observed.there, observed))) {
+      return refuse(
+        `${host.name} has no etcd data and no server to join, so a start could create a second cluster`,
+        'Let it join the other servers: fleet up.',
+      );
     }
     switch (args.state) {
       case 'started':

@@ -1,6 +1,6 @@
 import { change, unchanged } from '../../engine/step.ts';
 import { isStopped } from '../facts/in-use.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { hasMemberData, type ServerData } from '../facts/server-data.ts';
 import { unitName } from '../rules/paths.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import { nodeStep } from './node-step.ts';
@@ -27,7 +27,7 @@ export const k3sQuorumStep = nodeStep({
     const running = members.filter((server) => server?.running === true).length;
     const quorum = quorumOf(members.length);
     if (members.length < 2 || running >= quorum) return unchanged('etcd has its quorum');
-    if (observed.servers.get(host.name)?.datastore !== 'etcd')
+    if (!hasMemberData(observed.servers.get(host.name)))
       return unchanged('the host is not an etcd member yet');
     if (!isStopped(observed.service)) {
       return unchanged(`${unitName(node.role)} is ${observed.service.state}`);

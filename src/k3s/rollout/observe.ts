@@ -11,7 +11,7 @@ import { type InUse, inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
 import { nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, type K3sNodes, k3sNodes, unreportedNode } from '../facts/nodes.ts';
-import { serverData } from '../facts/server-data.ts';
+import { hasMemberData, serverData } from '../facts/server-data.ts';
 import { preparedHostName } from '../host/preparation.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { expiredAuthority, expiredCertificates } from '../node/certificate-renewal.ts';
@@ -160,7 +160,7 @@ async function observeHost(
       ? await outlook.ask(host.name, serverData(settings.k3sServerLocation))
       : undefined;
   const etcd =
-    data?.datastore === 'etcd' && nodes?.find((one) => one.name === nodeName)?.etcdVoter !== true
+    hasMemberData(data) && nodes?.find((one) => one.name === nodeName)?.etcdVoter !== true
       ? await outlook.ask(host.name, etcdUse(settings.k3sServerLocation))
       : undefined;
   const service = there.otherRole
@@ -174,7 +174,7 @@ async function observeHost(
       service: service.state,
       invocation: service.invocation,
       ...(await versionsOf(host.name, nodeName, service, outlook, nodes)),
-      data: etcd === 'none' || etcd === 'empty' ? 'none' : (data?.datastore ?? 'none'),
+      data: data?.isUninitialized === true || etcd === 'empty' ? 'none' : (data?.datastore ?? 'none'),
       hasLeft: data?.left === true,
       everVoted:
         etcd === 'used' && nodes === undefined

@@ -9,24 +9,30 @@ import { imagesFolderOf } from '../airgap/needs.ts';
 import { restoreImages } from '../facts/images.ts';
 import type { InUse } from '../facts/in-use.ts';
 import { configPartsFolder, type Kept, kept } from '../facts/kept.ts';
+import { keptFleetConfig } from '../facts/kept-config.ts';
 import { ownFileFunctions, readRecord } from '../facts/own-files.ts';
+import type { ServerData } from '../facts/server-data.ts';
 import { startFailed, startTimedOut } from '../node/error-codes.ts';
 import { k3sStep } from '../node/k3s-step.ts';
+import { createsSecondCluster } from '../node/member-data.ts';
 import { k3sNode, observedNodeName } from '../node/node.ts';
 import type { ObservedNodes } from '../node/own-node.ts';
-import { askNodes, askService } from '../node/queries.ts';
+import { askNodes, askServerData, askService } from '../node/queries.ts';
 import { nodeIsReady, nodeWait, serverToAsk, withReadyNode } from '../node/readiness.ts';
 import { restoreLabels } from '../node/selinux-labels.ts';
 import { startAction, startWait } from '../node/service.ts';
 import { failureHeading, failureText } from '../node/start-failure.ts';
+import { configOf } from '../rules/config-text.ts';
 import { binaryPath, configFolder, formerAgentUnit, keptFolder } from '../rules/paths.ts';
 import { inputIn, inputNames } from '../rules/startup-inputs.ts';
 import { nodeCheckFailed } from '../workloads/error-codes.ts';
 import { linkBinary } from './keep.ts';
 
 interface Observed extends ObservedNodes {
+  readonly data: ServerData;
   readonly service: InUse;
   readonly kept: Kept | undefined;
+  readonly keptConfig: string | undefined;
 }
 
 const args = argumentsOf([], {
@@ -45,7 +51,7 @@ export const k3sRollbackStep = k3sStep<typeof args, Observed>({
   nodeEffect: 'restart',
   k3s: { report: { errorsFrom: 'start' } },
   summary:
-    'If the node is unhealthy with the files on disk, the files that k3s_keep saved are restored, and the step waits until the node is Ready (and its etcd member votes). Nothing changes if the node is healthy or nothing is saved.',
+    'If the node is unhealthy with the files on disk, the files that k3s_keep saved are restored, and the step waits until the node is Ready (and its etcd member votes). Nothing changes if the node is healthy, if nothing is saved, or if a server without etcd data would create a second cluster with these files.',
   does: 'roll back k3s',
   args,
   examples: ['- k3s_rollback:\n', '- k3s_rollback:\n    failure: "{{ ansible_failed_result.msg }}"\n'],
@@ -54,6 +60,8 @@ export const k3sRollbackStep = k3sStep<typeof args, Observed>({
     return {
       service: askService(node),
       kept: ask(kept(node.role, node.settings.systemdDir)),
+      keptConfig: ask(keptFleetConfig),
+      data: askServerData(node),
       ...askNodes(node),
     };
   },
@@ -64,6 +72,9 @@ export const k3sRollbackStep = k3sStep<typeof args, Observed>({
     if (observed.kept === undefined) return unchanged('nothing is saved, because k3s was never healthy here');
     const { differs, version, invocation } = observed.kept;
     if (differs.length === 0) return unchanged('the files on disk are the saved ones');
+    const saved = { args: [], env: new Map(), configs: [configOf(observed.keptConfig)] };
+    if (createsSecondCluster(node, observed.data, saved))
+      return unchanged(`${name} has no etcd data, so with the saved files it would create a second cluster`);
     const failedCheck = nodeCheckFailed.detailsOf(host.rescued ?? {});
     if (failedCheck?.staysAt !== undefined) return unchanged('the minor version of k3s or etcd has changed');
     const answer = observed.nodes.get(serverToAsk(node, host.name, observed.nodes));

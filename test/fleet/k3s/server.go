@@ -157,7 +157,7 @@ func (s *server) prepare() error {
 			return errors.New("tombstone file has been detected but --server is empty: backup and delete ${datadir}/server/db to create a new cluster, or set --server to rejoin the cluster")
 		}
 		infof("tombstone file has been detected, removing ${datadir}/server/db to rejoin the cluster")
-		if err := os.Rename(s.etcdDir(), fmt.Sprintf("%s-old-%d", s.etcdDir(), time.Now().Unix())); err != nil {
+		if err := os.Rename(s.etcdDir(), fmt.Sprintf("%s-backup-%d", s.etcdDir(), time.Now().Unix())); err != nil {
 			return err
 		}
 		return s.joinEtcd()

@@ -47,7 +47,7 @@ const at = (...names: string[]) => join(folder, ...names);
 beforeAll(() => {
   for (const name of ['etcd', 'sqlite', 'external', 'prepared', 'wiped', 'images', 'units'])
     mkdirSync(at(name));
-  mkdirSync(at('etcd/server/db/etcd/member'), { recursive: true });
+  mkdirSync(at('etcd/server/db/etcd/member/wal'), { recursive: true });
   writeFileSync(at('etcd/server/token'), `K10${'a'.repeat(64)}::server:pass\n`);
   mkdirSync(at('left/server/db/etcd/member'), { recursive: true });
   writeFileSync(at('left/server/db/etcd/tombstone'), '');

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { k3sChartsStep } from '../../../src/k3s/airgap/charts.ts';
-import type { EtcdUse } from '../../../src/k3s/facts/etcd-history.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
@@ -24,7 +23,7 @@ import {
   settled,
   shownOf,
 } from '../rules/inventory-of.ts';
-import { noData as fresh, member, running, serverNode, stopped } from '../rules/seen-of.ts';
+import { noData as fresh, member, running, serverNode, stopped, uninitialized } from '../rules/seen-of.ts';
 
 const k3sYaml = `apiVersion: v1
 clusters: [{name: default, cluster: {server: 'https://127.0.0.1:6443', certificate-authority-data: Q0E=}}]
@@ -228,6 +227,7 @@ describe('a lost quorum', () => {
     ['two of three run', stopped, servers(down, member, member), []],
     ['starting already', { ...stopped, state: 'activating' }, servers(down, down, down), []],
     ['it runs itself', running, servers(member, down, down), []],
+    ['its etcd data is gone', stopped, servers(uninitialized, down, down), []],
     ['no member yet', stopped, servers(fresh, down, down), []],
     ['one server alone', stopped, servers(down), []],
   ])('%s', async (_name, service, observed, actions) => {
@@ -248,10 +248,29 @@ describe('a reinstalled host', () => {
       ['s2', { nodes: list }],
     ]);
 
-  it.each<[string, string, boolean, ServerData, Map<string, K3sNodes | undefined>, RegExp, EtcdUse?]>([
-    ['a wiped server that somebody started by hand', 's1', true, member, api(node('s1')), /^change/, 'none'],
+  const certificates: ServerData = { ...member, datastore: 'external', running: false };
+
+  it.each<[string, string, boolean, ServerData, Map<string, K3sNodes | undefined>, RegExp]>([
+    ['a wiped server that somebody started by hand', 's1', true, uninitialized, api(node('s1')), /^change/],
     ['a wiped server whose Node is still there', 's1', false, fresh, api(node('s1')), /^change/],
     ['a server whose data went and whose password stayed', 's1', true, fresh, api(node('s1')), /^change/],
+    ['a member that has only its certificates', 's1', true, certificates, api(node('s1')), /^change/],
+    [
+      'a server that had disable-etcd',
+      's1',
+      true,
+      certificates,
+      api(node('s1', { etcdVoter: undefined })),
+      /^unchanged/,
+    ],
+    [
+      'a server that runs without etcd',
+      's1',
+      true,
+      { ...certificates, running: true },
+      api(node('s1')),
+      /^unchanged/,
+    ],
     ['a wiped agent', 'a1', false, fresh, api(node('a1', { addresses: ['10.0.1.1'] })), /^change/],
     ['a member', 's1', true, member, api(node('s1')), /^unchanged/],
     ['an agent that only is not Ready', 'a1', true, fresh, api(node('a1')), /^unchanged/],
@@ -275,9 +294,9 @@ describe('a reinstalled host', () => {
       api(node('s1', { ready: true, addresses: ['10.9.9.9'] })),
       /^refuse/,
     ],
-  ])('%s', async (_name, on, hasPassword, data, observed, verdict, etcd = 'used') => {
+  ])('%s', async (_name, on, hasPassword, data, observed, verdict) => {
     const host = (await nodesOf(nodes))(on);
-    const all = { hostName: hostName(on), data, etcd, hasPassword, nodes: observed };
+    const all = { hostName: hostName(on), data, hasPassword, nodes: observed };
     const plan = decided(k3sStaleNodeStep, all, host);
     expect(plan.verdict).toMatch(verdict);
     if (plan.verdict === 'change') {

@@ -23,7 +23,16 @@ import {
   scriptsIn,
   settled,
 } from '../rules/inventory-of.ts';
-import { agentNode, running, serverNode, stopped } from '../rules/seen-of.ts';
+import {
+  agentNode,
+  member,
+  noConfigFiles,
+  plainInstallation,
+  running,
+  serverNode,
+  stopped,
+  uninitialized,
+} from '../rules/seen-of.ts';
 
 const node = (name: string, more: Partial<K3sNode> = {}): K3sNode =>
   (name.startsWith('s') ? serverNode : agentNode)(name, more);
@@ -255,6 +264,21 @@ describe('stop, start and restart', () => {
     return { ...host, vars: host.vars.with({ ansible_play_hosts_all: [...hosts] }) };
   };
 
+  const onDisk = { data: member, there: plainInstallation, ...noConfigFiles };
+
+  it.each([
+    ['started', '--cluster-init', 'refuse'],
+    ['restarted', '--cluster-init', 'refuse'],
+    ['started', '--debug', 'refuse'],
+    ['started', '--server=https://10.0.0.2:6443', 'change'],
+    ['started', '--datastore-endpoint=http://db:2379', 'change'],
+    ['stopped', '--cluster-init', 'unchanged'],
+  ])('a server without etcd data is to be %s with %s: %s', async (state, flag, verdict) => {
+    const there = { ...plainInstallation, args: ['server', flag] };
+    const observed = { ...onDisk, there, data: uninitialized, service: stopped, certificates };
+    expect(planned(k3sRunningStep, observed, { state }, await inPlay('s1', ['s1'])).verdict).toBe(verdict);
+  });
+
   it.each<[string, string[], Map<string, K3sNodes>, string, typeof allRun?]>([
     ['all servers', three.servers, healthy, 'change'],
     ['one of three', ['s1'], healthy, 'change'],
@@ -267,6 +291,7 @@ describe('stop, start and restart', () => {
       hostName: hostName(hosts[0] ?? ''),
       names,
       certificates,
+      ...onDisk,
       services,
       service: running,
       nodes,
@@ -283,6 +308,7 @@ describe('stop, start and restart', () => {
       hostName: hostName('a1'),
       names,
       certificates,
+      ...onDisk,
       services: allRun,
       service: running,
       nodes: healthy,
@@ -310,6 +336,7 @@ describe('stop, start and restart', () => {
       hostName: hostName('a1'),
       names,
       certificates,
+      ...onDisk,
       services: allRun,
       service,
       nodes: healthy,
@@ -323,6 +350,7 @@ describe('stop, start and restart', () => {
       hostName: hostName('s1'),
       names,
       certificates,
+      ...onDisk,
       services: allRun,
       service: stopped,
       nodes: new Map(),
@@ -337,7 +365,7 @@ describe('stop, start and restart', () => {
     const restart = (nodes: Map<string, K3sNodes>, services = allRun): AnyPlan =>
       planned(
         k3sRunningStep,
-        { hostName: hostName('s1'), names, certificates, services, service: running, nodes },
+        { hostName: hostName('s1'), names, certificates, ...onDisk, services, service: running, nodes },
         { state: 'restarted' },
         host,
       );

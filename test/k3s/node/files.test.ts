@@ -5,7 +5,7 @@ import { noContent, noFile, sha256Of } from '../../../src/ansible/facts/file.ts'
 import type { SelinuxMode } from '../../../src/ansible/facts/selinux.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
-import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
+import { type ServerData, serverData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sConfigStep } from '../../../src/k3s/node/config.ts';
 import { k3sKubeletSwapStep, kubeletSwapPath } from '../../../src/k3s/node/kubelet-swap.ts';
 import { k3sMembershipStep } from '../../../src/k3s/node/membership.ts';
@@ -25,6 +25,7 @@ import {
   writtenBy,
 } from '../rules/inventory-of.ts';
 import { member, running, noData as wiped } from '../rules/seen-of.ts';
+import { MovedRoot } from './moved-root.ts';
 
 const folder = { type: 'directory', mode: '0755', owner: 'root', group: 'root' } as const;
 const me = { user: 'root', group: 'root', uid: 0, home: '/root' };
@@ -420,6 +421,30 @@ describe('how a node joins its cluster', () => {
     const plan = await planFor(host, nodes, servers);
     expect(parse(writtenBy(plan, fleetConfigPath).text)).toEqual(config);
     expect(shownOf(plan)).not.toContain(password);
+  });
+
+  it.each([
+    'etcd-backup-1798740000/member/wal/0.wal',
+    'etcd-old-1798740000/member/wal/0.wal',
+    'etcd.broken/member/wal/0.wal',
+    'etcd-tmp/member/snap/db',
+    'etcd/member/snap/db',
+    'etcd/name',
+    'state.db.migrated',
+  ])('of a first server that has only db/%s makes it join', async (file) => {
+    const folder = '/var/lib/rancher/k3s';
+    const began = 'cluster-init: true\n';
+    const files = {
+      [fleetConfigPath]: began,
+      [`${folder}/server/token`]: '',
+      [`${folder}/server/db/${file}`]: '',
+    };
+    const data = new MovedRoot(files).ask(serverData(folder));
+    const plan = await planFor('s1', three, all(data, member, member), began);
+    expect(parse(writtenBy(plan, fleetConfigPath).text)).toEqual({
+      server: 'https://10.0.0.2:6443',
+      'tls-san': ['10.0.0.1'],
+    });
   });
 
   it.each(['server: https://10.0.0.9:6443\n', 'cluster-init: true\n'])(

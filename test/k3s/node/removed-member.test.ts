@@ -3,7 +3,7 @@ import type { K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sRemovedMemberStep } from '../../../src/k3s/node/removed-member.ts';
 import { actionsIn, decided, nodesOf, settled } from '../rules/inventory-of.ts';
-import { member, running, serverNode, stopped } from '../rules/seen-of.ts';
+import { member, running, serverNode, stopped, uninitialized } from '../rules/seen-of.ts';
 
 const servers = ['s1', 's2', 's3'];
 const hostName = { inUse: 's1', onDisk: 's1' };
@@ -58,6 +58,7 @@ it.each([
       ]),
     },
   ],
+  ['it has only other files', { data: uninitialized }],
   ['it has no data', { data: { ...member, datastore: 'none' as const } }],
   ['nobody knows the Nodes', { nodes: new Map([['s2', { unavailable: 'no quorum' }]]) }],
 ])('nothing is started where %s', async (_why, more) => {

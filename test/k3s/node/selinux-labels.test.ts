@@ -9,7 +9,7 @@ import { startAction } from '../../../src/k3s/node/service.ts';
 import { k3sKeepStep } from '../../../src/k3s/upgrade/keep.ts';
 import { k3sRollbackStep } from '../../../src/k3s/upgrade/rollback.ts';
 import { type AnyPlan, decided, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
-import { running } from '../rules/seen-of.ts';
+import { member, running } from '../rules/seen-of.ts';
 import { SelinuxHost } from './selinux-host.ts';
 
 const binary = '/usr/local/bin/k3s';
@@ -52,6 +52,8 @@ describe('the binary that is kept for a rollback', () => {
     apply(host, k3sRollbackStep, {
       service: { ...running, state: 'failed', invocation: 'after' },
       kept: { ...host.ask(saved), differs: [binary, host.path(unit)] },
+      keptConfig: '',
+      data: member,
       hostName: { inUse: 's1' },
       nodes: new Map(),
     });

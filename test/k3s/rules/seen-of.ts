@@ -69,3 +69,6 @@ export const noConfigFiles: ConfigFiles = {
   parts: [],
   written: writtenFiles.parse({ code: 0, stdout: '', stderr: '' }),
 };
+
+/** A stopped server whose `db` has files, but no etcd database. */
+export const uninitialized: ServerData = { ...member, running: false, isUninitialized: true };

@@ -31,7 +31,14 @@ import {
   scriptsIn,
   settled,
 } from '../rules/inventory-of.ts';
-import { agentNode as agent, member, serverNode as node, running } from '../rules/seen-of.ts';
+import {
+  agentNode as agent,
+  member,
+  noData,
+  serverNode as node,
+  running,
+  uninitialized,
+} from '../rules/seen-of.ts';
 
 const old = 'v1.33.4+k3s1';
 const next = 'v1.34.1+k3s1';
@@ -246,10 +253,17 @@ describe('putting back', () => {
     invocation: 'before',
     differs: ['/usr/local/bin/k3s', '/etc/rancher/k3s/config.yaml'],
   };
+  const withData = { data: member, keptConfig: 'cluster-init: true' };
   const rollback = async (service: InUse, found: Kept | undefined, ready = false) =>
     decided(
       k3sRollbackStep,
-      { service, kept: found, hostName: named('s1'), nodes: new Map([['s1', told(node('s1', { ready }))]]) },
+      {
+        ...withData,
+        service,
+        kept: found,
+        hostName: named('s1'),
+        nodes: new Map([['s1', told(node('s1', { ready }))]]),
+      },
       (await nodesOf())('s1'),
     );
   const dead: InUse = { ...running, state: 'failed', invocation: 'after' };
@@ -258,6 +272,24 @@ describe('putting back', () => {
     const plan = await rollback(dead, kept);
     expect(actionsIn(plan).join('\n')).toMatch(/put back .*\n.*restart k3s\n.*k3s to start\n.*a voter/);
     expect(scriptsIn(plan)).toContain('touch "$temporary"');
+  });
+
+  const refusedJoin = { data: { ...member, datastore: 'external' } };
+  it.each<[string, object, string, string?]>([
+    ['whose join was refused', refusedJoin, 'unchanged'],
+    ['whose own config has cluster-init', { ...refusedJoin, keptConfig: '' }, 'unchanged'],
+    ['that has only named its new member', { data: uninitialized }, 'unchanged'],
+    ['that was wiped', { data: noData }, 'unchanged'],
+    ['with a tombstone', { data: { ...noData, left: true } }, 'unchanged'],
+    ['with its etcd data', {}, 'change'],
+    ['that still has SQLite', { data: { ...member, datastore: 'sqlite' } }, 'change'],
+    ['that would join', { ...refusedJoin, keptConfig: 'server: https://10.0.0.2:6443' }, 'change'],
+    ['with an external database', refusedJoin, 'change', 'datastore-endpoint: http://db:2379'],
+    ['without etcd', refusedJoin, 'change', 'disable-etcd: true'],
+  ])('creates no second cluster on a server %s', async (_name, facts, verdict, config = '') => {
+    const host = (await nodesOf({ servers: ['s1', 's2', 's3'], vars: { server_config_yaml: config } }))('s1');
+    const observed = { ...withData, service: dead, kept, hostName: named('s1'), nodes: new Map(), ...facts };
+    expect(decided(k3sRollbackStep, observed, host).verdict).toBe(verdict);
   });
 
   const binary = '/usr/local/bin/k3s';
@@ -304,7 +336,7 @@ describe('putting back', () => {
       'install failed with exit status 1:\na\nb',
     ],
   ])('reports the first failure if k3s fails again: %#', async (rescued, original) => {
-    const observed = { service: dead, kept, hostName: named('s1'), nodes: new Map() };
+    const observed = { ...withData, service: dead, kept, hostName: named('s1'), nodes: new Map() };
     const host = { ...(await nodesOf())('s1'), rescued };
     const plan = decided(k3sRollbackStep, observed, host, { failure: rescued.message });
     const wait =
