@@ -2,7 +2,7 @@ import { sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { onlyField, stringAt } from '../facts/kubectl-get.ts';
-import { type K3sNodes, k3sNodes, type ObservedObject } from '../facts/nodes.ts';
+import { type K3sNodes, k3sNodes, nodeNamed, type ObservedObject } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { ServerAnswer } from './cluster-nodes.ts';
 import { waitOnApi } from './wait-obstacles.ts';
@@ -48,7 +48,7 @@ delete ${`/api/v1/nodes/${name}`} ${preconditions(observed)}
       what: `the cluster to remove ${name}`,
       fact: k3sNodes,
       host: server,
-      holds: (now) => isNodeGone(now, name),
+      holds: (now) => isNodeGone(now, name, observed),
       deadlineMs: removalDeadlineMs,
     }),
   ];
@@ -63,7 +63,9 @@ function preconditions({ uid, version }: Partial<ObservedObject>): string {
   return JSON.stringify({ uid, resourceVersion: version });
 }
 
-function isNodeGone(result: K3sNodes, name: string): true | string {
+/** A k3s that keeps trying to join can register a new Node between two polls. */
+function isNodeGone(result: K3sNodes, name: string, { uid }: Partial<ObservedObject>): true | string {
   if ('unavailable' in result) return `the API does not answer: ${result.unavailable}`;
-  return !result.nodes.some((node) => node.name === name) || 'it still exists';
+  const node = nodeNamed(result, name);
+  return node === undefined || (uid !== undefined && node.object?.uid !== uid) || 'it still exists';
 }

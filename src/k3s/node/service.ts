@@ -20,7 +20,7 @@ import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { k3sDomain, type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { loggedRemoval, type ServerData } from '../facts/server-data.ts';
 import { type StartState, startState } from '../facts/start.ts';
 import { membersAmong, restartProblem } from '../planner/may-server-stop.ts';
 import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
@@ -160,13 +160,16 @@ export const k3sServiceStep = nodeStep<Observed>({
   },
 });
 
-/** Writes the tombstone of a removed etcd member, so that k3s moves the data aside at its next start and rejoins. */
+/**
+ * Writes the tombstone of a removed etcd member, so that k3s moves the data aside at its next start and rejoins. The script reads
+ * the log again: if there was a tombstone, systemd may have restarted k3s since, and the data may be that of the new member.
+ */
 function writeTombstone({ settings: { k3sServerLocation: folder } }: K3sNodeView): Action {
   return {
     kind: 'run',
     what: 'mark the data of the removed etcd member',
     subject: dangerSubject('etcd-tombstone'),
-    script: sh`umask 077; : >> ${`${folder}/server/db/etcd/tombstone`}`,
+    script: sh`if ${loggedRemoval}; then umask 077; : >> ${`${folder}/server/db/etcd/tombstone`}; fi`,
   };
 }
 
@@ -283,11 +286,14 @@ export function startWait(node: K3sNodeView, before: InUse, continues = false, n
     obstacle: stoppedService,
     glance: hasFinishedStarting(node.role),
     deadlineMs: node.settings.k3sStartTimeoutS * 1000,
-    ...failsWithK3s<StartState>(node.role, 'started', (now, first) =>
-      isOld(now) && now.restarts === first.restarts
+    ...failsWithK3s<StartState>(node.role, 'started', (now, first) => {
+      // The cause of an exit before the wait may have been corrected since.
+      const hadExited = continues && isOld(first) && first.ending !== undefined;
+      const restarts = first.restarts + (hadExited ? 1 : 0);
+      return isOld(now) && [first.restarts, restarts].includes(now.restarts)
         ? undefined
-        : withAdvice(startFailure(now, first), node, name),
-    ),
+        : withAdvice(startFailure(now, { ...first, restarts }), node, name);
+    }),
   });
 }
 

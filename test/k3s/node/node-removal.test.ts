@@ -9,6 +9,7 @@ import { notJoinedYet } from '../../../src/k3s/facts/node-password.ts';
 import { deleteNode, sameNode } from '../../../src/k3s/node/node-removal.ts';
 import { binaryPath } from '../../../src/k3s/rules/paths.ts';
 import { runIn } from '../../ansible/steps/here.ts';
+import { agentNode } from '../rules/seen-of.ts';
 
 const seen = { uid: 'uid-1', version: '42' };
 
@@ -52,6 +53,15 @@ describe('deleting a Node', () => {
     ['Error from server (Forbidden): no', 1],
   ])('after %j ends with %j', (said, code) => {
     expect(deletedWith(said).code).toBe(code);
+  });
+
+  it.each([
+    [seen, 'uid-1', 'it still exists'],
+    [seen, 'uid-2', true],
+    [{}, 'uid-2', 'it still exists'],
+  ])('waits for %j, and finds the uid %s: %s', (observed, uid, result) => {
+    const wait = deleteNode('a1', 's1', observed).find((action) => action.kind === 'wait');
+    expect(wait?.holds({ nodes: [agentNode('a1', { object: { uid, version: '43' } })] })).toBe(result);
   });
 
   it('by its name alone, in an answer without it, has no condition', () => {

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { type InUse, withNewer } from '../../../src/k3s/facts/in-use.ts';
 import type { K3sNode, K3sNodes } from '../../../src/k3s/facts/nodes.ts';
@@ -25,6 +26,7 @@ import {
   running,
   stopped,
 } from '../rules/seen-of.ts';
+import { MovedRoot } from './moved-root.ts';
 
 const api = (...nodes: readonly K3sNode[]): K3sNodes => ({ nodes });
 const down: K3sNodes = { unavailable: 'connection refused' };
@@ -161,6 +163,19 @@ describe('the service', () => {
         'restart k3s',
       ]);
       expect(settled(k3sServiceStep, all, view).verdict).toBe('unchanged');
+    });
+
+    it.each([
+      ['the member has been permanently removed from the cluster', true],
+      ['Starting etcd to join cluster', false],
+    ])('marks its etcd data after the log line %j: %s', async (line, isMarked) => {
+      const folder = '/var/lib/rancher/k3s/server/db/etcd';
+      const server = new MovedRoot({ [`${folder}/name`]: 's1', '/var/log/k3s.log': `"${line}"\n` });
+      const { plan } = await planned({ service: stopped, data: { ...empty, left: true } });
+      const mark =
+        plan.verdict === 'change' ? plan.actions.find((one) => one.kind === 'run' && one.subject) : undefined;
+      expect(mark?.kind === 'run' && server.run(mark.script).code).toBe(0);
+      expect(existsSync(server.path(`${folder}/tombstone`))).toBe(isMarked);
     });
 
     it('is restarted on a server without an etcd member', async () => {
@@ -436,6 +451,15 @@ describe('waiting for the start', () => {
     expect(hopeless?.(start({ restarts: 4, earlier: [...earlier, taken], ending: taken }), first)).toMatch(
       /k3s exited/,
     );
+  });
+
+  it('does not count the exit after which systemd was about to restart k3s', async () => {
+    const { hopeless } = wait((await planned({ service: { ...running, state: 'activating' } })).plan);
+    const first = start({ invocation: running.invocation, restarts: 1, earlier: [flag], ending: flag });
+    const next = start({ restarts: 2, earlier: [flag, flag] });
+    for (const now of [first, { ...first, restarts: 2 }, next])
+      expect(hopeless?.(now, first)).toBeUndefined();
+    expect(hopeless?.({ ...next, ending: flag }, first)).toMatch(/k3s exited/);
   });
 });
 
