@@ -1,7 +1,8 @@
 # `fleet snapshot restore`. Databases are moved aside and reported, never deleted. After an interruption the next run resumes.
 # `restore_target` is the server that restores the snapshot, and `restore_stamp` is part of the names of moved databases.
 # `restore_sqlite` says that the cluster is a single server on SQLite, whose snapshots fleet restores itself. `restore_lost` says that no
-# server has data of the cluster, and `restore_installs` that the target has no k3s. A rollback begins and ends its restore itself.
+# server has data of the cluster, and `restore_installs` that the target has no k3s, or may still be configured for etcd although
+# the snapshot is of SQLite. A rollback begins and ends its restore itself.
 
 - name: Snapshot before the restore
   hosts: "{{ restore_target }}"

@@ -53,8 +53,12 @@ test.skipIf(realReleases() === undefined)(
   async () => {
     await using lab = await startLab({ servers: 2, agents: 0, vars, user: 'root' });
     const inventory = await readFile(lab.nodes.inventoryPath, 'utf8');
-    await writeFile(lab.nodes.inventoryPath, inventory.replace(/ +server-2:\n.*\n/, ''));
+    const writeOneServer = () =>
+      writeFile(lab.nodes.inventoryPath, inventory.replace(/ +server-2:\n.*\n/, ''));
+    await writeOneServer();
     await upWithData(lab);
+    const authority = () => on(lab, 'server-1', `cat ${serverFolder}/tls/server-ca.crt`);
+    const before = await authority();
     const snapshot = await savedSnapshot(lab, 'sqlite');
     await lab.nodes.writeInventory();
     await lab.cli.up();
@@ -64,8 +68,12 @@ test.skipIf(realReleases() === undefined)(
     await lab.cli.run(['snapshot', 'get', snapshot], { expect: 0, env });
     await lab.cli.run(['stop', '--yes'], { expect: 0 });
     for (const server of lab.nodes.servers) await on(lab, server, rename);
+    expect((await lab.cli.run(restore, { expect: 64, env })).stderr).toContain('all servers but server-1');
+    await writeOneServer();
     await lab.cli.run(restore, { expect: 0, env });
+    await lab.nodes.writeInventory();
     await lab.cli.up();
+    expect(await authority()).toBe(before);
     await expectHealthyWithData(lab);
   },
 );

@@ -184,16 +184,22 @@ export const otherDatastore = declareError('OTHER_DATASTORE', {
     isSqlite: boolean;
     isServerEmpty: boolean;
     hasClusterInit: boolean;
+    hasOtherServers: boolean;
   }) =>
     isSqlite
       ? `${oneLine(snapshot)} is a SQLite snapshot, but ${host} uses etcd`
       : `${oneLine(snapshot)} is not a SQLite snapshot, but ${host} uses SQLite`,
-  fix: ({ isSqlite, isServerEmpty, hasClusterInit }) => {
+  fix: ({ host, isSqlite, isServerEmpty, hasClusterInit, hasOtherServers }) => {
     if (!isSqlite)
       return `Convert the server to etcd first: ${hasClusterInit ? '' : 'set `cluster-init: true` in server_config_yaml and '}run fleet up.`;
-    const restore = hasClusterInit
-      ? 'Take cluster-init out of the inventory and restore the file. To move to etcd afterwards, set it again and run fleet up.'
-      : 'Then restore the file.';
+    const causes = [
+      ...(hasClusterInit ? ['cluster-init'] : []),
+      ...(hasOtherServers ? [`all servers but ${host}`] : []),
+    ];
+    const restore =
+      causes.length > 0
+        ? `Take ${causes.join(' and ')} out of the inventory and restore the file. To move to etcd afterwards, undo that edit and run fleet up.`
+        : 'Then restore the file.';
     return isServerEmpty
       ? restore
       : `Name an etcd snapshot: see fleet snapshot ls. To use this one, download it with fleet snapshot get unless it is a local file, and run fleet stop. On every server, ${renameServerFolder}, which keeps the present datastore and the volumes. ${restore}`;
@@ -204,6 +210,7 @@ export const otherDatastore = declareError('OTHER_DATASTORE', {
     isSqlite: false,
     isServerEmpty: false,
     hasClusterInit: false,
+    hasOtherServers: false,
   },
 });
 

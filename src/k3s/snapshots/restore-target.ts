@@ -96,14 +96,18 @@ function holdsSqlite(file: string): boolean {
 }
 
 /**
- * k3s can restore a snapshot only to the kind of datastore that it came from.
+ * k3s can restore a snapshot only to the kind of datastore that it came from. With `cluster-init`, which fleet sets if there are
+ * several servers, it would migrate a SQLite snapshot to etcd without reading its CAs and keys, and generate new ones.
  * @throws FleetError OTHER_DATASTORE
  */
 export function refuseOtherDatastore(snapshot: string, { data, host, node }: ServerState): void {
   const isSqlite = isSqliteSnapshot(snapshot);
   const isServerEmpty = data?.datastore === 'none';
   const hasClusterInit = k3sSetting(node, 'cluster-init') === 'true';
-  const willBeEtcd = isServerEmpty && hasClusterInit;
+  const hasOtherServers = node.servers.length > 1;
+  const willBeEtcd = isServerEmpty && (hasClusterInit || hasOtherServers);
   if (isSqlite ? data?.datastore !== 'etcd' && !willBeEtcd : data?.datastore !== 'sqlite') return;
-  throw usageError(otherDatastore({ snapshot, host: host.name, isSqlite, isServerEmpty, hasClusterInit }));
+  throw usageError(
+    otherDatastore({ snapshot, host: host.name, isSqlite, isServerEmpty, hasClusterInit, hasOtherServers }),
+  );
 }

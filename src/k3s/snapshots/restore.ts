@@ -86,11 +86,12 @@ export async function restoreSnapshot(
     else requireRestorable(options.snapshot ?? snapshot, content, reader, context);
   }
   const tokenFile = fileForToken(target, loaded, token);
+  const mayHaveEtcdSettings = isLost && isSqliteSnapshot(snapshot) && target.data?.datastore === 'none';
   const vars = {
     ...restoreVars(request, token, tokenFile),
     restore_gone: gone,
     restore_lost: isLost,
-    restore_installs: target.installed?.args === undefined,
+    restore_installs: target.installed?.args === undefined || mayHaveEtcdSettings,
     // All unreachable servers are in `gone`.
     ...(isLost ? { force_bootstrap: true } : {}),
   };

@@ -77,14 +77,17 @@ describe('a snapshot of SQLite', () => {
     expect(named).toEqual(['plain.sqlite.tar', 'packed.sqlite.tar', 'etcd']);
   });
 
-  it.each([
+  it.each<[string, string, boolean, string[]?]>([
     ['a-1.sqlite.tar', 'sqlite', false],
     ['a-1.sqlite.tar.gz', 'etcd', true],
     ['a-1', 'sqlite', true],
     ['a-1.zip', 'etcd', false],
     ['a-1.sqlite.tar', 'none', false],
-  ])('%s on a server with %s: refused %s', (name, datastore, isRefused) => {
+    ['a-1.sqlite.tar', 'none', true, ['s1', 's2']],
+    ['a-1', 'none', false, ['s1', 's2']],
+  ])('%s on a server with %s: refused %s', (name, datastore, isRefused, servers = ['s1']) => {
     const node = {
+      servers,
       config: {},
       own: {},
       extraArgs: [],
@@ -108,6 +111,7 @@ describe('a snapshot of SQLite', () => {
       isSqlite,
       isServerEmpty: false,
       hasClusterInit,
+      hasOtherServers: false,
     });
     expect(fix?.includes('cluster-init')).toBe(isNamed);
     expect(fix).not.toContain('fleet reset');
