@@ -200,9 +200,10 @@ export const otherDatastore = declareError('OTHER_DATASTORE', {
       causes.length > 0
         ? `Take ${causes.join(' and ')} out of the inventory and restore the file. To move to etcd afterwards, undo that edit and run fleet up.`
         : 'Then restore the file.';
-    return isServerEmpty
+    // Other servers may still run the present cluster.
+    return isServerEmpty && !hasOtherServers
       ? restore
-      : `Name an etcd snapshot: see fleet snapshot ls. To use this one, download it with fleet snapshot get unless it is a local file, and run fleet stop. On every server, ${renameServerFolder}, which keeps the present datastore and the volumes. ${restore}`;
+      : `Name an etcd snapshot: see fleet snapshot ls. To use this one, download it with fleet snapshot get unless it is a local file, and run fleet stop. On every server that has data, ${renameServerFolder}, which keeps the present datastore and the volumes. ${restore}`;
   },
   example: {
     snapshot: exampleSnapshot,

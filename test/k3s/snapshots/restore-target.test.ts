@@ -116,6 +116,22 @@ describe('a snapshot of SQLite', () => {
     expect(fix?.includes('cluster-init')).toBe(isNamed);
     expect(fix).not.toContain('fleet reset');
   });
+
+  it.each([true, false])(
+    'other servers stop before they leave the inventory (empty target: %s)',
+    (isServerEmpty) => {
+      const details = {
+        snapshot: 'a',
+        host: 's1',
+        isSqlite: true,
+        hasClusterInit: false,
+        hasOtherServers: true,
+      };
+      expect(otherDatastore({ ...details, isServerEmpty }).fix).toMatch(
+        /fleet stop.* rename .*all servers but s1/,
+      );
+    },
+  );
 });
 
 describe('the command line', () => {
