@@ -90,6 +90,51 @@ export const factTask: TaskMaker = (s) => {
   ];
 };
 
+/** Values that a careless comparison takes for the same. */
+const nearlyEqual = [
+  [1, '1'],
+  [0, false],
+  ['', null],
+  ['a', 'A'],
+  [
+    ['a', 'b'],
+    ['b', 'a'],
+  ],
+  [
+    { a: 1, b: 2 },
+    { b: 2, a: 1 },
+  ],
+  [{ a: [1] }, { a: [2] }],
+  [undefined, 'set'],
+] as const;
+
+/** One host differs from the others in one variable or fact, and the arguments of a task read nothing else of their host. */
+export const oddHostTasks: TaskMaker = (s) => {
+  const [name, host] = [s.name('odd'), s.dice.pick(s.hosts)];
+  const [usual, odd] = s.dice.pick(nearlyEqual);
+  const set = (path: string, variables: Mapping): void => {
+    s.documents[path] = { ...s.documents[path], ...variables };
+  };
+  const json = (expression: string): string => `is {{ ${expression} | default('-') | to_json }}`;
+  set('group_vars/all.yml', { [name]: usual, [`${name}_text`]: json(name) });
+  const msg = s.dice.pick([
+    json(name),
+    `{{ ${name}_text }}`,
+    json(`lookup('vars', '${name}', default='-')`),
+    json(`hostvars['${host}'].${name}`),
+    json(`(${name} if side == 'left' else v1)`),
+  ]);
+  const shows = (): Mapping => ({ name: s.name('t'), debug: { msg } });
+  if (s.dice.chance(50))
+    return [
+      shows(),
+      { name: s.name('t'), set_fact: { [name]: odd }, when: `inventory_hostname == '${host}'` },
+      shows(),
+    ];
+  set(`host_vars/${host}.yml`, { [name]: odd });
+  return shows();
+};
+
 /** A command, and one that depends on its result. */
 export const registeringTasks: TaskMaker = (s) => {
   const name = s.name('t');
