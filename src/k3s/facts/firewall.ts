@@ -48,7 +48,8 @@ export function outerAddresses(
  */
 export const nodeAddresses: Fact<readonly string[]> = {
   key: 'address:node',
-  sh: sh`virtual=$(sed -n 's|^ *\\([0-9a-f.:]*/[0-9]*\\)$| \\1 |p' ${vipConfigPath} 2>/dev/null)
+  sh: sh`[ -e ${vipConfigPath} ] || { ip -o addr show 2>/dev/null; exit 0; }
+virtual=$(sed -n 's|^ *\\([0-9a-f.:]*/[0-9]*\\)$| \\1 |p' ${vipConfigPath} 2>/dev/null)
 ip -o addr show 2>/dev/null | grep -vF "\${virtual:-no address}"; true`,
   parse: ({ stdout }) => parseNodeAddresses(stdout),
 };
@@ -68,7 +69,7 @@ export const ufwFiltersIpv6: Fact<boolean> = {
 /** Whether ufw can name VRRP in a rule, as it can since 0.36.2. Source: ufw's protocol list. */
 export const ufwSupportsVrrp: Fact<boolean> = {
   key: 'firewall:ufw-vrrp',
-  sh: sh`[ -d /etc/ufw ] && cat /usr/lib/python3*/*-packages/ufw/util.py 2>/dev/null | grep -q '"vrrp"' && echo yes; true`,
+  sh: sh`[ -d /etc/ufw ] && grep -qs '"vrrp"' /usr/lib/python3*/*-packages/ufw/util.py && echo yes; true`,
   parse: ({ stdout }) => stdout.startsWith('yes'),
 };
 

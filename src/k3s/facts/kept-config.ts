@@ -7,6 +7,7 @@ import { fleetConfigPath, keptFolder } from '../rules/paths.ts';
 export const keptFleetConfig: Fact<string | undefined> = {
   key: 'k3s:kept-config',
   sh: sh`slot=; [ ! -r ${keptFolder}/current ] || read -r slot < ${keptFolder}/current
-[ -z "$slot" ] || { echo =; cat ${keptFolder}/"$slot"/files${fleetConfigPath} 2> /dev/null; }; true`,
+file=${keptFolder}/$slot/files${fleetConfigPath}
+[ -z "$slot" ] || { echo =; [ ! -e "$file" ] || cat "$file" 2> /dev/null; }; true`,
   parse: markedText,
 };

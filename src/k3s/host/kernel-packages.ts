@@ -1,7 +1,8 @@
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { type KernelModuleState, kernelModule } from '../../ansible/facts/kernel-module.ts';
-import { type PackageState, packages } from '../../ansible/facts/package.ts';
+import { type PackageState, packages, packagesWhere } from '../../ansible/facts/package.ts';
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
+import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
@@ -46,14 +47,19 @@ export const k3sKernelPackagesStep = k3sStep<typeof args, Observed>({
   args,
   examples: ['- k3s_kernel_packages:\n', '- k3s_kernel_packages: allow_reboot=true\n'],
   alters: ['bridge', 'vxlan', 'kernels'],
-  look: (_args, host) => ({
-    facts: askStable(hostFacts),
-    bridge: ask(kernelModule('br_netfilter')),
-    vxlan: ask(kernelModule('vxlan')),
-    kernels: ask(installedKernels(k3sNode(host).settings.airgapDir !== undefined)),
-    packages: askStable(packages([], undefined, false)),
-    service: askService(k3sNode(host)),
-  }),
+  look(_args, host) {
+    const isOffline = k3sNode(host).settings.airgapDir !== undefined;
+    const manager = packages([], undefined, false);
+    return {
+      facts: askStable(hostFacts),
+      bridge: ask(kernelModule('br_netfilter')),
+      vxlan: ask(kernelModule('vxlan')),
+      kernels: ask(installedKernels(isOffline)),
+      // Without a network no package is installed.
+      packages: askStable(isOffline ? packagesWhere(sh`false`, manager) : manager),
+      service: askService(k3sNode(host)),
+    };
+  },
   plan(observed, args, host): Plan<Observed> {
     const remedy = kernelRemedy(observed, {
       allowReboot: args.allow_reboot === true,
