@@ -40,15 +40,15 @@ export function cacheByString<Result>(compute: (text: string) => Result): (text:
   };
 }
 
-/** Shorter strings are cheap to process, and must not evict a long one from the cache. */
+/** Shorter strings must not evict a long one from the cache. */
 const LONG = 10_000;
 
-/** Caches the result for the last long string, such as a file that is queried many times in a row. */
-export function cacheLastLongString<Result>(compute: (text: string) => Result): (text: string) => Result {
-  let last: { readonly text: string; readonly result: Result } | undefined;
+/** Caches the result for the last long and the last short string, such as files that are queried many times in a row. */
+export function cacheLastStrings<Result>(compute: (text: string) => Result): (text: string) => Result {
+  const last = new Map<boolean, { readonly text: string; readonly result: Result }>();
   return (text) => {
-    if (text.length < LONG) return compute(text);
-    if (last?.text !== text) last = { text, result: compute(text) };
-    return last.result;
+    const isLong = text.length >= LONG;
+    if (last.get(isLong)?.text !== text) last.delete(isLong);
+    return kept(last, isLong, () => ({ text, result: compute(text) })).result;
   };
 }

@@ -1,6 +1,7 @@
 import { isAlias, isMap, isScalar, isSeq, type LineCounter, type Node, Scalar } from 'yaml';
 import type { SyntaxFinding } from '../../ansible/jinja/yaml-finding.ts';
 import { type LookAlikes, readYaml } from '../../ansible/jinja/yaml-read.ts';
+import { cacheByString } from '../../core/once-per.ts';
 import { spellings } from '../../core/truth.ts';
 
 /** One `name: value` of a config file of k3s. */
@@ -23,9 +24,9 @@ export interface ConfigReading {
 
 /**
  * Reads YAML as k3s does, with Go's yaml.v2. That is YAML 1.1: `yes` and `on` are true, and 0644 is 420. Unlike in YAML 1.1, `12:30`
- * is a string.
+ * is a string. Cached, because many steps read the same few files.
  */
-export function readConfig(text: string): ConfigReading {
+export const readConfig = cacheByString((text): ConfigReading => {
   // The text may come from a node. Validation reports look-alike characters in the inventory.
   const { root, findings, lines } = readYaml(text, 'ignored');
   const isEmpty = root === null || (isScalar(root) && plainValue(root) === null);
@@ -44,7 +45,7 @@ export function readConfig(text: string): ConfigReading {
       })
     : undefined;
   return { entries: isEmpty ? [] : entries, findings, lines };
-}
+});
 
 /** Parses a YAML document as Go programs do, such as Helm for chart values. The value is `undefined` for an empty document. */
 export function readGoYaml(

@@ -7,7 +7,7 @@ import {
   type SchemaOptions,
   type YAMLMap,
 } from 'yaml';
-import { cacheLastLongString } from '../../../core/once-per.ts';
+import { cacheLastStrings } from '../../../core/once-per.ts';
 import { kubeconfigLists, kubeconfigProblem } from './kubeconfig-errors.ts';
 
 /** Keeps all scalars as strings, so that rewriting the file changes no number or `yes` in other entries. */
@@ -38,7 +38,7 @@ export interface WholeKubeconfig
 }
 
 /** Has no entries for an invalid kubeconfig. Parsing a thousand clusters takes a quarter of a second. */
-export const wholeKubeconfig = cacheLastLongString((text): WholeKubeconfig => {
+export const wholeKubeconfig = cacheLastStrings((text): WholeKubeconfig => {
   try {
     const document = kubeconfigDocument(text);
     const invalidReason = kubeconfigProblem(document, text);
