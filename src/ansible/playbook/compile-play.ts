@@ -83,16 +83,20 @@ export function compilePlay(outer: Context, node: Located, given: Given): Compil
   const at: Context = { ...outer, scope };
   const pattern = patternOf(at, words, given.fleet);
   const { hosts, matched } = pattern === undefined ? { hosts: [] } : hostsOf(at, pattern, words, given);
-  files.check(hosts.map((host) => host.vars.with(vars)));
+  files.check(() => hosts.map((host) => host.vars.with(vars)));
   const name = nameOf(at, words) ?? pattern?.text ?? '';
   const play = newPlay(folder);
   const defaultConnection = scope.raw('ansible_connection') ?? own[CONNECTION_KEYWORDS].ansible_connection;
   play.hasLocalHost =
     defaultConnection === 'local' || hosts.some((host) => host.vars.raw('ansible_connection') === 'local');
   const hostVars = hostVariablesOf(hosts, given);
-  play.hostScopes = hostVars.map((host, index) =>
-    host.with({ ...given.facts?.get(hosts[index]?.name ?? ''), ...vars, ...files.guessed }),
-  );
+  let hostScopes: readonly Variables[] | undefined;
+  play.hostScopes = () => {
+    hostScopes ??= hostVars.map((host, index) =>
+      host.with({ ...given.facts?.get(hosts[index]?.name ?? ''), ...vars, ...files.guessed }),
+    );
+    return hostScopes;
+  };
   const inherited = inherit({ ...at, play }, words);
   // Variables of roles override the play's, so tasks do not inherit the play's variables.
   const context: Context = {
@@ -147,7 +151,7 @@ function remoteUsersOf(
   const { play } = context;
   const inherited = { ...context.inherited, defaults: ofRoles.defaults, roleVars: ofRoles.vars };
   const users = hosts.map(({ name }, index) => {
-    const scope = play.hostScopes[index] ?? context.scope;
+    const scope = play.hostScopes()[index] ?? context.scope;
     return [
       name,
       String(templateNow({ ...context, scope, inherited }, node.value, node.place) ?? ''),

@@ -138,7 +138,7 @@ export interface PlayState {
   /** Whether one of its hosts is the control node. */
   hasLocalHost: boolean;
   /** The variables of the inventory and the play, for each of its hosts. */
-  hostScopes: readonly Variables[];
+  hostScopes: () => readonly Variables[];
   /** The variables that the play's templates reference, grouped by the scope of those templates. */
   readonly used: Map<Inherited, { readonly context: Context; readonly names: Set<string> }>;
   /** The variables of `include_vars`, each with its values in the files that a host may read. */
@@ -161,7 +161,7 @@ export function newPlay(folder: string): PlayState {
     notified: [],
     handlersOpen: false,
     hasLocalHost: false,
-    hostScopes: [],
+    hostScopes: () => [],
     used: new Map(),
     includedVars: {},
   };

@@ -65,7 +65,7 @@ export function possibleFiles(context: Context, name: NameTemplate): PossibleFil
 function scopesOf({ scope, play, inherited }: Context): readonly Variables[] {
   const included = Object.entries(play.includedVars).map(([name, [value]]) => [name, value] as const);
   const all = { ...inherited, params: { ...Object.fromEntries(included), ...inherited.params } };
-  const scopes = play.hostScopes.length === 0 ? [scope] : play.hostScopes;
+  const scopes = play.hostScopes().length === 0 ? [scope] : play.hostScopes();
   return scopes.map((host) => withInherited(host, { play, inherited: all }));
 }
 

@@ -130,7 +130,7 @@ function warnOfMissingFact(
   command: string,
   where: Place,
 ): void {
-  if (compilation.earlier.variables.has(name) || play.hostScopes.some((scope) => scope.has(name))) return;
+  if (compilation.earlier.variables.has(name) || play.hostScopes().some((scope) => scope.has(name))) return;
   compilation.warn({ ...factNotGathered({ fact: name, command }), where, blame: 'usage' });
 }
 

@@ -37,10 +37,10 @@ export class VarsFiles {
   }
 
   /** Reports missing files, as far as the variables of the inventory name them. */
-  check(scopes: readonly Variables[]): void {
+  check(scopes: () => readonly Variables[]): void {
     for (const item of this.#late) {
       const checked = new Set<string>();
-      for (const scope of scopes) {
+      for (const scope of scopes()) {
         const names = ifReadable(() => this.#names(item, scope));
         const id = JSON.stringify(names);
         if (names === undefined || checked.has(id)) continue;
