@@ -77,31 +77,34 @@ export class PredictedFacts {
       this.#unknown = unknown;
     };
   }
-
-  clear(): void {
-    this.#values.clear();
-    this.#changedThrough.clear();
-    this.#unknown = [];
-  }
 }
 
 /** The predicted facts of all hosts of a run. */
 export class Predictions {
   readonly #byHost = new Map<string, PredictedFacts>();
 
+  get isEmpty(): boolean {
+    return this.#byHost.size === 0;
+  }
+
+  /** `undefined` for a host on which no change is planned. */
+  on(host: string): PredictedFacts | undefined {
+    return this.#byHost.get(host);
+  }
+
+  /** For adding predictions. */
   of(host: string): PredictedFacts {
     return kept(this.#byHost, host, () => new PredictedFacts());
   }
 
   /** Discards the predictions that `act` makes on any host. Facts that it queries stay cached. */
   async discarding<Result>(act: () => Promise<Result>): Promise<Result> {
-    const predicted = (): PredictedFacts[] => [...this.#byHost.values()].filter((one) => !one.isEmpty);
-    const restorers = predicted().map((one) => one.checkpoint());
+    const restorers = new Map([...this.#byHost].map(([host, facts]) => [host, facts.checkpoint()]));
     try {
       return await act();
     } finally {
-      for (const one of predicted()) one.clear();
-      for (const restore of restorers) restore();
+      for (const host of this.#byHost.keys()) if (!restorers.has(host)) this.#byHost.delete(host);
+      for (const restore of restorers.values()) restore();
     }
   }
 

@@ -52,7 +52,7 @@ function currentValues(
   for (const host of query.hosts) {
     const { key, volatile } = factAsked(query, host);
     // Facts about the cluster expire by time.
-    if (volatile === 'cluster' || !context.predictions.of(host).isEmpty) return undefined;
+    if (volatile === 'cluster' || context.predictions.on(host)?.isEmpty === false) return undefined;
     const known = context.sessionOf(host, become).facts.get(key);
     if (known === undefined) return undefined;
     values.set(host, 'value' in known ? known.value : undefined);

@@ -236,7 +236,7 @@ export class Run {
       runId: this.id,
       mode,
       checkMode: mode === 'plan',
-      checked: { hasLeft: false, isPresumed: false },
+      checked: { hasLeft: false, isPresumed: false, hasDoubts: false },
       fleet,
       // A run whose authority was revoked reports that once, and not for each host that it stops.
       emit: (event) => {

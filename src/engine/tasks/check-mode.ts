@@ -59,6 +59,7 @@ export class CheckMode {
   presume(task: Task): void {
     if (!this.#isOn) return;
     this.#isPresumed = true;
+    this.context.checked.hasDoubts = true;
     for (const name of namesSetBy(task)) this.#state.presumed.add(name);
   }
 
@@ -117,7 +118,7 @@ export class CheckMode {
 
   /** Those of this host and, for a task that reads `hostvars`, those of all hosts. */
   #names(kind: 'awaited' | 'presumed', entry: Task | DynamicInclude, scope: Variables): ReadonlySet<string> {
-    if (!readsOthers(entry, scope)) return this.#state[kind];
+    if (!this.context.checked.hasDoubts || !readsOthers(entry, scope)) return this.#state[kind];
     const { knownHosts, stateOf } = this.context;
     return new Set([...knownHosts()].flatMap((host) => [...stateOf(host)[kind]]));
   }

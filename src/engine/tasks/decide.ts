@@ -40,7 +40,7 @@ interface QueriedFact {
   readonly isAlterable: boolean;
   /** From `askStable`. */
   readonly isStable: boolean;
-  /** The predicted facts of the host in check mode. Absent for a task that really runs. */
+  /** The predicted facts of the host in check mode. Absent if it has none, and for a task that really runs. */
   readonly predictions: PredictedFacts | undefined;
 }
 
@@ -65,8 +65,6 @@ const noFacts: ReadonlyMap<string, Known> = new Map();
 
 /** Plans the steps of one host: queries the facts that they need, on any host, and passes the results to `plan`. */
 export class Decider {
-  readonly #queriedFacts = new WeakMap<ReadyTask, readonly QueriedFact[]>();
-
   constructor(
     private readonly context: RunContext,
     private readonly host: Host,
@@ -81,11 +79,6 @@ export class Decider {
 
   /** @param shared of these queries only the facts of the task's own host are listed */
   #factsOf(ready: ReadyTask, shared = noneShared): readonly QueriedFact[] {
-    if (shared.size > 0 || this.context.oneByOne) return this.#listFacts(ready, shared);
-    return kept(this.#queriedFacts, ready, () => this.#listFacts(ready, shared));
-  }
-
-  #listFacts(ready: ReadyTask, shared: SharedAnswers): readonly QueriedFact[] {
     const { task, stepQueries } = ready;
     const own = this.sessionFor(ready).host;
     const isPlanned = isOnlyPlanned(this.context, task);
@@ -102,7 +95,7 @@ export class Decider {
           optional: asked.of === 'each',
           isAlterable: !('isContext' in asked) && task.step.alters?.includes(queryName) !== false,
           isStable: 'isStable' in asked,
-          predictions: isPlanned ? this.context.predictions.of(host) : undefined,
+          predictions: isPlanned ? this.context.predictions.on(host) : undefined,
         });
     }
     return facts;
@@ -249,11 +242,13 @@ export class Decider {
 
   /** In check mode: whether one of the step's facts is only known once an earlier change has been made. */
   isUnpredictable(ready: ReadyTask): boolean {
+    if (this.context.predictions.isEmpty) return false;
     return this.#unsharedFactsOf(ready).some((asked) => this.#isUnpredictable(asked));
   }
 
   /** In check mode: whether one of the step's facts is the predicted result of an earlier change. */
   restsOnPredictions(ready: ReadyTask): boolean {
+    if (this.context.predictions.isEmpty) return false;
     return this.#unsharedFactsOf(ready).some(({ predictions, fact }) => predictions?.get(fact.key));
   }
 
@@ -263,9 +258,9 @@ export class Decider {
   }
 
   #namesOf({ session, fact }: QueriedFact): FactNames {
-    const predictions = this.context.predictions.of(session.host);
+    const predictions = this.context.predictions.on(session.host);
     const valuesOf = (key: string): readonly unknown[] =>
-      [predictions.get(key), session.facts.last(key)].flatMap((known) =>
+      [predictions?.get(key), session.facts.last(key)].flatMap((known) =>
         known !== undefined && 'value' in known ? [known.value] : [],
       );
     const { key } = fact;
@@ -290,17 +285,19 @@ export class Decider {
         all.map(({ names }) => names),
       );
     for (const { session, queryName, optional, isAlterable, names } of all) {
-      const predictions = this.context.predictions.of(session.host);
+      const { predictions } = this.context;
       if (after !== undefined && queryName in after) {
         const value = after[queryName];
-        predictions.set(names, optional && value instanceof Map ? value.get(session.host) : value);
+        predictions
+          .of(session.host)
+          .set(names, optional && value instanceof Map ? value.get(session.host) : value);
         continue;
       }
       // With `after`, a fact that is not listed keeps its observed value, unless `touches` lists it.
       const isAltered =
         change === undefined || (change.after === undefined && change.imperative !== true && !optional);
       if (!isAltered || !isAlterable || session !== own) continue;
-      predictions.setUnknown(names);
+      predictions.of(session.host).setUnknown(names);
     }
   }
 

@@ -282,7 +282,8 @@ export class HostTasks {
       if (task.step.readsOnly !== true) this.#decider.foresee(ready, undefined);
       return pending;
     }
-    const queries = this.#decider.hasCurrentFacts(ready) ? [] : await this.#queue.upcomingQueries(ready);
+    const takesMore = this.#queue.upcoming !== undefined && !this.#decider.hasCurrentFacts(ready);
+    const queries = takesMore ? await this.#queue.upcomingQueries(ready) : [];
     const { plan: decided } = await this.#decider.decide(ready, { queries });
     // The preview of a rollout shows neither dangers nor warnings.
     const plan =

@@ -18,6 +18,7 @@ export class Registered {
 
   /** Marks the result as pending until the change is made, which never happens in check mode. */
   expect(task: Task): void {
+    this.context.checked.hasDoubts = true;
     for (const name of namesSetBy(task)) this.state.awaited.add(name);
   }
 

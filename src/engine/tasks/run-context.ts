@@ -85,9 +85,9 @@ export interface RunContext extends TaskOptions {
   readonly checkMode: boolean;
   /**
    * Whether check mode may have left the way that Ansible's takes: see `CheckMode`. `hasLeft` makes tasks presumed from the next one on,
-   * because all hosts finish the current one.
+   * because all hosts finish the current one. `hasDoubts` is false until a host has a result that is awaited or presumed.
    */
-  readonly checked: { hasLeft: boolean; isPresumed: boolean };
+  readonly checked: { hasLeft: boolean; isPresumed: boolean; hasDoubts: boolean };
   readonly emit: EmitEvent;
   /** The session with a host, as the user that the task asks for. */
   readonly sessionOf: (host: string, become: TaskBecome | undefined) => HostSession;
