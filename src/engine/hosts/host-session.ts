@@ -28,9 +28,10 @@ const gatheredFromQueries = 10;
 const reconnectForMs = 60_000;
 const reconnectEveryMs = 1_000;
 
-interface Asking {
-  readonly fact: Fact<unknown>;
-  readonly settle: ((known: Known) => void)[];
+/** The queries of a round trip that has not begun, and its results; both by key. */
+interface NextRoundTrip {
+  readonly facts: Map<string, Fact<unknown>>;
+  readonly known: Promise<ReadonlyMap<string, Known>>;
 }
 
 /**
@@ -48,8 +49,8 @@ export class HostSession {
   #connection: Promise<Connection> | undefined;
   #shell: Promise<Shell> | undefined;
   #runningBatches = 0;
-  #waiting = new Map<string, Asking>();
-  #inFlight: Promise<void> | undefined;
+  #next: NextRoundTrip | undefined;
+  #lastRoundTrip: Promise<unknown> = Promise.resolve();
   /** For waits: lets the next query connect to a host that could not be reached before. */
   readonly tryAgain: () => void;
 
@@ -80,39 +81,30 @@ export class HostSession {
    */
   async ask(facts: readonly Fact<unknown>[], reader = this.host): Promise<ReadonlyMap<string, Known>> {
     const answers = new Map<string, Known>();
-    const asking: Promise<void>[] = [];
+    const missing: Fact<unknown>[] = [];
     for (const fact of facts) {
       const known = this.facts.get(fact.key, reader);
-      if (known === undefined) {
-        const answer = new Promise<Known>((settle) => this.#enqueue(fact, settle));
-        asking.push(answer.then((now) => void answers.set(fact.key, now)));
-      } else answers.set(fact.key, known);
+      if (known === undefined) missing.push(fact);
+      else answers.set(fact.key, known);
     }
-    if (this.#waiting.size > 0) this.#inFlight ??= this.#sendWaiting();
-    await Promise.all(asking);
+    if (missing.length === 0) return answers;
+    this.#next ??= this.#scheduleRoundTrip();
+    for (const fact of missing) if (!this.#next.facts.has(fact.key)) this.#next.facts.set(fact.key, fact);
+    const known = await this.#next.known;
+    for (const { key } of missing) answers.set(key, known.get(key) as Known);
     return answers;
   }
 
-  #enqueue(fact: Fact<unknown>, settle: (known: Known) => void): void {
-    const asking = this.#waiting.get(fact.key);
-    if (asking === undefined) this.#waiting.set(fact.key, { fact, settle: [settle] });
-    else asking.settle.push(settle);
-  }
-
-  async #sendWaiting(): Promise<void> {
-    // All queries from this turn of the event loop share the round trip.
-    await Promise.resolve();
-    while (this.#waiting.size > 0) {
-      const askings = sortedByKind([...this.#waiting.values()], ({ fact }) => fact);
-      this.#waiting = new Map();
-      const known = await this.#query(askings.map(({ fact }) => fact));
-      askings.forEach((asking, index) => {
-        const answer = known[index] ?? { error: this.#noResultError(asking.fact.key) };
-        for (const settle of asking.settle) settle(answer);
-      });
-    }
-    // Reset here, not when the promise settles: a query that arrives in between would never be sent.
-    this.#inFlight = undefined;
+  #scheduleRoundTrip(): NextRoundTrip {
+    const facts = new Map<string, Fact<unknown>>();
+    const known = this.#lastRoundTrip.then(async () => {
+      this.#next = undefined;
+      const sorted = sortedByKind([...facts.values()], (fact) => fact);
+      const results = await this.#query(sorted);
+      return new Map(sorted.map(({ key }, index) => [key, results[index] as Known]));
+    });
+    this.#lastRoundTrip = known.then(() => {});
+    return { facts, known };
   }
 
   async #query(facts: readonly Fact<unknown>[]): Promise<Known[]> {
@@ -149,7 +141,7 @@ export class HostSession {
 
   /** Parses the output of a query and stores the fact. */
   learn(fact: Fact<unknown>, answer: Answer | undefined, stamp?: Stamp): Known {
-    const known = { ...this.#parse(fact, answer), answer };
+    const known = this.#parse(fact, answer);
     this.facts.set(fact, known, stamp);
     return known;
   }
@@ -157,15 +149,16 @@ export class HostSession {
   #parse(fact: Fact<unknown>, answer: Answer | undefined): Known {
     if (answer === undefined) return { error: this.#noResultError(fact.key) };
     try {
-      return { value: fact.parse(answer) };
+      return { value: fact.parse(answer), answer };
     } catch (thrown) {
-      if (thrown instanceof FleetError) return { error: thrown.within({ host: this.host }) };
+      if (thrown instanceof FleetError) return { error: thrown.within({ host: this.host }), answer };
       const reason = whyFailed(thrown);
       return {
         error: new FleetError({
           ...factUnparsable({ host: this.host, key: fact.key, reason }),
           host: this.host,
         }),
+        answer,
       };
     }
   }
