@@ -1,5 +1,6 @@
 import type { FleetError } from '../core/errors.ts';
-import { type AskedOfMany, alone, type ShellScript } from '../core/shell.ts';
+import { oncePer } from '../core/once-per.ts';
+import { type AskedOfMany, alone, type ShellScript, sh } from '../core/shell.ts';
 import type { Answer } from '../ssh/connection.ts';
 
 /**
@@ -54,8 +55,10 @@ export function ofMany<Value>(fact: Omit<Fact<Value>, 'sh'> & { readonly ofMany:
 
 /** A key that is equal for facts that can share a process. */
 export function kindOf({ ofMany, key }: Fact<unknown>): string {
-  return ofMany === undefined ? key : `${ofMany.before?.text}\n${ofMany.each.text}`;
+  return ofMany === undefined ? key : kindOfMany(ofMany);
 }
+
+const kindOfMany = oncePer(({ before, each }: AskedOfMany) => `${before?.text}\n${each.text}`);
 
 /** A read-only query on the control node: a local file, the latest version of a channel. */
 export interface ControlFact<Value> {
@@ -146,10 +149,15 @@ export function askEach<Value>(
   hosts: readonly string[],
   fact: Fact<Value> | ((host: string) => Fact<Value>),
 ): EachQuery<ReadonlyMap<string, Value | undefined>> {
-  return typeof fact === 'function'
-    ? { of: 'each', fact: fact(hosts[0] ?? ''), factFor: fact, hosts }
-    : { of: 'each', fact, hosts };
+  if (typeof fact !== 'function') return { of: 'each', fact, hosts };
+  // At once: hosts share the queries of a step by what `look` has read when it returns.
+  const facts = new Map(hosts.map((host) => [host, fact(host)]));
+  const factFor = (host: string): Fact<Value> => facts.get(host) ?? fact(host);
+  return { of: 'each', fact: hosts[0] === undefined ? unasked : factFor(hosts[0]), factFor, hosts };
 }
+
+/** The fact of a query on no host. */
+const unasked: Fact<undefined> = { key: 'fleet:unasked', sh: sh`true`, parse: () => undefined };
 
 /** The fact that a query reads on one of its hosts. */
 export function factAsked(

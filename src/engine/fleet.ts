@@ -1,10 +1,13 @@
 import type { FleetError, Place } from '../core/errors.ts';
+import { kept } from '../core/once-per.ts';
 
 /**
  * The variables of one host, with Ansible's precedence applied. Templates are rendered when a value is read, so errors in unused ones do
  * not matter.
  */
 export interface Variables {
+  /** The results of `oncePerScope`. */
+  readonly derived?: Map<object, unknown>;
   /** All names, sorted. */
   names(): readonly string[];
   has(name: string): boolean;
@@ -41,8 +44,19 @@ export interface Variables {
   isPlainText?(value: unknown): boolean;
   /** Renders the templates in any value. As in Ansible, a string that is one expression keeps the type of its result. */
   template(value: unknown, where?: Place): unknown;
+  /** Like `template`. Scopes in which the templates read the same values get the same object, which must not be modified. */
+  templateArguments?(task: WrittenArguments): Rendering;
   /** Tests a Jinja expression without braces (`when`, `until`, `changed_when`). */
   test(expression: string | boolean, where?: Place): boolean;
+}
+
+export interface WrittenArguments {
+  readonly args: unknown;
+  readonly where?: Place;
+}
+
+export interface Rendering {
+  readonly value: unknown;
 }
 
 export interface Host {
@@ -95,4 +109,14 @@ export interface Fleet {
 /** The host that `hostvars` or `delegate_to` means by a name. */
 export function hostNamed(fleet: Fleet, name: string): Host | undefined {
   return fleet.hosts.get(name) ?? fleet.localhost?.(name);
+}
+
+/**
+ * Caches a function of a host's variables in their scope. Scopes are many and short-lived, and in a WeakMap each result would keep its
+ * scope in memory until a full garbage collection.
+ */
+export function oncePerScope<Subject extends Pick<Host, 'vars'>, Result>(
+  compute: (host: Subject) => Result,
+): (host: Subject) => Result {
+  return (host) => kept(host.vars.derived ?? new Map(), compute, () => compute(host)) as Result;
 }

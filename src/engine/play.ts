@@ -255,3 +255,8 @@ export interface Play {
   /** Notified handlers run even if a task failed. */
   readonly forceHandlers?: boolean;
 }
+
+/** The task as the playbook has it, which is the same object for all hosts and for all passes of an include. */
+export function writtenTask(task: Task): Task {
+  return task.origin ?? task.unrendered ?? task;
+}

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { type AskedOfMany, quote } from '../core/shell.ts';
+import { oncePer } from '../core/once-per.ts';
+import { type AskedOfMany, quote, type ShellScript } from '../core/shell.ts';
 import type { Item } from './connection.ts';
 
 type BatchItem = Pick<Item, 'script' | 'ofMany' | 'mustSucceed' | 'needsSuccess'>;
@@ -107,9 +108,9 @@ export function batchScript(nonce: string, items: readonly BatchItem[], gathered
     if (item.ofMany !== undefined && alike.length > 1) {
       parts.push(
         `( fleet_index=${index}; set -- ${alike.map(({ about }) => quote(about)).join(' ')}`,
-        ...(item.ofMany.before === undefined ? [] : [`eval ${quote(item.ofMany.before.text)}`]),
+        ...(item.ofMany.before === undefined ? [] : [`eval ${quoted(item.ofMany.before)}`]),
         'for p; do',
-        `eval ${quote(item.ofMany.each.text)}`,
+        `eval ${quoted(item.ofMany.each)}`,
         `fleet_code=$?; printf '%s%s %s %s\\n' ${halves} "$fleet_index" "$fleet_code"; printf '%s%s %s\\n' ${halves} "$fleet_index" >&2`,
         'fleet_index=$((fleet_index + 1)); done ) </dev/null',
       );
@@ -118,7 +119,7 @@ export function batchScript(nonce: string, items: readonly BatchItem[], gathered
     }
     const guarded = item.mustSucceed === true || item.needsSuccess === true;
     if (guarded) parts.push('if [ "$fleet_go" = 1 ]; then');
-    parts.push(`( eval ${quote(item.script.text)} ) </dev/null; fleet_code=$?`);
+    parts.push(`( eval ${quoted(item.script)} ) </dev/null; fleet_code=$?`);
     if (item.mustSucceed === true) parts.push('[ "$fleet_code" = 0 ] || fleet_go=0');
     if (guarded) parts.push('else fleet_code=skipped; fi');
     parts.push(
@@ -129,6 +130,9 @@ export function batchScript(nonce: string, items: readonly BatchItem[], gathered
   parts.push('}', gathered ? GATHERED : 'fleet_batch', 'fleet_batch() { :; }', '');
   return parts.join('\n');
 }
+
+/** Many hosts get the same scripts. */
+const quoted = oncePer(({ text }: ShellScript) => quote(text));
 
 /** In bytes. For a shorter script, starting `head` costs more than it saves. */
 const LONG_SCRIPT = 8192;

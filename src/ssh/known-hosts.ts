@@ -219,8 +219,8 @@ export class KnownHosts {
 /** Changes whenever the file is modified or replaced. */
 function stampOf(file: string): string {
   try {
-    const stat = statSync(file);
-    return stat.isFile() ? `${stat.mtimeMs} ${stat.size} ${stat.ino}` : '';
+    const stat = statSync(file, { throwIfNoEntry: false });
+    return stat?.isFile() ? `${stat.mtimeMs} ${stat.size} ${stat.ino}` : '';
   } catch {
     return '';
   }

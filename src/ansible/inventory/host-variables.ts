@@ -1,9 +1,11 @@
 import { dirname } from 'node:path';
 import { FleetError, type Place, usageError } from '../../core/errors.ts';
+import { oncePer } from '../../core/once-per.ts';
 import { reveal, Secret } from '../../core/secret.ts';
+import { SharedResults } from '../../core/shared-results.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';
 import { withBigintsAsStrings } from '../../core/whole-number.ts';
-import type { Variables } from '../../engine/fleet.ts';
+import type { Rendering, Variables, WrittenArguments } from '../../engine/fleet.ts';
 import { asData } from '../../engine/tasks/as-data.ts';
 import { placeOf, type WrittenValue } from '../../engine/written-value.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
@@ -64,8 +66,26 @@ interface PendingVariable {
 /** The variables that are being templated, each needed by the one before it. */
 const pendingVariables: PendingVariable[] = [];
 
+/** By inventory and task. Only scalars and lists of them count as the same: a dict may hold `hostvars`, whose content changes. */
+const renderingsOf = oncePer(({ control }: SharedVariables) =>
+  oncePer(
+    (_task: WrittenArguments) =>
+      new SharedResults<TemplateScope, Rendering>({
+        isSame: (one, other) =>
+          Object.is(one, other) &&
+          (one === control || (Array.isArray(one) ? one.every(isScalar) : isScalar(one))),
+        otherInputs: () => fileAccesses() + drawCount(),
+      }),
+  ),
+);
+
+function isScalar(value: unknown): boolean {
+  return value === null || typeof value !== 'object';
+}
+
 /** The variables of one host in one scope. A variable is templated when it is first read. */
 export class HostVariables implements Variables {
+  readonly derived = new Map<object, unknown>();
   readonly #cache = new Map<string, { readonly value: unknown } | { readonly error: unknown }>();
   readonly #scope: TemplateScope;
   /** The variables whose templates produced a whole float such as `1.0`. */
@@ -199,7 +219,7 @@ export class HostVariables implements Variables {
     const layer = new Map<string, WrittenValue>();
     for (const name of names) {
       const value = more[name];
-      if (value !== undefined) layer.set(name, { ...written(value), where });
+      if (value !== undefined) layer.set(name, written(value, where));
     }
     return new HostVariables(
       this.shared,
@@ -241,8 +261,20 @@ export class HostVariables implements Variables {
   }
 
   template(value: unknown, where?: Place): unknown {
+    return this.#rendered(value, where, this.#scope);
+  }
+
+  templateArguments(task: WrittenArguments): Rendering {
+    const render = (scope: TemplateScope): Rendering => ({
+      value: this.#rendered(task.args, task.where, scope),
+    });
+    if (this.isUncached || this.isAsWritten) return render(this.#scope);
+    return renderingsOf(this.shared)(task).of(this.#scope, render);
+  }
+
+  #rendered(value: unknown, where: Place | undefined, scope: TemplateScope): unknown {
     try {
-      return toPlainNumber(this.#template(this.#marked('', value)));
+      return toPlainNumber(templatedValue(this.#marked('', value), scope));
     } catch (error) {
       throw this.#toFleetError(error, { expression: quotable('', value), where });
     }
@@ -380,8 +412,8 @@ export class HostVariables implements Variables {
 }
 
 /** A value of a playbook or a loop, which may be a number such as `1.0`. */
-function written(value: unknown): Pick<WrittenValue, 'value' | 'isWholeFloat'> {
-  return value instanceof WholeFloat ? { value: value.value, isWholeFloat: true } : { value };
+function written(value: unknown, where: Place | undefined): WrittenValue {
+  return value instanceof WholeFloat ? { value: value.value, isWholeFloat: true, where } : { value, where };
 }
 
 function asTyped({ value, isWholeFloat }: WrittenValue): unknown {

@@ -1,5 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
-import { kept } from '../../core/once-per.ts';
+import { kept, oncePer } from '../../core/once-per.ts';
 import type { Become, Connection } from '../../ssh/connection.ts';
 import { REFUSED_FOR_MS } from '../../ssh/errors.ts';
 import type { EmitEvent } from '../event.ts';
@@ -8,6 +8,9 @@ import type { Host } from '../fleet.ts';
 import type { TaskBecome } from '../play.ts';
 import { ActionClock } from './action-clock.ts';
 import { HostSession } from './host-session.ts';
+
+/** For queries and actions outside of tasks. */
+export const asRoot = { enabled: true } as const;
 
 /** How hosts are reached. Made by `access.ts`. */
 export interface OpenConnection {
@@ -21,13 +24,16 @@ export interface OpenConnection {
   hasJumpHost?(host: string): Promise<boolean>;
 }
 
+/** Each task has its own object, but few differ. */
+const textOf = oncePer((become: TaskBecome) => JSON.stringify(become));
+
 /** All sessions of a run: one connection per host, one session per host and user. */
 export class Sessions {
   readonly clock = new ActionClock();
   /** By host, then by the user that they become. */
   readonly #sessions = new Map<string, Map<string, HostSession>>();
   /** The same sessions by the `become` of a task, because they are looked up for every query. */
-  readonly #byBecome = new Map<TaskBecome | undefined, Map<string, HostSession>>();
+  readonly #byBecome = new Map<string, Map<string, HostSession>>();
   readonly #connections = new Map<string, Promise<Connection>>();
   /** Hosts that were unreachable at the first attempt, and why. Each further attempt could take as long as the connect timeout. */
   readonly #unreached = new Map<string, unknown>();
@@ -45,7 +51,7 @@ export class Sessions {
   }
 
   of(host: Host['name'], task: TaskBecome | undefined): HostSession {
-    const ofTask = kept(this.#byBecome, task, () => new Map());
+    const ofTask = kept(this.#byBecome, task === undefined ? '' : textOf(task), () => new Map());
     return kept(ofTask, host, () => this.#create(host, task));
   }
 

@@ -1,9 +1,10 @@
 import { FleetError } from '../../core/errors.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import { pause } from '../hosts/interruption.ts';
+import { asRoot } from '../hosts/sessions.ts';
 import type { RunContext } from '../tasks/run-context.ts';
 import type { RolloutWave, WaveGate, WavePause } from '../waves.ts';
-import { asRoot, type BetweenWaves } from './between-waves.ts';
+import type { BetweenWaves } from './between-waves.ts';
 import { rolloutPaused } from './error-codes.ts';
 
 /** Waits for the gates of a wave, then pauses if the wave has a pause. @throws FleetError PAUSED, or the error of `settle` */

@@ -9,13 +9,11 @@ import { storeWaitResult, waitUntilHolds } from '../facts/wait.ts';
 import { valueIn } from '../hosts/fact-store.ts';
 import { asHostError, isUnreachable } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
+import { asRoot } from '../hosts/sessions.ts';
 import type { Play } from '../play.ts';
 import type { Notice } from '../step.ts';
 import type { RunContext } from '../tasks/run-context.ts';
 import type { RolloutRun, WaveGate } from '../waves.ts';
-
-/** The queries of a rollout run as root. */
-export const asRoot = { enabled: true } as const;
 
 const actionDeadlineMs = 60_000;
 

@@ -4,13 +4,14 @@ import type { Event } from '../event.ts';
 import type { Host } from '../fleet.ts';
 import { valueIn } from '../hosts/fact-store.ts';
 import { isUnreachable } from '../hosts/host-error.ts';
+import { asRoot } from '../hosts/sessions.ts';
 import type { Play } from '../play.ts';
 import { runBatch } from '../tasks/batch-run.ts';
 import { lookAhead, type QueryGroup } from '../tasks/look-ahead.ts';
 import type { RunContext } from '../tasks/run-context.ts';
 import type { Rollout, RolloutInput, RolloutWave, WaveSource } from '../waves.ts';
 import { afterWave } from './after-wave.ts';
-import { asRoot, type BetweenWaves } from './between-waves.ts';
+import type { BetweenWaves } from './between-waves.ts';
 import { hostLeftOut, hostsInNoWave, notSettled } from './error-codes.ts';
 import { type Preview, preview, replay } from './preview.ts';
 
@@ -166,7 +167,7 @@ export class Rolling {
         if (failed !== undefined && (!this.#initialHosts.includes(host) || isUnreachable(failed, host)))
           return undefined;
         return valueIn(
-          context.predictions.of(host).get(fact.key) ??
+          context.predictions.on(host)?.get(fact.key) ??
             (await context.sessionOf(host, asRoot).ask([fact])).get(fact.key),
         );
       },

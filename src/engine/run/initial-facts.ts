@@ -4,6 +4,7 @@ import { valueIn } from '../hosts/fact-store.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Sessions } from '../hosts/sessions.ts';
+import { asRoot } from '../hosts/sessions.ts';
 import { type LockState, lockState } from '../locks/lock-state.ts';
 import { hasOldWork } from '../locks/old-work.ts';
 import { worksOnItsHosts } from '../tasks/entries.ts';
@@ -81,7 +82,7 @@ export class InitialFacts {
     for (const connection of connecting.values()) connection.catch(() => {});
     let queries = 0;
     const recordsOf = (session: HostSession): readonly Fact<unknown>[] =>
-      recorder?.hosts.includes(session.host) && session === this.sessions.of(session.host, { enabled: true })
+      recorder?.hosts.includes(session.host) && session === this.sessions.of(session.host, asRoot)
         ? recorder.facts
         : [];
     // With `oneByOne` the look-ahead only determines which hosts are needed, and which may be down.

@@ -6,6 +6,7 @@ import { orElse } from '../../core/or-else.ts';
 import { type ControlFact, type EachQuery, type Fact, factAsked, hostsAsked } from '../fact.ts';
 import type { Host, Variables } from '../fleet.ts';
 import type { HostSession } from '../hosts/host-session.ts';
+import { asRoot } from '../hosts/sessions.ts';
 import type { DynamicInclude, Entry, Play, Task, TaskBecome } from '../play.ts';
 import type { WaveSource } from '../waves.ts';
 import { passesOf } from './loop.ts';
@@ -45,33 +46,37 @@ export async function* lookAhead(
   const control = new Map<string, ControlFact<unknown>>();
   /** Whether the first task that needs a host waits for it. */
   const awaited = new Map<string, boolean>();
-  /** Queries on several hosts that were added already. A step may give all hosts the same one. */
-  const added = new WeakMap<EachQuery<unknown>, TaskBecome | undefined>();
+  /** The users as which a query on several hosts was added already. A step may give all hosts the same one. */
+  const added = oncePer((_query: EachQuery<unknown>) => new Set<TaskBecome | undefined>());
   const add = (session: HostSession, fact: Fact<unknown>): void => {
     const keys = kept(known, session, () => new Set());
     if (keys.has(fact.key)) return;
     keys.add(fact.key);
     kept(waiting, session, () => []).push(fact);
   };
-  const want = ({ task, stepQueries }: ReadyTask, host: Host): void => {
+  const noteIfAwaited = ({ task, stepQueries }: ReadyTask, host: Host): void => {
     const aboutHost = Object.values(stepQueries).filter(
       (asked) => asked.of !== 'control' && hostsAsked(asked, host.name).includes(host.name),
     );
-    if (!awaited.has(host.name) && (aboutHost.length > 0 || task.step.readsOnly !== true))
+    if (aboutHost.length > 0 || task.step.readsOnly !== true)
       awaited.set(
         host.name,
         aboutHost.some(({ of }) => of === 'attempt'),
       );
+  };
+  const want = (ready: ReadyTask, host: Host): void => {
+    const { task, stepQueries } = ready;
+    if (!awaited.has(host.name)) noteIfAwaited(ready, host);
     // Unlike `Decider`, this allocates no object per query and host: some steps query all hosts from every host.
     for (const asked of Object.values(stepQueries)) {
       if (asked.of === 'control') {
         control.set(asked.fact.key, asked.fact);
         continue;
       }
-      if (asked.of === 'each' && added.has(asked) && added.get(asked) === task.become) continue;
+      if (asked.of === 'each' && added(asked).has(task.become)) continue;
       for (const name of hostsAsked(asked, host.name))
         add(context.sessionOf(name, task.become), factAsked(asked, name));
-      if (asked.of === 'each') added.set(asked, task.become);
+      if (asked.of === 'each') added(asked).add(task.become);
     }
   };
   const variablesOf = oncePer((play: Play) => playVariables(context, play, play.hosts));
@@ -83,7 +88,7 @@ export async function* lookAhead(
   for (const play of plays) {
     if (play.strategy !== 'rolling') continue;
     for (const [host, facts] of waves?.look(play) ?? [])
-      for (const fact of facts) add(context.sessionOf(host, { enabled: true }), fact);
+      for (const fact of facts) add(context.sessionOf(host, asRoot), fact);
   }
   const hosts = [...new Map(plays.flatMap((play) => play.hosts.map((host) => [host.name, host]))).values()];
   const isLeader = ({ name }: Host): boolean => leaders.includes(name);

@@ -1,15 +1,17 @@
-import { isDict } from '../../core/dict.ts';
-import { cacheByString, oncePer } from '../../core/once-per.ts';
+import { oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
 import { Secret, secretsIn } from '../../core/secret.ts';
-import { holdsFloats, withFloats } from '../../core/whole-float.ts';
+import { SharedResults } from '../../core/shared-results.ts';
+import { withFloats } from '../../core/whole-float.ts';
 import { ask, type Queries, withCorrections } from '../fact.ts';
-import type { Fleet, Host, Variables } from '../fleet.ts';
-import type { Task } from '../play.ts';
-import type { AnyStep, HostView } from '../step.ts';
+import type { Fleet, Host, Rendering, Variables } from '../fleet.ts';
+import { type Task, writtenTask } from '../play.ts';
+import type { CheckArgs, HostView } from '../step.ts';
 import { type PathFact, pathFacts } from './host-paths.ts';
 import type { LoopItem } from './loop.ts';
 import type { RunContext } from './run-context.ts';
+
+type StepQueries = Queries<Record<string, unknown>>;
 
 /** The fields that identify a task on a host in events. */
 export interface NamedTask {
@@ -29,7 +31,7 @@ export interface NamedTask {
 export interface ReadyTask extends NamedTask {
   readonly args: unknown;
   readonly view: HostView;
-  readonly stepQueries: Queries<Record<string, unknown>>;
+  readonly stepQueries: StepQueries;
   /** What the host must report before the paths in `args` are absolute. Until then these are the `stepQueries`. */
   readonly pathFacts: readonly PathFact[];
   readonly scope: Variables;
@@ -37,7 +39,7 @@ export interface ReadyTask extends NamedTask {
   readonly attempt: number;
 }
 
-/** Templates and checks the arguments of a task, and asks its step which facts it needs. No I/O. */
+/** Templates and checks the arguments of a task, and asks its step which facts it needs. No I/O. Hosts with the same values share all three. */
 export function prepare(
   named: NamedTask,
   host: Host,
@@ -48,9 +50,13 @@ export function prepare(
 ): ReadyTask {
   const { step, args: written, where, searchPath } = named.task;
   const vars = step.takesWritten ? (scope.asWritten?.() ?? scope) : scope;
-  const templated = vars.template(written, where);
-  const given = step.module?.args?.keepFloats === true ? withFloats(templated) : templated;
-  const { args, secrets } = checked(context, named.task, given);
+  // A custom step might modify its arguments, or keep state.
+  const rendering =
+    context.oneByOne || step.takesWritten ? undefined : vars.templateArguments?.(writtenTask(named.task));
+  const { args, secrets, forPaths, queries } =
+    rendering === undefined
+      ? checked(context.checkArgs, named.task, vars.template(written, where))
+      : checkedOnce(context.checkArgs)(rendering, named.task);
   const { fleet, decrypt } = context;
   const view: HostView = {
     name: host.name,
@@ -62,7 +68,7 @@ export function prepare(
     environment: () => environmentOf(named.task, scope),
     rescued: context.knownStateOf(host.name)?.rescued?.toFault(),
   };
-  const forPaths = pathFacts(step, args);
+  const look = (host: HostView): StepQueries => withCorrections(step.look(args, host));
   return {
     task: named.task,
     name: named.name,
@@ -73,7 +79,7 @@ export function prepare(
     view,
     stepQueries:
       forPaths.length === 0
-        ? withCorrections(step.look(args, view))
+        ? (queries?.of(view, look) ?? look(view))
         : Object.fromEntries(forPaths.map((fact) => [fact.key, ask(fact)])),
     pathFacts: forPaths,
     scope,
@@ -85,35 +91,26 @@ export function prepare(
 interface CheckedArguments {
   readonly args: unknown;
   readonly secrets: readonly Secret[];
+  readonly forPaths: readonly PathFact[];
+  /** The results of the step's `look` with these arguments. */
+  readonly queries?: SharedResults<HostView, StepQueries>;
 }
 
-/** By run, step and JSON of the arguments. */
-const checkedByText = oncePer((_checkArgs: RunContext['checkArgs']) =>
-  oncePer((_step: AnyStep) => cacheByString((): { checked?: CheckedArguments } => ({}))),
+function checked(checkArgs: CheckArgs, { step, where }: Task, templated: unknown): CheckedArguments {
+  const given = step.module?.args?.keepFloats === true ? withFloats(templated) : templated;
+  const args = checkArgs(step, given, where);
+  return { args, secrets: secretsIn(given), forPaths: pathFacts(step, args) };
+}
+
+/** By run and rendered arguments. */
+const checkedOnce = oncePer((checkArgs: CheckArgs) =>
+  oncePer(
+    ({ value }: Rendering, task: Task): CheckedArguments => ({
+      ...checked(checkArgs, task, value),
+      queries: new SharedResults({ parts: ['vars'] }),
+    }),
+  ),
 );
-
-/** Checks arguments. Most hosts have the same few plain values, which are checked once. A custom step might modify them. */
-function checked(
-  { checkArgs, oneByOne }: Pick<RunContext, 'checkArgs' | 'oneByOne'>,
-  { step, where }: Task,
-  given: unknown,
-): CheckedArguments {
-  const check = (): CheckedArguments => ({ args: checkArgs(step, given, where), secrets: secretsIn(given) });
-  if (oneByOne || step.takesWritten || !isPlain(given)) return check();
-  const known = checkedByText(checkArgs)(step)(JSON.stringify(given ?? null));
-  known.checked ??= check();
-  return known.checked;
-}
-
-/** Whether the JSON of these arguments is short and identifies them. */
-function isPlain(given: unknown): boolean {
-  if (given === undefined || given === null) return true;
-  const isScalar = (value: unknown): boolean =>
-    typeof value === 'string'
-      ? value.length <= 200
-      : typeof value === 'boolean' || Number.isSafeInteger(value);
-  return isDict(given) && !holdsFloats(given) && Object.values(given).every(isScalar);
-}
 
 /** A prepared task with the arguments in which its paths are absolute. */
 export function withArguments(ready: ReadyTask, args: unknown): ReadyTask {

@@ -2,7 +2,7 @@ import { isDict } from '../../core/dict.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { Secret } from '../../core/secret.ts';
 import type { Variables } from '../fleet.ts';
-import type { DynamicInclude, Task } from '../play.ts';
+import { type DynamicInclude, type Task, writtenTask } from '../play.ts';
 
 /** Which variables the templates of a task read, found by looking for names in its text. */
 
@@ -71,11 +71,7 @@ const mentionsOfTask = oncePer((task: Templated): Mentions => {
 
 /** Whether `is` is true for the templates of a task, or for those of a variable that they refer to. */
 function mentions(task: Templated, scope: Variables, is: (found: Mentions) => boolean): boolean {
-  return leadsTo(
-    mentionsOfTask(task.kind === 'task' ? (task.origin ?? task.unrendered ?? task) : task),
-    scope,
-    is,
-  );
+  return leadsTo(mentionsOfTask(task.kind === 'task' ? writtenTask(task) : task), scope, is);
 }
 
 function leadsTo(own: Mentions, scope: Variables, is: (found: Mentions) => boolean): boolean {

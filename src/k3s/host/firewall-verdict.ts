@@ -10,7 +10,7 @@ import { type HostView, type Refuse, refuse, viewOf } from '../../engine/step.ts
 import { hasK3sUnit, type K3sFirewalld, k3sFirewalld, managedPrefix } from '../facts/firewall.ts';
 import { defaultOf } from '../inventory/variables.ts';
 import { isLoopback, loadBalancerOf } from '../node/api-address.ts';
-import { k3sNode } from '../node/node.ts';
+import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import { containsNetwork } from '../rules/network-needs.ts';
 import { type ClosedPaths, closedPaths, type Filter } from './facts/closed-paths.ts';
@@ -55,11 +55,11 @@ export const firewallFacts = {
   },
 };
 
-export function closedPathsOn(name: string, fleet: Fleet): Fact<ClosedPaths> {
-  const host = fleet.hosts.get(name);
-  if (host === undefined) throw new Error(`${name} is not in the inventory`);
-  const { role, cluster } = k3sNode(viewOf(host, fleet));
-  return closedPathsOf(role === 'agent' ? (cluster.agents[0] ?? host) : host, fleet);
+/** All agents try the same paths. */
+export function closedPathsOn(node: K3sNodeView, fleet: Fleet): Fact<ClosedPaths> {
+  const host = node.role === 'agent' ? node.cluster.agents[0] : fleet.hosts.get(node.host);
+  if (host === undefined) throw new Error(`${node.host} is not in the inventory`);
+  return closedPathsOf(host, fleet);
 }
 
 const closedPathsOf = oncePer((host: Host, fleet: Fleet): Fact<ClosedPaths> => {

@@ -70,7 +70,7 @@ export const k3sFirewallStep = k3sStep<typeof args, Observed>({
     return {
       ...firewalls,
       ufwIpv6: read(ufwFiltersIpv6),
-      closedPaths: read(closedPathsOn(host.name, host.fleet)),
+      closedPaths: read(closedPathsOn(node, host.fleet)),
       ...(virtualAddresses(cluster).length === 0 ? {} : { ufwVrrp: read(ufwSupportsVrrp) }),
       addresses: askNodes(isUnset ? withServers(companions(host), cluster) : cluster.nodes, nodeAddresses),
       ports: askKeptPorts(node),

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Variable } from '../../ansible/inventory/variable-kinds.ts';
 import { usageError } from '../../core/errors.ts';
-import { oncePer } from '../../core/once-per.ts';
 import { ifReadable } from '../../core/or-else.ts';
-import type { Host } from '../../engine/fleet.ts';
+import { derivedFrom } from '../../core/shared-results.ts';
+import { type Host, oncePerScope } from '../../engine/fleet.ts';
 import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import { parseApiEndpoint } from '../rules/api-endpoint.ts';
 import type { Role } from '../rules/paths.ts';
@@ -48,10 +48,10 @@ const fields = Object.entries<Variable>(k3sVariables).flatMap(([name, variable])
  * @throws FleetError when a variable has the wrong type or cannot be templated; it names the variable, the host and the place.
  */
 export function settingsOf(host: Pick<Host, 'name' | 'vars'>): NodeSettings {
-  return settingsOfVariables(host.vars, host as Host);
+  return derivedFrom(host as Host, settingsOfHost);
 }
 
-const settingsOfVariables = oncePer((_vars: Host['vars'], host: Host) => readSettings(host));
+const settingsOfHost = oncePerScope(readSettings);
 
 /** Only the settings that are lazy or come from several variables are named here. */
 function readSettings(host: Host) {

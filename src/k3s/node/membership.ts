@@ -115,8 +115,8 @@ export function observedServers(
 
 /** The addresses of the other servers; for a single server, those of its agents. */
 function otherAddresses(host: HostView): readonly string[] {
-  const { cluster } = k3sNode(host);
-  const servers = cluster.servers.filter(({ name }) => name !== host.name);
+  const { cluster, role } = k3sNode(host);
+  const servers = cluster.servers.filter(({ name }) => role === 'agent' || name !== host.name);
   const others =
     servers.length > 0 ? servers : cluster.agents.filter(({ name }) => name !== host.name).slice(0, 5);
   return others.map((other) => addressOf(other)).filter((address) => isIPv4(address));

@@ -1,7 +1,8 @@
 import { FleetError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
+import { derivedFrom, SharedResults } from '../../core/shared-results.ts';
 import { splitWords } from '../../core/words.ts';
-import type { Host } from '../../engine/fleet.ts';
+import { type Fleet, type Host, oncePerScope } from '../../engine/fleet.ts';
 import { connectionSettingsOf } from '../../engine/hosts/connection-settings.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
@@ -28,11 +29,21 @@ export type { K3sNodeView };
 
 /** @throws FleetError NOT_A_K3S_NODE for a host in neither the server nor the agent group */
 export function k3sNode(host: HostView): K3sNodeView {
-  return nodeOfVariables(host.vars, host);
+  return derivedFrom(host, nodeOfHost, nodeParts);
+}
+
+const nodeParts = ['settings'];
+
+/** A function of a node that runs once for all nodes of an inventory from which it reads the same values. */
+export function sharedByNodes<Result>(
+  compute: (node: K3sNodeView, fleet: Fleet) => Result,
+): (host: Host, fleet: Fleet) => Result {
+  const resultsOf = oncePer((_fleet: Fleet) => new SharedResults<K3sNodeView, Result>({ parts: nodeParts }));
+  return (host, fleet) => resultsOf(fleet).of(k3sNode(viewOf(host, fleet)), (node) => compute(node, fleet));
 }
 
 /** Cached per host, because every step needs it, also for other nodes. */
-const nodeOfVariables = oncePer((_vars: HostView['vars'], host: HostView): K3sNodeView => {
+const nodeOfHost = oncePerScope((host: HostView): K3sNodeView => {
   const cluster = clusterContaining(host.fleet, host.name);
   const isServer = cluster?.servers.some(({ name }) => name === host.name) === true;
   if (cluster === undefined) {

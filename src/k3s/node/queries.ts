@@ -68,8 +68,8 @@ export function namedRelease({ settings }: K3sNodeView): ControlFact<K3sVersion>
 
 /** The node's desired version. A channel never causes a downgrade: see `notOlder`. */
 export function askRelease(node: K3sNodeView): ControlQuery<K3sVersion> {
+  if (!isChannel(node.settings.k3sVersion)) return askControl(namedRelease(node));
   const { host, servers, settings, peer } = node;
-  if (!isChannel(settings.k3sVersion)) return askControl(namedRelease(node));
   const alike = servers.filter((name) => peer(name).settings.k3sVersion === settings.k3sVersion);
   return askCorrected(
     namedRelease(node),
@@ -94,7 +94,7 @@ export function ownNodeOf(node: K3sNodeView): Fact<K3sNodes> {
 
 /** Queries the host name and each server's node list. Without servers, the agent reads only its own Node. */
 export function askNodes(node: K3sNodeView) {
-  const { servers, host } = node;
-  const nodes = servers.length === 0 ? askEach([host], ownNodeOf(node)) : askEach(servers, k3sNodes);
+  const { servers } = node;
+  const nodes = servers.length === 0 ? askEach([node.host], ownNodeOf(node)) : askEach(servers, k3sNodes);
   return { hostName: askIdentity(node), nodes };
 }

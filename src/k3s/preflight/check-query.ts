@@ -1,8 +1,7 @@
-import { oncePer } from '../../core/once-per.ts';
 import type { ControlFact, Fact } from '../../engine/fact.ts';
-import type { Fleet, Host } from '../../engine/fleet.ts';
-import { type HostView, viewOf } from '../../engine/step.ts';
-import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import type { Fleet } from '../../engine/fleet.ts';
+import type { HostView } from '../../engine/step.ts';
+import { type K3sNodeView, k3sNode, sharedByNodes } from '../node/node.ts';
 
 /**
  * A query of a preflight check: a fact, or a function that makes one from the settings of a node. `fleet up` runs the fact of each node
@@ -22,14 +21,14 @@ interface PerNode<Value> {
   readonly perNode: (host: string, fleet: Fleet) => Fact<Value>;
 }
 
-/** A query that runs on each node only with that node's settings. Cached, because every node needs the queries of all nodes. */
-export function perNode<Value>(make: (node: K3sNodeView) => Fact<Value>): PerNode<Value> {
-  const cached = oncePer((host: Host, fleet: Fleet) => make(k3sNode(viewOf(host, fleet))));
+/** A query that runs on each node only with that node's settings. */
+export function perNode<Value>(make: (node: K3sNodeView, fleet: Fleet) => Fact<Value>): PerNode<Value> {
+  const shared = sharedByNodes(make);
   return {
     perNode(name, fleet) {
       const host = fleet.hosts.get(name);
       if (host === undefined) throw new Error(`${name} is not in the inventory`);
-      return cached(host, fleet);
+      return shared(host, fleet);
     },
   };
 }

@@ -33,7 +33,7 @@ export const firewallQueries = {
   nftables: perNode((node) => factsOf(node).nftables),
   ufwIpv6: ufwFiltersIpv6,
   ufwVrrp: ufwSupportsVrrp,
-  closedPaths: { perNode: closedPathsOn },
+  closedPaths: perNode(closedPathsOn),
   nodeAddresses,
   fleetConfig: contentOf(fleetConfigPath),
 };

@@ -69,7 +69,7 @@ function joinNames(node: K3sNodeView): readonly string[] {
   const endpoint = balancedEndpoint(node.settings, node.cluster);
   const addresses = serverAddresses(node);
   if (node.role === 'agent') return endpoint === undefined ? addresses : [endpoint];
-  const position = node.servers.findIndex((name) => node.peer(name) === node);
+  const position = node.servers.indexOf(node.host);
   // The first server bootstraps the cluster.
   if (position <= 0) return [];
   return [...(endpoint === undefined ? [] : [endpoint]), ...addresses].filter(

@@ -37,8 +37,9 @@ export const k3sPreflightStep = nodeStep<Observed>({
     const nodes = companions(host);
     const asked = queries.map(([name, query]) => {
       if ('onControl' in query) return [name, askControl(query.onControl(node))];
-      const factFor = 'perNode' in query ? (other: string) => query.perNode(other, host.fleet) : undefined;
-      return [name, askNodes(nodes, factOf(query, host), factFor)];
+      if (!('perNode' in query)) return [name, askNodes(nodes, factOf(query, host))];
+      const factFor = (other: string) => query.perNode(other, host.fleet);
+      return [name, askNodes(nodes, factFor((nodes[0] ?? host).name), factFor)];
     });
     return { ...Object.fromEntries(asked), release: askRelease(node) };
   },

@@ -52,7 +52,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     records: askEach(node.servers, rolloutRecord),
     hostName: askIdentity(node),
     nodes: askEach(
-      node.servers.filter((server) => server !== host.name),
+      node.servers.filter((server) => node.role === 'agent' || server !== host.name),
       k3sNodes,
     ),
   }),

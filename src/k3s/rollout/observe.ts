@@ -16,7 +16,7 @@ import { preparedHostName } from '../host/preparation.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { expiredAuthority, expiredCertificates } from '../node/certificate-renewal.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName } from '../node/node.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName, sharedByNodes } from '../node/node.ts';
 import { ownNodeOf } from '../node/queries.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import type { ObservedCluster, ObservedHost, ObservedNode } from '../planner/cluster-plan.ts';
@@ -39,8 +39,7 @@ export function observedHosts({ nodes, servers }: Cluster, play: Play): readonly
 }
 
 /** The facts that `observe` needs from a host. The node steps query them too, so they cost no extra round trip. */
-export function queriesFor(host: Host, fleet: Fleet): readonly Fact<unknown>[] {
-  const node = k3sNode(viewOf(host, fleet));
+export const queriesFor = sharedByNodes((node): readonly Fact<unknown>[] => {
   const { role, settings } = node;
   const ofBoth = [
     nodeIdentity(settings.k3sServerLocation),
@@ -50,7 +49,7 @@ export function queriesFor(host: Host, fleet: Fleet): readonly Fact<unknown>[] {
   ];
   if (node.servers.length === 0) return [...ofBoth, ownNodeOf(node)];
   return role === 'agent' ? ofBoth : [...ofBoth, serverData(settings.k3sServerLocation), k3sNodes];
-}
+});
 
 /** Unreachable hosts are missing from the result. */
 export async function observe(cluster: Cluster, fleet: Fleet, outlook: RolloutInput): Promise<Observation> {

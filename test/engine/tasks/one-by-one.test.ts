@@ -74,14 +74,16 @@ describe('one by one, a variable is rendered', () => {
 });
 
 describe('one by one', () => {
-  it('equal arguments are checked for each task', async () => {
-    const checks = async (mode: Mode, tasks: number): Promise<number> => {
+  it('equal arguments are checked for each host', async () => {
+    const checks = async (mode: Mode, hosts: readonly string[]): Promise<number> => {
       let count = 0;
-      const playbook = play('- debug: {msg: same}\n'.repeat(tasks));
-      await applied(await here(), playbook, { ...mode, onCheckArgs: () => void count++ });
+      const playbook = play('- debug: {msg: same}');
+      await applied(await here(), playbook, { ...mode, hosts, onCheckArgs: () => void count++ });
       return count;
     };
-    const more = await inBothModes(async (mode) => (await checks(mode, 2)) > (await checks(mode, 1)));
+    const more = await inBothModes(
+      async (mode) => (await checks(mode, ['a', 'b'])) > (await checks(mode, ['a'])),
+    );
     expect(more).toEqual({ fast: false, oneByOne: true });
   });
 

@@ -1,6 +1,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Host } from '../../../src/engine/fleet.ts';
+import { viewOf } from '../../../src/engine/step.ts';
 import { pathsText } from '../../../src/k3s/host/firewall-paths.ts';
 import { closedPathsOn } from '../../../src/k3s/host/firewall-verdict.ts';
+import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { type FakeFleet, startNodes } from '../../fleet/nodes.ts';
 import { on } from '../../up/lab.ts';
 import { type Nodes, nodesOf } from '../rules/inventory-of.ts';
@@ -98,7 +101,7 @@ test.each<[string, string, Record<string, string | undefined>, Nodes['vars']?]>(
   ],
 ])('%s', async (_name, rules, closed, vars = {}) => {
   const { fleet } = (await nodesOf({ servers: ['s1', 's2'], vars }))('s1');
-  const fact = closedPathsOn('s1', fleet);
+  const fact = closedPathsOn(k3sNode(viewOf(fleet.hosts.get('s1') as Host, fleet)), fleet);
   const stdout = await on(
     { nodes },
     'server-1',
