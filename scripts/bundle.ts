@@ -2,6 +2,7 @@ import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { chunkLayers } from './chunk-layers.ts';
 import { bundledFiles, packagesOf } from './licenses/bundled-packages.ts';
 import { documentsOf, writeDocuments } from './licenses/documents.ts';
 
@@ -106,9 +107,8 @@ const minified = {
 export async function bundle(dist: string): Promise<{ readonly files: number; readonly bytes: number }> {
   rmSync(dist, { recursive: true, force: true });
   // One build, so that the command and a custom step that imports the library share each class.
-  const { metafile } = await build({
+  const options = {
     ...common,
-    ...minified,
     entryPoints: {
       fleet: 'src/cli/main.ts',
       index: 'src/index.ts',
@@ -119,8 +119,14 @@ export async function bundle(dist: string): Promise<{ readonly files: number; re
     outdir: dist,
     splitting: true,
     chunkNames: 'chunks/[name]-[hash]',
-    plugins: [nativeBinding, listsAsData, prebuiltPageScript],
     metafile: true,
+  } as const satisfies BuildOptions;
+  const plugins = [nativeBinding, listsAsData, prebuiltPageScript];
+  const { metafile: imports } = await build({ ...options, plugins, write: false });
+  const { metafile } = await build({
+    ...options,
+    ...minified,
+    plugins: [...plugins, chunkLayers(root, imports)],
   });
   chmodSync(join(dist, 'fleet.js'), 0o755);
   // The path of the command until it became an ES module. Scripts that run the unpacked package without npm name it.

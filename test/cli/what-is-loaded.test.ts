@@ -34,6 +34,22 @@ test.each([
   expect(bytes).toBeLessThan(100_000);
 });
 
+test('`fleet plan` loads a few dozen files, and `fleet ping` none of the steps', () => {
+  const inventory = join(emptyFolder(), 'hosts.yml');
+  writeFileSync(
+    inventory,
+    `server: {hosts: {one: {ansible_host: 127.0.0.1, ansible_port: 1}}}
+all: {vars: {k3s_version: v1.36.3+k3s1, token: a-long-enough-token, airgap_dir: ${emptyFolder()}}}`,
+  );
+  const [plan = [], ping = []] = ['plan', 'ping'].map((name) =>
+    loadedFiles([name, '-i', inventory], { code: 1 }),
+  );
+  const hasSteps = (files: readonly URL[]) =>
+    files.some((file) => readFileSync(file, 'utf8').includes('k3s_restore_aside'));
+  expect(plan.length).toBeLessThan(50);
+  expect([hasSteps(plan), hasSteps(ping)]).toEqual([true, false]);
+});
+
 test('only --queue loads BullMQ and the client of Redis', () => {
   const folder = emptyFolder();
   const inventory = join(folder, 'clusters');
