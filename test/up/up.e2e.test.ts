@@ -1,8 +1,9 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { apiReady, k3sNodes } from '../../src/k3s/facts/nodes.ts';
-import { binaryPath } from '../../src/k3s/rules/paths.ts';
+import type { Fact } from '../../src/engine/fact.ts';
+import { agentNode, apiReady, k3sNodes } from '../../src/k3s/facts/nodes.ts';
+import { binaryPath, defaultDataFolder } from '../../src/k3s/rules/paths.ts';
 import { defaultK3sVersion, realReleases } from '../fleet/k3s-artifacts.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import {
@@ -106,6 +107,18 @@ describe('one server and two agents', () => {
     const many = await read();
     await there(`delete node ${names.join(' ')}`);
     expect([many.by, many.nodes.length]).toEqual(['kubectl', 11]);
+  });
+
+  test("an agent's Node and the readiness of the API are read with curl, or else with kubectl", async () => {
+    const byEachTool = (host: string, { sh, parse }: Fact<unknown>) =>
+      Promise.all(
+        [sh.text.replaceAll(`${binaryPath} kubectl`, 'false'), `curl() { return 127; }\n${sh.text}`].map(
+          async (script) => parse(await lab.nodes.exec(lab.nodes.node(host), script)),
+        ),
+      );
+    const own = { nodes: [{ name: 'agent-2', ready: true, version: defaultK3sVersion }] };
+    expect(await byEachTool('agent-2', agentNode(defaultDataFolder))).toMatchObject([own, own]);
+    expect(await byEachTool('server-1', apiReady)).toEqual([true, true]);
   });
 
   test.skipIf(realReleases())(

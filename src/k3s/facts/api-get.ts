@@ -8,8 +8,20 @@ import { kubeconfigPath } from '../rules/paths.ts';
  * @param folder `server` in the k3s data directory
  */
 export function apiGet(folder: string, path: string): ShellScript {
-  const tls = `${folder}/tls`;
+  return curlGet(kubeconfigPath, `${folder}/tls`, 'client-admin', path);
+}
+
+/** Like `apiGet`, but on any node, with the credentials of its kubelet. */
+export function apiGetAsKubelet(dataFolder: string, path: ShellScript): ShellScript {
+  return curlGet(kubeletKubeconfig(dataFolder), `${dataFolder}/agent`, 'client-kubelet', path);
+}
+
+export function kubeletKubeconfig(dataFolder: string): string {
+  return `${dataFolder}/agent/kubelet.kubeconfig`;
+}
+
+function curlGet(kubeconfig: string, tls: string, client: string, path: string | ShellScript): ShellScript {
   // The API indents its answer to a client that calls itself curl.
-  return sh`{ api=; while read -r key value; do [ "$key" != server: ] || { api=$value; break; }; done < ${kubeconfigPath} &&
-  curl -q -sf -A fleet --noproxy '*' -m ${scaled(3)} --cacert ${`${tls}/server-ca.crt`} --cert ${`${tls}/client-admin.crt`} --key ${`${tls}/client-admin.key`} "$api"${path}; } 2> /dev/null`;
+  return sh`{ api=; while read -r key value; do [ "$key" != server: ] || { api=$value; break; }; done < ${kubeconfig} &&
+  curl -q -sf -A fleet --noproxy '*' -m ${scaled(3)} --cacert ${`${tls}/server-ca.crt`} --cert ${`${tls}/${client}.crt`} --key ${`${tls}/${client}.key`} "$api"${path}; } 2> /dev/null`;
 }

@@ -4,7 +4,7 @@ import type { Answer } from '../../ssh/connection.ts';
 import type { NodeMarks, Taint } from '../rules/node-marks.ts';
 import { binaryPath, defaultDataFolder, kubeconfigPath } from '../rules/paths.ts';
 import { isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
-import { apiGet } from './api-get.ts';
+import { apiGet, apiGetAsKubelet, kubeletKubeconfig } from './api-get.ts';
 import {
   identity,
   jsonAt,
@@ -162,13 +162,18 @@ const requireStarted = sh`[ -e ${kubeconfigPath} ] || [ -n "\${KUBECONFIG-}" ] |
 /** Whole Nodes have up to 50 kB. With more of them it pays to start kubectl, which prints only the fields in use. */
 const mostWholeNodes = 10;
 
+/** Ends the script if curl gets all Nodes in one response. */
+function wholeNodes(get: ShellScript): ShellScript {
+  return sh`if list=$(${get}); then
+  case $list in *'"continue":"'*) ;; '{'*'"NodeList"'*) printf '%s\\n' "$list"; exit 0 ;; esac
+fi`;
+}
+
 /** Queries the API of a server. */
 export const k3sNodes: Fact<K3sNodes> = {
   key: 'k3s:nodes',
   sh: sh`${requireStarted}
-if [ -z "\${KUBECONFIG-}" ] && list=$(${apiGet(`${defaultDataFolder}/server`, `/api/v1/nodes?limit=${mostWholeNodes}`)}); then
-  case $list in *'"continue":"'*) ;; '{'*'"NodeList"'*) printf '%s\\n' "$list"; exit 0 ;; esac
-fi
+${wholeNodes(sh`[ -z "\${KUBECONFIG-}" ] && ${apiGet(`${defaultDataFolder}/server`, `/api/v1/nodes?limit=${mostWholeNodes}`)}`)}
 ${nodesScript(raw(''))}`,
   parse: nodesIn,
   volatile: 'cluster',
@@ -179,18 +184,15 @@ ${nodesScript(raw(''))}`,
  * @param dataFolder of k3s
  */
 export function agentNode(dataFolder: string): Fact<K3sNodes> {
-  const selector = sh`"metadata.name=$(${certifiedNodeName(dataFolder)})"`;
   return {
     key: `k3s:node:${dataFolder}`,
     sh: sh`${requireJoined(dataFolder)}
-${nodesScript(sh`--kubeconfig ${kubeletKubeconfig(dataFolder)} --field-selector ${selector}`)}`,
+selector=metadata.name=$(${certifiedNodeName(dataFolder)})
+${wholeNodes(apiGetAsKubelet(dataFolder, sh`"/api/v1/nodes?fieldSelector=$selector"`))}
+${nodesScript(sh`--kubeconfig ${kubeletKubeconfig(dataFolder)} --field-selector "$selector"`)}`,
     parse: nodesIn,
     volatile: 'cluster',
   };
-}
-
-export function kubeletKubeconfig(dataFolder: string): string {
-  return `${dataFolder}/agent/kubelet.kubeconfig`;
 }
 
 function requireJoined(dataFolder: string): ShellScript {
@@ -268,11 +270,11 @@ function managedKeysIn(text: string | undefined): LabelsAndTaints['byFleet'] {
   return { labels: [labels].flat().map(String), taints: [taints].flat().map(String) };
 }
 
-/** `true` if the API of this server is ready, or else why not. Uses kubectl, because k3s refuses clients without a certificate. */
+/** `true` if the API of this server is ready, or else why not. */
 export const apiReady: Fact<true | string> = {
   key: 'k3s:readyz',
   sh: sh`${requireStarted}
-${kubectlGet(['--raw', '/readyz'])}`,
+{ [ -z "\${KUBECONFIG-}" ] && ${apiGet(`${defaultDataFolder}/server`, '/readyz')}; } || ${kubectlGet(['--raw', '/readyz'])}`,
   parse: (answer) =>
     answer.code === 0 && answer.stdout.trim() === 'ok'
       ? true

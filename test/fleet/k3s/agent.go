@@ -243,6 +243,7 @@ func (k *kubelet) connect(pair []byte) error {
 	}
 	dir := filepath.Join(k.dataDir, "agent")
 	writeFile(filepath.Join(dir, "client-kubelet.crt"), pair, 0o600)
+	writeFile(filepath.Join(dir, "client-kubelet.key"), pair, 0o600)
 	writeFile(filepath.Join(dir, "server-ca.crt"), k.sup.caPEM, 0o644)
 	writeFile(filepath.Join(dir, "kubelet.kubeconfig"), []byte(kubeletKubeconfig(k.base, dir)), 0o600)
 	pool := x509.NewCertPool()
@@ -277,7 +278,7 @@ users:
 - name: user
   user:
     client-certificate: %s/client-kubelet.crt
-    client-key: %s/client-kubelet.crt
+    client-key: %s/client-kubelet.key
 `, server, dir, dir, dir)
 }
 
