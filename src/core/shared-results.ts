@@ -74,7 +74,7 @@ export class SharedResults<Subject extends object, Result> {
 }
 
 /** Unlike `isDeepStrictEqual`, it minds the order of keys, and does not take two Secrets for equal. */
-function isSameData(one: unknown, other: unknown): boolean {
+export function isSameData(one: unknown, other: unknown): boolean {
   if (Object.is(one, other)) return true;
   if (holdsFloats(one) || holdsFloats(other)) return false;
   if (Array.isArray(one) && Array.isArray(other))

@@ -50,6 +50,11 @@ export interface Variables {
   test(expression: string | boolean, where?: Place): boolean;
 }
 
+/** The value of a variable that may change after `Variables.with`. Reading it counts as a read outside, like that of the clock. */
+export class ChangingValue {
+  constructor(public value: unknown) {}
+}
+
 export interface WrittenArguments {
   readonly args: unknown;
   readonly where?: Place;

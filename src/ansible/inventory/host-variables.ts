@@ -5,7 +5,7 @@ import { reveal, Secret } from '../../core/secret.ts';
 import { SharedResults } from '../../core/shared-results.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';
 import { withBigintsAsStrings } from '../../core/whole-number.ts';
-import type { Rendering, Variables, WrittenArguments } from '../../engine/fleet.ts';
+import { ChangingValue, type Rendering, type Variables, type WrittenArguments } from '../../engine/fleet.ts';
 import { asData } from '../../engine/tasks/as-data.ts';
 import { placeOf, type WrittenValue } from '../../engine/written-value.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
@@ -15,7 +15,7 @@ import { quotable, withSecretPlaces } from '../jinja/secretly.ts';
 import { renderFile, renderTemplate, testExpression } from '../jinja/template.ts';
 import { TemplateFile } from '../jinja/template-file.ts';
 import { isRenderedEmpty, isTemplate } from '../jinja/template-text.ts';
-import { drawCount } from '../jinja/unrepeatable.ts';
+import { drawCount, unrepeatable } from '../jinja/unrepeatable.ts';
 import { LazyMap, toPlainNumber } from '../jinja/value.ts';
 import { fileAccesses } from './control-machine.ts';
 import { deepFreeze } from './deep-freeze.ts';
@@ -413,6 +413,13 @@ export class HostVariables implements Variables {
 
 /** A value of a playbook or a loop, which may be a number such as `1.0`. */
 function written(value: unknown, where: Place | undefined): WrittenValue {
+  if (value instanceof ChangingValue)
+    return {
+      get value() {
+        return unrepeatable(value.value);
+      },
+      where,
+    };
   return value instanceof WholeFloat ? { value: value.value, isWholeFloat: true, where } : { value, where };
 }
 

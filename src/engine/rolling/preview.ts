@@ -40,6 +40,8 @@ export async function preview(context: RunContext, play: Play, host: Host): Prom
   await context.predictions.discarding(() =>
     new HostRun(trial, play, host, new Batch(trial, play, [host], 1)).run(),
   );
+  // The previews of all hosts stay in memory together.
+  state.lastScope = undefined;
   const { failed: error } = state;
   if (error === undefined) return { host, intents, events, state };
   return { host, intents, events, state, error, failsIn: failing[0] };

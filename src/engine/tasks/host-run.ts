@@ -20,7 +20,7 @@ import { Recursion } from './recursion.ts';
 import { Registered } from './register.ts';
 import { RoleProgress } from './role-progress.ts';
 import { type HostState, type RunContext, variablesChanged } from './run-context.ts';
-import { TaskScopes } from './scope.ts';
+import { currentScope } from './scope.ts';
 import { firstUnmet, provisionalTask, runsOnce } from './task-keywords.ts';
 import type { IncludedPass, Turn } from './turn.ts';
 
@@ -38,7 +38,6 @@ export class HostRun {
   readonly member: BatchMember;
   readonly #blocks: Blocks;
   readonly #state: HostState;
-  readonly #scopes: TaskScopes;
   readonly #tasks: HostTasks;
   readonly #handlers: Handlers;
   readonly #roles = new RoleProgress();
@@ -51,7 +50,6 @@ export class HostRun {
     private readonly batch: Batch,
   ) {
     this.#state = context.stateOf(host.name);
-    this.#scopes = new TaskScopes(context, play, host);
     const scopeOf: ScopeOf = (entry) => this.#scopeOf(entry);
     this.#handlers = new Handlers(batch.handlers, scopeOf);
     this.#tasks = new HostTasks(context, play, host, {
@@ -86,7 +84,10 @@ export class HostRun {
 
   #scopeOf(task: Task | DynamicInclude): Variables {
     const { play, published } = this.batch.variables;
-    return this.#scopes.of(
+    return currentScope(
+      this.context,
+      this.play,
+      this.host,
       task,
       play,
       this.#blocks.isPreviewRescue

@@ -1,5 +1,4 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { isDeepStrictEqual } from 'node:util';
 import { isTurnDue, turnEventLoop } from '../../core/event-loop.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
 import { orElse } from '../../core/or-else.ts';
@@ -13,7 +12,7 @@ import { passesOf } from './loop.ts';
 import { prepare, type ReadyTask } from './prepare.ts';
 import { isRecursive } from './recursion.ts';
 import type { RunContext } from './run-context.ts';
-import { playVariables, TaskScopes, taskScope } from './scope.ts';
+import { currentScope, playVariables, taskScope } from './scope.ts';
 import { firstUnmet, provisionalTask } from './task-keywords.ts';
 
 export type ScopeOf = (entry: Task | DynamicInclude) => Variables;
@@ -79,11 +78,10 @@ export async function* lookAhead(
       if (asked.of === 'each') added(asked).add(task.become);
     }
   };
-  const variablesOf = oncePer((play: Play) => playVariables(context, play, play.hosts));
   const ofPlays = plays.map((play) => ({
     play,
     names: new Set(play.hosts.map(({ name }) => name)),
-    alike: plays.find((other) => haveSameVariables(other, play)) ?? play,
+    variables: playVariables(context, play, play.hosts),
   }));
   for (const play of plays) {
     if (play.strategy !== 'rolling') continue;
@@ -93,10 +91,9 @@ export async function* lookAhead(
   const hosts = [...new Map(plays.flatMap((play) => play.hosts.map((host) => [host.name, host]))).values()];
   const isLeader = ({ name }: Host): boolean => leaders.includes(name);
   for (const host of [...hosts.filter((each) => !isLeader(each)), ...hosts.filter(isLeader)]) {
-    const scopesOf = oncePer((play: Play) => new TaskScopes(context, play, host));
-    for (const { play, names, alike } of ofPlays) {
+    for (const { play, names, variables } of ofPlays) {
       if (!names.has(host.name)) continue;
-      const scopeOf: ScopeOf = (task) => scopesOf(alike).of(task, variablesOf(alike));
+      const scopeOf: ScopeOf = (task) => currentScope(context, play, host, task, variables);
       for (const entry of play.tasks)
         for (const ready of foreseenTasks(entry, play, host, context, scopeOf)) {
           if (ready !== undefined) unlessFailing(() => want(ready, host));
@@ -167,17 +164,6 @@ export function* foreseenTasks(
       }
     }
   }
-}
-
-/** Except for `ansible_play_name`. A task whose queries depend on that asks them when its turn comes. */
-function haveSameVariables(one: Play, other: Play): boolean {
-  return (
-    one.fleet === other.fleet &&
-    one.varsFiles === other.varsFiles &&
-    one.hosts.length === other.hosts.length &&
-    one.hosts.every((host, index) => host === other.hosts[index]) &&
-    isDeepStrictEqual([one.vars, one.defaults], [other.vars, other.defaults])
-  );
 }
 
 /** The error is reported when the task's turn comes. */

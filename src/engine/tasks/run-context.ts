@@ -6,7 +6,7 @@ import type { SummarizeChange } from '../change-summary.ts';
 import type { EmitEvent } from '../event.ts';
 import type { ControlFacts } from '../facts/control-facts.ts';
 import type { Predictions } from '../facts/predicted-facts.ts';
-import type { Fleet } from '../fleet.ts';
+import type { ChangingValue, Fleet, Variables } from '../fleet.ts';
 import type { ActionClock } from '../hosts/action-clock.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Locks } from '../locks/locks.ts';
@@ -26,6 +26,14 @@ export interface HostState extends GatheredVariables {
   readonly presumed: Set<string>;
   /** Grows with each change of `facts`, `included` or `variables`: see `variablesChanged`. */
   revision: number;
+  /** See `currentScope`. */
+  lastScope?: {
+    readonly scope: Variables;
+    /** What it was made from, besides the `variables` of the play. */
+    readonly inputs: readonly unknown[];
+    readonly variables: Readonly<Record<string, unknown>>;
+    readonly playName: ChangingValue;
+  };
   failed?: FleetError;
   /** The error in `ansible_failed_result`. */
   rescued?: FleetError;

@@ -1,5 +1,6 @@
 import { kept, oncePer } from '../../core/once-per.ts';
-import { type Fleet, type Host, hostNamed, type Variables } from '../fleet.ts';
+import { isSameData } from '../../core/shared-results.ts';
+import { ChangingValue, type Fleet, type Host, hostNamed, type Variables } from '../fleet.ts';
 import type { Play, RoleVariables, Task } from '../play.ts';
 import type { RunContext } from './run-context.ts';
 
@@ -11,41 +12,50 @@ type TaskVariables = Pick<Task, 'vars' | 'defaults' | 'params' | 'loopVars'>;
 export const nonePublished: RoleVariables = { vars: {}, defaults: {} };
 
 /**
- * The variables that the tasks of a play see on one host. A scope remembers the values that it has rendered, and steps remember what
- * they derive from it. So consecutive tasks share a scope, as long as nothing has changed that its values could depend on.
+ * The variables that a task sees on one host. A scope remembers the values that it has rendered, and steps remember what they derive from
+ * it. So consecutive tasks share a scope, also in several plays, as long as nothing has changed that its values could depend on.
+ * @param variables from `playVariables`
+ * @param published by the roles of the play, once an include has added one
  */
-export class TaskScopes {
-  #last: { readonly inputs: readonly unknown[]; readonly scope: Variables } | undefined;
-
-  constructor(
-    private readonly context: RunContext,
-    private readonly play: Play,
-    private readonly host: Host,
-  ) {}
-
-  /**
-   * @param variables from `playVariables`
-   * @param published by the roles of the play, once an include has added one
-   */
-  of(task: TaskVariables, variables: Named, published = nonePublished): Variables {
-    const { context, play, host } = this;
-    const inputs = [
-      variables,
-      published,
-      context.stateOf(host.name).revision,
-      context.hostvars.revision,
-      ...[task.vars, task.defaults, task.params, task.loopVars].map(unlessEmpty),
-    ];
-    const last = context.oneByOne ? undefined : this.#last;
-    // A task may have changed the files of `vars_files`.
-    const isKept = last !== undefined && play.varsFiles === undefined && !last.scope.hasReadOutside?.();
-    if (isKept && last.inputs.every((one, index) => one === inputs[index])) return last.scope;
-    const base = playScope(context, play, host, variables).with(published.vars);
-    const scope = taskScope(context, base, { ...play.defaults, ...published.defaults }, host, task);
-    this.#last = { inputs, scope };
-    return scope;
+export function currentScope(
+  context: RunContext,
+  play: Play,
+  host: Host,
+  task: TaskVariables,
+  variables: Named,
+  published = nonePublished,
+): Variables {
+  const state = context.stateOf(host.name);
+  const inputs = [
+    host.vars,
+    play.varsFiles,
+    state.revision,
+    context.hostvars.revision,
+    ...[published.vars, published.defaults, play.defaults].map(unlessEmpty),
+    ...[task.vars, task.defaults, task.params, task.loopVars].map(unlessEmpty),
+  ];
+  // A task may have changed the files of `vars_files`.
+  const last = context.oneByOne || play.varsFiles !== undefined ? undefined : state.lastScope;
+  const isKept =
+    last !== undefined &&
+    !last.scope.hasReadOutside?.() &&
+    last.inputs.every((one, index) => one === inputs[index]) &&
+    (last.variables === variables || differOnlyInPlayName(last.variables)(variables));
+  if (isKept) {
+    last.playName.value = play.name;
+    return last.scope;
   }
+  const playName = new ChangingValue(play.name);
+  const base = playScope(context, play, host, { ...variables, ansible_play_name: playName });
+  const defaults = { ...play.defaults, ...published.defaults };
+  const scope = taskScope(context, base.with(published.vars), defaults, host, task);
+  state.lastScope = { scope, inputs, variables, playName };
+  return scope;
 }
+
+const differOnlyInPlayName = oncePer(({ ansible_play_name: _name, ...one }: Named) =>
+  oncePer(({ ansible_play_name: _otherName, ...other }: Named) => isSameData(one, other)),
+);
 
 function unlessEmpty(named: Named | undefined): Named | undefined {
   for (const _name in named) return named;

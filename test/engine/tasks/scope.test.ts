@@ -60,6 +60,41 @@ describe('a variable that an earlier task has read', () => {
   });
 });
 
+describe('a variable that an earlier play has read', () => {
+  const named = (name: string, tasks: string, keywords: string) =>
+    play(tasks, keywords).replace('name: Play', `name: ${name}`);
+  const reading = (expression: string) => `vars: {x: "{{ ${expression} }}"}`;
+  const y = reading("y | default('old')");
+  const withY = (value: string) => `vars: {x: "{{ y }}", y: ${value}}`;
+
+  it.each([
+    ['the name of the play', reading('ansible_play_name'), undefined, ['First', 'Second']],
+    ['that name in `vars`', reading("vars['ansible_play_' ~ 'name']"), undefined, ['First', 'Second']],
+    ['other vars', withY('old'), withY('new'), ['old', 'new']],
+    ['vars that are gone', 'vars: {x: "{{ y | default(\'old\') }}", y: new}', y, ['new', 'old']],
+    ['vars_files', y, `${y}\nvars_files: ["{{ inventory_hostname }}.yml"]`, ['old', 'new']],
+    ['the end of vars_files', `${y}\nvars_files: ["{{ inventory_hostname }}.yml"]`, y, ['new', 'old']],
+    [
+      'another batch',
+      reading('ansible_play_batch | join'),
+      `${reading('ansible_play_batch | join')}\nserial: 1`,
+      ['ab', 'b'],
+    ],
+  ])('follows %s', async (_what, first, second = first, expected) => {
+    const playbook = named('First', show, first) + named('Second', show, second);
+    for (const run of [applied, planned]) {
+      const where = await here({ 'a.yml': 'y: new\n', 'b.yml': 'y: new\n' });
+      expect(of('b', await run(where, playbook, { hosts }))).toEqual(expected);
+    }
+  });
+
+  it('has the name of the play in which it is first read', async () => {
+    const vars = reading('ansible_play_name');
+    const playbook = named('First', '- debug: {msg: hello}', vars) + named('Second', show, vars);
+    expect(of('a', await applied(await here(), playbook))).toEqual(['hello', 'Second']);
+  });
+});
+
 describe('arguments that another task had', () => {
   it('tell 1.0 from 1', async () => {
     const where = await here();
