@@ -58,7 +58,7 @@ export function clustersInWaves(): string {
 }
 
 /** Inventories of one server each, of which every hundredth is a canary. */
-export function writeShops(folder: string, count: number): void {
+function writeShops(folder: string, count: number): void {
   mkdirSync(path.join(folder, 'group_vars'), { recursive: true });
   const write = (name: string, text: string): void => writeFileSync(path.join(folder, name), text);
   write('group_vars/all.yml', 'k3s_version: v1.36.3+k3s1\ntoken: changeme!\nansible_user: debian\n');

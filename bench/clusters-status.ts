@@ -44,7 +44,7 @@ export async function statusOfClusters(
 }
 
 /** An inventory for each server, and what they have in common. Returns their folder. */
-export async function writeInventories(nodes: FakeFleet): Promise<string> {
+async function writeInventories(nodes: FakeFleet): Promise<string> {
   const folder = path.join(nodes.directory, 'clusters');
   const kubeconfig = path.join(nodes.directory, 'kubeconfig');
   const { k3s_cluster: common } = parse(nodes.inventoryText({ kubeconfig })) as {
@@ -60,7 +60,7 @@ export async function writeInventories(nodes: FakeFleet): Promise<string> {
 }
 
 /** Returns Markdown. The ways take turns on the same clusters, which must all be well. */
-export async function compareWays({
+async function compareWays({
   entry,
   folder,
   count,

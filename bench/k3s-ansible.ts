@@ -1,10 +1,14 @@
-/** The four playbooks of k3s-ansible, each twice, from an airgap folder. */
+/** The playbooks in a checkout of k3s-ansible, run unchanged by ansible-core 2.18. */
 import { existsSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { airgapFolder, k3sArtifacts, testedReleases } from '../test/fleet/k3s-artifacts.ts';
-import { comparePlaybooks, type PlaybookRun } from './checkout-playbooks.ts';
-import { withoutAddons } from './running-cluster.ts';
-import type { Workbench } from './workbench.ts';
+import {
+  ansibleDirectory,
+  installAnsible,
+  installPythonPackage,
+} from '../test/ansible/oracle/install-ansible.ts';
+import type { FakeFleet } from '../test/fleet/nodes.ts';
+import type { Command } from './measure.ts';
 
 /** @throws Error if the flag names no checkout */
 export function checkoutOf(flag: string | undefined): string {
@@ -12,34 +16,33 @@ export function checkoutOf(flag: string | undefined): string {
   throw new Error('--checkout must name a checkout of k3s-io/k3s-ansible, which has playbooks/site.yml');
 }
 
-/** Returns Markdown. With FLEET_TEST_K3S_DIR it installs a real k3s, else the stand-in. */
-export async function k3sAnsible(
-  workbench: Workbench,
-  options: {
-    readonly checkout: string;
-    readonly servers: number;
-    readonly rounds: number;
-  },
-): Promise<string> {
-  const { checkout, servers, rounds } = options;
-  const { first, patch } = testedReleases;
-  const artifacts = await k3sArtifacts([first, patch]);
-  const runs: PlaybookRun[] = [];
-  // Reboots come before upgrades: an upgrade from an airgap folder to the installed version leaves the service disabled.
-  for (const name of ['site.yml', 'reboot.yml', 'upgrade.yml', 'reset.yml']) {
-    const version = name === 'upgrade.yml' ? patch : first;
-    const vars = {
-      k3s_version: version,
-      airgap_dir: await airgapFolder(artifacts, version),
-      server_config_yaml: withoutAddons,
-    };
-    runs.push(...[name, `${name} again`].map((label) => ({ label, playbook: `playbooks/${name}`, vars })));
-  }
-  const figures = await comparePlaybooks(workbench, {
-    checkout,
-    nodes: { servers, agents: 2 },
-    runs,
-    rounds,
-  });
-  return `\n### k3s-ansible, ${servers} + 2 nodes, ${first} to ${patch}\n\n${figures}`;
+export async function provideAnsible(): Promise<void> {
+  await installAnsible('2.18');
+  // For the filters of ansible.utils.
+  await installPythonPackage('netaddr', 'netaddr==1.3.0');
+}
+
+export async function playbookCommand(
+  checkout: string,
+  playbook: string,
+  nodes: FakeFleet,
+): Promise<Command> {
+  // Playbooks write to the control machine too, for instance to ~/.kube/config.
+  const home = path.join(nodes.directory, 'home');
+  await mkdir(home, { recursive: true });
+  const packages = path.join(ansibleDirectory, '2.18');
+  const program = path.join(packages, 'bin', 'ansible-playbook');
+  return {
+    argv: ['python3', program, `playbooks/${playbook}`, '-i', nodes.inventoryPath],
+    cwd: checkout,
+    env: {
+      HOME: home,
+      PYTHONPATH: `${packages}:${path.join(ansibleDirectory, 'netaddr')}`,
+      LC_ALL: 'C.UTF-8',
+      ANSIBLE_COLLECTIONS_PATH: path.join(ansibleDirectory, 'collections'),
+      ANSIBLE_STDOUT_CALLBACK: 'ansible.posix.json',
+      ANSIBLE_PYTHON_INTERPRETER: '/usr/bin/python3',
+      ANSIBLE_PIPELINING: 'true',
+    },
+  };
 }

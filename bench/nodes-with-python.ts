@@ -1,6 +1,4 @@
-/**
- * The fake nodes of the tests, with Python for Ansible and mitogen, and rsync. fleet needs neither, but is measured on the same nodes.
- */
+/** The fake nodes of the tests, with Python for Ansible and mitogen. fleet does not need it, but is measured on the same nodes. */
 import { dockerClient, runCommand } from '../test/fleet/docker.ts';
 import { nodeImage, nodeImageTag } from '../test/fleet/image.ts';
 import { type FakeFleet, startNodes } from '../test/fleet/nodes.ts';
@@ -23,7 +21,7 @@ let provided: Promise<void> | undefined;
 async function provideImageWithPython(): Promise<void> {
   provided ??= (async () => {
     const plain = await nodeImage();
-    process.env.FLEET_TEST_BASE_IMAGE = `${plain} with python3 and rsync`;
+    process.env.FLEET_TEST_BASE_IMAGE = `${plain} with python3`;
     const tag = await nodeImageTag('debian');
     const docker = (await dockerClient()).container.dockerode;
     const there = await docker
@@ -34,10 +32,10 @@ async function provideImageWithPython(): Promise<void> {
         () => false,
       );
     if (there) return;
-    process.stderr.write(`bench: building ${tag}, the node image with python3 and rsync\n`);
+    process.stderr.write(`bench: building ${tag}, the node image with python3\n`);
     const dockerfile = [
       `FROM ${plain}`,
-      'RUN apt-get update -q && apt-get install -y -q --no-install-recommends python3 rsync && rm -rf /var/lib/apt/lists/*',
+      'RUN apt-get update -q && apt-get install -y -q --no-install-recommends python3 && rm -rf /var/lib/apt/lists/*',
       '',
     ].join('\n');
     const { code, stdout, stderr } = await runCommand(
@@ -45,8 +43,7 @@ async function provideImageWithPython(): Promise<void> {
       ['build', '--network', 'host', '-t', tag, '-'],
       { input: dockerfile },
     );
-    if (code !== 0)
-      throw new Error(`the image with python3 and rsync could not be built:\n${stdout}${stderr}`);
+    if (code !== 0) throw new Error(`the image with python3 could not be built:\n${stdout}${stderr}`);
   })();
   await provided;
 }

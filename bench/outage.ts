@@ -1,34 +1,22 @@
-/** The requests that a Service loses during an upgrade of a real k3s: fleet, an earlier commit of it, and k3s-ansible. */
-import { mkdir } from 'node:fs/promises';
-import path from 'node:path';
+/** The requests that a Service loses during an upgrade of a real k3s, by fleet and by k3s-ansible. */
 import { airgapFolder, k3sArtifacts, realReleases, testedReleases } from '../test/fleet/k3s-artifacts.ts';
 import type { FakeFleet } from '../test/fleet/nodes.ts';
 import { deployWebService, WebClient } from '../test/up/web-service.ts';
-import { commandOf, provideAnsible } from './checkout-playbooks.ts';
 import { seconds, table, times } from './figures.ts';
+import { playbookCommand, provideAnsible } from './k3s-ansible.ts';
 import { type Command, measure } from './measure.ts';
-import { packCommit } from './packed-fleet.ts';
 import { fleetUp, nodesForCluster } from './running-cluster.ts';
 import type { Workbench } from './workbench.ts';
 
 const startS = 45;
 
 /** Returns Markdown. Each run changes all nodes to the other of two patch versions. */
-export async function outage(
-  workbench: Workbench,
-  { checkout, commit }: { readonly checkout: string; readonly commit: string },
-): Promise<string> {
+export async function outage(workbench: Workbench, checkout: string): Promise<string> {
   if (realReleases() === undefined) throw new Error('outage needs pods: set FLEET_TEST_K3S_DIR');
   await provideAnsible();
-  const folder = path.join(workbench.folder, 'outage');
-  await mkdir(folder);
-  const earlier = { ...workbench, packed: await packCommit(commit, folder) };
   const nodes = await nodesForCluster(workbench, 3, { ansible: true });
   try {
-    const ansible = async (playbook: string): Promise<Command> => ({
-      ...(await commandOf('Ansible', workbench, nodes, `playbooks/${playbook}`)),
-      cwd: checkout,
-    });
+    const ansible = (playbook: string): Promise<Command> => playbookCommand(checkout, playbook, nodes);
     await timeOf(await ansible('site.yml'));
     const { first, patch } = testedReleases;
     const theirs = await measured(nodes, await ansible('upgrade.yml'), patch);
@@ -38,7 +26,6 @@ export async function outage(
       "k3s-ansible's `upgrade.yml`, which drains no node": theirs,
       '`fleet up`, no drains': await measured(nodes, fleetUp(workbench, nodes), first),
       '`fleet up`, `drain: all`': await measured(nodes, fleetUp(workbench, nodes), patch, 'all'),
-      [`the same at ${commit}`]: await measured(nodes, fleetUp(earlier, nodes), first, 'all'),
     };
     const rows = Object.entries(results).map(([title, { sent, failed, wallMs }]) => [
       title,

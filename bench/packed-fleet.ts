@@ -1,5 +1,5 @@
 /** fleet as users run it: built, packed by `npm pack`, and unpacked into a folder. */
-import { mkdir, symlink } from 'node:fs/promises';
+import { symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { repositoryRoot, runCommand } from '../test/fleet/docker.ts';
 
@@ -13,22 +13,12 @@ export interface PackedFleet {
  * A copy, so that a build during a measurement has no effect. Its node_modules is that of this checkout, where the bundle looks for
  * ssh2's optional native binding.
  */
-export async function packFleet(folder: string, sources = repositoryRoot): Promise<PackedFleet> {
-  await must('npm', ['pack', '--silent', '--pack-destination', folder], sources);
+export async function packFleet(folder: string): Promise<PackedFleet> {
+  await must('npm', ['pack', '--silent', '--pack-destination', folder], repositoryRoot);
   await must('sh', ['-c', 'tar -xzf fleet-*.tgz'], folder);
   const unpacked = path.join(folder, 'package');
   await symlink(path.join(repositoryRoot, 'node_modules'), path.join(unpacked, 'node_modules'));
   return { entry: path.join(unpacked, 'dist', 'fleet.js') };
-}
-
-/** The same for a commit of this repository, built with the packages of this checkout. */
-export async function packCommit(commit: string, folder: string): Promise<PackedFleet> {
-  const sources = path.join(folder, 'sources');
-  await mkdir(sources);
-  await must('git', ['archive', '--output', path.join(folder, 'sources.tar'), commit], repositoryRoot);
-  await must('tar', ['-xf', '../sources.tar'], sources);
-  await symlink(path.join(repositoryRoot, 'node_modules'), path.join(sources, 'node_modules'));
-  return packFleet(folder, sources);
 }
 
 async function must(command: string, args: readonly string[], cwd: string): Promise<void> {

@@ -19,11 +19,11 @@ const describeProgram = `import importlib.metadata as m, sys, sysconfig
 print(sysconfig.get_path("purelib"))
 print(", ".join(f"{name} {m.version(name)}" for name in sys.argv[1:]))`;
 
-/** Installs or updates them, and rsync and ssh from Debian if these are missing. */
+/** Installs or updates them, and ssh from Debian if it is missing. */
 export async function providePeers(python: string): Promise<Peers> {
-  if (!['/usr/bin/ssh', '/usr/bin/rsync'].every((file) => existsSync(file))) {
+  if (!existsSync('/usr/bin/ssh')) {
     const script = path.join(fleetTestDirectory, 'install-packages.sh');
-    await output('sh', [script, 'fleet is compared with scp and rsync', 'openssh-client', 'rsync']);
+    await output('sh', [script, 'Ansible connects with ssh', 'openssh-client']);
   }
   await installCollections();
   const version = await output(python, ['-c', 'import platform; print(platform.python_version())']);

@@ -7,7 +7,7 @@ import { outcomeOf } from './tools.ts';
 import type { Workbench } from './workbench.ts';
 
 /** The nodes reach no registry, so these would never start. */
-export const withoutAddons = 'disable: [traefik, servicelb, metrics-server, local-storage]\n';
+const withoutAddons = 'disable: [traefik, servicelb, metrics-server, local-storage]\n';
 
 /** Nodes with an inventory, but without k3s. */
 export async function nodesForCluster(

@@ -48,7 +48,7 @@ for index in range(100):
   },
 };
 
-export function mixedTask(index: number): Task {
+function mixedTask(index: number): Task {
   const turn = Math.floor(index / 4);
   switch (index % 4) {
     case 0:

@@ -23,8 +23,7 @@ export class Toolbox {
   }
 
   /**
-   * A run of a playbook, or for fleet of `fleetCommand` if that is set. The output is that for users; with `countsTrips` fleet prints
-   * JSON, which also has the round trips.
+   * A run of a playbook. The output is that for users; with `countsTrips` fleet prints JSON, which also has the round trips.
    */
   async playbook(
     tool: Tool,
@@ -32,56 +31,17 @@ export class Toolbox {
       readonly inventory: string;
       readonly playbook: string;
       readonly forks: number;
-      readonly fleetCommand?: readonly string[];
-      readonly extraVars?: Readonly<Record<string, string>>;
       readonly countsTrips?: boolean;
     },
   ): Promise<Command> {
     if (tool === 'fleet') {
-      const command = run.fleetCommand ?? ['play', run.playbook];
       const output = run.countsTrips === true ? ['--output', 'json'] : [];
-      return { argv: ['node', this.#fleet, ...command, '-i', run.inventory, ...output], cwd: this.#folder };
-    }
-    const extra = Object.entries(run.extraVars ?? {}).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
-    return await this.#ansible(tool, run.forks, [
-      'ansible-playbook',
-      '-i',
-      run.inventory,
-      run.playbook,
-      ...extra,
-    ]);
-  }
-
-  /** A single command on all hosts of a group. */
-  async adhoc(
-    tool: Tool | 'ansible-raw',
-    run: {
-      readonly inventory: string;
-      readonly command: string;
-      readonly limit: string;
-      readonly forks: number;
-    },
-  ): Promise<Command> {
-    if (tool === 'fleet') {
-      const where = ['-i', run.inventory, '--limit', run.limit, '--output', 'json'];
       return {
-        argv: ['node', this.#fleet, 'run', 'all', ...where, '--', run.command],
+        argv: ['node', this.#fleet, 'play', run.playbook, '-i', run.inventory, ...output],
         cwd: this.#folder,
       };
     }
-    const module = tool === 'ansible-raw' ? 'raw' : 'command';
-    return await this.#ansible(tool === 'mitogen' ? 'mitogen' : 'ansible', run.forks, [
-      'ansible',
-      'all',
-      '-i',
-      run.inventory,
-      '--limit',
-      run.limit,
-      '-m',
-      module,
-      '-a',
-      run.command,
-    ]);
+    return await this.#ansible(tool, run.forks, ['ansible-playbook', '-i', run.inventory, run.playbook]);
   }
 
   /** A run of pyinfra's operations, as root, without the pass that only predicts changes. */
@@ -97,19 +57,6 @@ export class Toolbox {
       argv: [path.join(this.peers.bin, 'pyinfra'), '--yes', '--sudo', 'hosts.py', 'deploy.py'],
       cwd: this.#folder,
     };
-  }
-
-  /** Prints all facts about hosts. */
-  async facts(
-    tool: Tool,
-    run: { readonly inventory: string; readonly limit: string; readonly forks: number },
-  ): Promise<Command> {
-    if (tool === 'fleet') {
-      const where = ['-i', run.inventory, '--limit', run.limit, '--output', 'json'];
-      return { argv: ['node', this.#fleet, 'facts', 'all', ...where], cwd: this.#folder };
-    }
-    const setup = ['ansible', 'all', '-i', run.inventory, '--limit', run.limit, '-m', 'setup'] as const;
-    return await this.#ansible(tool, run.forks, setup);
   }
 
   /** Settings that Ansible's own manual recommends for speed; no discovery of the interpreter, no compression on a fast network. */
