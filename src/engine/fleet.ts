@@ -38,7 +38,7 @@ export interface Variables {
   asWritten?(): Variables;
   /** The same variables, rendered again at every read. So are those that `with` and `asWritten` derive from them. */
   uncached?(): Variables;
-  /** Whether a variable that was read depends on a file, the clock or a random generator. A later task may see another value. */
+  /** Whether a variable that was read depends on a file, the clock, a random generator or a `ChangingValue`. A later task may see another value. */
   hasReadOutside?(): boolean;
   /** Whether a user of the library has marked this string as plain text, which is never read as a list, a number or a boolean. */
   isPlainText?(value: unknown): boolean;
@@ -117,7 +117,7 @@ export function hostNamed(fleet: Fleet, name: string): Host | undefined {
 }
 
 /**
- * Caches a function of a host's variables in their scope. Scopes are many and short-lived, and in a WeakMap each result would keep its
+ * Caches a function of a host's variables in their scope. Most scopes are short-lived, and in a WeakMap each result would keep its
  * scope in memory until a full garbage collection.
  */
 export function oncePerScope<Subject extends Pick<Host, 'vars'>, Result>(
