@@ -5,7 +5,7 @@
   reboot_needed:
   register: pending_reboot
 - name: Reboot safely
-  when: pending_reboot.needed or not reboot_if_needed | default(false) | bool
+  when: pending_reboot.needed or not lookup('input', 'reboot_if_needed')
   block:
     - name: Keep the node name
       k3s_host_name:

@@ -1,8 +1,7 @@
-# `fleet remove HOST…`. `leaving` are the reachable hosts, and `gone` the nodes whose hosts are unreachable. `staying` are the remaining
-# reachable servers, and `speaker` is one of them. `gone` comes first, because dead members endanger the quorum of etcd.
+# `fleet remove HOST…`. The nodes whose hosts are unreachable come first, because dead members endanger the quorum of etcd.
 
 - name: Nodes whose hosts do not answer
-  hosts: "{{ speaker }}"
+  hosts: "{{ lookup('input', 'speaker') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -11,12 +10,12 @@
     - name: Remove the node from the cluster
       k3s_node_absent:
         node: "{{ item }}"
-        along_with: "{{ removed_nodes | default([]) }}"
-        through: "{{ staying }}"
-      loop: "{{ gone }}"
+        along_with: "{{ lookup('input', 'removed_nodes') }}"
+        through: "{{ lookup('input', 'staying') }}"
+      loop: "{{ lookup('input', 'gone') }}"
 
 - name: Hosts to remove, one at a time
-  hosts: "{{ leaving }}"
+  hosts: "{{ lookup('input', 'leaving') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -25,6 +24,6 @@
   steps:
     - name: Remove the node from the cluster
       k3s_node_absent:
-        along_with: "{{ removed_nodes | default([]) }}"
-        through: "{{ staying }}"
+        along_with: "{{ lookup('input', 'removed_nodes') }}"
+        through: "{{ lookup('input', 'staying') }}"
     - import: uninstall.yml

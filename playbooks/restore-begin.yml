@@ -2,14 +2,14 @@
 
 - name: Begin the restore
   k3s_restore_begin:
-    snapshot: "{{ restore_snapshot }}"
-    file: "{{ restore_file | default(omit) }}"
-    stored: "{{ restore_stored }}"
-    gone: "{{ restore_gone }}"
-    empty: "{{ restore_lost | default(false) }}"
-    stamp: "{{ restore_stamp }}"
+    snapshot: "{{ lookup('input', 'restore_snapshot') }}"
+    file: "{{ lookup('input', 'restore_file') | default(omit) }}"
+    stored: "{{ lookup('input', 'restore_stored') }}"
+    gone: "{{ lookup('input', 'restore_gone') }}"
+    empty: "{{ lookup('input', 'restore_lost') }}"
+    stamp: "{{ lookup('input', 'restore_stamp') }}"
 - name: Unpack and check the snapshot
-  when: restore_sqlite
+  when: lookup('input', 'restore_sqlite')
   k3s_restore_unpacked:
-    snapshot: "{{ restore_snapshot }}"
-    token: "{{ restore_token | default(omit) }}"
+    snapshot: "{{ lookup('input', 'restore_snapshot') }}"
+    token: "{{ lookup('input', 'restore_token') | default(omit) }}"

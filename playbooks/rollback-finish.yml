@@ -19,7 +19,7 @@
   any_errors_fatal: true
   steps:
     - name: Start or restart k3s
-      when: rollback_work != 'nothing'
+      when: lookup('input', 'rollback_work') != 'nothing'
       k3s_service:
     - name: Node is ready
       k3s_ready:
@@ -34,15 +34,15 @@
   any_errors_fatal: true
   steps:
     - name: Record that all nodes run
-      when: rollback_work != 'nothing'
+      when: lookup('input', 'rollback_work') != 'nothing'
       k3s_rollback_record:
-        record: "{{ rollback_started }}"
+        record: "{{ lookup('input', 'rollback_started') }}"
     - name: Remove nodes that no longer exist
       k3s_restore_end:
-        gone: "{{ restore_gone if inventory_hostname == restore_target else [] }}"
-        departed: "{{ rollback_departed if inventory_hostname == restore_target else [] }}"
+        gone: "{{ lookup('input', 'restore_gone') if inventory_hostname == lookup('input', 'restore_target') else [] }}"
+        departed: "{{ lookup('input', 'rollback_departed') if inventory_hostname == lookup('input', 'restore_target') else [] }}"
 
-- name: Nodes
+- name: Repair
   hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
@@ -53,56 +53,26 @@
       leftovers:
     - name: Uncordon the node
       k3s_uncordon:
-    - name: Labels and taints
-      k3s_node_labels:
-    - name: Nodes that are missing from the inventory
-      k3s_strangers:
-      run_once: true
 
-- name: Charts, manifests and workloads
+- name: Labels, manifests, charts and access to the API
+  import_playbook: configure.yml
+
+- name: Workloads
   hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: linear
   any_errors_fatal: true
   steps:
-    - name: Charts of the airgap folder
-      k3s_charts:
-    - name: Own manifests
-      k3s_manifests:
-    - name: Objects of removed manifests
-      k3s_removed_manifests:
-      run_once: true
-    - name: Scheduled snapshots of SQLite
-      k3s_snapshot_schedule:
-    - name: Certificate of the login user
-      k3s_renewed_user_kubectl:
-    - name: Merge the kubeconfig
-      k3s_kubeconfig:
-      run_once: true
-    - name: Charts
-      k3s_helm_charts:
-      run_once: true
-    - name: Objects of own manifests
-      k3s_applied_manifests:
-      run_once: true
     - name: Wait for the workloads
       k3s_rollback_workloads:
-        nodes: "{{ rollback_nodes }}"
-        accept: "{{ rollback_accepts }}"
+        nodes: "{{ lookup('input', 'rollback_nodes') }}"
+        accept: "{{ lookup('input', 'rollback_accepts') }}"
       run_once: true
     - name: Remove the baseline of the workloads
-      when: rollback_work != 'nothing'
+      when: lookup('input', 'rollback_work') != 'nothing'
       k3s_rollback_baseline:
         ended: true
 
 - name: Cluster DNS
-  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
-  gather_facts: false
-  become: true
-  strategy: linear
-  any_errors_fatal: true
-  steps:
-    - name: Cluster DNS
-      k3s_dns:
-      run_once: true
+  import_playbook: cluster-dns.yml

@@ -7,10 +7,7 @@
   strategy: free
   max_fail_percentage: 0
   steps:
-    - name: Check that the folder has the files for every node
-      k3s_airgap:
-        allow_reboot: "{{ lookup('setting', 'allow_reboot') }}"
-      when: airgap_dir | default('', true) | string | length > 0
+    - import: check-airgap.yml
     - name: Check the k3s release
       k3s_release:
     - name: Check settings that cannot change
@@ -25,10 +22,7 @@
   steps:
     - name: Clean up after interrupted runs
       leftovers:
-    - name: Stage the k3s release
-      k3s_stage:
-    - name: Container images
-      k3s_images:
+    - import: stage-release.yml
 
 # The older k3s may reject the settings that came with the upgrade. k3s reads these files only when it starts.
 - name: Settings
@@ -41,12 +35,7 @@
     - name: Keep the node name
       k3s_host_name:
         before: restart
-    - name: Private registries
-      k3s_registries:
-    - name: Own configuration
-      k3s_config:
-    - name: Membership in the cluster
-      k3s_membership:
+    - import: k3s-settings.yml
     - name: Unit, environment and scripts
       k3s_install:
 
@@ -58,19 +47,21 @@
   any_errors_fatal: true
   steps:
     - name: Save a snapshot of the present state
-      when: inventory_hostname == rollback_saver | default('')
+      when: inventory_hostname == lookup('input', 'rollback_saver') | default('')
       k3s_snapshot:
-        name: "{{ rollback_label }}"
+        name: "{{ lookup('input', 'rollback_label') }}"
     - name: Prepare the snapshot
-      when: inventory_hostname == restore_target and restore_snapshot is defined and rollback_work == 'restore'
+      when:
+        - inventory_hostname == lookup('input', 'restore_target') and lookup('input', 'rollback_work') == 'restore'
+        - lookup('input', 'restore_snapshot') | default('') != ''
       block:
         - import: restore-begin.yml
     - name: Record the rollback
       k3s_rollback_record:
-        record: "{{ rollback_begun }}"
-        losses: "{{ rollback_losses }}"
+        record: "{{ lookup('input', 'rollback_begun') }}"
+        losses: "{{ lookup('input', 'rollback_losses') }}"
     - name: Save the baseline of the workloads
-      when: rollback_work != 'start'
+      when: lookup('input', 'rollback_work') != 'start'
       k3s_rollback_baseline:
 
 # No binary is replaced before every node has stopped.
@@ -82,7 +73,7 @@
   any_errors_fatal: true
   steps:
     - name: Nodes that do not run with the restored data
-      when: inventory_hostname in rollback_stops
+      when: inventory_hostname in lookup('input', 'rollback_stops')
       block:
         - name: Stop k3s and its pods
           k3s_rollback_stopped:

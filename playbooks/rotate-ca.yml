@@ -15,11 +15,11 @@
         before: restart
     - name: Check that every node can get a new token
       k3s_token_movable:
-        from: "{{ rotate_on }}"
+        from: "{{ lookup('input', 'rotate_on') }}"
         full: true
 
 - name: Check the authorities
-  hosts: "{{ rotate_on }}"
+  hosts: "{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -27,23 +27,23 @@
   steps:
     - name: Check that they can be replaced
       k3s_ca_rotatable:
-        path: "{{ rotate_ca_path | default(omit) }}"
+        path: "{{ lookup('input', 'rotate_ca_path') | default(omit) }}"
 
 - name: New authorities
-  hosts: "{{ rotate_on }}"
+  hosts: "{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: linear
   any_errors_fatal: true
   steps:
     - name: Save a snapshot first
-      when: not rotate_goes_on
+      when: not lookup('input', 'rotate_goes_on')
       k3s_snapshot:
         name: before-ca-rotation
         required: false
     - name: Load them into the datastore
       k3s_ca_rotation:
-        path: "{{ rotate_ca_path | default(omit) }}"
+        path: "{{ lookup('input', 'rotate_ca_path') | default(omit) }}"
 
 # A server can exit while another one restarts ("leaderelection lost"). With the old token it could not start again, and
 # without a quorum neither could the others.
@@ -56,10 +56,10 @@
   steps:
     - name: Use the cluster's token
       k3s_token_held:
-        from: "{{ rotate_on }}"
+        from: "{{ lookup('input', 'rotate_on') }}"
 
 - name: The same server first
-  hosts: "{{ rotate_on }}"
+  hosts: "{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -68,7 +68,7 @@
     - import: rotated-node.yml
 
 - name: The other servers and the agents
-  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}:!{{ rotate_on }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}:!{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: rolling
@@ -77,27 +77,11 @@
   steps:
     - import: rotated-node.yml
 
-- name: kubectl on the servers
-  hosts: "{{ lookup('setting', 'server_group') }}"
-  gather_facts: false
-  become: true
-  strategy: free
-  steps:
-    - name: kubectl for the login user
-      k3s_user_kubectl:
-
-- name: kubectl on this machine
-  hosts: "{{ lookup('setting', 'server_group') }}"
-  gather_facts: false
-  become: true
-  strategy: free
-  steps:
-    - name: Merge the kubeconfig
-      k3s_kubeconfig:
-      run_once: true
+- name: kubectl on the servers and on this machine
+  import_playbook: kubeconfigs.yml
 
 - name: End of the rotation
-  hosts: "{{ rotate_on }}"
+  hosts: "{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: linear

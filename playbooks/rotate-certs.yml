@@ -19,11 +19,4 @@
       k3s_user_kubectl:
 
 - name: kubectl on this machine
-  hosts: "{{ lookup('setting', 'server_group') }}"
-  gather_facts: false
-  become: true
-  strategy: free
-  steps:
-    - name: Merge the kubeconfig
-      k3s_kubeconfig:
-      run_once: true
+  import_playbook: kubeconfig.yml

@@ -3,7 +3,7 @@
 # every server must load before there is a key.
 
 - name: Checks
-  hosts: "{{ rotate_on }}"
+  hosts: "{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -24,7 +24,7 @@
         before: restart
 
 - name: Snapshot
-  hosts: "{{ rotate_on }}"
+  hosts: "{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -35,7 +35,7 @@
         name: before-key-rotation
         required: false
     - name: Set up the encryption of Secrets
-      when: rotate_begins and not rotate_goes_on
+      when: lookup('input', 'rotate_begins') and not lookup('input', 'rotate_goes_on')
       k3s_encryption_begun:
 
 - name: Servers that do not encrypt yet, one at a time
@@ -47,7 +47,7 @@
     rollout_in_place: restart k3s with a configuration for encryption
   steps:
     - name: Load the configuration for encryption
-      when: rotate_begins
+      when: lookup('input', 'rotate_begins')
       block:
         - name: Keep the node name
           k3s_host_name:
@@ -62,7 +62,7 @@
           k3s_keep:
 
 - name: New key
-  hosts: "{{ rotate_on }}"
+  hosts: "{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -75,7 +75,7 @@
         state: restarted
 
 - name: The other servers, one at a time
-  hosts: "{{ lookup('setting', 'server_group') }}:!{{ rotate_on }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:!{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: rolling
@@ -87,7 +87,7 @@
         state: restarted
 
 - name: All servers have the same keys
-  hosts: "{{ rotate_on }}"
+  hosts: "{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: linear

@@ -13,17 +13,17 @@
         before: restart
     - name: Check that every node can get a new token
       k3s_token_movable:
-        from: "{{ rotate_on }}"
+        from: "{{ lookup('input', 'rotate_on') }}"
 
 - name: New token
-  hosts: "{{ rotate_on }}"
+  hosts: "{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: linear
   any_errors_fatal: true
   steps:
     - name: Save a snapshot first
-      when: not rotate_goes_on
+      when: not lookup('input', 'rotate_goes_on')
       k3s_snapshot:
         name: before-token-rotation
         required: false
@@ -41,10 +41,10 @@
   steps:
     - name: Use the cluster's token
       k3s_token_held:
-        from: "{{ rotate_on }}"
+        from: "{{ lookup('input', 'rotate_on') }}"
 
 - name: The same server first
-  hosts: "{{ rotate_on }}"
+  hosts: "{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: linear
@@ -53,7 +53,7 @@
     - import: rotated-node.yml
 
 - name: The other servers and the agents
-  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}:!{{ rotate_on }}"
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}:!{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: rolling
@@ -63,14 +63,14 @@
     - import: rotated-node.yml
 
 - name: End of the rotation
-  hosts: "{{ rotate_on }}"
+  hosts: "{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: linear
   steps:
     - name: Save the new token for the inventory
       k3s_token_noted:
-        path: "{{ rotate_note }}"
+        path: "{{ lookup('input', 'rotate_note') }}"
     - name: Finish the rotation
       k3s_token_rotation_end:
 

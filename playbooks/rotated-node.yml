@@ -2,7 +2,7 @@
 
 - name: Use the cluster's token
   k3s_token_held:
-    from: "{{ rotate_on }}"
+    from: "{{ lookup('input', 'rotate_on') }}"
 - name: Restart k3s
   k3s_running:
     state: restarted

@@ -10,7 +10,7 @@
     - name: Stop k3s
       k3s_running:
         state: stopped
-        pods: "{{ stop_pods | default(false) }}"
+        pods: "{{ lookup('input', 'stop_pods') }}"
 
 - name: Servers
   hosts: "{{ lookup('setting', 'server_group') }}"
@@ -21,4 +21,4 @@
     - name: Stop k3s
       k3s_running:
         state: stopped
-        pods: "{{ stop_pods | default(false) }}"
+        pods: "{{ lookup('input', 'stop_pods') }}"

@@ -21,6 +21,12 @@ export interface Variables {
    */
   get(name: string): unknown;
   /**
+   * An input of the playbook: from `OPERATION_INPUTS` if an operation runs it, else the variable if `-e` or a playbook sets it. Never from
+   * the inventory.
+   * @throws FleetError as `get` does
+   */
+  input?(name: string): unknown;
+  /**
    * The values of a variable at every level that sets it (group, host, play, `-e` …), lowest precedence first. For the few lists that are
    * merged across levels.
    * @throws FleetError as `get` does
@@ -49,6 +55,9 @@ export interface Variables {
   /** Tests a Jinja expression without braces (`when`, `until`, `changed_when`). */
   test(expression: string | boolean, where?: Place): boolean;
 }
+
+/** Holds all inputs of an operation, by name. The space keeps templates from referencing it. */
+export const OPERATION_INPUTS = 'operation inputs';
 
 /** The value of a variable that may change after `Variables.with`. Reading it counts as a read outside, like that of the clock. */
 export class ChangingValue {

@@ -1,11 +1,19 @@
 import { dirname } from 'node:path';
+import type { Dict } from '../../core/dict.ts';
 import { FleetError, type Place, usageError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { reveal, Secret } from '../../core/secret.ts';
 import { SharedResults } from '../../core/shared-results.ts';
+import { truthOf } from '../../core/truth.ts';
 import { WholeFloat, withFloats } from '../../core/whole-float.ts';
 import { withBigintsAsStrings } from '../../core/whole-number.ts';
-import { ChangingValue, type Rendering, type Variables, type WrittenArguments } from '../../engine/fleet.ts';
+import {
+  ChangingValue,
+  OPERATION_INPUTS,
+  type Rendering,
+  type Variables,
+  type WrittenArguments,
+} from '../../engine/fleet.ts';
 import { asData } from '../../engine/tasks/as-data.ts';
 import { placeOf, type WrittenValue } from '../../engine/written-value.ts';
 import type { ControlMachine } from '../jinja/control-machine.ts';
@@ -113,6 +121,7 @@ export class HostVariables implements Variables {
       get: (name) => this.#forTemplates(name),
       raw: (name) => this.#find(name)?.value,
       names: () => this.names(),
+      input: (name) => this.#input(name),
       isPlainText: (value) => this.isPlainText(value),
       templates: {
         included: (names, from) => this.#included(names, from),
@@ -154,7 +163,7 @@ export class HostVariables implements Variables {
     this.#names ??= [
       ...new Set([...this.layers, ...this.overlays, this.extra].flatMap((layer) => [...layer.keys()])),
     ]
-      .filter((name) => name !== CONNECTION_KEYWORDS)
+      .filter((name) => name !== CONNECTION_KEYWORDS && name !== OPERATION_INPUTS)
       .sort();
     return this.#names;
   }
@@ -203,6 +212,24 @@ export class HostVariables implements Variables {
         return undefined;
       throw this.#variableError(error, name);
     }
+  }
+
+  input(name: string): unknown {
+    try {
+      return this.#input(name);
+    } catch (error) {
+      throw this.#variableError(error, name);
+    }
+  }
+
+  #input(name: string): unknown {
+    const byDefault = this.shared.defaultOf?.(name);
+    if (lastOf(this.overlays, OPERATION_INPUTS) !== undefined)
+      return (this.#value(OPERATION_INPUTS) as Dict)[name] ?? byDefault;
+    if (!this.extra.has(name) && lastOf(this.overlays, name) === undefined) return byDefault;
+    const value = this.#value(name);
+    // `-e name=false` gives a string.
+    return typeof byDefault === 'boolean' ? (truthOf(value) ?? value) : value;
   }
 
   levels(name: string): readonly unknown[] {
@@ -330,7 +357,7 @@ export class HostVariables implements Variables {
 
   #find(name: string): WrittenValue | undefined {
     const overlaid = lastOf(this.overlays, name);
-    if (MAGIC_NAMES.has(name)) return overlaid;
+    if (MAGIC_NAMES.has(name) || name === OPERATION_INPUTS) return overlaid;
     const written = this.extra.get(name) ?? overlaid ?? lastOf(this.layers, name);
     return written ?? (this.host === undefined ? undefined : this.shared.implied(name, this));
   }

@@ -29,6 +29,8 @@ export interface TemplateScope {
   names?(): readonly string[];
   /** The default of one of fleet's variables. Only `lookup('setting')` sees it. */
   defaultOf?(name: string): unknown;
+  /** The result of `lookup('input')`; `undefined` if the input is not set and has no default. */
+  input?(name: string): unknown;
   /** Whether a result stays a string although it reads like a list, a dict or a boolean. */
   isPlainText?(value: unknown): boolean;
   readonly templates?: TemplateFiles;
@@ -183,6 +185,7 @@ export class ScopeContext implements EvaluationContext {
     if (name === 'vars') return terms.map((term) => this.#variable(toText(term), options.get('default')));
     if (name === 'setting')
       return terms.map(toText).map((term) => this.#variable(term, this.scope.defaultOf?.(term)));
+    if (name === 'input') return terms.map((term) => this.#input(toText(term)));
     if (name === 'random_string') return [randomString(options)];
     if (name === 'password') return terms.flat().map((term) => unstoredPassword(toText(term), options));
     if (name === 'varnames') return terms.flat().flatMap((term) => this.#namesMatching(toText(term)));
@@ -218,6 +221,11 @@ export class ScopeContext implements EvaluationContext {
   #namesMatching(pattern: string): readonly string[] {
     const regex = compileRegex(pattern);
     return (this.scope.names?.() ?? []).filter((name) => firstMatch(regex, name) !== null);
+  }
+
+  #input(name: string): unknown {
+    const value = this.scope.input?.(name);
+    return value === undefined ? new Undefined(`the input '${name}' is undefined`) : this.#reveal(value, 0);
   }
 
   /** `lookup('vars', name)` and `lookup('setting', name)`. */

@@ -125,7 +125,7 @@ const FUNCTIONS: Signatures = {
 
 const LOOKUP_OPTIONS = '* | wantlist errors allow_unsafe';
 const LOOKUPS: Signatures = {
-  'cartesian dict fileglob flattened indexed_items inventory_hostnames items list': LOOKUP_OPTIONS,
+  'cartesian dict fileglob flattened indexed_items input inventory_hostnames items list': LOOKUP_OPTIONS,
   'nested random_choice setting subelements together unvault varnames': LOOKUP_OPTIONS,
   'env vars': `${LOOKUP_OPTIONS} default`,
   file: `${LOOKUP_OPTIONS} lstrip rstrip`,

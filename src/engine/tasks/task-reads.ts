@@ -23,13 +23,13 @@ interface Mentions {
 
 const aboutOthers = /\b(?:hostvars|merge_variables)\b/;
 const computedName =
-  /\bvars\s*\[|\b(?:lookup|query|q)\(\s*['"](?:\w+\.\w+\.)?(?:vars|setting|varnames|template|merge_variables)['"]/;
+  /\bvars\s*\[|\b(?:lookup|query|q)\(\s*['"](?:\w+\.\w+\.)?(?:vars|setting|input|varnames|template|merge_variables)['"]/;
 
 const aboutFiles =
   /\b(?:lookup|query|q)\s*\(|\b(?:fileglob|realpath)\b|(?:\bis\s+(?:not\s+)?|['"]|builtin\.)(?:is_)?(?:exists|file|dir|directory|link|link_exists|mount|same_file)\b/;
 
 /** Such a lookup reads only the variable that it names. */
-const namedSetting = /\blookup\('setting', '(\w+)'\)/g;
+const namedSetting = /\blookup\('(?:setting|input)', '(\w+)'\)/g;
 
 function mentionsIn(texts: readonly string[]): Mentions {
   const text = texts.join('\n').replace(namedSetting, '$1');

@@ -45,7 +45,7 @@ export async function prepareDrift(
 ): Promise<DriftTarget> {
   const run = await prepareClusterRun(
     loaded,
-    { command: 'drift', playbook: 'site', vars: { reports_drift: true } },
+    { command: 'drift', playbook: 'site', inputs: { reports_drift: true } },
     { forks, tolerateDown: true },
     context,
   );

@@ -8,6 +8,7 @@ import type { Fact } from '../../engine/fact.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { type HostView, type Refuse, refuse, viewOf } from '../../engine/step.ts';
 import { hasK3sUnit, type K3sFirewalld, k3sFirewalld, managedPrefix } from '../facts/firewall.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { defaultOf } from '../inventory/variables.ts';
 import { isLoopback, loadBalancerOf } from '../node/api-address.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
@@ -188,7 +189,7 @@ function controlNodes(
   const earlier = managed.flatMap(({ clients = [] }) => clients);
   const allowed = [...earlier, ...[...addresses.values()].flatMap((own) => own ?? [])];
   const { client = [], balancers = [] } = closedPaths ?? {};
-  const present = [host.vars.get('reports_drift') === true ? [] : client, balancers].flat();
+  const present = [inputOf(host, 'reports_drift') ? [] : client, balancers].flat();
   return [
     ...earlier,
     ...present.filter((one) => !isLoopback(one) && !allowed.some((other) => containsNetwork(other, one))),

@@ -468,6 +468,19 @@ export const variableTypo = declareError('VARIABLE_TYPO', {
   example: { name: 'api_endpiont', meant: 'api_endpoint', kind: 'misspelt' },
 });
 
+export const inputIgnored = declareError('INPUT_IGNORED', {
+  explanation:
+    "A variable has the name of an input that fleet's commands hand to their playbooks. Only the command decides its value. This is a warning.",
+  message: ({ name, source }: { name: string; source: string; flag?: string | undefined }) =>
+    `fleet's commands set "${name}" themselves, and do not take it from ${source}`,
+  fix: ({ flag }) =>
+    flag === undefined
+      ? 'Remove the variable, or rename it if it is one of your own.'
+      : `Remove the variable, and use \`${flag}\`.`,
+  library: { fix: 'Remove or rename the variable, and use the options of the operation.' },
+  example: { name: 'prune_nodes', source: 'the inventory', flag: 'fleet up --prune' },
+});
+
 export const uploadRateInvalid = declareError('UPLOAD_RATE', {
   explanation: 'upload_rate must be at least one byte per second, as a number with an optional k, M or G.',
   message: ({ value }: { value: string }) =>

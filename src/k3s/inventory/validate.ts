@@ -6,6 +6,7 @@ import { type Cluster, clusterOf, clustersOf } from './cluster.ts';
 import { checkCluster } from './cluster-check.ts';
 import { agentsWithoutServers, hostsWithoutRole, tooManyNodes } from './error-codes.ts';
 import { checkHost } from './host-check.ts';
+import { warnOfInputs } from './input-check.ts';
 import { mergedClusters } from './merged-clusters-check.ts';
 import { noCluster } from './no-cluster.ts';
 import { SharedFindings } from './shared-findings.ts';
@@ -76,6 +77,7 @@ export function validateFleet(fleet: Fleet, options: ValidationOptions = {}): Va
     const read = scopes.get(host.name);
     // Errors in the variables of other hosts, such as switches, do not affect a cluster.
     if (read !== undefined || scopes.size === 0) checkHost(host, read ?? new Set(), findings);
+    if (read !== undefined) warnOfInputs(host, findings);
   }
   warnOfTypos(
     fleet,

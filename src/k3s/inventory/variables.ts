@@ -6,6 +6,7 @@ import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import { clusterVariables } from './cluster-variables.ts';
 import { downloadVariables } from './download-variables.ts';
 import { machineVariables } from './machine-variables.ts';
+import { isInputName, operationInputs } from './operation-inputs.ts';
 import { rolloutVariables } from './rollout-variables.ts';
 
 /** The variables of fleet itself. Settings, playbooks and the configuration of k3s get their values and defaults from this table. */
@@ -70,7 +71,8 @@ export function defaultOf<Name extends keyof K3sVariables>(name: Name): K3sVaria
   return k3sVariables[name].default;
 }
 
-/** For `lookup('setting', NAME)`. The defaults of the connection are left out, because the SSH configuration overrides them. */
+/** For the lookups `setting` and `input`. The defaults of the connection are left out, because the SSH configuration overrides them. */
 export function defaultInTemplates(name: string): unknown {
+  if (isInputName(name)) return operationInputs[name].default;
   return Object.hasOwn(k3sVariables, name) ? variables.get(name)?.default : undefined;
 }

@@ -1,3 +1,4 @@
+import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { confirmPlaybook, prepareClusterRun } from '../operation/cluster-run.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
@@ -20,10 +21,10 @@ export function stopCluster(
   options: PlaybookOptions & { readonly pods?: boolean },
   context: OperationContext,
 ): Promise<RunOutcome> {
-  const vars = { stop_pods: options.pods === true };
+  const inputs: OperationInputs = { stop_pods: options.pods };
   return confirmPlaybook(
     loaded,
-    { command: 'stop', playbook: 'stop', vars, question: 'Stop them?' },
+    { command: 'stop', playbook: 'stop', inputs, question: 'Stop them?' },
     options,
     context,
   );
@@ -45,8 +46,8 @@ export function rebootNodes(
   options: PlaybookOptions & { readonly ifNeeded?: boolean },
   context: OperationContext,
 ): Promise<RunOutcome> {
-  const vars = options.ifNeeded ? { reboot_if_needed: true } : {};
-  const reboot = { command: 'reboot', playbook: 'reboot', vars, question: 'Reboot them?' };
+  const inputs: OperationInputs = { reboot_if_needed: options.ifNeeded };
+  const reboot = { command: 'reboot', playbook: 'reboot', inputs, question: 'Reboot them?' };
   return confirmPlaybook(loaded, reboot, options, context);
 }
 

@@ -24,7 +24,7 @@ import {
   upgradeProblem,
 } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
-import { isRollback } from './coming-releases.ts';
+import { replacesData } from './coming-releases.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { askAirgapFolder, askRelease, askServerData, askService } from './queries.ts';
@@ -124,7 +124,7 @@ export function whyNotRelease(
   host: HostView,
   { installed, wanted, data }: ObservedBinary,
 ): Refuse | undefined {
-  const isMember = k3sNode(host).role === 'server' && data.datastore !== 'none' && !isRollback(host);
+  const isMember = k3sNode(host).role === 'server' && data.datastore !== 'none' && !replacesData(host);
   const problem =
     isMember && installed.version !== undefined ? upgradeProblem(installed.version, wanted) : undefined;
   return problem && refuseWith(problem);

@@ -10,7 +10,7 @@ import { inventoryTokenDiffers } from '../rules/error-codes.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { noProxyNames, proxyVariables } from '../rules/no-proxy.ts';
 import { agentNoProxy } from './agent-no-proxy.ts';
-import { isRollback } from './coming-releases.ts';
+import { replacesData } from './coming-releases.ts';
 import { installedUnit } from './effective-unit.ts';
 import { noTokenYet } from './error-codes.ts';
 import { agentJoinUrl } from './join-url.ts';
@@ -119,7 +119,7 @@ export function differingVariables(
 function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): string | undefined | Refuse {
   const has = observed.there.env.get('K3S_TOKEN');
   // `k3s_token_held` writes the token of the snapshot.
-  if (isRollback(host)) return has?.reveal();
+  if (replacesData(host)) return has?.reveal();
   const live = [...observed.servers.values()].find((server) => server?.token !== undefined)?.token;
   const { token, isTokenForNew } = node.settings;
   const given = isTokenForNew && live !== undefined ? undefined : token;

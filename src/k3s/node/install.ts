@@ -27,7 +27,7 @@ import { renderEnvFile } from '../rules/env-file.ts';
 import { binaryPath, configPath, formerAgentUnit, officialInstallUrl, unitName } from '../rules/paths.ts';
 import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
 import type { StartupInput } from '../rules/startup-inputs.ts';
-import { isRollback } from './coming-releases.ts';
+import { replacesData } from './coming-releases.ts';
 import { completeEnv, desiredEnv, differingVariables, joinedBy } from './install-environment.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
@@ -192,7 +192,7 @@ function planInstallation(
     ...(wrongEnv.length === 0 ? [] : (['environment'] as const)),
   ];
   // Its binary may not be able to read its data yet.
-  const staysDisabled = isRollback(host) && !observed.inUse.enabled;
+  const staysDisabled = replacesData(host) && !observed.inUse.enabled;
   const writeEnv = rootFile(there.envPath, new Secret(renderEnvFile(complete)));
   return change(
     [...reasons, ...envReasons].join('; '),

@@ -2,12 +2,14 @@ import { dirname } from 'node:path';
 import { bundledPlaybook } from '../../ansible/playbook/bundled.ts';
 import type { FleetError } from '../../core/errors.ts';
 import { oncePer } from '../../core/once-per.ts';
-import type { Fleet } from '../../engine/fleet.ts';
+import { type Fleet, OPERATION_INPUTS } from '../../engine/fleet.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
 import { asData } from '../../engine/tasks/as-data.ts';
 import { clusterName, firstNodeOf } from '../inventory/cluster.ts';
+import { ignoredInput } from '../inventory/input-check.ts';
+import { isInputName, type OperationInputs } from '../inventory/operation-inputs.ts';
 import { settingsOf } from '../inventory/settings.ts';
-import { note, type OperationContext } from './context.ts';
+import { note, type OperationContext, warn } from './context.ts';
 import { withInventoryPlace } from './inventory-place.ts';
 import { type InventoryOptions, type LoadedCluster, varsNearbyText } from './loaded-cluster.ts';
 import { type PlaybookOptions, type PlaybookRun, preparePlaybook } from './playbook-run.ts';
@@ -29,26 +31,27 @@ interface BundledPlaybook {
   readonly command: string;
   /** A file in playbooks/, without its extension. */
   readonly playbook: string;
-  /** They are no templates. The user's extra variables take precedence. */
-  readonly vars?: Readonly<Record<string, unknown>>;
+  /** They are no templates. Neither the inventory nor the user's extra variables set those that are left out. */
+  readonly inputs?: OperationInputs;
   /** The inventory in which the causes of errors are searched, if fleet has overridden some of its variables. */
   readonly written?: Fleet;
 }
 
 export async function prepareClusterRun(
   loaded: LoadedCluster,
-  { command, playbook, vars = {}, written = loaded.fleet }: BundledPlaybook,
+  { command, playbook, inputs = {}, written = loaded.fleet }: BundledPlaybook,
   options: PlaybookOptions,
   context: OperationContext,
 ): Promise<ClusterRun> {
   if (loaded.playbookFolder !== undefined && command !== 'status')
     noteVarsNearby(loaded.options, context, loaded.playbookFolder);
+  warnOfExtraInputs(loaded.options, context, loaded.extraVars);
   const cluster = loaded.cluster();
   const { serverGroup, agentGroup, nodes } = cluster;
   const narrowed: LoadedCluster = {
     ...loaded,
-    scope: loaded.scope.with(asData({ server_group: serverGroup, agent_group: agentGroup, ...vars })),
-    extraVars: { ...asData(vars), ...loaded.extraVars },
+    scope: loaded.scope.with(asData({ server_group: serverGroup, agent_group: agentGroup })),
+    extraVars: { ...loaded.extraVars, [OPERATION_INPUTS]: asData(inputs) },
     hostsOf: (pattern) => loaded.hostsOf(pattern).filter((host) => nodes.includes(host)),
   };
   const path = bundledPlaybook(playbook);
@@ -88,4 +91,11 @@ export async function confirmPlaybook(
 const noteVarsNearby = oncePer(
   (_inventory: InventoryOptions, context: OperationContext, folder: string): void =>
     note(context, varsNearbyText(folder)),
+);
+
+const warnOfExtraInputs = oncePer(
+  (_inventory: InventoryOptions, context: OperationContext, extraVars: LoadedCluster['extraVars']): void => {
+    for (const name of Object.keys(extraVars).filter(isInputName))
+      warn(context, ignoredInput(name, 'an extra variable'));
+  },
 );

@@ -8,7 +8,7 @@ import { hasNodePassword } from '../facts/node-password.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { whyNotRename } from '../host/host-name.ts';
 import { preparationOf } from '../host/preparation.ts';
-import { isRollback } from '../node/coming-releases.ts';
+import { replacesData } from '../node/coming-releases.ts';
 import {
   askConfigFiles,
   type ConfigFiles,
@@ -68,7 +68,7 @@ export const k3sFixedSettingsStep = nodeStep<Observed>({
   }),
   plan(observed, node, host): Plan<Observed> {
     return (
-      (isRollback(host) ? undefined : whyNotToken(node, observed)) ??
+      (replacesData(host) ? undefined : whyNotToken(node, observed)) ??
       whyNotName(node, host, observed) ??
       (node.role === 'server' ? whyNotSettings(node, host, observed) : undefined) ??
       unchanged('the fixed settings match those of the cluster')

@@ -3,6 +3,7 @@ import { askControl, type Queries } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, refuse, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { askNodes, companions } from '../host/companions.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { finalRelease } from '../node/coming-releases.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -46,7 +47,7 @@ export const k3sPreflightStep = nodeStep<Observed>({
   plan(observed, _node, host): Plan<Observed> {
     // `k3s_install` warns about overrides. They do not stop a plan that is only made to report drift.
     const isReportedLater = ({ check, severity }: Finding): boolean =>
-      check === overrideCheck.name && (severity === 'warning' || host.vars.get('reports_drift') === true);
+      check === overrideCheck.name && (severity === 'warning' || inputOf(host, 'reports_drift'));
     const all = findingsOf(observed, host).filter(
       (finding) => finding.host === host.name && !isReportedLater(finding),
     );

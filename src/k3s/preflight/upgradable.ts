@@ -6,6 +6,7 @@ import type { InUse } from '../facts/in-use.ts';
 import type { Kept } from '../facts/kept.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { type NodesByServer, nodeListWithVotes } from '../node/cluster-nodes.ts';
 import { type K3sNodeView, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -69,9 +70,8 @@ export const k3sUpgradableStep = nodeStep<Observed>({
 });
 
 /** The play has only the servers, so `fleet upgrade` names the agents that `--limit` includes. */
-function agentsInRun({ cluster }: K3sNodeView, { vars }: HostView): readonly string[] {
-  const named = vars.raw('upgrade_agents');
-  return Array.isArray(named) ? named.map(String) : cluster.agents.map(({ name }) => name);
+function agentsInRun({ cluster }: K3sNodeView, host: HostView): readonly string[] {
+  return inputOf(host, 'upgrade_agents') ?? cluster.agents.map(({ name }) => name);
 }
 
 /** The hosts that may be unhealthy because an upgrade to the desired version was interrupted. */

@@ -7,6 +7,7 @@ import { type Cluster, clusterName, requireServer } from '../../k3s/inventory/cl
 import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { addressOf, k3sNode } from '../../k3s/node/node.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
+import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { observedNodeName } from '../node/node.ts';
 import { confirmPlaybook } from '../operation/cluster-run.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
@@ -58,14 +59,14 @@ export async function removeNodes(
   }
   const endpoint = leaving.find(isEndpoint);
   if (endpoint !== undefined) warn(context, endpointLeaves({ host: endpoint.name }));
-  const vars = {
+  const inputs: OperationInputs = {
     leaving: leaving.map(({ name }) => name),
     staying,
     speaker: gone.length === 0 ? [] : staying.slice(0, 1),
     gone,
     removed_nodes: [...gone, ...leaving.flatMap((host) => observed.nodeNameOf(host) ?? [])],
   };
-  const playbook = { command: 'remove', playbook: 'remove', vars, question: 'Remove them?' };
+  const playbook = { command: 'remove', playbook: 'remove', inputs, question: 'Remove them?' };
   const outcome = await confirmPlaybook(loaded, playbook, options, context);
   return { ...outcome, hosts: [...leaving, ...unreachable].map(({ name }) => name) };
 }

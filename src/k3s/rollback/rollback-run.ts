@@ -1,6 +1,7 @@
 import { oneLine } from '../../core/wording.ts';
 import type { KnownDanger } from '../../engine/danger.ts';
 import type { RollbackRecord } from '../facts/rollback-record.ts';
+import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { passwordOf } from '../rules/membership.ts';
@@ -8,7 +9,7 @@ import { mustParseVersion } from '../rules/version.ts';
 import { beforeRollback } from '../snapshots/before-upgrade.ts';
 import { requireRestorable } from '../snapshots/inspect.ts';
 import { snapshotsOn } from '../snapshots/list.ts';
-import { type RestoreOptions, refuseWithoutObjectStore, restoreVars } from '../snapshots/restore.ts';
+import { type RestoreOptions, refuseWithoutObjectStore, restoreInputs } from '../snapshots/restore.ts';
 import { type RestoreTarget, refuseOtherDatastore, targetFor } from '../snapshots/restore-target.ts';
 import { fileForToken, tokenFor } from '../snapshots/restore-token.ts';
 import { isSqliteSnapshot } from '../snapshots/rules/sqlite-snapshot.ts';
@@ -21,7 +22,7 @@ type Options = RestoreOptions & { readonly named: RestoreTarget | undefined };
 
 interface RollbackRun {
   readonly playbook: string;
-  readonly vars: Readonly<Record<string, unknown>>;
+  readonly inputs: OperationInputs;
   readonly question: string;
   /** See `fileForToken`. */
   readonly tokenFile: string;
@@ -36,7 +37,7 @@ export function undoLabel(stamp: string): string {
   return `${beforeRollback}-${stamp}`;
 }
 
-/** The playbook for the remaining work, with the variables that rollback.yml describes. Verifies the snapshot. */
+/** The playbook for the remaining work, with its inputs. Verifies the snapshot. */
 export async function rollbackRun(
   loaded: LoadedCluster,
   cluster: ObservedCluster,
@@ -60,10 +61,12 @@ export async function rollbackRun(
   const stopped = nodes.filter(
     ({ isStopped, version }) => next !== 'start' || isStopped || version?.text !== record.to,
   );
-  const vars = {
+  const inputs: OperationInputs = {
     restore_target: target?.host.name,
     restore_stamp: record.stamp,
     restore_gone: next === 'abandon' ? [] : (options.gone ?? []),
+    restore_has_data: next === 'start',
+    replaces_data: true,
     rollback_work: next,
     rollback_begun: { ...record, serial: record.serial + 1 },
     rollback_started: { ...ended, serial: record.serial + 2, phase: 'started' },
@@ -72,10 +75,10 @@ export async function rollbackRun(
     rollback_losses: losses,
     rollback_stops: stopped.map(({ host }) => host),
     rollback_nodes: nodes.flatMap(({ name, hasOwnRuntime }) => (hasOwnRuntime ? [] : name)),
-    rollback_accepts: options.acceptUnavailable === true,
-    ...parts.vars,
+    rollback_accepts: options.acceptUnavailable,
+    ...parts.inputs,
   };
-  return { playbook: parts.playbook, question: parts.question, vars, tokenFile };
+  return { playbook: parts.playbook, question: parts.question, inputs, tokenFile };
 }
 
 /** For work in which fleet replaces no data. */
@@ -100,7 +103,7 @@ function withDataInPlace(
   if (next !== 'start') return { playbook: 'rollback-finish', question };
   if (snapshot === undefined) return { playbook: 'rollback-start', question };
   const request = targetFor({ snapshot: snapshot.name, stored: snapshot.stored }, servers, new Date());
-  return { playbook: 'rollback', question, vars: restoreVars(request, undefined, tokenFile) };
+  return { playbook: 'rollback', question, inputs: restoreInputs(request, undefined, tokenFile) };
 }
 
 async function withSnapshot(
@@ -149,9 +152,9 @@ async function withSnapshot(
     record: { ...begun, snapshot: { name: snapshot, stored }, departed },
     losses: lossesWithSnapshot(cluster, facts, departed, new Date()),
     tokenFile,
-    vars: {
-      ...restoreVars({ ...request, stamp }, token, tokenFile),
-      rollback_saver: saver?.host.name ?? '',
+    inputs: {
+      ...restoreInputs({ ...request, stamp }, token, tokenFile),
+      rollback_saver: saver?.host.name,
       rollback_label: undoLabel(stamp),
     },
   };

@@ -43,7 +43,7 @@ export async function rollBackCluster(
       ? undefined
       : restoreTargetOf(options.snapshot, options.s3 === true, cluster.servers, new Date());
   const work = await remainingWork(remaining, cluster, { ...options, named }, context);
-  const { playbook, vars, question, tokenFile } = await rollbackRun(
+  const { playbook, inputs, question, tokenFile } = await rollbackRun(
     loaded,
     cluster,
     work,
@@ -52,7 +52,7 @@ export async function rollBackCluster(
   );
   const { from, to, stamp } = work.record;
   if (work.next === 'nothing') note(context, `The rollback to ${to} is complete, so nothing is restored.`);
-  const run = await prepareClusterRun(remaining, { command: 'rollback', playbook, vars }, options, context);
+  const run = await prepareClusterRun(remaining, { command: 'rollback', playbook, inputs }, options, context);
   const texts = { summary: 'fleet rollback resets a whole cluster', question };
   const outcome = await applyUntilUsable({ ...run, mayBeDown: gone }, options, context, (one) =>
     confirmByNameAndApply(one, texts, options, context),

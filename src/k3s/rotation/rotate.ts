@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { FleetError } from '../../core/errors.ts';
+import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { ownServerOf } from '../node/own-server.ts';
 import { confirmPlaybook } from '../operation/cluster-run.ts';
 import type { OperationContext } from '../operation/context.ts';
@@ -37,13 +38,13 @@ export async function rotateToken(
   const begun = servers.find(({ rotation }) => rotation !== undefined && rotation !== 'none');
   const server = begun ?? readyServer(servers);
   const tokenFile = tokenFileOf(server, loaded);
-  const vars = {
+  const inputs: OperationInputs = {
     rotate_on: server.host.name,
     rotate_goes_on: begun?.rotation === 'rotated',
     rotate_note: tokenFile,
   };
   const question = 'Give the cluster a new token, and restart every node with it?';
-  const playbook = { command: 'rotate', playbook: 'rotate-token', vars, question };
+  const playbook = { command: 'rotate', playbook: 'rotate-token', inputs, question };
   return { ...(await confirmPlaybook(loaded, playbook, options, context)), tokenFile };
 }
 
@@ -65,7 +66,7 @@ export async function rotateEncryptionKeys(
   );
   // After an interruption some servers have the encryption configuration already.
   const resumes = unconfigured.length < servers.length;
-  const vars = {
+  const inputs: OperationInputs = {
     rotate_on: ((resumes ? unconfigured[0]?.host : undefined) ?? ready).name,
     rotate_begins: unconfigured.length > 0,
     rotate_goes_on: resumes,
@@ -74,7 +75,7 @@ export async function rotateEncryptionKeys(
     unconfigured.length === 0
       ? 'Encrypt all Secrets with a new key, and restart the servers?'
       : 'Begin to encrypt Secrets, and restart every server twice?';
-  const playbook = { command: 'rotate', playbook: 'rotate-encryption-keys', vars, question };
+  const playbook = { command: 'rotate', playbook: 'rotate-encryption-keys', inputs, question };
   return confirmPlaybook(loaded, playbook, options, context);
 }
 
@@ -92,10 +93,10 @@ export async function rotateCa(
   );
   const begun = servers.find(({ caRotation }) => caRotation !== undefined && caRotation !== 'none');
   const { path } = options;
-  const vars = {
+  const inputs: OperationInputs = {
     rotate_on: (begun ?? readyServer(servers)).host.name,
     rotate_goes_on: begun?.caRotation === 'loaded',
-    ...(path === undefined ? {} : { rotate_ca_path: resolve(path) }),
+    rotate_ca_path: path === undefined ? undefined : resolve(path),
   };
   const question =
     path === undefined
@@ -103,7 +104,7 @@ export async function rotateCa(
       : `Give the cluster the CAs in ${path}, and restart every node with them?`;
   return confirmPlaybook(
     loaded,
-    { command: 'rotate', playbook: 'rotate-ca', vars, question },
+    { command: 'rotate', playbook: 'rotate-ca', inputs, question },
     options,
     context,
   );

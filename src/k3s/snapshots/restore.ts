@@ -4,6 +4,7 @@ import { oneLine } from '../../core/wording.ts';
 import { installation } from '../facts/installation.ts';
 import { unfinishedRollback } from '../facts/rollback-record.ts';
 import { rollbackUnfinished } from '../history/error-codes.ts';
+import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { namedRelease } from '../node/queries.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
@@ -87,19 +88,18 @@ export async function restoreSnapshot(
   }
   const tokenFile = fileForToken(target, loaded, token);
   const mayHaveEtcdSettings = isLost && isSqliteSnapshot(snapshot) && target.data?.datastore === 'none';
-  const vars = {
-    ...restoreVars(request, token, tokenFile),
+  const inputs: OperationInputs = {
+    ...restoreInputs(request, token, tokenFile),
     restore_gone: gone,
     restore_lost: isLost,
     restore_installs: target.installed?.args === undefined || mayHaveEtcdSettings,
-    // All unreachable servers are in `gone`.
-    ...(isLost ? { force_bootstrap: true } : {}),
   };
   const remaining = withoutHosts(loaded, [...gone, ...skippedHosts]);
   const run = await prepareClusterRun(
     remaining,
-    { command: 'snapshot', playbook: 'restore', vars },
-    options,
+    { command: 'snapshot', playbook: 'restore', inputs },
+    // All unreachable servers are in `gone`.
+    isLost ? { ...options, forceBootstrap: true } : options,
     context,
   );
   const texts = {
@@ -114,22 +114,22 @@ export async function restoreSnapshot(
   return { ...outcome, restored: { ...kept, skippedHosts, tokenFile: tokenFile || undefined } };
 }
 
-/** The variables of restore.yml that name the snapshot. */
-export function restoreVars(
+/** The inputs that name the snapshot. */
+export function restoreInputs(
   { target, snapshot, file, stored, stamp, resumes }: RestoreTarget,
   token: Secret | undefined,
   tokenFile: string,
-): Readonly<Record<string, unknown>> {
+): OperationInputs {
   return {
     restore_target: target.host.name,
     restore_snapshot: snapshot,
-    ...(file === undefined ? {} : { restore_file: file }),
+    restore_file: file,
     restore_stored: stored,
     restore_sqlite: isSqliteSnapshot(snapshot),
     restore_stamp: stamp,
     restore_goes_on: resumes,
     restore_note: tokenFile,
-    ...(token === undefined ? {} : { restore_token: token }),
+    restore_token: token,
   };
 }
 
@@ -255,12 +255,12 @@ export async function undoRestore(
     );
   }
   const skipped = withoutK3s.filter((name) => !begun.some(({ host }) => host.name === name));
-  const vars = {
+  const inputs: OperationInputs = {
     restore_stamp: pending.stamp,
     restore_target: target.host.name,
     restore_lost: pending.isOnEmpty === true,
   };
-  const playbook = { command: 'snapshot', playbook: 'restore-back', vars };
+  const playbook = { command: 'snapshot', playbook: 'restore-back', inputs };
   const run = await prepareClusterRun(
     withoutHosts(loaded, [...gone, ...skipped]),
     playbook,

@@ -164,7 +164,7 @@ async function driftOf(
 ): Promise<Drift> {
   const run = await prepareClusterRun(
     loaded,
-    { command: 'status', playbook: 'site', vars: { reports_drift: true } },
+    { command: 'status', playbook: 'site', inputs: { reports_drift: true } },
     { forks, skipTags, tolerateDown: true },
     context,
   );

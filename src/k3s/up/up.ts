@@ -1,4 +1,5 @@
 import { FleetErrors } from '../../core/errors.ts';
+import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { type ClusterRun, prepareClusterRun } from '../operation/cluster-run.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
@@ -40,13 +41,15 @@ export async function prepareUp(
   context: OperationContext,
 ): Promise<ClusterRun> {
   FleetErrors.throwIfAny(loaded.toleratedErrors);
-  return prepareClusterRun(loaded, { command, playbook: 'site', vars: siteVars(options) }, options, context);
+  return prepareClusterRun(
+    loaded,
+    { command, playbook: 'site', inputs: siteInputs(options) },
+    options,
+    context,
+  );
 }
 
-/** The options as variables of site.yml. */
-export function siteVars({ prune, allowRemovedApis }: UpOptions): Readonly<Record<string, unknown>> {
-  return {
-    ...(prune ? { prune_nodes: true } : {}),
-    ...(allowRemovedApis ? { allow_removed_apis: true } : {}),
-  };
+/** The options as inputs of site.yml. */
+export function siteInputs({ prune, allowRemovedApis }: UpOptions): OperationInputs {
+  return { prune_nodes: prune, allow_removed_apis: allowRemovedApis };
 }

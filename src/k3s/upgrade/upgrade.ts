@@ -16,6 +16,7 @@ import {
   upgradeProblem,
 } from '../../k3s/rules/version.ts';
 import { type StagedBinaries, stagedBinaries } from '../facts/binary.ts';
+import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
 import { confirmPlaybook, prepareClusterRun } from '../operation/cluster-run.ts';
 import { note, type OperationContext } from '../operation/context.ts';
@@ -24,7 +25,7 @@ import { queryHosts } from '../operation/query-hosts.ts';
 import { confirmAndApply, succeeded } from '../operation/run.ts';
 import { isUnfinished, progressFacts, type UpgradeProgress } from '../preflight/unfinished-upgrade.ts';
 import { isHealthy } from '../preflight/upgradable.ts';
-import { siteVars, type UpOptions } from '../up/up.ts';
+import { siteInputs, type UpOptions } from '../up/up.ts';
 import { applyUntilUsable, type UpOutcome } from '../up/usable-cluster.ts';
 import {
   intermediateVersionsNeeded,
@@ -57,13 +58,13 @@ export async function upgradeCluster(
   const agents = agentsInLimit(target).map(({ name }) => name);
   let outcome: UpOutcome = { status: 'unchanged', errors: [], plan: [] };
   // The requirements of the last version, and the airgap files of all, are checked before the first one is installed.
-  const vars = {
-    ...siteVars(options),
+  const inputs: OperationInputs = {
+    ...siteInputs(options),
     upgrade_target: versions.at(-1),
     upgrade_versions: versions,
     upgrade_agents: agents,
   };
-  const playbook = { command: 'upgrade', playbook: 'upgrade', vars, written: target.fleet };
+  const playbook = { command: 'upgrade', playbook: 'upgrade', inputs, written: target.fleet };
   let isCovered = false;
   for (const [index, version] of versions.entries()) {
     const pinned = await withVersion(version);

@@ -1,24 +1,22 @@
 import { deepStrictEqual } from 'node:assert';
-import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { bundledPlaybook } from '../../../src/ansible/playbook/bundled.ts';
-import { compilePlaybook } from '../../../src/ansible/playbook/compile.ts';
 import { readArguments } from '../../../src/ansible/steps/read-arguments.ts';
-import { ifReadable } from '../../../src/core/or-else.ts';
+import { oncePer } from '../../../src/core/once-per.ts';
 import { Redactor } from '../../../src/core/secret.ts';
-import { factAsked, hostsAsked } from '../../../src/engine/fact.ts';
-import type { Fleet, Host } from '../../../src/engine/fleet.ts';
+import { sh } from '../../../src/core/shell.ts';
+import { ask, type Fact, factAsked, hostsAsked } from '../../../src/engine/fact.ts';
+import { type Fleet, type Host, OPERATION_INPUTS } from '../../../src/engine/fleet.ts';
 import type { Task } from '../../../src/engine/play.ts';
-import { viewOf } from '../../../src/engine/step.ts';
-import { allEntries } from '../../../src/engine/tasks/entries.ts';
+import { type HostView, viewOf } from '../../../src/engine/step.ts';
 import { prepare } from '../../../src/engine/tasks/prepare.ts';
-import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import { clockReading } from '../../../src/k3s/facts/clock-reading.ts';
 import { k3sVariables } from '../../../src/k3s/inventory/variables.ts';
 import { readInventory } from '../../../src/k3s/load/read-inventory.ts';
 import { k3sNode, sharedByNodes } from '../../../src/k3s/node/node.ts';
 import { hostSetup } from '../../../src/k3s/preflight/host-setup.ts';
+import { bundledTasks, operationPlaybooks, sampleInputs } from '../../k3s/operation/bundled-tasks.ts';
 import { applied, here, messagesIn, play } from '../run-here.ts';
 
 const folder = dirname(bundledPlaybook('site'));
@@ -39,44 +37,55 @@ function clusterOf(servers: readonly object[], agents: readonly object[]): Promi
   });
 }
 
-async function tasksOf(name: string, fleet: Fleet): Promise<readonly Task[]> {
-  const plays = await compilePlaybook(join(folder, name), {
-    fleet,
-    scope: fleet.vars,
-    steps: { allSteps, stepNamed },
-  });
-  return plays.flatMap(({ tasks }) => [...allEntries(tasks)].filter((entry) => entry.kind === 'task'));
-}
+/** What a run has set before the tasks that read it. */
+const ofRun = {
+  [OPERATION_INPUTS]: sampleInputs,
+  ansible_failed_result: { msg: 'it failed', error: { code: 'REFUSED', message: 'it failed' } },
+};
+const scopeOf = oncePer((host: Host) => host.vars.with(ofRun));
 
 function prepared(task: Task, host: Host, fleet: Fleet, oneByOne?: true) {
   const context = { fleet, checkArgs: readArguments, knownStateOf: () => undefined, oneByOne };
-  return prepare({ task, name: task.name }, host, context, host.vars);
+  return prepare({ task, name: task.name }, host, context, scopeOf(host));
 }
 
-/** The arguments and queries of a task, or its error. */
+/** Outputs that parsers take in different ways: nothing, an empty list of the API, and the name and address of a host. */
+const outputs = ['', '{"items":[]}', 'a0 192.0.2.100\n'];
+
+const parsedBy = oncePer((parse: Fact<unknown>['parse']) =>
+  outputs.map((stdout) => {
+    try {
+      return parse({ stdout, stderr: '', code: 0 });
+    } catch (error) {
+      return error;
+    }
+  }),
+);
+
+/** The arguments and queries of a task. */
 function outcomeOf(task: Task, host: Host, fleet: Fleet, oneByOne?: true): unknown {
-  try {
-    const { args, stepQueries } = prepared(task, host, fleet, oneByOne);
-    const queries = Object.entries(stepQueries).map(([name, query]) =>
-      query.of === 'control'
-        ? [name, query.fact.key]
-        : hostsAsked(query, host.name).map((on) => {
-            const fact = factAsked(query, on);
-            return [name, on, fact.key, fact === clockReading || fact.sh.text];
-          }),
-    );
-    return { args, queries };
-  } catch (error) {
-    return String(error);
-  }
+  const { args, stepQueries } = prepared(task, host, fleet, oneByOne);
+  const queries = Object.entries(stepQueries).map(([name, query]) =>
+    query.of === 'control'
+      ? [name, query.fact.key]
+      : hostsAsked(query, host.name).map((on) => {
+          const fact = factAsked(query, on);
+          return [name, on, fact.key, fact === clockReading || [fact.sh.text, parsedBy(fact.parse)]];
+        }),
+  );
+  return { task: task.name, host: host.name, args, queries };
+}
+
+function expectSameAsOneByOne(task: Task, fleet: Fleet): void {
+  for (const host of [...fleet.hosts.values()].reverse())
+    deepStrictEqual(outcomeOf(task, host, fleet), outcomeOf(task, host, fleet, true));
 }
 
 describe("the tasks of fleet's playbooks", () => {
   let tasks: readonly Task[] = [];
   beforeAll(async () => {
-    const fleet = await clusterOf([{}], [{}]);
-    // Files of tasks come with the playbooks that import them.
-    const all = await Promise.all(readdirSync(folder).map((name) => tasksOf(name, fleet).catch(() => [])));
+    const fleet = await clusterOf([{}, {}], [{}, {}]);
+    const all = await Promise.all(operationPlaybooks.map((name) => bundledTasks(name, fleet)));
     tasks = [
       ...new Map(all.flat().map((task) => [JSON.stringify([task.step.name, task.args]), task])).values(),
     ];
@@ -86,8 +95,9 @@ describe("the tasks of fleet's playbooks", () => {
   const identifyCluster = ['server_group', 'agent_group', 'token', 'cluster_context', 'api_endpoint'];
   const differences = Object.entries(k3sVariables)
     .filter(([name]) => !identifyCluster.includes(name))
-    .map(([name, { example, default: usual }]) => ({
+    .map(([name, { example, default: usual }]): object => ({
       [name]: typeof usual === 'boolean' ? !usual : (example ?? usual ?? ''),
+      ...(name === 'pause_after' && { canary: 'a0' }),
     }))
     .concat(
       { k3s_version: 'stable' },
@@ -104,22 +114,25 @@ describe("the tasks of fleet's playbooks", () => {
       const fleet = await clusterOf([{}, ...group], [{}, ...group, {}]);
       const setupOf = sharedByNodes((node) => hostSetup(node));
       for (const host of fleet.hosts.values())
-        deepStrictEqual(
-          ifReadable(() => setupOf(host, fleet)),
-          ifReadable(() => hostSetup(k3sNode(viewOf(host, fleet)))),
-        );
-      for (const task of tasks)
-        for (const host of [...fleet.hosts.values()].reverse())
-          deepStrictEqual(
-            [task.name, host.name, outcomeOf(task, host, fleet)],
-            [task.name, host.name, outcomeOf(task, host, fleet, true)],
-          );
+        deepStrictEqual(setupOf(host, fleet), hostSetup(k3sNode(viewOf(host, fleet))));
+      for (const task of tasks) expectSameAsOneByOne(task, fleet);
     },
   );
 
+  it('would differ from one by one if a parser read its host', async () => {
+    const fleet = await clusterOf([{}], [{}, {}]);
+    const look = (_args: unknown, host: HostView) => ({
+      late: ask({ key: 'late', sh: sh`true`, parse: () => host.name }),
+    });
+    const task = tasks.find(({ step }) => step.name === 'k3s_ready') as Task;
+    expect(() => expectSameAsOneByOne({ ...task, step: { ...task.step, look } }, fleet)).toThrow(
+      'deep-equal',
+    );
+  });
+
   it('of up are prepared once for agents that differ only in name and address', async () => {
     const fleet = await clusterOf([{}], [{}, {}, {}]);
-    const ofAgents = (await tasksOf('site.yml', fleet)).filter(
+    const ofAgents = (await bundledTasks('site', fleet)).filter(
       ({ runOnce, step }) =>
         !runOnce && !['k3s_rollback', 'k3s_failed', 'k3s_user_kubectl'].includes(step.name),
     );

@@ -23,8 +23,8 @@ const objects: AddonObjects = {
   editedKeys: new Map(),
 };
 
-async function impactOf(vars: Values, results: Values): Promise<readonly string[]> {
-  const host = (await nodesOf({ vars }))('s1');
+async function impactOf(vars: Values, results: Values, inputs = {}): Promise<readonly string[]> {
+  const host = (await nodesOf({ vars, inputs }))('s1');
   const disk = {
     config: noContent,
     parts: [],
@@ -85,11 +85,14 @@ test.each<[string, Values, Values, readonly string[]]>([
   ['a stopped cluster', noTraefik, apiDown, ['traefik']],
   ['a joining server', noTraefik, newServer, ['traefik']],
   ['a new cluster', noTraefik, { ...newServer, ...apiDown }, []],
-  ['a restore', { ...noTraefik, restore_stamp: '1' }, {}, []],
 ])('deleted add-ons: %s', async (_case, vars, results, names) => {
   expect(await impactOf(vars, results)).toEqual(
     names.map((name) => expect.stringContaining(`removes: delete the disabled add-on ${name}:`)),
   );
+});
+
+test('the plan of a restore names no add-ons, because it cannot know those of the snapshot', async () => {
+  expect(await impactOf(noTraefik, {}, { restore_stamp: '1' })).toEqual([]);
 });
 
 test('an add-on that only a joining server disables is a warning', async () => {

@@ -195,6 +195,7 @@ describe('the check of an airgap folder before anything is sent', () => {
     readonly freeKiB?: number;
     readonly selinux?: unknown;
     readonly os?: object;
+    readonly inputs?: object;
     readonly vars?: Readonly<Record<string, unknown>>;
     readonly bytes?: number;
     readonly needs?: Partial<ClusterNeeds> & { readonly archives?: ReadonlyMap<string, ReadonlySet<string>> };
@@ -230,7 +231,9 @@ describe('the check of an airgap folder before anything is sent', () => {
       servers: new Map([['s1', { machine: 'x86_64', version: given.runs && parseVersion(release) }]]),
       served: new Map([['s1', given.served]]),
     };
-    const host = (await nodesOf({ vars: { airgap_dir: '/srv/airgap', ...given.vars } }))('s1');
+    const host = (
+      await nodesOf({ vars: { airgap_dir: '/srv/airgap', ...given.vars }, inputs: given.inputs })
+    )('s1');
     return decided(k3sAirgapStep, observed, host);
   }
 
@@ -399,7 +402,7 @@ describe('the check of an airgap folder before anything is sent', () => {
   it.each<[string, Case, string | undefined]>([
     ['another bundle', { bundle, wanted: 'v1.34.1+k3s1' }, 'v1.34.1+k3s1'],
     ['another binary', { more: { k3s: { releases: ['v1.32.1+k3s1'] } } }, release],
-    ['a later version', { bundle, vars: { upgrade_versions: [release, 'v1.34.1+k3s1'] } }, 'v1.34.1+k3s1'],
+    ['a later version', { bundle, inputs: { upgrade_versions: [release, 'v1.34.1+k3s1'] } }, 'v1.34.1+k3s1'],
     ['a full disk', { bytes: 1e9, freeKiB: 500_000 }, undefined],
   ])('blames the version, or not, for %s', async (_name, given, version) => {
     const plan = await checked(given);
@@ -427,7 +430,7 @@ describe('the check of an airgap folder before anything is sent', () => {
     ],
     [
       'a bundle without a later version',
-      { bundle, vars: { upgrade_versions: [release, 'v1.34.1+k3s1'] } },
+      { bundle, inputs: { upgrade_versions: [release, 'v1.34.1+k3s1'] } },
       `it lacks v1.34.1+k3s1, and has ${release}`,
       `Add v1.34.1+k3s1 ${pull('--version v1.34.1+k3s1 --arch amd64')}`,
     ],

@@ -58,13 +58,14 @@ interface Node {
   /** Sent by fleet, unless `more` says otherwise. */
   readonly archives?: TarFiles;
   readonly more?: Partial<ImageArchive>;
+  readonly inputs?: object;
   readonly vars?: Readonly<Record<string, unknown>>;
   readonly observed?: Readonly<Record<string, unknown>>;
 }
 
 /** The decision of a step that reads the directory itself. */
 async function decide(node: Node = {}, step: AnyStep = k3sAirgapStep): Promise<AnyPlan> {
-  const host = (await nodesOf({ vars: { airgap_dir: folder, ...node.vars } }))('s1');
+  const host = (await nodesOf({ vars: { airgap_dir: folder, ...node.vars }, inputs: node.inputs }))('s1');
   const archives = Object.entries(node.archives ?? {}).map(
     ([name, bytes]) =>
       [name, { sha256: sha256(bytes), sizeBytes: bytes.length, ours: true, ...node.more }] as const,
@@ -331,7 +332,7 @@ describe('the images of k3s on a node', () => {
 
 it('an upgrade through several versions checks the files of all before the first', async () => {
   const last = 'v1.34.1+k3s1';
-  const upgrade: Node = { version: old, vars: { upgrade_versions: [old, release, last] } };
+  const upgrade: Node = { version: old, inputs: { upgrade_versions: [old, release, last] } };
   expect(await decide(upgrade)).toMatchObject({
     verdict: 'refuse',
     because: expect.stringContaining(`with ${last}, which this upgrade installs later: k3s is ${release}`),

@@ -482,8 +482,9 @@ describe('with manage_firewall unset', () => {
   ])(
     '%s',
     async (_name, { closed, rules = [], vars = {}, client = '192.0.2.1', balancers = [] }, clients) => {
+      const host = await cluster(['s1'], ['a1'], vars, 's1');
       const plan = planOn(
-        await cluster(['s1'], ['a1'], vars, 's1'),
+        { ...host, vars: host.vars.with({ reports_drift: vars.reports_drift }) },
         { ufw: ufwWith(rules), closedPaths: { filters: [{ firewall: 'ufw', closed }], client, balancers } },
         { api_clients: vars.firewall_api_clients ?? ['any'] },
       );

@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { statSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { configPartsFolder } from '../../../src/k3s/facts/kept.ts';
 import { certifiedNodeName, type NodeIdentity, nodeIdentity } from '../../../src/k3s/facts/node-identity.ts';
@@ -8,6 +7,7 @@ import { k3sHostNameStep } from '../../../src/k3s/host/host-name.ts';
 import { pinNodeName } from '../../../src/k3s/node/registered-name.ts';
 import { registrationCheck } from '../../../src/k3s/preflight/identity-findings.ts';
 import { configPath } from '../../../src/k3s/rules/paths.ts';
+import { bundledTasks, operationPlaybooks } from '../operation/bundled-tasks.ts';
 import { findingsOf } from '../preflight/checked-host.ts';
 import { actionsIn, decided, nodesOf, settled } from '../rules/inventory-of.ts';
 import { running } from '../rules/seen-of.ts';
@@ -151,17 +151,14 @@ describe('the node s1', () => {
   });
 });
 
-test('every playbook that restarts a node keeps its name first', () => {
-  const directory = join(import.meta.dirname, '../../../playbooks');
-  const unprotected = readdirSync(directory).filter((file) => {
-    const [before = ''] = readFileSync(join(directory, file), 'utf8').split('k3s_host_name:');
-    return /state: (re)?started|k3s_(service|certificates):| reboot:\n|import: rotated-node/.test(before);
-  });
-  // These continue a playbook that has kept it.
-  expect(unprotected).toEqual([
-    'restore-back.yml',
-    'rollback-finish.yml',
-    'rollback-start.yml',
-    'rotated-node.yml',
-  ]);
+test('every playbook that restarts a node keeps its name first', async () => {
+  const unprotected: string[] = [];
+  for (const playbook of operationPlaybooks) {
+    const steps = (await bundledTasks(playbook)).map(({ step }) => step.name);
+    const [before = ''] = steps.join(' ').split('k3s_host_name');
+    if (/\b(?:k3s_(?:running|service|certificates|quorum|restore_started)|reboot)\b/.test(before))
+      unprotected.push(playbook);
+  }
+  // The first two continue a playbook that has kept it, and the last starts nothing.
+  expect(unprotected).toEqual(['restore-back', 'rollback-finish', 'stop']);
 });

@@ -1,12 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { parse } from 'yaml';
-import { bundledPlaybook } from '../../../src/ansible/playbook/bundled.ts';
 import { inCurrentPlay } from '../../../src/k3s/operation/earlier-task-names.ts';
+import { bundledTasks } from './bundled-tasks.ts';
 
-const plays: { name: string; steps: { name: string }[] }[] = parse(
-  readFileSync(bundledPlaybook('site'), 'utf8'),
-);
+const tasks = await bundledTasks('site');
 
 test.each([
   ['kubectl on this machine', 'Merge the kubeconfig', 'kubectl on this machine'],
@@ -16,5 +12,5 @@ test.each([
   ['Servers', 'kubectl for the login user', 'Servers'],
 ])('a stored task of the play %j, %j, is found in %j', (play, task, current) => {
   expect(inCurrentPlay({ play, task }).play).toBe(current);
-  expect(plays.find(({ steps }) => steps.some(({ name }) => name === task))?.name).toBe(current);
+  expect(tasks.find(({ name }) => name === task)?.play).toBe(current);
 });

@@ -75,8 +75,8 @@ describe('an upgrade through several releases', () => {
       memoryTotalKiB: 8e6,
       nameServers: ['10.0.0.53'],
     };
-    const plan = async (vars: Readonly<Record<string, unknown>>) => {
-      const host = (await nodesOf({ vars: { k3s_version: 'v1.34.1+k3s1', ...vars } }))('s1');
+    const plan = async (inputs: object) => {
+      const host = (await nodesOf({ vars: { k3s_version: 'v1.34.1+k3s1' }, inputs }))('s1');
       const answers: Readonly<Record<string, unknown>> = {
         facts,
         server: { state: 'active' },

@@ -6,8 +6,10 @@ import { stringify } from 'yaml';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { reveal } from '../../../src/core/secret.ts';
 import { describeAction } from '../../../src/engine/actions/action-text.ts';
+import { OPERATION_INPUTS } from '../../../src/engine/fleet.ts';
 import type { Task } from '../../../src/engine/play.ts';
 import type { AnyStep, HostView, Plan } from '../../../src/engine/step.ts';
+import type { OperationInputs } from '../../../src/k3s/inventory/operation-inputs.ts';
 import { defaultInTemplates } from '../../../src/k3s/inventory/variables.ts';
 import { summarizeChange } from '../../../src/k3s/operation/summarize-change.ts';
 
@@ -19,6 +21,8 @@ export interface Nodes {
   readonly servers?: readonly string[];
   readonly agents?: readonly string[];
   readonly vars?: Readonly<Record<string, unknown>>;
+  /** Those of the operation that runs the step. */
+  readonly inputs?: OperationInputs;
 }
 
 /** Hosts of a real inventory, as steps see them: `s1`, `s2` … at 10.0.0.1, 10.0.0.2 …, agents `a1` … at 10.0.1.1 …. */
@@ -26,6 +30,7 @@ export async function nodesOf({
   servers = ['s1'],
   agents = [],
   vars = {},
+  inputs,
 }: Nodes = {}): Promise<(name: string) => HostView> {
   const folder = mkdtempSync(join(tmpdir(), 'fleet-inventory-'));
   try {
@@ -45,7 +50,13 @@ export async function nodesOf({
     return (name) => {
       const host = fleet.hosts.get(name);
       if (host === undefined) throw new Error(`no host ${name}`);
-      return { name, groups: host.groups, vars: host.vars, fleet, searchPath: [] };
+      return {
+        name,
+        groups: host.groups,
+        vars: host.vars.with(inputs === undefined ? {} : { [OPERATION_INPUTS]: inputs }),
+        fleet,
+        searchPath: [],
+      };
     };
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -1,0 +1,79 @@
+# Once all nodes run: the parts of the inventory that need no restart of k3s.
+
+# Tasks that query the API come first: its facts are still fresh, and changing files on the nodes invalidates them.
+- name: Nodes
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
+  gather_facts: false
+  become: true
+  strategy: free
+  steps:
+    - name: Labels and taints
+      k3s_node_labels:
+    # Unmanaged nodes are reported, or removed with `fleet up --prune`.
+    - name: Nodes that are missing from the inventory
+      k3s_strangers:
+        prune: "{{ lookup('input', 'prune_nodes') }}"
+      run_once: true
+
+- name: Files of charts and manifests
+  hosts: "{{ lookup('setting', 'server_group') }}"
+  gather_facts: false
+  become: true
+  strategy: free
+  steps:
+    - name: Charts of the airgap folder
+      k3s_charts:
+    - name: Own manifests
+      k3s_manifests:
+    # k3s keeps the objects of a manifest whose file was removed.
+    - name: Objects of removed manifests
+      k3s_removed_manifests:
+      run_once: true
+
+- name: Servers
+  hosts: "{{ lookup('setting', 'server_group') }}"
+  gather_facts: false
+  become: true
+  strategy: free
+  steps:
+    - name: kubectl for the login user
+      k3s_user_kubectl:
+    # Again, because the server may have moved from SQLite to etcd.
+    - name: Scheduled snapshots of SQLite
+      k3s_snapshot_schedule:
+
+# Only clients use the virtual IP, so it is set up after the nodes. It is removed from hosts that are no longer servers.
+- name: Virtual address of the API
+  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
+  gather_facts: false
+  become: true
+  strategy: free
+  steps:
+    - name: Share the virtual address
+      k3s_api_vip:
+    - name: One server has the virtual address
+      k3s_api_vip_held:
+      run_once: true
+    - name: The virtual IP is deprecated
+      k3s_api_vip_deprecated:
+
+- name: kubectl on this machine
+  import_playbook: kubeconfig.yml
+
+- name: Charts and manifests
+  hosts: "{{ lookup('setting', 'server_group') }}"
+  gather_facts: false
+  become: true
+  strategy: free
+  steps:
+    - name: Charts
+      k3s_helm_charts:
+      run_once: true
+      tags: charts
+    - name: Objects of own manifests
+      k3s_applied_manifests:
+      run_once: true
+    # A warning names the add-ons that cannot start. To wait for them, add `wait: true`.
+    - name: Check k3s' own add-ons
+      k3s_addons:
+      run_once: true

@@ -1,0 +1,8 @@
+# The settings of one node, which k3s reads at its next start.
+
+- name: Private registries
+  k3s_registries:
+- name: Own configuration
+  k3s_config:
+- name: Membership in the cluster
+  k3s_membership:
