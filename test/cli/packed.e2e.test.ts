@@ -185,10 +185,11 @@ describe('the installed package', () => {
     );
   });
 
-  test('contains the pipelines, playbooks and schemas', () => {
+  test('contains the pipelines, playbooks, probes and schemas', () => {
     for (const path of [
       'pipelines/actions.yml',
       'playbooks/site.yml',
+      'probes/firewall/find-filters.sh',
       'schemas/inventory.schema.json',
       'schemas/playbook.schema.json',
     ]) {

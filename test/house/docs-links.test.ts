@@ -49,7 +49,9 @@ test('every link between pages leads to a file and its heading, also in the inst
 });
 
 test('every page that a message or comment names exists, with its heading', () => {
-  const sources = ['src', 'pipelines', 'playbooks'].flatMap((each) => filesIn(each, /\.(ts|yml|sh)$/));
+  const sources = ['src', 'pipelines', 'playbooks', 'probes'].flatMap((each) =>
+    filesIn(each, /\.(ts|yml|sh)$/),
+  );
   const named = ['inventory-sample.yml', ...sources].flatMap(
     (file) => read(file).match(/(?<![\w/])docs\/[\w/-]+\.md(?:#[\w-]+)?/g) ?? [],
   );

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { withSbin } from '../../src/ansible/facts/sbin.ts';
 import { missingPrograms } from '../../src/k3s/preflight/facts/missing-programs.ts';
 import { nodePrograms } from '../../src/k3s/preflight/rules/node-programs.ts';
-import { nodeScripts } from './node-scripts.ts';
+import { nodeScripts, probeScripts } from './node-scripts.ts';
 
 /** Programs that some minimal installation of RHEL, Fedora, SUSE, Debian, Arch or Alpine lacks. */
 const oftenMissing =
@@ -15,10 +15,10 @@ less bc uuidgen xxd hexdump`.split(/\s+/);
 
 /** The files that may run such a program, because they do without it or report that it is missing. */
 const handled: Readonly<Record<string, string>> = {
-  bash: 'reach api-vip closed-paths',
+  bash: 'reach api-vip find-filters test-copy',
   curl: 'api-get binary download-source file-server-script',
   flock: 'lock-scripts',
-  getent: 'reach requirements leftovers user-kubectl closed-paths firewall-copy',
+  getent: 'reach requirements leftovers user-kubectl find-filters resolve-paths',
   gzip: 'helm-charts installed-charts save-sqlite restore-sqlite snapshot-content',
   nc: 'reach api-vip',
   nslookup: 'reach',
@@ -29,21 +29,23 @@ const handled: Readonly<Record<string, string>> = {
   pgrep: 'save-sqlite',
   // Only on macOS.
   ps: 'kill-tree',
+  python3: 'test-copy',
   ss: 'preflight',
   wget: 'binary download-source',
 };
 
 const command = new RegExp(
-  String.raw`(?:^|[;|&({!]|\b(?:then|do|else|if|elif|while|until|exec|xargs|timeout \S+))\s*(?:\w+=\S*\s+)*(${oftenMissing.join('|')})(?=[ ;)]|$)`,
+  String.raw`(?:^|[;|&(){!]|\b(?:then|do|else|if|elif|while|until|exec|xargs|timeout \S+))\s*(?:\w+=\S*\s+)*(${oftenMissing.join('|')})(?=[ ;)]|$)`,
   'g',
 );
 
-const { scripts } = nodeScripts(resolve(import.meta.dirname, '../../src'));
+const root = resolve(import.meta.dirname, '../..');
+const scripts = [...nodeScripts(resolve(root, 'src')).scripts, ...probeScripts(root)];
 
 test('the scripts of the operations run no program that a minimal installation lacks', () => {
   const uses = scripts.flatMap(({ text, origins }) =>
     text.split('\n').flatMap((line, index) => {
-      const [, file] = /^(?:k3s|engine|ssh)\/(?:.*\/)?(.+)\.ts:/.exec(origins[index] ?? '') ?? [];
+      const [, file] = /^(?:k3s|engine|ssh|probes)\/(?:.*\/)?(.+)\.\w+:/.exec(origins[index] ?? '') ?? [];
       if (file === undefined || /^\s*#/.test(line)) return [];
       return [...line.matchAll(command)].map(([, program = '']) => ({ program, file, at: origins[index] }));
     }),

@@ -267,3 +267,14 @@ export function nodeScripts(directory: string): {
     });
   return { scripts, templateCount: roots.filter(({ node }) => isTemplate(node)).length };
 }
+
+/** The shell scripts that are files of their own. Their origins begin with `probes/`. */
+export function probeScripts(root: string): readonly NodeScript[] {
+  return readdirSync(join(root, 'probes'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => /\.(?:ba)?sh$/.test(file))
+    .map((file) => {
+      const text = readFileSync(join(root, 'probes', file), 'utf8');
+      const origins = text.split('\n').map((_line, index) => `probes/${file}:${index + 1}`);
+      return { text, origins, templates: new Set() };
+    });
+}

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runProgram } from '../../src/core/local-program.ts';
 import { provideProgram } from '../fleet/machine.ts';
-import { type NodeScript, nodeScripts } from './node-scripts.ts';
+import { type NodeScript, nodeScripts, probeScripts } from './node-scripts.ts';
 
 /** Rules that are off for all scripts. https://www.shellcheck.net/wiki/SC1007 and so on explain them. */
 const excluded: Readonly<Record<number, string>> = {
@@ -48,9 +48,6 @@ const accepted: readonly (readonly [codes: readonly number[], text: RegExp, reas
   [[1089], /^"\$UNKNOWN"if command -v curl/, 'the unknown value is empty or ends with a newline'],
 ];
 
-/** The only file whose scripts run in bash. */
-const bashScripts = 'k3s/host/facts/firewall-copy.ts';
-
 interface Finding {
   readonly file: string;
   readonly line: number;
@@ -69,9 +66,8 @@ function isAssigned(name: string, scripts: readonly NodeScript[]): boolean {
 async function lint(scripts: readonly NodeScript[]): Promise<{ problems: string[]; checked: Set<string> }> {
   const directory = mkdtempSync(join(tmpdir(), 'fleet-shellcheck-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const files = scripts.map(({ text, origins }, index) => {
-    const shell = origins.every((origin) => origin.startsWith(bashScripts)) ? 'bash' : 'sh';
-    writeFileSync(join(directory, String(index)), `#!/bin/${shell}\n${text}\n`);
+  const files = scripts.map(({ text }, index) => {
+    writeFileSync(join(directory, String(index)), `#!/bin/sh\n${text}\n`);
     return join(directory, String(index));
   });
   const options = ['--norc', '--severity=info', '--format=json1', `--exclude=${Object.keys(excluded)}`];
@@ -103,6 +99,14 @@ test('shellcheck accepts the scripts for nodes as POSIX sh, and sees nearly all 
   expect(problems).toEqual([]);
   expect(templateCount).toBeGreaterThan(600);
   expect(checked.size / templateCount).toBeGreaterThan(0.98);
+});
+
+test('shellcheck accepts the script files of the probes, without any exception', async () => {
+  const root = resolve(import.meta.dirname, '../..');
+  const files = probeScripts(root).map(({ origins }) => join(root, origins[0]?.replace(/:1$/, '') ?? ''));
+  expect(files.length).toBeGreaterThan(2);
+  const { stdout, stderr } = await runProgram('shellcheck', ['--norc', ...files], { timeoutMs: 600_000 });
+  expect(stdout + stderr).toBe('');
 });
 
 test('no script relies on `set -e` for the left side of `&&` or of a pipe, where shells ignore it', () => {

@@ -84,7 +84,8 @@ async function stage(image: string, files: readonly string[]): Promise<string> {
   await chmod(directory, 0o755);
   await copy(process.execPath, 'node');
   await copy(dirname(inject('fleetCommand')), 'dist');
-  for (const name of ['package.json', 'playbooks', 'schemas']) await copy(join(repositoryRoot, name), name);
+  for (const name of ['package.json', 'playbooks', 'probes', 'schemas'])
+    await copy(join(repositoryRoot, name), name);
   for (const file of [join(import.meta.dirname, 'dns-server.cjs'), ...files])
     await copy(file, basename(file));
   await copy(await airgapFolder(await k3sArtifacts(), defaultK3sVersion), 'k3s');

@@ -4,6 +4,8 @@ import type { Content } from '../../ansible/facts/file.ts';
 import { type UfwState, ufwState } from '../../ansible/facts/firewall.ts';
 import { oncePer } from '../../core/once-per.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
+import { shortened } from '../../core/shortened.ts';
+import { oneLine } from '../../core/wording.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { type HostView, type Refuse, refuse, viewOf } from '../../engine/step.ts';
@@ -133,7 +135,12 @@ function isUsed({ peer }: Path, { addresses }: ObservedFirewalls): boolean {
   return addresses.get(peer.name)?.some((one) => containsNetwork(one, peer.address)) !== false;
 }
 
-/** Rules that cannot be tested count as closed. */
+/** The end of a sentence about rules that the node could not test. */
+export function untestedText({ failure }: Filter): string {
+  return `could not be tested${failure ? `: ${shortened(oneLine(failure))}` : ''}`;
+}
+
+/** Rules that cannot be tested count as closed, which a preflight warning says. */
 function blocksCluster({ closed }: Filter): boolean {
   return closed?.some(({ kind }) => kind === 'node' || kind === 'pod') !== false;
 }

@@ -27,6 +27,7 @@ import {
   firewallFacts,
   firewallVerdict,
   type ObservedFirewalls as Observed,
+  untestedText,
 } from './firewall-verdict.ts';
 import { planWithoutFirewalld } from './firewalld.ts';
 import { planWithoutNftables } from './nftables.ts';
@@ -142,9 +143,10 @@ function report({ active, filters }: FirewallVerdict, note: string): string {
     const own = filters.filter(({ firewall }) => firewall === name);
     const closed = own.flatMap((filter) => filter.closed ?? []);
     if (closed.length > 0) return `warning: ${name} would block ${pathsText(closed)} (${note})`;
-    return own.some((filter) => filter.closed === undefined)
-      ? `warning: ${name} is active, and its rules could not be tested (${note})`
-      : `${name} is active and allows what k3s needs`;
+    const untested = own.find((filter) => filter.closed === undefined);
+    return untested === undefined
+      ? `${name} is active and allows what k3s needs`
+      : `warning: ${name} is active, and its rules ${untestedText(untested)} (${note})`;
   });
   return reports.join('; ');
 }

@@ -9,6 +9,7 @@ import {
   type FirewallVerdict,
   firewallFacts,
   firewallVerdict,
+  untestedText,
 } from '../host/firewall-verdict.ts';
 import { settingOf } from '../inventory/variables.ts';
 import { mayHaveKeptPort } from '../node/api-address.ts';
@@ -164,13 +165,16 @@ function opened(
 
 function untested(host: FirewallHost, { verdict: { filters, managed, needs } }: Outlook): readonly Problem[] {
   if (!isFresh(host) && host.node.settings.manageFirewall !== 'check') return [];
+  const needed = needsText(needs, host.closedPaths?.client);
   return filters
-    .filter((filter) => filter.closed === undefined && !managed.some((one) => one.filters.includes(filter)))
+    .filter(({ closed }) => closed === undefined)
     .map((filter) =>
       warning(
         host.host,
-        `the rules of ${filterText(filter)} could not be tested, which needs bash, iproute2, unshare and nsenter`,
-        `Make sure that they open ${needsText(needs, host.closedPaths?.client)}.`,
+        `the rules of ${filterText(filter)} ${untestedText(filter)}`,
+        managed.some((one) => one.filters.includes(filter))
+          ? `fleet assumes that they block k3s, and opens ${needed}.`
+          : `Make sure that they open ${needed}.`,
       ),
     );
 }

@@ -31,8 +31,11 @@ const fromNodes = [
 const fromPods = 'pods to their node, pods to other pods, pods to Services';
 const dualStack = { cluster_cidr: '10.42.0.0/16,fd42::/56', service_cidr: '10.43.0.0/16,fd43::/112' };
 const rejectAll = 'iptables -A INPUT -j REJECT; iptables -A FORWARD -j REJECT';
+/** Puts a program that fails with this message first into the PATH. */
+const broken = (program: string, message: string) =>
+  `PATH=$(mktemp -d):$PATH; printf '#!/bin/sh\\necho ${message} >&2; exit 1' >\${PATH%%:*}/${program}; chmod +x \${PATH%%:*}/${program}; hash -r`;
 
-test.each<[string, string, Record<string, string | undefined>, Nodes['vars']?]>([
+test.each<[string, string, Record<string, string>, Nodes['vars']?]>([
   ['no rules', 'true', {}],
   ['chains that accept everything', nft('input', 'policy accept'), {}],
   ['a rejection that looks like an unused port', rejectAll, { iptables: `${fromNodes}, ${fromPods}` }],
@@ -95,10 +98,35 @@ test.each<[string, string, Record<string, string | undefined>, Nodes['vars']?]>(
     },
   ],
   [
-    'a node without nsenter',
-    `${rejectAll}; mount --bind /bin/false /usr/bin/nsenter`,
-    { iptables: undefined },
+    'a node without bash and nsenter',
+    `${rejectAll}; mkdir -p /run/few; ln -sf /usr/bin/* /usr/sbin/* /run/few; rm /run/few/bash /run/few/nsenter; PATH=/run/few`,
+    { iptables: 'untested: the node lacks bash, nsenter' },
   ],
+  [
+    'an nsenter that fails',
+    `${rejectAll}; ${broken('nsenter', 'no way in')}`,
+    {
+      iptables: expect.stringMatching(
+        /^untested: a test packet from 10.0.0.2 .* not reached them: no way in$/,
+      ),
+    },
+  ],
+  [
+    'a kernel that refuses the namespace',
+    `${nft('input', 'policy drop')}; ${broken('unshare', 'unshare failed: Operation not permitted')}`,
+    { nftables: 'untested: unshare failed: Operation not permitted' },
+  ],
+  [
+    'rules that cannot be loaded again',
+    `${rejectAll}; ${broken('iptables-restore', 'line 7 failed')}`,
+    { iptables: 'untested: iptables has not loaded a copy of them: line 7 failed' },
+  ],
+  [
+    'rules that cannot be read',
+    broken('iptables-save', 'Permission denied'),
+    { iptables: 'untested: iptables-save has failed: Permission denied' },
+  ],
+  ['a kernel without nftables', broken('nft', 'Protocol not supported'), {}],
 ])('%s', async (_name, rules, closed, vars = {}) => {
   const { fleet } = (await nodesOf({ servers: ['s1', 's2'], vars }))('s1');
   const fact = closedPathsOn(k3sNode(viewOf(fleet.hosts.get('s1') as Host, fleet)), fleet);
@@ -110,15 +138,15 @@ set -e; mount -t sysfs none /sys; ip link set lo up
 ip link add lan type veth peer name far; ip link set lan up; ip link set far up
 ip address add 10.0.0.1/16 dev lan; ip address add fd00::1/64 dev lan nodad
 { ${rules}; } >/dev/null; set +e
-state() { nft -s list ruleset; ls /sys/class/net; }; before=$(state)
+state() { /usr/sbin/nft -s list ruleset; ls /sys/class/net; }; before=$(state)
 ${fact.sh.text}
 [ "$(state)" = "$before" ]
 END`,
   );
   const found = fact
     .parse({ stdout, stderr: '', code: 0 })
-    .filters.flatMap(({ firewall, closed, denied }) => [
-      [firewall, closed && pathsText(closed)],
+    .filters.flatMap(({ firewall, closed, denied, failure }) => [
+      [firewall, closed === undefined ? `untested: ${failure}` : pathsText(closed)],
       ...(denied === undefined ? [] : [['denied', pathsText(denied)]]),
     ]);
   expect(Object.fromEntries(found)).toStrictEqual(closed);

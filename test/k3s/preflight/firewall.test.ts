@@ -58,7 +58,18 @@ test.each<[string, Answers, Record<string, unknown>, RegExp]>([
     { extra_server_args: '--disable-network-policy' },
     /^error /,
   ],
-  ['rules that cannot be tested', filter('iptables'), {}, /^warning .* could not be tested.* 10250\/tcp/],
+  [
+    'rules that cannot be tested',
+    filter('iptables', undefined, { failure: 'the node lacks bash' }),
+    {},
+    /^warning the rules of iptables could not be tested: the node lacks bash.* Make sure .* 10250\/tcp/,
+  ],
+  [
+    'a firewall that is opened because it cannot be tested',
+    { ufw, ...filter('ufw', undefined, { failure: 'no\x1b[2J way' }) },
+    {},
+    /^warning the rules of ufw could not be tested: no\\u001b\[2J way.* assumes that they block k3s/,
+  ],
   [
     'another network plugin',
     { ufw, ...filter('ufw', [pod]) },
