@@ -36,7 +36,7 @@ interface Observed {
 /** Runs on one server of the cluster: `run_once`. */
 export const k3sUnmanagedNodesStep = k3sStep<typeof args, Observed>({
   name: 'k3s_strangers',
-  nodeEffect: 'live',
+  nodeEffect: ['drain', 'restart'],
   k3s: { isDocumented: true },
   summary:
     'Reports cluster nodes that are missing from the inventory, or removes them with their etcd members.',

@@ -8,6 +8,7 @@ import { k3sStep } from '../node/k3s-step.ts';
 
 export const k3sRollbackRecordStep = k3sStep({
   name: 'k3s_rollback_record',
+  module: { isReplaceable: true },
   nodeEffect: 'live',
   summary:
     'The server has the record of a rollback. Until its phase is `started`, other commands that may start k3s are refused.',
@@ -16,7 +17,7 @@ export const k3sRollbackRecordStep = k3sStep({
     record: anything('The record that `fleet rollback` has prepared.'),
     losses: anything('The dangers that the plan shows.') as TUnsafe<readonly Danger[]>,
   }),
-  examples: ['- k3s_rollback_record:\n    record: "{{ rollback_begun }}"\n'],
+  examples: [`- k3s_rollback_record:\n    record: "{{ lookup('input', 'rollback_begun') }}"\n`],
   look: () => ({}),
   plan: (_observed, { record, losses }) =>
     change(

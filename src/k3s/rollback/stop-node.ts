@@ -31,6 +31,7 @@ for pid in $(running all); do kill -KILL "$pid"; done; true`;
 /** An older containerd cannot manage the shims of a newer one. @see https://github.com/containerd/containerd/issues/11720 */
 export const k3sRollbackStoppedStep = nodeStep({
   name: 'k3s_rollback_stopped',
+  module: { isReplaceable: true },
   nodeEffect: 'restart',
   summary: `k3s is stopped and does not start at boot, and the node has no pods. Containers get SIGTERM, and are killed after ${graceS} s.`,
   does: 'stop k3s and its pods',

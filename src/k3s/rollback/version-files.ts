@@ -49,6 +49,7 @@ ${restoreLabels(settings)}`;
 
 export const k3sRollbackFilesStep = nodeStep({
   name: 'k3s_rollback_files',
+  module: { isReplaceable: true },
   nodeEffect: 'restart',
   summary: `A stopped node has only the programs of its k3s binary. The kubelet's checkpoints, and the manifests of k3s and of fleet, are moved to ${asideFolder}.`,
   does: 'move the files of the previous version aside',

@@ -6,24 +6,18 @@ import { hostless } from '../../engine/phrase.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
-import { type Baseline, baselineOf, mergedBaseline, shortfalls } from '../workloads/baseline.ts';
+import { type Baseline, baselineOf, shortfalls } from '../workloads/baseline.ts';
 import { controlledWait, type Decision, type Poll } from '../workloads/controlled-wait.ts';
-import {
-  emptyRollout,
-  newestRecord,
-  recordFormat,
-  recordPath,
-  removeRecord,
-  rolloutRecord,
-  writeRecord,
-} from '../workloads/facts/rollout-record.ts';
+import { newestRecord, recordPath, rolloutRecord } from '../workloads/facts/rollout-record.ts';
 import { type WorkloadReading, workloadsFact } from '../workloads/facts/workloads.ts';
+import { removeRecord, replaceRollout } from '../workloads/record-store.ts';
 import { areStarting, shortfallText, unreadableText } from '../workloads/unavailable.ts';
 import { withUnavailable } from '../workloads/workload-state.ts';
 import { workloadsNotBack, workloadsStillDown } from './error-codes.ts';
 
 export const k3sRollbackBaselineStep = k3sStep({
   name: 'k3s_rollback_baseline',
+  module: { isReplaceable: true },
   nodeEffect: 'live',
   summary:
     'The rollback replaces an unfinished rollout in the record of the server. Its baseline has the workloads that are available now, or were before that rollout.',
@@ -45,11 +39,9 @@ export const k3sRollbackBaselineStep = k3sStep({
   plan({ records, readings }, { ended }) {
     if (ended)
       return change('the rollback has ended', [{ ...removeRecord, danger: 'none' }], { imperative: true });
-    const { serial = 0, rollout: open } = newestRecord(records.values()) ?? {};
     const state = [...readings.values()].find((one) => one !== undefined && 'workloads' in one);
-    const baseline = mergedBaseline(state === undefined ? [] : baselineOf(state), open?.baseline ?? []);
-    const rollout = { ...emptyRollout, command: 'rollback', baseline };
-    return change('all pods will end', writeRecord({ format: recordFormat, serial: serial + 1, rollout }), {
+    const baseline = state === undefined ? [] : baselineOf(state);
+    return change('all pods will end', replaceRollout(records.values(), 'rollback', baseline), {
       imperative: true,
       after: {},
     });
@@ -116,6 +108,7 @@ export function awaitWorkloads(
 
 export const k3sRollbackWorkloadsStep = k3sStep({
   name: 'k3s_rollback_workloads',
+  module: { isReplaceable: true },
   readsOnly: true,
   summary:
     'Waits until the restored workloads are available, with containers that have started since the rollback.',

@@ -1,15 +1,39 @@
 import type { FleetError } from '../../core/errors.ts';
+import type { Remove, Run, Write } from '../../engine/action.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
+import { writeJsonRecord } from '../node/json-record.ts';
+import { type Baseline, mergedBaseline } from './baseline.ts';
 import { baselineNotSaved } from './error-codes.ts';
 import {
   emptyRollout,
   newestRecord,
   type OpenRollout,
+  type RecordReading,
   recordFormat,
-  removeRecord,
+  recordPath,
   rolloutRecord,
-  writeRecord,
 } from './facts/rollout-record.ts';
+
+/** The actions that give a server the next record. @param serial that of the newest record on any server, or 0 */
+function nextRecord(serial: number, rollout: OpenRollout | undefined): readonly [Run, Write] {
+  return writeJsonRecord(recordPath, JSON.stringify({ format: recordFormat, serial: serial + 1, rollout }));
+}
+
+export const removeRecord: Remove = { kind: 'remove', path: recordPath };
+
+/** For a step that ends all pods: the actions that replace the open rollout by one with only this baseline, and that of the old one. */
+export function replaceRollout(
+  readings: Iterable<RecordReading | undefined>,
+  command: string,
+  baseline: Baseline,
+): readonly [Run, Write] {
+  const { serial = 0, rollout } = newestRecord(readings) ?? {};
+  return nextRecord(serial, {
+    ...emptyRollout,
+    command,
+    baseline: mergedBaseline(baseline, rollout?.baseline ?? []),
+  });
+}
 
 /** Keeps the record of the open rollout on all servers, where a run from any control node finds it. */
 export class RecordStore {
@@ -64,8 +88,8 @@ export class RecordStore {
   }
 
   async #write(rollout: OpenRollout | undefined): Promise<readonly FleetError[]> {
+    const actions = nextRecord(this.#serial, rollout);
     this.#serial += 1;
-    const actions = writeRecord({ format: recordFormat, serial: this.#serial, rollout });
     const results = await Promise.all(this.servers.map((server) => this.run.perform(server, actions)));
     return results.filter((error) => error !== undefined);
   }

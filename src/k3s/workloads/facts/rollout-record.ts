@@ -1,10 +1,8 @@
 import { type Static, Type } from '@sinclair/typebox';
 import { sh } from '../../../core/shell.ts';
-import type { Remove, Run, Write } from '../../../engine/action.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { parseJson } from '../../facts/kubectl-get.ts';
 import { schemaProblem } from '../../facts/schema-problem.ts';
-import { writeJsonRecord } from '../../node/json-record.ts';
 import { fleetFolder } from '../../rules/paths.ts';
 
 /** A file on every server, not an object: looking for it costs no request, and a restore does not bring back an old one. */
@@ -157,9 +155,3 @@ export function newestRecord(readings: Iterable<RecordReading | undefined>): Rol
     .filter((reading) => typeof reading === 'object' && 'serial' in reading)
     .sort((one, other) => other.serial - one.serial)[0];
 }
-
-export function writeRecord(record: RolloutRecord): readonly [Run, Write] {
-  return writeJsonRecord(recordPath, JSON.stringify(record));
-}
-
-export const removeRecord: Remove = { kind: 'remove', path: recordPath };
