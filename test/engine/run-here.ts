@@ -43,11 +43,18 @@ export async function here(files: Readonly<Record<string, string>> = {}): Promis
   return { folder, namespace: await privateRun() };
 }
 
-/** Whether this machine allows hosts with a /run of their own. */
+/** Whether this machine allows hosts with a /run of their own. On Linux, CI must. */
 export const isIsolated =
   process.getuid?.() === 0 &&
   spawnSync('unshare', ['-m', '--propagation', 'private', 'mount', '-t', 'tmpfs', 'tmpfs', '/run']).status ===
     0;
+if (
+  !isIsolated &&
+  process.env.CI &&
+  process.platform === 'linux' &&
+  process.env.FLEET_TEST_PORTABLE === undefined
+)
+  throw new Error('Mount namespaces need root. Where CI is set, their tests fail instead of being skipped.');
 
 /** The pid whose mount namespace has a /run of its own, until the test, or whatever `atEnd` waits for, is over. */
 export async function privateRun(
