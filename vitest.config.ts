@@ -1,11 +1,11 @@
 import { defineConfig } from 'vitest/config';
 import { LongestFiles, LongestFirst } from './test/fleet/file-durations.ts';
 import { testsForLinux } from './test/fleet/needs-linux.ts';
-import { mainJobTests, packagingTests } from './test/fleet/tiers.ts';
+import { mainJobTests, packagingTests, variantTests } from './test/fleet/tiers.ts';
 
 const isLinux = process.platform === 'linux' && process.env.FLEET_TEST_PORTABLE === undefined;
 
-/** 1: what `npm test` runs. 2: the rest of `.ci/run`. 3: packaging and other control nodes. Unset: no test is left out. */
+/** 1: what `npm test` runs. 2: the rest of `.ci/run`. 3: packaging and other control nodes. Unset: all, also the variants. */
 const tier = process.env.FLEET_TEST_TIER;
 const testsOfTier = tier === '1' ? mainJobTests : tier === '3' ? packagingTests : undefined;
 
@@ -41,7 +41,7 @@ export default defineConfig({
           name: 'e2e',
           setupFiles,
           include: [...(testsOfTier ?? ['test/**/*.e2e.test.ts'])],
-          exclude: tier === '2' ? [...mainJobTests, ...packagingTests] : [],
+          exclude: tier === '2' ? [...mainJobTests, ...packagingTests, ...Object.keys(variantTests)] : [],
           testTimeout: 1_200_000,
           hookTimeout: 1_200_000,
           // Five keep two processors busy. More would only keep more clusters running, each with its heartbeats and polls.

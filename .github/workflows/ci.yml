@@ -4,7 +4,7 @@ on:
     branches: [main]
   pull_request:
 jobs:
-  # What .ci/run does on one machine, and the tests of packaging and of other control nodes.
+  # All tests, with the variants and the packaging that .ci/run leaves out, on the Node.js that the executable contains.
   # Without FLEET_TEST_REUSE_PROCESS, so that each command of a test starts a new process.
   test:
     name: ${{ matrix.name }}
@@ -12,15 +12,18 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { name: checks and npm test, run: npm run check && npm run docs -- --check && npm test }
-          - { name: containers 1/4, run: FLEET_TEST_TIER=2 npm run test:all -- --shard=1/4 }
-          - { name: containers 2/4, run: FLEET_TEST_TIER=2 npm run test:all -- --shard=2/4 }
-          - { name: containers 3/4, run: FLEET_TEST_TIER=2 npm run test:all -- --shard=3/4 }
-          - { name: containers 4/4, run: FLEET_TEST_TIER=2 npm run test:all -- --shard=4/4 }
-          - { name: packaging, run: npm test -- --packaging }
+          - { name: checks, node: 24, run: npm run check && npm run docs -- --check }
+          - { name: tests 1/6, node: 24, run: npm run test:all -- --shard=1/6 }
+          - { name: tests 2/6, node: 24, run: npm run test:all -- --shard=2/6 }
+          - { name: tests 3/6, node: 24, run: npm run test:all -- --shard=3/6 }
+          - { name: tests 4/6, node: 24, run: npm run test:all -- --shard=4/6 }
+          - { name: tests 5/6, node: 24, run: npm run test:all -- --shard=5/6 }
+          - { name: tests 6/6, node: 24, run: npm run test:all -- --shard=6/6 }
+          # The oldest version that fleet supports.
+          - { name: npm test on Node.js 20, node: 20, run: npm test }
     runs-on: ubuntu-latest
     container:
-      image: node:20-bookworm
+      image: node:${{ matrix.node }}-bookworm
       # The tests start a Docker daemon, whose data cannot lie on the container's own overlay file system.
       options: --privileged --volume /var/lib/fleet-test-docker
     timeout-minutes: 40
@@ -44,5 +47,5 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
-        with: { node-version: 20 }
+        with: { node-version: 24 }
       - run: npm audit --include=dev

@@ -13,7 +13,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
-        with: { node-version: 20 }
+        with: { node-version: 24 }
       - run: sh scripts/prepare.sh
       - run: |
           oldest=$(npx tsx -e "import { supportedReleases } from './src/k3s/rules/supported-releases.ts'; console.log(supportedReleases.oldest)")
@@ -45,7 +45,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
-        with: { node-version: 20 }
+        with: { node-version: 24 }
       - name: SSH to this machine
         run: |
           command -v sshd || sudo apt-get install -y openssh-server

@@ -27,6 +27,7 @@ import {
   tarOfAll,
 } from '../fleet/image-archives.ts';
 import { provideProgram } from '../fleet/machine.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { type Damage, damaged, damages, withDamagedHeader, withOneDamaged } from './damage.ts';
 import { type FreshBundle, freshBundle, withoutReleases } from './fresh-bundle.ts';
 import { sha256 } from './releases-folder.ts';
@@ -37,6 +38,7 @@ import { sha256 } from './releases-folder.ts';
  */
 
 const soak = Number(process.env.FLEET_SOAK ?? 0);
+const share = runsVariants ? 1 : 0.5;
 /** Of a bug that was caught, and passed on as the reason why a file is damaged. */
 const bugText =
   /Cannot read prop|is not a function|is not iterable|out of range|Invalid array length|allocation failed|call stack/;
@@ -81,7 +83,11 @@ async function survives(
     }
     refusals += Math.sign(errors.length);
   });
-  await fc.assert(property, { numRuns: soak || runs, timeout: 30_000, endOnFailure: true });
+  await fc.assert(property, {
+    numRuns: soak || Math.ceil(runs * share),
+    timeout: 30_000,
+    endOnFailure: true,
+  });
   expect(refusals).toBeGreaterThan(0);
 }
 
@@ -176,7 +182,7 @@ it.each(['rsa2048', 'ed25519'])('an OpenPGP key or a signature of %s gets a verd
     const signed = Buffer.concat([damaged(rpm.subarray(0, 1024), damage), rpm.subarray(1024)]);
     verdicts.add((await rpmSignature(put('a.rpm', signed), signingKeys(text.toString()))).verdict);
   });
-  await fc.assert(property, { numRuns: soak || 100, timeout: 30_000, endOnFailure: true });
+  await fc.assert(property, { numRuns: soak || 100 * share, timeout: 30_000, endOnFailure: true });
   expect([...verdicts]).toEqual(expect.arrayContaining(['right', 'foreign', 'unread']));
 });
 

@@ -6,6 +6,7 @@ import type { StampedEvent } from '../../src/engine/event.ts';
 import { imageArchive, k3sImages, lfsPointer, packedBy } from '../fleet/image-archives.ts';
 import { airgapFolder, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
 import { type ReleaseServer, startReleaseServer } from '../fleet/release-server.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { type Ended, endedAs, ofKind } from '../up/fleet-cli.ts';
 import { clusterNodes, type Lab, on, remains, serviceStarts, startLab } from '../up/lab.ts';
 import { buildPolicyPackages, enforceSelinux } from './policy-packages.ts';
@@ -118,7 +119,7 @@ describe('a Debian server, a Rocky and an openSUSE agent, and a folder', () => {
       await untouched();
     });
 
-    test('with less room on a node than it needs', async () => {
+    test.runIf(runsVariants)('with less room on a node than it needs', async () => {
       await on(lab, 'agent-1', `mkdir -p ${images} && mount -t tmpfs -o size=10m none ${images}`);
       await isRefused(
         {},
@@ -136,29 +137,32 @@ describe('a Debian server, a Rocky and an openSUSE agent, and a folder', () => {
     event.text.endsWith('own.tar') &&
     (event.done ?? 0) > bytes;
 
-  test('a disk that fills up in the middle ends the run before k3s is touched anywhere, and keeps nothing', async () => {
-    await write({ upload_rate: '12M', airgap_spread: 'off' });
-    await on(lab, 'agent-2', `mkdir -p ${images} && mount -t tmpfs -o size=120m none ${images}`);
-    const running = lab.cli.start(['up', '--yes', '--output', 'json']);
-    await running.until(isSent('agent-2', ownBytes / 8));
-    // The upload pauses until the disk is full.
-    running.kill('SIGSTOP');
-    await on(lab, 'agent-2', `cat /dev/zero > ${images}/filler 2>/dev/null || true`);
-    running.kill('SIGCONT');
-    const { code, events } = await running.ended;
-    expect(code).toBe(1);
-    expect(ofKind(events, 'host-failed').map(({ host, error }) => [host, error.message])).toContainEqual([
-      'agent-2',
-      expect.stringMatching(/own\.tar could not be written: .*No space left on device/),
-    ]);
-    expect(await on(lab, 'agent-2', `ls -A ${images}`)).not.toMatch(/own/);
-    // The verified release stays beside it, for the next run.
-    for (const node of lab.nodes.nodes) {
-      expect(await on(lab, node, 'ls /usr/local/bin /etc/rancher 2>/dev/null || true')).not.toMatch(/k3s/);
-    }
-    await on(lab, 'agent-2', `umount ${images}`);
-    for (const node of lab.nodes.nodes) await on(lab, node, 'rm -rf /var/lib/rancher');
-  });
+  test.runIf(runsVariants)(
+    'a disk that fills up in the middle ends the run before k3s is touched anywhere, and keeps nothing',
+    async () => {
+      await write({ upload_rate: '12M', airgap_spread: 'off' });
+      await on(lab, 'agent-2', `mkdir -p ${images} && mount -t tmpfs -o size=120m none ${images}`);
+      const running = lab.cli.start(['up', '--yes', '--output', 'json']);
+      await running.until(isSent('agent-2', ownBytes / 8));
+      // The upload pauses until the disk is full.
+      running.kill('SIGSTOP');
+      await on(lab, 'agent-2', `cat /dev/zero > ${images}/filler 2>/dev/null || true`);
+      running.kill('SIGCONT');
+      const { code, events } = await running.ended;
+      expect(code).toBe(1);
+      expect(ofKind(events, 'host-failed').map(({ host, error }) => [host, error.message])).toContainEqual([
+        'agent-2',
+        expect.stringMatching(/own\.tar could not be written: .*No space left on device/),
+      ]);
+      expect(await on(lab, 'agent-2', `ls -A ${images}`)).not.toMatch(/own/);
+      // The verified release stays beside it, for the next run.
+      for (const node of lab.nodes.nodes) {
+        expect(await on(lab, node, 'ls /usr/local/bin /etc/rancher 2>/dev/null || true')).not.toMatch(/k3s/);
+      }
+      await on(lab, 'agent-2', `umount ${images}`);
+      for (const node of lab.nodes.nodes) await on(lab, node, 'rm -rf /var/lib/rancher');
+    },
+  );
 
   test('a push that is cut ten times at random continues at the same byte', async () => {
     await write({ upload_rate: '12M', airgap_spread: 'off' });
@@ -216,7 +220,7 @@ done; echo $made`,
     expect(await on(lab, 'agent-1', `ls -la --time-style=full-iso ${images}`)).toBe(before);
   });
 
-  test('a change of configuration restarts the server and sends nothing', async () => {
+  test.runIf(runsVariants)('a change of configuration restarts the server and sends nothing', async () => {
     const [server, agent] = lab.nodes.nodes;
     if (server === undefined || agent === undefined) throw new Error('no nodes');
     const before = await serviceStarts(lab, agent);
@@ -227,23 +231,26 @@ done; echo $made`,
     expect(await serviceStarts(lab, agent)).toEqual(before);
   });
 
-  test('a Git LFS pointer or a missing archive does not cost the nodes their images', async () => {
-    const state = (): Promise<string> => on(lab, 'agent-1', `cd ${images} && sha256sum *`);
-    const before = await state();
-    const archive = (at: string, ending: string): string =>
-      path.join(at, `k3s-airgap-images-amd64.tar.${ending}`);
-    const airgap_dir = await spoilt(async (at) => {
-      await rm(path.join(at, 'sha256sum-amd64.txt'));
-      await writeFile(archive(at, 'zst'), lfsPointer);
-    });
-    await isRefused({ airgap_dir }, /k3s-airgap-images-amd64\.tar\.zst: it is a Git LFS pointer/);
-    for (const name of await readdir(airgap_dir))
-      if (name.startsWith('k3s-airgap-images-')) await rm(path.join(airgap_dir, name));
-    await isRefused({ airgap_dir }, /amd64\.tar\.zst, their only source on the node, would be deleted/);
-    expect(await state()).toBe(before);
-  });
+  test.runIf(runsVariants)(
+    'a Git LFS pointer or a missing archive does not cost the nodes their images',
+    async () => {
+      const state = (): Promise<string> => on(lab, 'agent-1', `cd ${images} && sha256sum *`);
+      const before = await state();
+      const archive = (at: string, ending: string): string =>
+        path.join(at, `k3s-airgap-images-amd64.tar.${ending}`);
+      const airgap_dir = await spoilt(async (at) => {
+        await rm(path.join(at, 'sha256sum-amd64.txt'));
+        await writeFile(archive(at, 'zst'), lfsPointer);
+      });
+      await isRefused({ airgap_dir }, /k3s-airgap-images-amd64\.tar\.zst: it is a Git LFS pointer/);
+      for (const name of await readdir(airgap_dir))
+        if (name.startsWith('k3s-airgap-images-')) await rm(path.join(airgap_dir, name));
+      await isRefused({ airgap_dir }, /amd64\.tar\.zst, their only source on the node, would be deleted/);
+      expect(await state()).toBe(before);
+    },
+  );
 
-  describe('with a bundle of two releases that was pulled', () => {
+  describe('with a bundle of two releases that was pulled', { skip: !runsVariants }, () => {
     let bundle: string;
     let up: Ended;
 

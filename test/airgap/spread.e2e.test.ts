@@ -4,6 +4,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { imageArchive } from '../fleet/image-archives.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { endedAs } from '../up/fleet-cli.ts';
 import { doorOn, type Lab, on, remains, startLab, waitAtDoor } from '../up/lab.ts';
 
@@ -96,20 +97,23 @@ describe('four nodes', () => {
     expect(await broughtAnew()).toBeLessThan(1.3 * ownBytes + 4 * 8e6);
   });
 
-  test('a node that has nothing to serve or fetch with is sent it by this machine, and the others are not', async () => {
-    const programs = 'perl busybox systemd-socket-activate curl';
-    await on(
-      lab,
-      'agent-1',
-      `mkdir /root/hidden; for each in ${programs}; do at=$(command -v $each) && mv "$at" /root/hidden; done; true`,
-    );
-    const sent = await broughtAnew();
-    expect(sent).toBeGreaterThan(1.9 * ownBytes);
-    expect(sent).toBeLessThan(2.4 * ownBytes);
-    await on(lab, 'agent-1', 'mv /root/hidden/* /usr/bin/');
-  });
+  test.runIf(runsVariants)(
+    'a node that has nothing to serve or fetch with is sent it by this machine, and the others are not',
+    async () => {
+      const programs = 'perl busybox systemd-socket-activate curl';
+      await on(
+        lab,
+        'agent-1',
+        `mkdir /root/hidden; for each in ${programs}; do at=$(command -v $each) && mv "$at" /root/hidden; done; true`,
+      );
+      const sent = await broughtAnew();
+      expect(sent).toBeGreaterThan(1.9 * ownBytes);
+      expect(sent).toBeLessThan(2.4 * ownBytes);
+      await on(lab, 'agent-1', 'mv /root/hidden/* /usr/bin/');
+    },
+  );
 
-  test('nodes that cannot reach each other get the file from this machine', async () => {
+  test.runIf(runsVariants)('nodes that cannot reach each other get the file from this machine', async () => {
     const block =
       'iptables -I INPUT -p tcp --syn ! --dport 22 -j REJECT && iptables -I INPUT -p tcp --dport 6443 -j ACCEPT';
     for (const node of lab.nodes.nodes) {

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import type { ClusterDrift } from '../../src/gitops/drift/cluster-drift.ts';
 import { isSameCluster } from '../../src/gitops/drift/detect.ts';
 import { readReport } from '../../src/gitops/drift/report-file.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { emptyFolder, fleet } from './run-fleet.ts';
 
 /** As the first release with `fleet drift` wrote it. Never change it: users keep such files. */
@@ -105,30 +106,33 @@ describe('--all', () => {
       ({ name }: { readonly name: string }) => name,
     );
 
-  test('keeps the part of clusters that are not looked at, and names one that left the folder once', () => {
-    const cwd = folderWith({ 'clusters/one.yml': shop(1, 'one'), 'clusters/two.yml': shop(2, 'two') });
-    expect(line(cwd)).toMatchObject({ code: 1, out: '2 clusters: 2 failed (one, two)\n' });
-    expect(line(cwd, '--cluster', 'two').out).toBe('1 cluster: 1 failed (two)\n');
-    expect(reported(cwd)).toEqual(['one', 'two']);
+  test.runIf(runsVariants)(
+    'keeps the part of clusters that are not looked at, and names one that left the folder once',
+    () => {
+      const cwd = folderWith({ 'clusters/one.yml': shop(1, 'one'), 'clusters/two.yml': shop(2, 'two') });
+      expect(line(cwd)).toMatchObject({ code: 1, out: '2 clusters: 2 failed (one, two)\n' });
+      expect(line(cwd, '--cluster', 'two').out).toBe('1 cluster: 1 failed (two)\n');
+      expect(reported(cwd)).toEqual(['one', 'two']);
 
-    const alone = fleet(['drift', '-i', 'clusters/two.yml', '--report', 'drift.json'], { cwd });
-    expect(alone).toMatchObject({
-      code: 64,
-      err: expect.stringContaining('belongs to one, two, not to two alone'),
-    });
+      const alone = fleet(['drift', '-i', 'clusters/two.yml', '--report', 'drift.json'], { cwd });
+      expect(alone).toMatchObject({
+        code: 64,
+        err: expect.stringContaining('belongs to one, two, not to two alone'),
+      });
 
-    // It may be the one that cannot be read now.
-    writeFileSync(join(cwd, 'clusters/three.yml'), 'server: [');
-    rmSync(join(cwd, 'clusters/one.yml'));
-    expect(line(cwd).out).toBe('2 clusters: 2 failed (three, two)\n');
-    expect(reported(cwd)).toEqual(['one', 'two']);
+      // It may be the one that cannot be read now.
+      writeFileSync(join(cwd, 'clusters/three.yml'), 'server: [');
+      rmSync(join(cwd, 'clusters/one.yml'));
+      expect(line(cwd).out).toBe('2 clusters: 2 failed (three, two)\n');
+      expect(reported(cwd)).toEqual(['one', 'two']);
 
-    rmSync(join(cwd, 'clusters/three.yml'));
-    expect(line(cwd).out).toBe('1 cluster: 1 failed (two), no longer present: one\n');
-    expect(line(cwd).out).toBe('1 cluster: 1 failed (two)\n');
-  });
+      rmSync(join(cwd, 'clusters/three.yml'));
+      expect(line(cwd).out).toBe('1 cluster: 1 failed (two), no longer present: one\n');
+      expect(line(cwd).out).toBe('1 cluster: 1 failed (two)\n');
+    },
+  );
 
-  test('refuses a report of other clusters, also if theirs have the same names', () => {
+  test.runIf(runsVariants)('refuses a report of other clusters, also if theirs have the same names', () => {
     const files = { 'clusters/one.yml': shop(1, 'one'), 'drift.json': stored };
     const before = folderWith(files);
     expect(line(before)).toMatchObject({

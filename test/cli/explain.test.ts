@@ -3,6 +3,7 @@ import { parse } from 'yaml';
 import { errorCodes } from '../../src/cli/error-catalogue.ts';
 import { variableInfo } from '../../src/k3s/inventory/variables.ts';
 import { explanations } from '../../src/k3s/preflight/all-checks.ts';
+import { variants } from '../fleet/tiers.ts';
 import { fleet } from './run-fleet.ts';
 
 test.each(['maintenance_window', 'pause_after', 'server_config_yaml', 'token'])(
@@ -36,7 +37,7 @@ test('the words that a variable takes beside true and false are named', () => {
   expect(fleet(['explain', 'drain']).out).toContain('true or false or one of minor, servers, agents, all');
 });
 
-test.each(['ROLLED_BACK', 'rolled_back', 'HOST_KEY_ACCEPTED', 'CONTEXT_TAKEN'])(
+test.each(['rolled_back', ...variants('ROLLED_BACK', 'HOST_KEY_ACCEPTED', 'CONTEXT_TAKEN')])(
   '%s has the texts of the reference page',
   (name) => {
     const known = errorCodes.find(({ code }) => code === name.toUpperCase());

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { doorAt, untilSaid, untilThere } from '../fleet/awaited.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { emptyFolder, fleet, startFleet } from './run-fleet.ts';
 
 // Runs on this very machine, whose lock only root can take.
@@ -24,18 +25,21 @@ const filePlaybook = `- name: Files
 `;
 
 describe.skipIf(!isRoot)('fleet play', () => {
-  test('does not copy a large ansible-vault file as ciphertext, unless the task asks for that', () => {
-    const cwd = folderWith(`- hosts: a
+  test.runIf(runsVariants)(
+    'does not copy a large ansible-vault file as ciphertext, unless the task asks for that',
+    () => {
+      const cwd = folderWith(`- hosts: a
   gather_facts: false
   tasks: [{copy: {src: large, dest: "{{ playbook_dir }}/copy", decrypt: "{{ decrypts }}"}}]
 `);
-    writeFileSync(join(cwd, 'large'), `$ANSIBLE_VAULT;1.1;AES256\n${'61'.repeat(600_000)}\n`);
-    const play = (decrypts: boolean) =>
-      fleet(['play', 'book.yml', '-e', `decrypts=${decrypts}`, ...local], { cwd });
-    expect(play(true).err).toContain('error[ENCRYPTION_UNSUPPORTED]');
-    expect(readdirSync(cwd)).not.toContain('copy');
-    expect(play(false).code).toBe(0);
-  });
+      writeFileSync(join(cwd, 'large'), `$ANSIBLE_VAULT;1.1;AES256\n${'61'.repeat(600_000)}\n`);
+      const play = (decrypts: boolean) =>
+        fleet(['play', 'book.yml', '-e', `decrypts=${decrypts}`, ...local], { cwd });
+      expect(play(true).err).toContain('error[ENCRYPTION_UNSUPPORTED]');
+      expect(readdirSync(cwd)).not.toContain('copy');
+      expect(play(false).code).toBe(0);
+    },
+  );
 
   test('exits with 2 for a plan with changes, with 0 after the changes, and then has nothing to do', () => {
     const cwd = folderWith(filePlaybook);
@@ -64,7 +68,7 @@ describe.skipIf(!isRoot)('fleet play', () => {
     expect(readdirSync(cwd)).toContain('yet-to-come.invalid.txt');
   });
 
-  test('runs tasks as --become-user, unless they name a user themselves', () => {
+  test.runIf(runsVariants)('runs tasks as --become-user, unless they name a user themselves', () => {
     const cwd = folderWith(`- hosts: all
   gather_facts: false
   tasks:
@@ -194,7 +198,7 @@ describe.skipIf(!isRoot)('fleet run', () => {
     expect(out).toContain('[secret]');
   });
 
-  test('of the hosts in a file that --limit names, one a line', () => {
+  test.runIf(runsVariants)('of the hosts in a file that --limit names, one a line', () => {
     const cwd = emptyFolder();
     writeFileSync(join(cwd, 'site.retry'), '# failed the last time\nb\n\n');
     const run = (limit: string) => fleet(['run', ...local, '--limit', limit, '--', 'echo here'], { cwd });
@@ -212,7 +216,7 @@ describe.skipIf(!isRoot)('fleet run', () => {
     expect(run('@empty.retry')).toMatchObject({ code: 64, out: '' });
   });
 
-  test('takes any step', () => {
+  test.runIf(runsVariants)('takes any step', () => {
     const cwd = emptyFolder();
     const { code } = fleet(['run', ...local, 'a', '-m', 'directory', '-a', `path=${cwd}/d`], { cwd });
     expect(code).toBe(0);

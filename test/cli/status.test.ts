@@ -3,6 +3,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { runsVariants } from '../fleet/tiers.ts';
 import { fleet } from './run-fleet.ts';
 
 describe('fleet status', () => {
@@ -40,7 +41,7 @@ describe('fleet status', () => {
     expect(code).toBe(1);
   });
 
-  it('--timeout takes a unit, and limits the whole of --wait', () => {
+  it.runIf(runsVariants)('--timeout takes a unit, and limits the whole of --wait', () => {
     const { code, err } = fleet(['status', '--wait', '--timeout', '1s', '-i', inventory], { cwd: folder });
     expect(err).toMatch(
       /error\[NOT_WELL\] the cluster is still unhealthy after 1s:\n +hangs does not answer\n/,

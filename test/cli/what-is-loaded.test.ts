@@ -1,4 +1,5 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import Module from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -18,6 +19,9 @@ function loadedFiles(args: readonly string[], ended: Partial<Ended>): readonly U
   return urls.filter((url) => url.startsWith('file:')).map((url) => new URL(url));
 }
 
+/** From Node.js 22 on, fleet also loads its code for the compile cache. */
+const compileCacheBytes = 'enableCompileCache' in Module ? 9_000 : 0;
+
 // The parser of the command line, yaml, typebox, ajv, undici and ssh2 have more than 100 kB each.
 test.each([
   '--version',
@@ -31,7 +35,7 @@ test.each([
   const files = loadedFiles(line.split(' '), { code: 0, err: '' });
   const bytes = files.reduce((sum, file) => sum + statSync(file).size, 0);
   expect(bytes).toBeGreaterThan(0);
-  expect(bytes).toBeLessThan(100_000);
+  expect(bytes).toBeLessThan(100_000 + compileCacheBytes);
 });
 
 test('`fleet plan` loads a few dozen files, and `fleet ping` none of the steps', () => {

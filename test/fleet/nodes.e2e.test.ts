@@ -10,6 +10,7 @@ import { airgapFolder, defaultK3sVersion, k3sArtifacts } from './k3s-artifacts.t
 import { fleetLabel, ownerLabels } from './leftovers.ts';
 import { type FakeFleet, type FakeNode, startNodes } from './nodes.ts';
 import { startReleaseServer } from './release-server.ts';
+import { runsVariants } from './tiers.ts';
 
 const megabyte = 1024 * 1024;
 
@@ -179,24 +180,27 @@ describe('three fake nodes', () => {
     expect(await fleet.activeEnter(server, 'no-such.service')).toBe(0);
   });
 
-  test('come back from a reboot and from a power cut: same address, same disk, another boot', async () => {
-    await fleet.exec(server, 'echo kept >/root/file');
-    const first = await fleet.bootId(server);
-    await fleet.ssh(server, 'sudo systemctl reboot');
-    await fleet.untilReady(server, first);
-    const second = await fleet.bootId(server);
-    expect(second).not.toBe(first);
+  test.runIf(runsVariants)(
+    'come back from a reboot and from a power cut: same address, same disk, another boot',
+    async () => {
+      await fleet.exec(server, 'echo kept >/root/file');
+      const first = await fleet.bootId(server);
+      await fleet.ssh(server, 'sudo systemctl reboot');
+      await fleet.untilReady(server, first);
+      const second = await fleet.bootId(server);
+      expect(second).not.toBe(first);
 
-    await fleet.kill(server);
-    expect(await answers(server)).toBe(false);
-    expect(await fleet.bootId(server)).toBeUndefined();
-    await fleet.start(server);
-    expect(await fleet.bootId(server)).not.toBe(second);
-    await fleet.restart(server);
-    expect((await fleet.ssh(server, 'sudo cat /root/file')).stdout).toBe('kept\n');
-  });
+      await fleet.kill(server);
+      expect(await answers(server)).toBe(false);
+      expect(await fleet.bootId(server)).toBeUndefined();
+      await fleet.start(server);
+      expect(await fleet.bootId(server)).not.toBe(second);
+      await fleet.restart(server);
+      expect((await fleet.ssh(server, 'sudo cat /root/file')).stdout).toBe('kept\n');
+    },
+  );
 
-  test('can be frozen, and cut off from the network', async () => {
+  test.runIf(runsVariants)('can be frozen, and cut off from the network', async () => {
     const agent = fleet.node('agent-1');
     await fleet.pause(agent);
     expect(await answers(agent)).toBe(false);
@@ -247,7 +251,7 @@ describe('three fake nodes', () => {
   });
 });
 
-test('stop() leaves no container, no network and no file', async () => {
+test.runIf(runsVariants)('stop() leaves no container, no network and no file', async () => {
   await using fleet = await startNodes(['one']);
   expect(await remains(fleet.id)).toEqual({ containers: 1, networks: 1 });
   await fleet.pause(fleet.node('one'));
@@ -257,7 +261,7 @@ test('stop() leaves no container, no network and no file', async () => {
   await fleet.stop();
 });
 
-test.each(['SIGINT', 'SIGTERM', 'SIGKILL'] as const)(
+test.runIf(runsVariants).each(['SIGINT', 'SIGTERM', 'SIGKILL'] as const)(
   'a process ended by %s leaves nothing behind',
   async (signal) => {
     const directory = await mkdtemp(path.join(tmpdir(), 'fleet-test-signal-'));
@@ -276,7 +280,7 @@ test.each(['SIGINT', 'SIGTERM', 'SIGKILL'] as const)(
   },
 );
 
-test('a node that cannot start takes the others and the network with it', async () => {
+test.runIf(runsVariants)('a node that cannot start takes the others and the network with it', async () => {
   const { [fleetLabel]: _, ...ours } = ownerLabels('', undefined);
   const filters = { label: Object.entries(ours).map(([name, value]) => `${name}=${value}`) };
   const docker = (await dockerClient()).container.dockerode;

@@ -1,9 +1,11 @@
 /** The real command and the real worker, on clusters that cannot be reached. */
+
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { makeCertificate } from '../fleet/release-server.ts';
+import { runsVariants, variants } from '../fleet/tiers.ts';
 import { git } from '../gitops/pipelines/repository.ts';
 import type { FleetProcess } from '../up/fleet-cli.ts';
 import { QueueLab, shops } from './queue-lab.ts';
@@ -30,25 +32,28 @@ describe('a worker for one site that only looks', () => {
 
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
-  test.each(['status', 'drift', 'plan'])('%s prints what it prints without a queue', async (command) => {
-    const args = [command, ...north, '--output', 'json', ...(command === 'drift' ? ['--report'] : [])];
-    const report = (name: string): string[] => (command === 'drift' ? [path.join(lab.folder, name)] : []);
-    const [local, queued] = await Promise.all([
-      lab.run([...args, ...report('local'), '--queue', '']),
-      lab.run([...args, ...report('queued')]),
-    ]);
-    const comparable = (text: string): string[] =>
-      text
-        .replace(/"(?:at|id|run|invocation|durationMs|sequence)": ?(?:"[^"]*"|[\d.]+)/g, '')
-        .split('\n')
-        .sort();
-    expect(queued.stdout).toContain('nothing listens');
-    expect([queued.code, comparable(queued.stdout)]).toEqual([local.code, comparable(local.stdout)]);
-    expect(worker.stderr).toContain(`one: ${command} at `);
-    expect(await lab.leftovers()).toEqual([]);
-  });
+  test.each([...variants('status', 'drift'), 'plan'])(
+    '%s prints what it prints without a queue',
+    async (command) => {
+      const args = [command, ...north, '--output', 'json', ...(command === 'drift' ? ['--report'] : [])];
+      const report = (name: string): string[] => (command === 'drift' ? [path.join(lab.folder, name)] : []);
+      const [local, queued] = await Promise.all([
+        lab.run([...args, ...report('local'), '--queue', '']),
+        lab.run([...args, ...report('queued')]),
+      ]);
+      const comparable = (text: string): string[] =>
+        text
+          .replace(/"(?:at|id|run|invocation|durationMs|sequence)": ?(?:"[^"]*"|[\d.]+)/g, '')
+          .split('\n')
+          .sort();
+      expect(queued.stdout).toContain('nothing listens');
+      expect([queued.code, comparable(queued.stdout)]).toEqual([local.code, comparable(local.stdout)]);
+      expect(worker.stderr).toContain(`one: ${command} at `);
+      expect(await lab.leftovers()).toEqual([]);
+    },
+  );
 
-  test('an unreadable inventory fails as it does without a queue', async () => {
+  test.runIf(runsVariants)('an unreadable inventory fails as it does without a queue', async () => {
     const clean = files['clusters/two.yml'] ?? '';
     await lab.repository.commit('main', { 'clusters/two.yml': 'server:\n  hosts:\n    "a[3:1]":\n' });
     onTestFinished(async () => void (await lab.repository.commit('main', { 'clusters/two.yml': clean })));
@@ -76,16 +81,19 @@ describe('a worker for one site that only looks', () => {
       for (const secret of [token, redisPassword.slice(-10)]) expect(text).not.toContain(secret);
   });
 
-  test('a cluster or an operation without a worker is named, and fails at the deadline', async () => {
-    const [status, up] = await Promise.all([
-      lab.run(['status', '--all', '--cluster', 'far', '--queue-timeout', '3']),
-      lab.run(['up', '--yes', ...north, '--queue-timeout', '1']),
-    ]);
-    expect(status).toMatchObject({ code: 1, stdout: expect.stringMatching(/far +failed.*NO_WORKER/) });
-    expect(status.stderr).toContain('Waiting up to 3s for a worker for 1 cluster: far.');
-    expect(up.code).toBe(1);
-    expect(up.stderr).toContain('There are workers for: site=north in clusters (plan status drift)');
-  });
+  test.runIf(runsVariants)(
+    'a cluster or an operation without a worker is named, and fails at the deadline',
+    async () => {
+      const [status, up] = await Promise.all([
+        lab.run(['status', '--all', '--cluster', 'far', '--queue-timeout', '3']),
+        lab.run(['up', '--yes', ...north, '--queue-timeout', '1']),
+      ]);
+      expect(status).toMatchObject({ code: 1, stdout: expect.stringMatching(/far +failed.*NO_WORKER/) });
+      expect(status.stderr).toContain('Waiting up to 3s for a worker for 1 cluster: far.');
+      expect(up.code).toBe(1);
+      expect(up.stderr).toContain('There are workers for: site=north in clusters (plan status drift)');
+    },
+  );
 
   test('gets no job of a fork', async () => {
     const cwd = await lab.newClone();
@@ -166,26 +174,29 @@ describe('a worker for one site that only looks', () => {
   });
 });
 
-test('works over TLS with a private CA, and shows no password in the list of processes', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'fleet-queue-tls-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const certificate = await makeCertificate(folder, ['127.0.0.1']);
-  await using lab = await QueueLab.start(files, (port) => [
-    ...['port 0', `tls-port ${port}`, 'tls-auth-clients no'],
-    ...[`tls-cert-file ${folder}/server.crt`, `tls-key-file ${folder}/server.key`],
-  ]);
-  const queue = ['--queue', lab.redis.url('127.0.0.1', 'rediss')];
-  const env = { NODE_EXTRA_CA_CERTS: certificate.caFile };
-  const worker = await lab.worker(queue, { env });
-  expect(await readFile(`/proc/${worker.pid}/cmdline`, 'utf8')).not.toContain('w0rd');
-  const [trusted, untrusted] = await Promise.all([
-    lab.run(['status', ...north, ...queue], { env }),
-    lab.run(['status', ...north, ...queue]),
-  ]);
-  expect(trusted.stdout).toMatch(/one +failed.*UNREACHABLE/);
-  expect(untrusted).toMatchObject({
-    code: 1,
-    stderr: expect.stringMatching(/QUEUE_UNREACHABLE.*NODE_EXTRA_CA_CERTS/s),
-  });
-  expect(untrusted.stderr + worker.stderr).not.toContain('w0rd');
-});
+test.runIf(runsVariants)(
+  'works over TLS with a private CA, and shows no password in the list of processes',
+  async () => {
+    const folder = await mkdtemp(path.join(tmpdir(), 'fleet-queue-tls-'));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    const certificate = await makeCertificate(folder, ['127.0.0.1']);
+    await using lab = await QueueLab.start(files, (port) => [
+      ...['port 0', `tls-port ${port}`, 'tls-auth-clients no'],
+      ...[`tls-cert-file ${folder}/server.crt`, `tls-key-file ${folder}/server.key`],
+    ]);
+    const queue = ['--queue', lab.redis.url('127.0.0.1', 'rediss')];
+    const env = { NODE_EXTRA_CA_CERTS: certificate.caFile };
+    const worker = await lab.worker(queue, { env });
+    expect(await readFile(`/proc/${worker.pid}/cmdline`, 'utf8')).not.toContain('w0rd');
+    const [trusted, untrusted] = await Promise.all([
+      lab.run(['status', ...north, ...queue], { env }),
+      lab.run(['status', ...north, ...queue]),
+    ]);
+    expect(trusted.stdout).toMatch(/one +failed.*UNREACHABLE/);
+    expect(untrusted).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/QUEUE_UNREACHABLE.*NODE_EXTRA_CA_CERTS/s),
+    });
+    expect(untrusted.stderr + worker.stderr).not.toContain('w0rd');
+  },
+);

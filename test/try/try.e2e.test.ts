@@ -14,6 +14,7 @@ import { airgapFolder, k3sArtifacts, testedReleases } from '../fleet/k3s-artifac
 import { guard, unguard } from '../fleet/leftovers.ts';
 import { provideProgram } from '../fleet/machine.ts';
 import { makeRoomFor, workingFreedom } from '../fleet/node-container.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { pathWithClosedDocker } from './closed-docker.ts';
 import { resolveFromPodScript } from './pod-network.ts';
 
@@ -117,33 +118,36 @@ test('every other command works with its inventory', () => {
   expect(plan).toMatchObject({ code: 0 });
 });
 
-test("other numbers add machines, and the user's own lines of the inventory stay", () => {
+test.runIf(runsVariants)("other numbers add machines, and the user's own lines of the inventory stay", () => {
   writeFileSync(inventory, readFileSync(inventory, 'utf8').replace('  vars:', '  # mine\n  vars:'));
   expect(tryOut('--agents', '1', ...source)).toMatchObject({ code: 0 });
   expect(readFileSync(inventory, 'utf8')).toContain('# mine');
   expect(nodes()).toEqual(['agent-1', 'server-1']);
 });
 
-test('fewer machines than there are is an error that changes nothing', () => {
+test.runIf(runsVariants)('fewer machines than there are is an error that changes nothing', () => {
   const fewer = tryOut('--agents', '0');
   expect(fewer).toMatchObject({ code: 64 });
   expect(fewer.err).toContain('TOO_MANY_MACHINES');
   expect(nodes()).toEqual(['agent-1', 'server-1']);
 });
 
-test('a machine that was killed is started again at the same address, however long its services take', () => {
-  onServer(`cd /etc/systemd/system; mkdir -p k3s.service.d
+test.runIf(runsVariants)(
+  'a machine that was killed is started again at the same address, however long its services take',
+  () => {
+    onServer(`cd /etc/systemd/system; mkdir -p k3s.service.d
     printf '[Service]\\nEnvironment=K3S_STANDIN_START_DELAY_SECONDS=4\\n' > k3s.service.d/slow.conf; touch -d 2020-01-01 k3s.service.d k3s.service.d/slow.conf
     printf '[Service]\\nType=oneshot\\nExecStart=sleep infinity\\n' > endless.service; ln -s ../endless.service multi-user.target.wants/`);
-  const port = docker('port', `${name}-server-1`, '22');
-  docker('kill', `${name}-server-1`);
-  expect(tryOut()).toMatchObject({ code: 0 });
-  expect(onServer('systemctl is-system-running || true')).toBe('starting');
-  expect(docker('port', `${name}-server-1`, '22')).toBe(port);
-  expect(nodes()).toEqual(['agent-1', 'server-1']);
-});
+    const port = docker('port', `${name}-server-1`, '22');
+    docker('kill', `${name}-server-1`);
+    expect(tryOut()).toMatchObject({ code: 0 });
+    expect(onServer('systemctl is-system-running || true')).toBe('starting');
+    expect(docker('port', `${name}-server-1`, '22')).toBe(port);
+    expect(nodes()).toEqual(['agent-1', 'server-1']);
+  },
+);
 
-test('more servers and agents join side by side', () => {
+test.runIf(runsVariants)('more servers and agents join side by side', () => {
   const grown = tryOut('--servers', '3', '--agents', '2', '--verbose', ...source);
   expect(grown).toMatchObject({
     code: 0,
@@ -177,7 +181,7 @@ test('down works from any folder, and removes all that try has made and nothing 
   expect(readFileSync(join(home, 'mine.txt'), 'utf8')).toBe('stays');
 });
 
-test('down leaves a network that another container uses, and says so', () => {
+test.runIf(runsVariants)('down leaves a network that another container uses, and says so', () => {
   const own = `${name}-own`;
   expect(fleet(['try', 'down', '--name', own], { cwd: home })).toMatchObject({ code: 0 });
   docker('network', 'create', '--label', `fleet-try=${own}`, own);

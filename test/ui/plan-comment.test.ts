@@ -5,6 +5,7 @@ import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { StampedEvent } from '../../src/engine/event.ts';
 import { asHtml, asText, fenced, table } from '../../src/ui/markdown.ts';
 import { planComment } from '../../src/ui/plan-comment.ts';
+import { variants } from '../fleet/tiers.ts';
 import { changeOf, numbered, plannedUpgrade } from './planned-rollout.ts';
 import { recordedPlan, stamp } from './recorded-run.ts';
 
@@ -137,7 +138,7 @@ describe('the length of a comment', () => {
       ),
     );
 
-  test.each([['x'], ['😀'], ['`']])('is within what servers allow, with %s', (letter) => {
+  test.each([...variants('x', '`'), '😀'])('is within what servers allow, with %s', (letter) => {
     const one = planComment([{ name: 'lab', events: large('a', letter) }]);
     const many = planComment(numbered(letter, 60).map((name) => ({ name, events: large('a', letter) })));
     for (const text of [one, many]) {

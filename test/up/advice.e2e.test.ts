@@ -1,6 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { fleetConfigPath, keptFolder } from '../../src/k3s/rules/paths.ts';
 import { realReleases } from '../fleet/k3s-artifacts.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import {
   adviceOf,
   damage,
@@ -34,7 +35,7 @@ const edit = (files: string): string => `for f in ${files}; do echo >> $f; touch
 describe('the advice repairs the only server and its agent', () => {
   useCluster(1, 1);
 
-  test('a file that is newer than the SQLite database', async () => {
+  test.runIf(runsVariants)('a file that is newer than the SQLite database', async () => {
     await whileStopped(lab, 'server-1', edit('cred/passwd'));
     await follow(lab, await adviceOf(lab, 'newer than datastore'));
     await on(lab, 'server-1', `ls ${serverFolder}/cred/passwd.old-*`);
@@ -55,28 +56,28 @@ describe('the advice repairs the only server and its agent', () => {
     await on(lab, 'server-1', `ls ${serverFolder}/db-before-restore-*/state.db`);
   });
 
-  test('many files that are newer than etcd', async () => {
+  test.runIf(runsVariants)('many files that are newer than etcd', async () => {
     await lab.nodes.writeInventory(withEtcd);
     await lab.cli.up();
     await whileStopped(lab, 'server-1', edit('cred/passwd tls/*-ca.key tls/*-ca.crt tls/etcd/*-ca.key'));
     await follow(lab, await adviceOf(lab, 'newer than datastore'));
   });
 
-  test('damaged etcd data', async () => {
+  test.runIf(runsVariants)('damaged etcd data', async () => {
     const snapshot = await savedSnapshot(lab, 'single');
     await whileStopped(lab, 'server-1', damage('db/etcd/member/snap/db'));
     await follow(lab, await adviceOf(lab, 'etcd data is damaged'), snapshot);
     await on(lab, 'server-1', `ls ${serverFolder}/db/etcd-old-*/member/snap/db`);
   });
 
-  test('a removed member without a server to join', async () => {
+  test.runIf(runsVariants)('a removed member without a server to join', async () => {
     const snapshot = await savedSnapshot(lab, 'removed');
     await whileStopped(lab, 'server-1', 'touch db/etcd/tombstone');
     await follow(lab, await adviceOf(lab, 'tombstone', ['start', '--yes']), snapshot);
   });
 });
 
-describe('the advice repairs one of three servers', () => {
+describe.skipIf(!runsVariants)('the advice repairs one of three servers', () => {
   useCluster(3, 0);
 
   test('damaged etcd data on the server that began the cluster', async () => {
@@ -107,16 +108,19 @@ describe('the advice repairs one of three servers', () => {
   });
 });
 
-test.skipIf(realReleases() !== undefined)('the advice for a downgrade keeps the data', async () => {
-  const [old, next] = ['v1.33.10+k3s1', 'v1.34.1+k3s1'];
-  await using lab = await startUpgradeLab({ servers: 1, agents: 1, vars: withEtcd }, [next, old]);
-  await upWithData(lab);
-  await lab.write({ k3s_version: `{{ '${old}' if inventory_hostname == 'agent-1' else '${next}' }}` });
-  await follow(lab, await adviceOf(lab, 'a node cannot go back'), 'agent-1');
+test.skipIf(!runsVariants || realReleases() !== undefined)(
+  'the advice for a downgrade keeps the data',
+  async () => {
+    const [old, next] = ['v1.33.10+k3s1', 'v1.34.1+k3s1'];
+    await using lab = await startUpgradeLab({ servers: 1, agents: 1, vars: withEtcd }, [next, old]);
+    await upWithData(lab);
+    await lab.write({ k3s_version: `{{ '${old}' if inventory_hostname == 'agent-1' else '${next}' }}` });
+    await follow(lab, await adviceOf(lab, 'a node cannot go back'), 'agent-1');
 
-  const url = `${lab.releases.releasesUrl}/download/${encodeURIComponent(old)}/k3s`;
-  await whileStopped(lab, 'server-1', `curl -fsSLo /tmp/k3s ${url} && install /tmp/k3s /usr/local/bin/k3s`);
-  await follow(lab, await adviceOf(lab, 'invalid downgrade', ['start', '--yes']));
-  await expectHealthyWithData(lab);
-  expect(await lab.versions()).toEqual({ 'server-1': next, 'agent-1': old });
-});
+    const url = `${lab.releases.releasesUrl}/download/${encodeURIComponent(old)}/k3s`;
+    await whileStopped(lab, 'server-1', `curl -fsSLo /tmp/k3s ${url} && install /tmp/k3s /usr/local/bin/k3s`);
+    await follow(lab, await adviceOf(lab, 'invalid downgrade', ['start', '--yes']));
+    await expectHealthyWithData(lab);
+    expect(await lab.versions()).toEqual({ 'server-1': next, 'agent-1': old });
+  },
+);

@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { runsVariants } from '../fleet/tiers.ts';
 import { type Ended, endedAs, FleetCli, ofKind } from './fleet-cli.ts';
 import { on } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
@@ -87,14 +88,14 @@ test('an upgrade goes one agent at a time, and says that it cannot drain', async
   expect(new Set(Object.values(await lab.versions()))).toEqual(new Set([serverRuns]));
 });
 
-test('agents do not get a newer minor version than the server has', async () => {
+test.runIf(runsVariants)('agents do not get a newer minor version than the server has', async () => {
   await writeEdge({ k3s_version: tooNew });
   const { events } = await edge.up({ expect: 1 });
   expect(ofKind(events, 'host-failed')[0]?.error).toMatchObject({ code: 'AGENT_NEWER' });
   expect(endedAs(events, 'changed')).toEqual([]);
 });
 
-test('what needs a server says so', async () => {
+test.runIf(runsVariants)('what needs a server says so', async () => {
   await writeEdge({ k3s_version: serverRuns, node_labels: { rack: 'a' } });
   expect(warnings(await edge.plan({ expect: 0 }))[0]?.message).toContain('cannot set node_labels');
   for (const args of [

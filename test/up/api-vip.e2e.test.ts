@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { vipConfigPath } from '../../src/k3s/facts/keepalived.ts';
 import type { FakeNode } from '../fleet/nodes.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { apiAccess, askApi } from './api-client.ts';
 import { endedAs } from './fleet-cli.ts';
 import { type Lab, on, startLab } from './lab.ts';
@@ -72,7 +73,7 @@ const starts = (): Promise<readonly number[]> =>
     ),
   );
 
-test('a running cluster gets the address, and its agents are left alone', async () => {
+test.runIf(runsVariants)('a running cluster gets the address, and its agents are left alone', async () => {
   await lab.cli.up();
   const before = await starts();
   await lab.nodes.writeInventory({ api_vip: virtual });
@@ -83,19 +84,24 @@ test('a running cluster gets the address, and its agents are left alone', async 
   expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
 });
 
-test('the plan names what an agent loses that becomes a server and still needs keepalived', async () => {
-  const inventory = parse(lab.nodes.inventoryText({ api_vip: virtual }));
-  const { server, agent } = inventory.k3s_cluster.children;
-  Object.assign(server.hosts, agent.hosts);
-  agent.hosts = {};
-  const file = path.join(lab.nodes.directory, 'promoted.yml');
-  await writeFile(file, stringify(inventory));
-  const { stdout } = await lab.cli.run(['plan'], { inventory: file, expect: 2 });
-  expect(stdout).toContain('known after apply');
-  expect(stdout).toMatch(/^! Remove k3s.* agent-1/m);
-});
+test.runIf(runsVariants)(
+  'the plan names what an agent loses that becomes a server and still needs keepalived',
+  async () => {
+    const inventory = parse(lab.nodes.inventoryText({ api_vip: virtual }));
+    const { server, agent } = inventory.k3s_cluster.children;
+    Object.assign(server.hosts, agent.hosts);
+    agent.hosts = {};
+    const file = path.join(lab.nodes.directory, 'promoted.yml');
+    await writeFile(file, stringify(inventory));
+    const { stdout } = await lab.cli.run(['plan'], { inventory: file, expect: 2 });
+    expect(stdout).toContain('known after apply');
+    expect(stdout).toMatch(/^! Remove k3s.* agent-1/m);
+  },
+);
 
 test('it leaves a server whose k3s was killed, and does not return', async () => {
+  await lab.nodes.writeInventory({ api_vip: virtual });
+  await lab.cli.up();
   const before = await settledHolder();
   await on(lab, before, 'systemctl kill --kill-who=main --signal=KILL k3s.service');
   const after = await settledHolder(lab.nodes.servers, before);
@@ -109,7 +115,7 @@ test('it leaves a server whose k3s was killed, and does not return', async () =>
   expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
 });
 
-test('it leaves a dead server, and stays on the last one without a quorum', async () => {
+test.runIf(runsVariants)('it leaves a dead server, and stays on the last one without a quorum', async () => {
   const first = await settledHolder();
   const rest = lab.nodes.servers.filter((node) => node !== first);
   await lab.nodes.kill(first);
@@ -129,34 +135,40 @@ test('it leaves a dead server, and stays on the last one without a quorum', asyn
     await until(async () => (await on(lab, node, 'systemctl is-active k3s.service')) === 'active');
 });
 
-test('flannel cannot prefer it to a leased address, and k3s with flannel_iface starts beside it', async () => {
-  const owner = await settledHolder();
-  const rest = lab.nodes.servers.filter((node) => node !== owner);
-  await on(
-    lab,
-    owner,
-    `ip address change ${owner.address}/${lab.nodes.network.subnet.split('/')[1]} dev eth0 valid_lft 3600 preferred_lft 3600`,
-  );
-  // As after a power failure: the server has the virtual IP before its k3s starts.
-  for (const node of rest)
-    await on(lab, node, 'systemctl stop fleet-api-vip.service; systemctl stop fleet-api-vip-spare.service');
-  await on(lab, owner, 'systemctl stop k3s.service');
-  await settledHolder([owner]);
-  // flannel skips deprecated addresses.
-  expect(await on(lab, owner, 'ip -o -4 address show dev eth0 -deprecated')).not.toContain(virtual);
-  await on(lab, owner, 'timeout 60 systemctl start k3s.service');
-  for (const node of rest) await on(lab, node, 'systemctl start fleet-api-vip.service');
-  await settledHolder();
-});
+test.runIf(runsVariants)(
+  'flannel cannot prefer it to a leased address, and k3s with flannel_iface starts beside it',
+  async () => {
+    const owner = await settledHolder();
+    const rest = lab.nodes.servers.filter((node) => node !== owner);
+    await on(
+      lab,
+      owner,
+      `ip address change ${owner.address}/${lab.nodes.network.subnet.split('/')[1]} dev eth0 valid_lft 3600 preferred_lft 3600`,
+    );
+    // As after a power failure: the server has the virtual IP before its k3s starts.
+    for (const node of rest)
+      await on(lab, node, 'systemctl stop fleet-api-vip.service; systemctl stop fleet-api-vip-spare.service');
+    await on(lab, owner, 'systemctl stop k3s.service');
+    await settledHolder([owner]);
+    // flannel skips deprecated addresses.
+    expect(await on(lab, owner, 'ip -o -4 address show dev eth0 -deprecated')).not.toContain(virtual);
+    await on(lab, owner, 'timeout 60 systemctl start k3s.service');
+    for (const node of rest) await on(lab, node, 'systemctl start fleet-api-vip.service');
+    await settledHolder();
+  },
+);
 
-test('a server that has lost it does not get it back from a late notify script', async () => {
-  const owner = await settledHolder();
-  const other = lab.nodes.servers.find((node) => node !== owner) ?? owner;
-  await on(lab, other, `eval "$(sed -n 's/^ *notify_master "\\(.*\\)"$/\\1/p' ${vipConfigPath})"`);
-  expect(await holders()).toEqual([owner]);
-});
+test.runIf(runsVariants)(
+  'a server that has lost it does not get it back from a late notify script',
+  async () => {
+    const owner = await settledHolder();
+    const other = lab.nodes.servers.find((node) => node !== owner) ?? owner;
+    await on(lab, other, `eval "$(sed -n 's/^ *notify_master "\\(.*\\)"$/\\1/p' ${vipConfigPath})"`);
+    expect(await holders()).toEqual([owner]);
+  },
+);
 
-test('an address that cannot be shared is found before anything is changed', async () => {
+test.runIf(runsVariants)('an address that cannot be shared is found before anything is changed', async () => {
   const before = await starts();
   for (const [address, evidence] of [
     [lab.nodes.network.gateway, 'is taken by another machine'],
@@ -173,7 +185,7 @@ test('an address that cannot be shared is found before anything is changed', asy
   expect(await starts()).toEqual(before);
 });
 
-test('another address takes its place, and nothing is left without one', async () => {
+test.runIf(runsVariants)('another address takes its place, and nothing is left without one', async () => {
   const next = virtual.replace(/\d+$/, '251');
   await lab.nodes.writeInventory({ api_vip: next });
   await lab.cli.up();
@@ -187,7 +199,7 @@ test('another address takes its place, and nothing is left without one', async (
   expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
 });
 
-test('a reset removes it from the servers, also if keepalived was killed', async () => {
+test.runIf(runsVariants)('a reset removes it from the servers, also if keepalived was killed', async () => {
   await lab.nodes.writeInventory({ api_vip: virtual });
   await lab.cli.up();
   // What a keepalived leaves that was killed.

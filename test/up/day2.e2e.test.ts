@@ -1,8 +1,9 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { type FilesystemSnapshot, snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
 import { defaultK3sVersion } from '../fleet/k3s-artifacts.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import {
   clusterNodes,
@@ -123,7 +124,7 @@ test('it is one cluster: every server has the same CA', async () => {
   expect(new Set(sums).size).toBe(1);
 });
 
-test('up again changes nothing, and plan exits 0', async () => {
+test.runIf(runsVariants)('up again changes nothing, and plan exits 0', async () => {
   await expectNothingMoves(lab);
   await lab.cli.plan({ expect: 0 });
 });
@@ -141,35 +142,38 @@ test('status says the same, and that nothing drifted', async () => {
   ]);
 });
 
-test('two runs that begin with different servers and change different nodes see each other', async () => {
-  const door = await doorBefore(lab, 'agent-1', 'k3s-agent');
-  const first = lab.cli.start(['restart', '--yes', '--limit', 'agent-1', '--output', 'json']);
-  await first.until(({ kind }) => kind === 'task-waiting');
-  const inventory = `${lab.nodes.inventoryPath}.elsewhere.yml`;
-  const { address } = lab.nodes.node('server-1');
-  // Nothing listens on port 1.
-  const unreached = `ansible_host: 127.0.0.1\n          ansible_port: 1`;
-  await writeFile(inventory, lab.nodes.inventoryText().replace(`ansible_host: ${address}`, unreached));
-  // agent-1 may be NotReady by now, which must not be the reason for the refusal.
-  const restart = ['restart', '--yes', '--limit', 'agent-2', '-e', 'max_unavailable=2'];
-  const second = await lab.cli.run([...restart, '--output', 'json'], {
-    inventory,
-    expect: 1,
-  });
-  await door.open();
-  expect(endedAs(second.events, 'changed')).toEqual([]);
-  const failed = ofKind(second.events, 'host-failed').find(({ host }) => host === 'agent-2');
-  expect(failed?.error).toMatchObject({
-    code: 'LOCKED',
-    message: expect.stringMatching(`holds the lock on server-2: .*process ${first.pid}\\b`),
-  });
-  const done = await first.ended;
-  expect(done.code, done.stderr).toBe(0);
-  const left = lab.nodes.servers.map((node) =>
-    on(lab, node, 'ls -A /run/fleet | grep -vx last-owner || true'),
-  );
-  expect(await Promise.all(left)).toEqual(['', '', '']);
-});
+test.runIf(runsVariants)(
+  'two runs that begin with different servers and change different nodes see each other',
+  async () => {
+    const door = await doorBefore(lab, 'agent-1', 'k3s-agent');
+    const first = lab.cli.start(['restart', '--yes', '--limit', 'agent-1', '--output', 'json']);
+    await first.until(({ kind }) => kind === 'task-waiting');
+    const inventory = `${lab.nodes.inventoryPath}.elsewhere.yml`;
+    const { address } = lab.nodes.node('server-1');
+    // Nothing listens on port 1.
+    const unreached = `ansible_host: 127.0.0.1\n          ansible_port: 1`;
+    await writeFile(inventory, lab.nodes.inventoryText().replace(`ansible_host: ${address}`, unreached));
+    // agent-1 may be NotReady by now, which must not be the reason for the refusal.
+    const restart = ['restart', '--yes', '--limit', 'agent-2', '-e', 'max_unavailable=2'];
+    const second = await lab.cli.run([...restart, '--output', 'json'], {
+      inventory,
+      expect: 1,
+    });
+    await door.open();
+    expect(endedAs(second.events, 'changed')).toEqual([]);
+    const failed = ofKind(second.events, 'host-failed').find(({ host }) => host === 'agent-2');
+    expect(failed?.error).toMatchObject({
+      code: 'LOCKED',
+      message: expect.stringMatching(`holds the lock on server-2: .*process ${first.pid}\\b`),
+    });
+    const done = await first.ended;
+    expect(done.code, done.stderr).toBe(0);
+    const left = lab.nodes.servers.map((node) =>
+      on(lab, node, 'ls -A /run/fleet | grep -vx last-owner || true'),
+    );
+    expect(await Promise.all(left)).toEqual(['', '', '']);
+  },
+);
 
 test('labels and taints: those of groups and of hosts add up, and only what fleet set is taken off', async () => {
   const agent = await marksOf('agent-1');
@@ -234,19 +238,22 @@ test('stop and start: all servers start together; a stop that would lose the quo
   await on(lab, 'server-2', 'systemctl start k3s');
 });
 
-test('cold start: up starts all three servers together, because none of them becomes ready alone', async () => {
-  for (const { name } of lab.nodes.servers)
-    await on(lab, name, 'systemctl kill -s KILL k3s; systemctl stop k3s');
-  const up = await lab.cli.up();
-  expect(ofKind(up.events, 'wave-started')[0]).toMatchObject({
-    wave: 'start',
-    hosts: ['server-1', 'server-2', 'server-3'],
-  });
-  expect(new Set(Object.values(await states()))).toEqual(new Set(['active']));
-  await lab.cli.plan({ expect: 0 });
-});
+test.runIf(runsVariants)(
+  'cold start: up starts all three servers together, because none of them becomes ready alone',
+  async () => {
+    for (const { name } of lab.nodes.servers)
+      await on(lab, name, 'systemctl kill -s KILL k3s; systemctl stop k3s');
+    const up = await lab.cli.up();
+    expect(ofKind(up.events, 'wave-started')[0]).toMatchObject({
+      wave: 'start',
+      hosts: ['server-1', 'server-2', 'server-3'],
+    });
+    expect(new Set(Object.values(await states()))).toEqual(new Set(['active']));
+    await lab.cli.plan({ expect: 0 });
+  },
+);
 
-test('repair: removes what a killed run left, and nothing else', async () => {
+test.runIf(runsVariants)('repair: removes what a killed run left, and nothing else', async () => {
   await on(
     lab,
     'agent-1',
@@ -272,13 +279,18 @@ test('repair: removes what a killed run left, and nothing else', async () => {
   expect(endedAs(again.events, 'changed')).toEqual([]);
 });
 
-test('a node without a host in the inventory is named by plan, and removed by up --prune', async () => {
+test('a node without a host in the inventory is named by plan, and removed only by up --prune', async () => {
   const inventory = await inventoryWithout('agent-2');
   const plan = await lab.cli.run(['plan', '--output', 'json'], { inventory });
   expect(ofKind(plan.events, 'warning')).toMatchObject([
     { code: 'NODE_NOT_IN_INVENTORY', message: expect.stringMatching(/: agent-2$/) },
   ]);
+  // Only the flag removes nodes.
+  await appendFile(inventory, 'all: {vars: {prune_nodes: true}}\n');
+  const up = await lab.cli.up({ inventory });
+  expect(up.stderr + up.stdout).toContain('INPUT_IGNORED');
   expect(await nodesBy('server-1')).toContain('agent-2');
+  await inventoryWithout('agent-2');
   const pruned = await lab.cli.up({ inventory, args: ['--prune'] });
   expect(warnings(pruned)).toEqual([]);
   expect(await nodesBy('server-1')).toEqual(['agent-1', 'server-1', 'server-2', 'server-3']);
@@ -339,4 +351,9 @@ test('reset: nothing of the cluster is left on the host, nor in the kubeconfig h
   ]);
   await expectNoTrace('server-2');
   expect(parse(await readFile(lab.cli.kubeconfig, 'utf8'))).toEqual(parse(officeKubeconfig));
+  const again = await lab.cli.run(['reset', '--yes', '--confirm', 'lab', '--output', 'json'], {
+    inventory,
+    expect: 0,
+  });
+  expect(endedAs(again.events, 'changed')).toEqual([]);
 });

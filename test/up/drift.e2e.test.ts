@@ -3,6 +3,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ClusterDrift, DriftItem } from '../../src/gitops/drift/cluster-drift.ts';
 import { history, loadCluster } from '../../src/index.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { commitOn, gitIn } from '../gitops/since/repository.ts';
 import { type Ended, FleetCli, ofKind } from './fleet-cli.ts';
 import { kubectl, type Lab, on, startLab } from './lab.ts';
@@ -115,7 +116,7 @@ describe('a server and an agent that are looked at every night', () => {
     expect(second).toMatchObject({ new: [], gone: [] });
   });
 
-  test('a restart of k3s and of a machine is no drift', async () => {
+  test.runIf(runsVariants)('a restart of k3s and of a machine is no drift', async () => {
     await on(lab, 'server-1', 'systemctl restart k3s');
     await lab.nodes.restart(lab.nodes.node('server-1'));
     await expect
@@ -125,22 +126,25 @@ describe('a server and an agent that are looked at every night', () => {
     expect(drift).toMatchObject({ new: [], gone: [] });
   });
 
-  test('a host that is off keeps its drift, which is not new when it is back', async () => {
-    const agent = lab.nodes.node('agent-1');
-    await lab.nodes.kill(agent);
-    const drift = await look(1);
-    expect(drift.errors).toMatchObject([{ host: 'agent-1' }]);
-    expect(named(drift.unseen)).toContain('agent-1: Private registries');
-    expect(drift).toMatchObject({ gone: [] });
-    await lab.nodes.start(agent);
-    const back = await look();
-    expect(named(back.known)).toEqual(
-      expect.arrayContaining(['agent-1: Labels and taints', 'agent-1: Private registries']),
-    );
-    expect(back.new).toEqual([]);
-  });
+  test.runIf(runsVariants)(
+    'a host that is off keeps its drift, which is not new when it is back',
+    async () => {
+      const agent = lab.nodes.node('agent-1');
+      await lab.nodes.kill(agent);
+      const drift = await look(1);
+      expect(drift.errors).toMatchObject([{ host: 'agent-1' }]);
+      expect(named(drift.unseen)).toContain('agent-1: Private registries');
+      expect(drift).toMatchObject({ gone: [] });
+      await lab.nodes.start(agent);
+      const back = await look();
+      expect(named(back.known)).toEqual(
+        expect.arrayContaining(['agent-1: Labels and taints', 'agent-1: Private registries']),
+      );
+      expect(back.new).toEqual([]);
+    },
+  );
 
-  test('what is put right is gone once', async () => {
+  test.runIf(runsVariants)('what is put right is gone once', async () => {
     await lab.cli.up();
     const drift = await look(6);
     expect(named(drift.gone)).toContain('agent-1: Private registries');
@@ -148,7 +152,7 @@ describe('a server and an agent that are looked at every night', () => {
     await look(0);
   });
 
-  test('a node that the inventory does not have is drift of the cluster', async () => {
+  test.runIf(runsVariants)('a node that the inventory does not have is drift of the cluster', async () => {
     const text = lab.nodes.inventoryText().replace(/\n {4}agent:\n(?: {6}.*\n)+/, '\n');
     expect(text).not.toContain('agent-1');
     const inventory = path.join(lab.nodes.directory, 'without-agent.yml');

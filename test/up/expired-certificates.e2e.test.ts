@@ -1,5 +1,6 @@
 import { readFile, rm } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { runsVariants } from '../fleet/tiers.ts';
 import { endedAs } from './fleet-cli.ts';
 import { clusterNodes, type Lab, officeKubeconfig, on, startLab, writeKubeconfig } from './lab.ts';
 
@@ -52,15 +53,18 @@ test('up renews all certificates of all etcd members together, whatever --forks 
   await expectRenewed();
 });
 
-test.each(['restart', 'reboot'])('%s --limit updates the kubeconfigs', async (command) => {
-  await expire(['server-1'], admin);
-  const { stderr } = await lab.cli.run(['certs'], { expect: 1 });
-  expect(stderr).toContain(`${lab.cli.kubeconfig} expired`);
-  await lab.cli.run([command, '--yes', '--limit', 'server-1'], { expect: 0 });
-  await expectRenewed();
-});
+test.runIf(runsVariants).each(['restart', 'reboot'])(
+  '%s --limit updates the kubeconfigs',
+  async (command) => {
+    await expire(['server-1'], admin);
+    const { stderr } = await lab.cli.run(['certs'], { expect: 1 });
+    expect(stderr).toContain(`${lab.cli.kubeconfig} expired`);
+    await lab.cli.run([command, '--yes', '--limit', 'server-1'], { expect: 0 });
+    await expectRenewed();
+  },
+);
 
-test('a file that k3s does not renew causes no restart', async () => {
+test.runIf(runsVariants)('a file that k3s does not renew causes no restart', async () => {
   await on(lab, 'server-1', `cp ${admin} ${tls}/client-old.crt`);
   await expire(['server-1'], `${tls}/client-old.crt`);
   await lab.cli.plan({ expect: 0 });

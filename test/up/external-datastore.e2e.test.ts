@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts, testedReleases } from '../fleet/k3s-artifacts.ts';
+import { runsVariants, variants } from '../fleet/tiers.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import { clusterNodes, kubectl, type Lab, on, serviceStarts, startLab } from './lab.ts';
@@ -74,14 +75,16 @@ const faults = ({ events }: Ended) =>
 
 const said: Ended[] = [];
 
-describe.each([
+describe.each<readonly [string, () => Readonly<Record<string, unknown>>, string]>([
   [
     'PostgreSQL',
     postgres,
     `su postgres -c "psql -Atc \\"SELECT count(*) FROM kine WHERE name LIKE '/bootstrap/%'\\" k3s"`,
   ],
-  ['MariaDB', mariadb, `mariadb -Ne "SELECT count(*) FROM k3s.kine WHERE name LIKE '/bootstrap/%'"`],
-  ['etcd', etcd, `ETCDCTL_API=3 etcdctl get --prefix --keys-only / | grep -c /bootstrap/`],
+  ...variants(
+    ['MariaDB', mariadb, `mariadb -Ne "SELECT count(*) FROM k3s.kine WHERE name LIKE '/bootstrap/%'"`],
+    ['etcd', etcd, `ETCDCTL_API=3 etcdctl get --prefix --keys-only / | grep -c /bootstrap/`],
+  ),
 ])('%s', (name, vars, bootstrapData) => {
   beforeAll(async () => {
     await lab.nodes.writeInventory(vars());
@@ -89,7 +92,8 @@ describe.each([
 
   // After the last database the nodes themselves are removed.
   afterAll(async () => {
-    if (name !== 'etcd') await lab.cli.run(['reset', '--yes', '--confirm', 'k3s-ansible'], { expect: 0 });
+    if (runsVariants && name !== 'etcd')
+      await lab.cli.run(['reset', '--yes', '--confirm', 'k3s-ansible'], { expect: 0 });
   });
 
   if (name === 'PostgreSQL') {
@@ -109,19 +113,22 @@ describe.each([
       await on(lab, 'database-1', 'systemctl start postgresql@15-main');
     });
 
-    test('that refuses the password stops the run at the first server, with the reason', async () => {
-      await lab.nodes.writeInventory(postgres(`x${core}`));
-      const up = await lab.cli.up({ expect: 1 });
-      said.push(up);
-      expect(faults(up).map(({ host, step }) => [host, step])).toEqual([['server-1', 'k3s_service']]);
-      expect(faults(up)[0]?.message).toMatch(
-        /k3s keeps logging: .*password authentication failed.*\nlikely: the database refuses/,
-      );
-      expect(await on(lab, 'server-2', 'ls /etc/systemd/system/k3s.service 2> /dev/null || echo none')).toBe(
-        'none',
-      );
-      await lab.nodes.writeInventory(postgres());
-    });
+    test.runIf(runsVariants)(
+      'that refuses the password stops the run at the first server, with the reason',
+      async () => {
+        await lab.nodes.writeInventory(postgres(`x${core}`));
+        const up = await lab.cli.up({ expect: 1 });
+        said.push(up);
+        expect(faults(up).map(({ host, step }) => [host, step])).toEqual([['server-1', 'k3s_service']]);
+        expect(faults(up)[0]?.message).toMatch(
+          /k3s keeps logging: .*password authentication failed.*\nlikely: the database refuses/,
+        );
+        expect(
+          await on(lab, 'server-2', 'ls /etc/systemd/system/k3s.service 2> /dev/null || echo none'),
+        ).toBe('none');
+        await lab.nodes.writeInventory(postgres());
+      },
+    );
   }
 
   test('two servers and an agent come up on it, and the next run changes nothing', async () => {
@@ -144,23 +151,30 @@ describe.each([
   });
 
   if (name === 'PostgreSQL') {
-    test('an agent and a server register again after their Nodes were deleted, and the other server is not restarted', async () => {
-      expect((await kubectl(lab.cli, 'delete', 'node', 'agent-1', 'server-2')).code).toBe(0);
-      const other = await serviceStarts(lab, lab.nodes.node('server-1'));
-      const up = await lab.cli.up();
-      said.push(up);
-      const restarts = endedAs(up.events, 'changed').filter((task) => task.includes('Start or restart k3s'));
-      expect(restarts.map((task) => task.split(':')[0])).toEqual(['server-2', 'agent-1']);
-      expect(Object.entries(await clusterNodes(lab.cli)).map(([node, { ready }]) => [node, ready])).toEqual([
-        ['agent-1', true],
-        ['server-1', true],
-        ['server-2', true],
-      ]);
-      expect(await serviceStarts(lab, lab.nodes.node('server-1'))).toEqual(other);
-      await lab.cli.plan({ expect: 0 });
-    });
+    test.runIf(runsVariants)(
+      'an agent and a server register again after their Nodes were deleted, and the other server is not restarted',
+      async () => {
+        expect((await kubectl(lab.cli, 'delete', 'node', 'agent-1', 'server-2')).code).toBe(0);
+        const other = await serviceStarts(lab, lab.nodes.node('server-1'));
+        const up = await lab.cli.up();
+        said.push(up);
+        const restarts = endedAs(up.events, 'changed').filter((task) =>
+          task.includes('Start or restart k3s'),
+        );
+        expect(restarts.map((task) => task.split(':')[0])).toEqual(['server-2', 'agent-1']);
+        expect(Object.entries(await clusterNodes(lab.cli)).map(([node, { ready }]) => [node, ready])).toEqual(
+          [
+            ['agent-1', true],
+            ['server-1', true],
+            ['server-2', true],
+          ],
+        );
+        expect(await serviceStarts(lab, lab.nodes.node('server-1'))).toEqual(other);
+        await lab.cli.plan({ expect: 0 });
+      },
+    );
 
-    test.each<[string, () => Readonly<Record<string, unknown>>, string, RegExp]>([
+    test.runIf(runsVariants).each<[string, () => Readonly<Record<string, unknown>>, string, RegExp]>([
       [
         'another token, in the user’s own config',
         () => ({
@@ -242,7 +256,7 @@ describe.each([
 });
 
 test('the password appears neither in output nor in journals', async () => {
-  expect(said.length).toBeGreaterThan(10);
+  expect(said.length).toBeGreaterThan(6);
   const texts = [...said.flatMap(({ stdout, stderr }) => [stdout, stderr]), ...(await lab.cli.journals())];
   const forms = [core, encodeURIComponent(password)];
   expect(texts.filter((text) => forms.some((form) => text.includes(form)))).toEqual([]);

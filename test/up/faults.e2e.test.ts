@@ -1,17 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
 import type { FakeNode } from '../fleet/nodes.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { type Ended, type EventOf, endedAs, ofKind } from './fleet-cli.ts';
-import {
-  clusterNodes,
-  doorOn,
-  installScriptWithDoor,
-  type Lab,
-  on,
-  remains,
-  serviceStarts,
-  startLab,
-} from './lab.ts';
+import { clusterNodes, doorOn, installScriptWithDoor, type Lab, on, serviceStarts, startLab } from './lab.ts';
 import { ReadyzWatch } from './readyz-watch.ts';
 
 /** Faults during a run: the error that fleet reports, what stays unchanged, and that the next run repairs the rest. */
@@ -98,34 +90,37 @@ describe('three servers and two agents', () => {
       status: 'failed',
       hosts: { 'agent-2': { changed: 0 }, 'agent-1': { failed: 0 } },
     });
-  });
-
-  test('an agent with a wrong token: named with what its log says and the likely cause, before its deadline', async () => {
     await lab.nodes.start(lab.nodes.node('agent-2'));
-    await lab.nodes.writeInventory({
-      // The format of `k3s token create`: only the server can know that this token does not exist.
-      extra_service_envs: `{{ ['K3S_TOKEN=abcdef.0123456789abcdef'] if inventory_hostname == 'agent-2' else [] }}`,
-    });
-    const up = await lab.cli.up({ expect: 1 });
-    const { 'agent-2': problem, ...others } = failures(up);
-    expect(others).toEqual({});
-    expect(problem).toMatchObject({ code: 'WAIT_HOPELESS', host: 'agent-2', step: 'k3s_service' });
-    // The message contains the log line, its likely cause and a fix.
-    expect(problem?.message).toMatch(/not authorized|Failed to validate connection/);
-    expect(problem?.message).toMatch(/likely: .*token/);
-    expect(problem?.fix).toMatch(/run fleet up again/);
-    expect(Object.keys(await clusterNodes(lab.cli))).not.toContain('agent-2');
-    expect(endedAs(up.events, 'changed').filter((name) => !name.startsWith('agent-2'))).toEqual([]);
   });
 
-  test('the agent joins once the inventory is correct', async () => {
+  test.runIf(runsVariants)(
+    'an agent with a wrong token: named with what its log says and the likely cause, before its deadline',
+    async () => {
+      await lab.nodes.writeInventory({
+        // The format of `k3s token create`: only the server can know that this token does not exist.
+        extra_service_envs: `{{ ['K3S_TOKEN=abcdef.0123456789abcdef'] if inventory_hostname == 'agent-2' else [] }}`,
+      });
+      const up = await lab.cli.up({ expect: 1 });
+      const { 'agent-2': problem, ...others } = failures(up);
+      expect(others).toEqual({});
+      expect(problem).toMatchObject({ code: 'WAIT_HOPELESS', host: 'agent-2', step: 'k3s_service' });
+      // The message contains the log line, its likely cause and a fix.
+      expect(problem?.message).toMatch(/not authorized|Failed to validate connection/);
+      expect(problem?.message).toMatch(/likely: .*token/);
+      expect(problem?.fix).toMatch(/run fleet up again/);
+      expect(Object.keys(await clusterNodes(lab.cli))).not.toContain('agent-2');
+      expect(endedAs(up.events, 'changed').filter((name) => !name.startsWith('agent-2'))).toEqual([]);
+    },
+  );
+
+  test.runIf(runsVariants)('the agent joins once the inventory is correct', async () => {
     await lab.nodes.writeInventory();
     await lab.cli.up();
     expect((await clusterNodes(lab.cli))['agent-2']).toMatchObject({ ready: true });
     await lab.cli.plan({ expect: 0 });
   });
 
-  test.each([
+  test.runIf(runsVariants).each([
     [
       'another token than the live one',
       { token: 'quite-another-token' },
@@ -163,16 +158,19 @@ describe('three servers and two agents', () => {
     await expectUntouched(lab, before);
   });
 
-  test('what up refuses, plan refuses too; status shows the nodes; no token is printed', async () => {
-    await lab.nodes.writeInventory({ token: 'quite-another-token' });
-    const plan = await lab.cli.plan({ expect: 1 });
-    expect(failures(plan)['server-1']).toMatchObject({ code: 'TOKEN_DIFFERS' });
-    const status = await lab.cli.run(['status'], { expect: 0 });
-    expect(status.stderr).toContain('The drift is unknown');
-    for (const { stdout, stderr } of [plan, status])
-      expect(stdout + stderr).not.toMatch(/the-token-of-this-cluster|quite-another-token/);
-    await lab.nodes.writeInventory();
-  });
+  test.runIf(runsVariants)(
+    'what up refuses, plan refuses too; status shows the nodes; no token is printed',
+    async () => {
+      await lab.nodes.writeInventory({ token: 'quite-another-token' });
+      const plan = await lab.cli.plan({ expect: 1 });
+      expect(failures(plan)['server-1']).toMatchObject({ code: 'TOKEN_DIFFERS' });
+      const status = await lab.cli.run(['status'], { expect: 0 });
+      expect(status.stderr).toContain('The drift is unknown');
+      for (const { stdout, stderr } of [plan, status])
+        expect(stdout + stderr).not.toMatch(/the-token-of-this-cluster|quite-another-token/);
+      await lab.nodes.writeInventory();
+    },
+  );
 
   test('a wiped first server joins the others again, and does not form a second cluster', async () => {
     const [first, ...others] = lab.nodes.servers;
@@ -212,40 +210,41 @@ describe('three servers and two agents', () => {
     await lab.cli.plan({ expect: 0 });
   });
 
-  test('reboot: every node once, servers one at a time with the quorum kept, then the agents', async () => {
-    const before = new Map<string, string | undefined>();
-    for (const node of lab.nodes.nodes) before.set(node.name, await lab.nodes.bootId(node));
-    const watch = await ReadyzWatch.start(lab.nodes.servers, lab.cli.kubeconfig);
-    let reboot: Ended;
-    try {
-      reboot = await lab.cli.run(['reboot', '--yes', '--output', 'json'], { expect: 0 });
-    } finally {
-      await watch.stop();
-    }
-    for (const node of lab.nodes.nodes) {
-      expect(await lab.nodes.bootId(node), node.name).not.toBe(before.get(node.name));
-    }
-    const order = ofKind(reboot.events, 'task-finished')
-      .filter(({ status, step }) => status === 'changed' && step === 'reboot')
-      .map(({ host }) => host);
-    expect(order.slice(0, 3)).toEqual(['server-1', 'server-2', 'server-3']);
-    expect(order.slice(3).sort()).toEqual(['agent-1', 'agent-2']);
-    expect(watch.mostAway).toBeLessThanOrEqual(1);
-    const nodes = await clusterNodes(lab.cli);
-    expect(Object.values(nodes).map(({ ready, cordoned }) => ready && !cordoned)).toEqual(
-      Array(5).fill(true),
-    );
-    await lab.cli.plan({ expect: 0 });
-  });
+  test.runIf(runsVariants)(
+    'reboot: every node once, servers one at a time with the quorum kept, then the agents',
+    async () => {
+      const before = new Map<string, string | undefined>();
+      for (const node of lab.nodes.nodes) before.set(node.name, await lab.nodes.bootId(node));
+      const watch = await ReadyzWatch.start(lab.nodes.servers, lab.cli.kubeconfig);
+      let reboot: Ended;
+      try {
+        reboot = await lab.cli.run(['reboot', '--yes', '--output', 'json'], { expect: 0 });
+      } finally {
+        await watch.stop();
+      }
+      for (const node of lab.nodes.nodes) {
+        expect(await lab.nodes.bootId(node), node.name).not.toBe(before.get(node.name));
+      }
+      const order = ofKind(reboot.events, 'task-finished')
+        .filter(({ status, step }) => status === 'changed' && step === 'reboot')
+        .map(({ host }) => host);
+      expect(order.slice(0, 3)).toEqual(['server-1', 'server-2', 'server-3']);
+      expect(order.slice(3).sort()).toEqual(['agent-1', 'agent-2']);
+      expect(watch.mostAway).toBeLessThanOrEqual(1);
+      const nodes = await clusterNodes(lab.cli);
+      expect(Object.values(nodes).map(({ ready, cordoned }) => ready && !cordoned)).toEqual(
+        Array(5).fill(true),
+      );
+      await lab.cli.plan({ expect: 0 });
+    },
+  );
 });
 
 describe('one server and an agent', () => {
   let lab: Lab;
-  let fresh: Awaited<ReturnType<typeof lab.nodes.snapshotFilesystem>>[];
 
   beforeAll(async () => {
     lab = await startLab({ servers: 1, agents: 1, vars: { cluster_context: 'lab' } });
-    fresh = await Promise.all(lab.nodes.nodes.map((node) => lab.nodes.snapshotFilesystem(node)));
   });
 
   afterAll(async () => {
@@ -283,45 +282,24 @@ describe('one server and an agent', () => {
     await lab.cli.plan({ expect: 0 });
   });
 
-  test('a reset that fails on a server leaves the context, so that its cluster can still be reached', async () => {
-    const uninstaller = '/usr/local/bin/k3s-uninstall.sh';
-    await on(lab, 'server-1', `cp -p ${uninstaller} /opt/ && printf '#!/bin/sh\\nexit 3\\n' >${uninstaller}`);
-    const reset = await lab.cli.run(['reset', '--yes', '--confirm', 'lab', '--output', 'json'], {
-      expect: 1,
-    });
-    expect(failures(reset)).toHaveProperty('server-1');
-    await on(lab, 'server-1', `mv /opt/k3s-uninstall.sh ${uninstaller}; systemctl start k3s`);
-    await expect
-      .poll(() => clusterNodes(lab.cli, 'lab').catch(() => ({})), { timeout: 60_000 })
-      .toHaveProperty('server-1');
-    await lab.cli.up();
-  });
-
-  /** Paths that differ only in their modification time: folders, and the login user's .bashrc. */
-  const mayStay = /^~ \S+ \(mtime [^,]+\)$/;
-
-  test('reset removes k3s, and leaves the files of the hosts as they were', async () => {
-    const reset = await lab.cli.run(['reset', '--yes', '--confirm', 'lab', '--output', 'json'], {
-      expect: 0,
-    });
-    expect(endedAs(reset.events, 'changed')).toEqual(
-      expect.arrayContaining(['agent-1: Remove k3s', 'server-1: Remove k3s']),
-    );
-    for (const [index, node] of lab.nodes.nodes.entries()) {
-      const after = await lab.nodes.snapshotFilesystem(node);
-      const left = snapshotDifferences(fresh[index] ?? new Map(), after).filter(
-        (line) => !mayStay.test(line),
+  test.runIf(runsVariants)(
+    'a reset that fails on a server leaves the context, so that its cluster can still be reached',
+    async () => {
+      const uninstaller = '/usr/local/bin/k3s-uninstall.sh';
+      await on(
+        lab,
+        'server-1',
+        `cp -p ${uninstaller} /opt/ && printf '#!/bin/sh\\nexit 3\\n' >${uninstaller}`,
       );
-      expect(left, node.name).toEqual([]);
-      expect(await remains(lab, node), node.name).toEqual([]);
-      expect(
-        await on(lab, node, 'pgrep -l "k3s|containerd" || true; ls -d /run/k3s 2> /dev/null || true'),
-        node.name,
-      ).toBe('');
-    }
-    const again = await lab.cli.run(['reset', '--yes', '--confirm', 'lab', '--output', 'json'], {
-      expect: 0,
-    });
-    expect(endedAs(again.events, 'changed')).toEqual([]);
-  });
+      const reset = await lab.cli.run(['reset', '--yes', '--confirm', 'lab', '--output', 'json'], {
+        expect: 1,
+      });
+      expect(failures(reset)).toHaveProperty('server-1');
+      await on(lab, 'server-1', `mv /opt/k3s-uninstall.sh ${uninstaller}; systemctl start k3s`);
+      await expect
+        .poll(() => clusterNodes(lab.cli, 'lab').catch(() => ({})), { timeout: 60_000 })
+        .toHaveProperty('server-1');
+      await lab.cli.up();
+    },
+  );
 });

@@ -1,6 +1,7 @@
 import pLimit from 'p-limit';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StampedEvent } from '../../src/engine/event.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { endedAs, ofKind } from './fleet-cli.ts';
 import {
   clusterNodes,
@@ -126,18 +127,20 @@ describe(`kill -9 (FLEET_TEST_SEED=${seed})`, () => {
     async (_, killed) => lanes(() => expectHealed(killed.map((share) => momentAt(timeline, share)))),
   );
 
-  test.concurrent('while the binary is sent: the next up completes the installation', async () => {
-    const isSending = (event: StampedEvent): boolean =>
-      event.kind === 'task-progress' && event.step === 'k3s_stage' && event.done !== event.total;
-    const sending: Moment = {
-      words: 'while the binary is sent',
-      reached: async (running) => void (await running.until(isSending)),
-    };
-    await lanes(() => expectHealed([sending]));
-  });
+  test
+    .runIf(runsVariants)
+    .concurrent('while the binary is sent: the next up completes the installation', async () => {
+      const isSending = (event: StampedEvent): boolean =>
+        event.kind === 'task-progress' && event.step === 'k3s_stage' && event.done !== event.total;
+      const sending: Moment = {
+        words: 'while the binary is sent',
+        reached: async (running) => void (await running.until(isSending)),
+      };
+      await lanes(() => expectHealed([sending]));
+    });
 });
 
-describe('Ctrl-C', () => {
+describe.skipIf(!runsVariants)('Ctrl-C', () => {
   let lab: Lab;
 
   beforeAll(async () => {

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StampedEvent } from '../../src/engine/event.ts';
 import { channelOf, testedReleases } from '../fleet/k3s-artifacts.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { FleetProcess, ofKind } from './fleet-cli.ts';
 import { on, remains } from './lab.ts';
 import { killedRuns, momentAt, momentPairs, seed } from './random-moments.ts';
@@ -11,7 +12,7 @@ import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 
 const releases = [testedReleases.first, testedReleases.patch] as const;
 const minors = [testedReleases.minor, testedReleases.secondMinor].filter((release) => release !== '');
-const upgrades = momentPairs(killedRuns ?? 2);
+const upgrades = momentPairs(killedRuns ?? (runsVariants ? 2 : 1));
 
 /** Nodes are cordoned for each upgrade, but there are no pods to wait for. */
 const vars = {
@@ -110,23 +111,26 @@ describe(`kill -9 while a cluster is upgraded (FLEET_TEST_SEED=${seed})`, () => 
     );
   }
 
-  test('upgrade continues with the API down, and finishes a version of its path before the next', async () => {
-    const old = (await lab.versions())['server-1'];
-    const versions = minors.length > 0 ? minors : releases.filter((release) => release !== old);
-    const target = versions.at(-1) ?? '';
-    const command = ['upgrade', '--to', target, '--upgrade-path', 'auto', '--yes', '--output', 'json'];
-    await interruptRestart(() => lab.cli.start(command), 'server-1', 'SIGTERM');
-    await interruptRestart(() => upgradeInLibrary(target), 'agent-1', 'SIGKILL');
-    expect(await on(lab, 'agent-1', 'k3s --version')).toContain(versions[0]);
-    const { events } = await lab.cli.run(command, { expect: 0 });
-    expect(ofKind(events, 'run-started').filter(({ mode }) => mode === 'apply')).toHaveLength(
-      versions.length,
-    );
-    expect(await lab.versions()).toEqual({ 'server-1': target, 'agent-1': target });
-    expect(await lab.cordoned()).toEqual([]);
+  test.runIf(runsVariants)(
+    'upgrade continues with the API down, and finishes a version of its path before the next',
+    async () => {
+      const old = (await lab.versions())['server-1'];
+      const versions = minors.length > 0 ? minors : releases.filter((release) => release !== old);
+      const target = versions.at(-1) ?? '';
+      const command = ['upgrade', '--to', target, '--upgrade-path', 'auto', '--yes', '--output', 'json'];
+      await interruptRestart(() => lab.cli.start(command), 'server-1', 'SIGTERM');
+      await interruptRestart(() => upgradeInLibrary(target), 'agent-1', 'SIGKILL');
+      expect(await on(lab, 'agent-1', 'k3s --version')).toContain(versions[0]);
+      const { events } = await lab.cli.run(command, { expect: 0 });
+      expect(ofKind(events, 'run-started').filter(({ mode }) => mode === 'apply')).toHaveLength(
+        versions.length,
+      );
+      expect(await lab.versions()).toEqual({ 'server-1': target, 'agent-1': target });
+      expect(await lab.cordoned()).toEqual([]);
 
-    await on(lab, 'server-1', 'systemctl stop k3s');
-    const { stdout, stderr } = await lab.cli.run(command, { expect: 1 });
-    expect(stdout + stderr).toContain('NOT_UPGRADABLE');
-  });
+      await on(lab, 'server-1', 'systemctl stop k3s');
+      const { stdout, stderr } = await lab.cli.run(command, { expect: 1 });
+      expect(stdout + stderr).toContain('NOT_UPGRADABLE');
+    },
+  );
 });

@@ -1,6 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { runsVariants } from '../fleet/tiers.ts';
 import { etcdSnapshot } from '../k3s/snapshots/etcd-snapshot.ts';
 import { clusterNodes, kubectl, type Lab, on, startLab } from './lab.ts';
 import { onTerminal } from './terminal.ts';
@@ -72,24 +73,31 @@ test('SQLite: a wrong token installs nothing, and the agent has the right one', 
   await expectTheOldCluster();
 });
 
-test('etcd: a damaged file begins no cluster, also not at a boot, and the sealed token opens the right one', async () => {
-  await lab.nodes.writeInventory({ server_config_yaml: 'cluster-init: true' });
-  await lab.cli.up();
-  const file = await fetchAndLose();
-  const damaged = path.join(lab.cli.folder, 'damaged');
-  await writeFile(damaged, etcdSnapshot('no snapshot'));
-  await lab.cli.run(['snapshot', 'restore', damaged, ...confirmed], { expect: 1 });
-  const back = await onTerminal(lab.cli, ['snapshot', 'restore', '--back'], () => 'k3s-ansible');
-  expect(back.code, back.before + back.after).toBe(0);
-  expect(await on(lab, 'server-1', 'systemctl is-enabled k3s; systemctl is-active k3s; true')).toBe(
-    'disabled\ninactive',
-  );
-  await lab.cli.run(['snapshot', 'restore', file, ...confirmed], { env, expect: 0 });
-  await expectTheOldCluster();
-  // Once more, now that the server has data: the plan names all that the run does.
-  await rm(file);
-  const again = await onTerminal(lab.cli, ['snapshot', 'restore', path.basename(file)], () => 'k3s-ansible');
-  expect(again.code, again.before + again.after).toBe(0);
-  await lab.cli.run(['reset', ...confirmed], { expect: 0 });
-  await on(lab, 'server-1', '[ ! -e /var/lib/rancher ]');
-});
+test.runIf(runsVariants)(
+  'etcd: a damaged file begins no cluster, also not at a boot, and the sealed token opens the right one',
+  async () => {
+    await lab.nodes.writeInventory({ server_config_yaml: 'cluster-init: true' });
+    await lab.cli.up();
+    const file = await fetchAndLose();
+    const damaged = path.join(lab.cli.folder, 'damaged');
+    await writeFile(damaged, etcdSnapshot('no snapshot'));
+    await lab.cli.run(['snapshot', 'restore', damaged, ...confirmed], { expect: 1 });
+    const back = await onTerminal(lab.cli, ['snapshot', 'restore', '--back'], () => 'k3s-ansible');
+    expect(back.code, back.before + back.after).toBe(0);
+    expect(await on(lab, 'server-1', 'systemctl is-enabled k3s; systemctl is-active k3s; true')).toBe(
+      'disabled\ninactive',
+    );
+    await lab.cli.run(['snapshot', 'restore', file, ...confirmed], { env, expect: 0 });
+    await expectTheOldCluster();
+    // Once more, now that the server has data: the plan names all that the run does.
+    await rm(file);
+    const again = await onTerminal(
+      lab.cli,
+      ['snapshot', 'restore', path.basename(file)],
+      () => 'k3s-ansible',
+    );
+    expect(again.code, again.before + again.after).toBe(0);
+    await lab.cli.run(['reset', ...confirmed], { expect: 0 });
+    await on(lab, 'server-1', '[ ! -e /var/lib/rancher ]');
+  },
+);

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { dockerClient } from '../fleet/docker.ts';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { git } from '../gitops/pipelines/repository.ts';
 import { QueueLab } from '../queue/queue-lab.ts';
 import type { Ended } from './fleet-cli.ts';
@@ -68,34 +69,37 @@ describe('three clusters in one folder', () => {
     expect([...page.matchAll(/<summary><b>([^<]*)/g)].map(([, name]) => name).sort()).toEqual([...names]);
   });
 
-  test('a broken one stops the upgrade by the rule; once mended, the same command continues', async () => {
-    await writeFile(
-      path.join(clusters, 'waves.yml'),
-      'at_once: 1\nstop_after: 1\nwaves:\n  - {clusters: tier=canary, pause: 1s}\n  - clusters: all\n',
-    );
-    const vars = parse(await readFile(path.join(clusters, 'group_vars', 'all.yml'), 'utf8')) as object;
-    await want({ ...vars }, next);
-    await on(lab, 'east', 'systemctl stop k3s');
+  test.runIf(runsVariants)(
+    'a broken one stops the upgrade by the rule; once mended, the same command continues',
+    async () => {
+      await writeFile(
+        path.join(clusters, 'waves.yml'),
+        'at_once: 1\nstop_after: 1\nwaves:\n  - {clusters: tier=canary, pause: 1s}\n  - clusters: all\n',
+      );
+      const vars = parse(await readFile(path.join(clusters, 'group_vars', 'all.yml'), 'utf8')) as object;
+      await want({ ...vars }, next);
+      await on(lab, 'east', 'systemctl stop k3s');
 
-    const stopped = await fleet(3, 'upgrade', '--yes');
-    expect(begun(stopped)).toEqual(['canary', 'east']);
-    const status = await fleet(1, 'status', '--output', 'json');
-    const rows = (
-      JSON.parse(status.stdout) as { clusters: { name: string; state: string; versions: string[] }[] }
-    ).clusters;
-    expect(rows.map(({ name, state, versions: running }) => [name, state, running])).toEqual([
-      ['canary', 'well', [next]],
-      ['east', 'failed', []],
-      ['west', 'changed', [old]],
-    ]);
+      const stopped = await fleet(3, 'upgrade', '--yes');
+      expect(begun(stopped)).toEqual(['canary', 'east']);
+      const status = await fleet(1, 'status', '--output', 'json');
+      const rows = (
+        JSON.parse(status.stdout) as { clusters: { name: string; state: string; versions: string[] }[] }
+      ).clusters;
+      expect(rows.map(({ name, state, versions: running }) => [name, state, running])).toEqual([
+        ['canary', 'well', [next]],
+        ['east', 'failed', []],
+        ['west', 'changed', [old]],
+      ]);
 
-    await on(lab, 'east', 'systemctl start k3s');
-    const finished = await fleet(0, 'upgrade', '--yes');
-    expect(begun(finished)).toEqual(['east', 'west']);
-    expect(await versions()).toEqual([next, next, next]);
-    // Nothing is left, so that the next upgrade begins with the canary again.
-    expect(await readdir(path.join(lab.cli.folder, '.fleet', 'waves'))).toEqual([]);
-  });
+      await on(lab, 'east', 'systemctl start k3s');
+      const finished = await fleet(0, 'upgrade', '--yes');
+      expect(begun(finished)).toEqual(['east', 'west']);
+      expect(await versions()).toEqual([next, next, next]);
+      // Nothing is left, so that the next upgrade begins with the canary again.
+      expect(await readdir(path.join(lab.cli.folder, '.fleet', 'waves'))).toEqual([]);
+    },
+  );
 
   /** The inventories for a repository: without the key, which only workers have, and with a manifest of the repository. */
   async function filesToCommit(): Promise<Record<string, string>> {

@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ObjectStore, startObjectStore } from '../fleet/object-store.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { ofKind } from './fleet-cli.ts';
 import { clusterNodes, kubectl, type Lab, on, startLab } from './lab.ts';
@@ -79,7 +80,7 @@ describe('a server and an object store', () => {
     );
   });
 
-  test('get: by the proxy of k3s', async () => {
+  test.runIf(runsVariants)('get: by the proxy of k3s', async () => {
     const asked: string[] = [];
     const proxy = createServer((request, response) => {
       asked.push(`${request.method} ${request.url?.split('?', 1)[0]}`);
@@ -128,34 +129,37 @@ describe('a server and an object store', () => {
     await lab.cli.plan({ expect: 0 });
   });
 
-  test('settings in a Secret of the cluster: k3s and get read them there; a restore cannot, and is refused', async () => {
-    const settings = {
-      'etcd-s3-endpoint': store.endpoint,
-      'etcd-s3-insecure': 'true',
-      'etcd-s3-region': store.region,
-      'etcd-s3-bucket': store.bucket,
-      'etcd-s3-folder': 'lab/one',
-      'etcd-s3-access-key': store.accessKey,
-      'etcd-s3-secret-key': store.secretKey,
-    };
-    const metadata = { name: 'snapshots', namespace: 'kube-system' };
-    await create({ apiVersion: 'v1', kind: 'Secret', metadata, stringData: settings });
-    await lab.nodes.writeInventory({
-      server_config_yaml: { 'cluster-init': true, 'etcd-s3': true, 'etcd-s3-config-secret': 'snapshots' },
-    });
-    await lab.cli.up();
-    const done = await lab.cli.run(['snapshot', 'save', 'by-secret'], { expect: 0 });
-    const name = done.stdout.trim().split('\n').at(-1) ?? '';
-    expect([...store.objects.keys()]).toContain(`lab/one/${name}`);
-    await on(lab, 'server-1', `rm ${snapshots}/${name}`);
-    await lab.cli.run(['snapshot', 'get', name, '--to', 'backup', '--without-token'], { expect: 0 });
-    expect(await readFile(path.join(lab.cli.folder, 'backup', name))).toEqual(
-      store.objects.get(`lab/one/${name}`)?.content,
-    );
-    const refused = await lab.cli.run(['snapshot', 'restore', name, '--s3', '--yes', '--confirm', 'lab']);
-    expect(refused.code).not.toBe(0);
-    expect(refused.stderr).toMatch(/its settings are in the Secret snapshots of the cluster/);
-  });
+  test.runIf(runsVariants)(
+    'settings in a Secret of the cluster: k3s and get read them there; a restore cannot, and is refused',
+    async () => {
+      const settings = {
+        'etcd-s3-endpoint': store.endpoint,
+        'etcd-s3-insecure': 'true',
+        'etcd-s3-region': store.region,
+        'etcd-s3-bucket': store.bucket,
+        'etcd-s3-folder': 'lab/one',
+        'etcd-s3-access-key': store.accessKey,
+        'etcd-s3-secret-key': store.secretKey,
+      };
+      const metadata = { name: 'snapshots', namespace: 'kube-system' };
+      await create({ apiVersion: 'v1', kind: 'Secret', metadata, stringData: settings });
+      await lab.nodes.writeInventory({
+        server_config_yaml: { 'cluster-init': true, 'etcd-s3': true, 'etcd-s3-config-secret': 'snapshots' },
+      });
+      await lab.cli.up();
+      const done = await lab.cli.run(['snapshot', 'save', 'by-secret'], { expect: 0 });
+      const name = done.stdout.trim().split('\n').at(-1) ?? '';
+      expect([...store.objects.keys()]).toContain(`lab/one/${name}`);
+      await on(lab, 'server-1', `rm ${snapshots}/${name}`);
+      await lab.cli.run(['snapshot', 'get', name, '--to', 'backup', '--without-token'], { expect: 0 });
+      expect(await readFile(path.join(lab.cli.folder, 'backup', name))).toEqual(
+        store.objects.get(`lab/one/${name}`)?.content,
+      );
+      const refused = await lab.cli.run(['snapshot', 'restore', name, '--s3', '--yes', '--confirm', 'lab']);
+      expect(refused.code).not.toBe(0);
+      expect(refused.stderr).toMatch(/its settings are in the Secret snapshots of the cluster/);
+    },
+  );
 
   test('delete: from the disk and from the store', async () => {
     await lab.cli.run(['snapshot', 'delete', saved, '--yes'], { expect: 0 });
@@ -163,7 +167,7 @@ describe('a server and an object store', () => {
     expect((await listed()).filter((line) => line.endsWith(saved))).toEqual([]);
   });
 
-  test('a wrong key: k3s says what the store said', async () => {
+  test.runIf(runsVariants)('a wrong key: k3s says what the store said', async () => {
     await write({ 'etcd-s3-secret-key': 'not-this-one' });
     await lab.cli.up();
     const failed = await lab.cli.run(['snapshot', 'save', 'broken'], { expect: 1 });

@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto';
-import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { parse, stringify } from 'yaml';
 import type { StampedEvent } from '../../src/engine/event.ts';
 import { channelOf, k3sArtifacts, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { type ReleaseServer, startReleaseServer } from '../fleet/release-server.ts';
@@ -15,13 +14,15 @@ import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 /** Successful and failed upgrades of a cluster that is in use. */
 
 const { first, patch, minor: second, secondMinor: third } = testedReleases;
+/** Each drain would wait for these add-ons. */
+const vars = { extra_server_args: '--disable=local-storage,metrics-server,servicelb,traefik' };
 
 describe('three servers and two agents, in use', () => {
   let lab: UpgradeLab;
   let broken: ReleaseServer;
 
   beforeAll(async () => {
-    lab = await startUpgradeLab({ servers: 3, agents: 2 }, [first, patch, second, third], {
+    lab = await startUpgradeLab({ servers: 3, agents: 2, vars }, [first, patch, second, third], {
       stable: first,
       latest: third,
       [channelOf(second)]: second,
@@ -43,8 +44,8 @@ describe('three servers and two agents, in use', () => {
     await lab?.stop();
   });
 
-  const write = (vars: Readonly<Record<string, unknown>>): Promise<void> =>
-    lab.write({ k3s_start_timeout: 60, node_ready_timeout: 60, ...vars });
+  const write = (more: Readonly<Record<string, unknown>>): Promise<void> =>
+    lab.write({ k3s_start_timeout: 60, node_ready_timeout: 60, ...more });
 
   /** Writes a release with correct checksums whose program prints its version, but exits when k3s is started. */
   async function breakRelease(from: string, to: string): Promise<void> {
@@ -58,18 +59,6 @@ echo 'level=fatal msg="this build cannot start"' >&2; exit 1
     const sum = createHash('sha256').update(program).digest('hex');
     await writeFile(path.join(to, second, 'sha256sum-amd64.txt'), `${sum}  k3s\n`);
     await symlink(path.join(from, second, 'install.sh'), path.join(to, second, 'install.sh'));
-  }
-
-  /** Swaps a server and an agent in the inventory. */
-  async function exchange(server: string, agent: string): Promise<void> {
-    const inventory = parse(await readFile(lab.nodes.inventoryPath, 'utf8'));
-    const { server: servers, agent: agents } = inventory.k3s_cluster.children;
-    const [wasServer, wasAgent] = [servers.hosts[server], agents.hosts[agent]];
-    delete servers.hosts[server];
-    delete agents.hosts[agent];
-    servers.hosts[agent] = wasAgent;
-    agents.hosts[server] = wasServer;
-    await writeFile(lab.nodes.inventoryPath, stringify(inventory));
   }
 
   const all = (version: string): Record<string, string> =>
@@ -288,17 +277,5 @@ spec:
     const again = await lab.cli.up();
     expect(endedAs(again.events, 'changed')).toEqual([]);
     for (const node of lab.nodes.nodes) expect(await remains(lab, node), node.name).toEqual([]);
-  });
-
-  test('a server and an agent exchange their roles', async () => {
-    await write({ k3s_version: third });
-    await exchange('server-3', 'agent-1');
-    const plan = await lab.cli.run(['plan', '--diff'], { expect: 2 });
-    expect(plan.stdout).toMatch(/it is a k3s agent and must become a server/);
-    await lab.cli.up();
-    const nodes = await clusterNodes(lab.cli);
-    expect(nodes['agent-1']).toMatchObject({ ready: true, voter: true, cordoned: false });
-    expect(nodes['server-3']).toMatchObject({ ready: true, voter: undefined, roles: [], cordoned: false });
-    await lab.cli.plan({ expect: 0 });
   });
 });

@@ -1,6 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { runsVariants } from '../fleet/tiers.ts';
 import { ofKind } from './fleet-cli.ts';
 import { on, serviceStarts } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
@@ -79,23 +80,26 @@ describe('a server and an agent', () => {
     expect(await on(lab, 'server-1', 'ls /usr/local/bin/.k3s-staged-by-fleet | wc -l')).toBe('1');
   });
 
-  test('inside it the rollout pauses after the servers, and the next run goes on', async () => {
-    await lab.write({
-      k3s_version: next,
-      maintenance_window: window(-1),
-      pause_after: { servers: 'ask' },
-      drain: false,
-    });
-    const paused = await lab.cli.up({ expect: 1 });
-    expect(ofKind(paused.events, 'wave-paused')).toMatchObject([{ after: 'the servers', number: 1 }]);
-    expect(ofKind(paused.events, 'run-failed')[0]?.error).toMatchObject({ code: 'PAUSED' });
-    expect(await lab.versions()).toEqual({ 'server-1': next, 'agent-1': old });
-    const rest = await lab.cli.up();
-    expect(ofKind(rest.events, 'wave-paused')).toEqual([]);
-    expect(await lab.versions()).toEqual({ 'server-1': next, 'agent-1': next });
-  });
+  test.runIf(runsVariants)(
+    'inside it the rollout pauses after the servers, and the next run goes on',
+    async () => {
+      await lab.write({
+        k3s_version: next,
+        maintenance_window: window(-1),
+        pause_after: { servers: 'ask' },
+        drain: false,
+      });
+      const paused = await lab.cli.up({ expect: 1 });
+      expect(ofKind(paused.events, 'wave-paused')).toMatchObject([{ after: 'the servers', number: 1 }]);
+      expect(ofKind(paused.events, 'run-failed')[0]?.error).toMatchObject({ code: 'PAUSED' });
+      expect(await lab.versions()).toEqual({ 'server-1': next, 'agent-1': old });
+      const rest = await lab.cli.up();
+      expect(ofKind(rest.events, 'wave-paused')).toEqual([]);
+      expect(await lab.versions()).toEqual({ 'server-1': next, 'agent-1': next });
+    },
+  );
 
-  test('--now does it at any time', async () => {
+  test.runIf(runsVariants)('--now does it at any time', async () => {
     await lab.write({
       k3s_version: next,
       maintenance_window: window(12),

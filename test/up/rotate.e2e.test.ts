@@ -1,6 +1,7 @@
 import { copyFile, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { runsVariants } from '../fleet/tiers.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { endedAs } from './fleet-cli.ts';
 import { clusterNodes, kubectl, type Lab, notedToken, on, startLab } from './lab.ts';
@@ -61,7 +62,7 @@ describe('three servers and an agent', () => {
     expect(nodes[0]?.authorities[0]?.days).toBeGreaterThan(3000);
   });
 
-  test('certs warns of certificates that expire soon', async () => {
+  test.runIf(runsVariants)('certs warns of certificates that expire soon', async () => {
     await on(
       lab,
       'server-2',
@@ -84,18 +85,21 @@ describe('three servers and an agent', () => {
     await lab.cli.plan({ expect: 0 });
   });
 
-  test('rotate token: a token in the config of a node itself is refused before a new one is made', async () => {
-    await on(
-      lab,
-      'agent-1',
-      `mkdir -p /etc/rancher/k3s && echo 'token: ${oldToken}' > /etc/rancher/k3s/config.yaml`,
-    );
-    const refused = await lab.cli.run(['rotate', 'token', '--yes', '--output', 'json'], { expect: 1 });
-    await on(lab, 'agent-1', 'rm /etc/rancher/k3s/config.yaml');
-    expect(refused.stdout).toContain('its token is in /etc/rancher/k3s/config.yaml');
-    expect(endedAs(refused.events, 'changed')).toEqual([]);
-    expect(await on(lab, 'server-1', `cat ${data}/server/token`)).toMatch(new RegExp(`:${oldToken}$`));
-  });
+  test.runIf(runsVariants)(
+    'rotate token: a token in the config of a node itself is refused before a new one is made',
+    async () => {
+      await on(
+        lab,
+        'agent-1',
+        `mkdir -p /etc/rancher/k3s && echo 'token: ${oldToken}' > /etc/rancher/k3s/config.yaml`,
+      );
+      const refused = await lab.cli.run(['rotate', 'token', '--yes', '--output', 'json'], { expect: 1 });
+      await on(lab, 'agent-1', 'rm /etc/rancher/k3s/config.yaml');
+      expect(refused.stdout).toContain('its token is in /etc/rancher/k3s/config.yaml');
+      expect(endedAs(refused.events, 'changed')).toEqual([]);
+      expect(await on(lab, 'server-1', `cat ${data}/server/token`)).toMatch(new RegExp(`:${oldToken}$`));
+    },
+  );
 
   test('rotate token: killed, while the other servers end by themselves, and run again; no token in any command line', async () => {
     const watch = await ArgvWatch.start(lab, lab.nodes.node('server-2'));

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { type Ended, endedAs } from './fleet-cli.ts';
 import { clusterNodes, kubectl, on, remains, serviceStarts } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
@@ -69,7 +70,6 @@ describe('a server and two agents', () => {
 
     test('it fits although the inventory has another comment, another variable and another folder', async () => {
       await want({ my_note: 'of no interest to fleet' });
-      await fits();
       const moved = path.join(lab.nodes.directory, 'moved');
       await mkdir(moved);
       const text = await readFile(lab.nodes.inventoryPath, 'utf8');
@@ -78,20 +78,10 @@ describe('a server and two agents', () => {
       await want();
     });
 
-    test.each([
-      [
-        'a variable of a task that is decided later',
-        { extra_agent_args: '--node-label=a=b' },
-        'extra_agent_args',
-      ],
-      ['a variable that needs one more task', { timezone: 'Europe/Berlin' }, 'new: Time zone'],
-      ['only a secret', { registries_config_yaml: registries('Another-9f3') }, 'Registries'],
-      ['the token', { token: 'another-token-8Jk' }, 'the token in the inventory has changed'],
-      ['the order of work', { canary: 'agent-2' }, 'different order: '],
-    ])('it does not fit after a change of %s', async (_, vars, told) => {
-      await want(vars);
+    test('it does not fit after a change of only a secret', async () => {
+      await want({ registries_config_yaml: registries('Another-9f3') });
       const said = await refused();
-      expect(said.toLowerCase()).toContain(told.toLowerCase());
+      expect(said.toLowerCase()).toContain('registries');
       expect(said).not.toContain('Another-9f3');
       await want();
     });
@@ -121,7 +111,7 @@ describe('a server and two agents', () => {
     });
   });
 
-  describe('with the plan of an upgrade', () => {
+  describe('with the plan of an upgrade', { skip: !runsVariants }, () => {
     beforeAll(async () => {
       await want();
       await lab.cli.up();
@@ -167,23 +157,26 @@ describe('a server and two agents', () => {
     });
   });
 
-  test('a plan without changes is saved, and has nothing to do', async () => {
+  test.runIf(runsVariants)('a plan without changes is saved, and has nothing to do', async () => {
     await lab.cli.up({ args: ['--now'] });
     await save(0);
     expect((await up(0)).stderr).toContain('Nothing to change.');
   });
 
-  test('a plan in which a host failed is not saved, unless hosts may be down', async () => {
-    const agent = lab.nodes.node('agent-2');
-    await lab.nodes.kill(agent);
-    const file = path.join(lab.cli.folder, 'lab.plan');
-    const before = await readFile(file, 'utf8');
-    expect((await save(1)).stderr).toContain('PLAN_NOT_SAVED');
-    expect(await readFile(file, 'utf8')).toBe(before);
-    await lab.cli.run(['plan', '--out', 'lab.plan', '--tolerate-down'], { expect: 0 });
-    await up(0);
-    await lab.nodes.start(agent);
-  });
+  test.runIf(runsVariants)(
+    'a plan in which a host failed is not saved, unless hosts may be down',
+    async () => {
+      const agent = lab.nodes.node('agent-2');
+      await lab.nodes.kill(agent);
+      const file = path.join(lab.cli.folder, 'lab.plan');
+      const before = await readFile(file, 'utf8');
+      expect((await save(1)).stderr).toContain('PLAN_NOT_SAVED');
+      expect(await readFile(file, 'utf8')).toBe(before);
+      await lab.cli.run(['plan', '--out', 'lab.plan', '--tolerate-down'], { expect: 0 });
+      await up(0);
+      await lab.nodes.start(agent);
+    },
+  );
 });
 
 interface Inventory {
@@ -193,7 +186,7 @@ interface Inventory {
   };
 }
 
-describe('two clusters', () => {
+describe.skipIf(!runsVariants)('two clusters', () => {
   const names = ['east', 'west'] as const;
   let lab: UpgradeLab;
   let clusters: string;

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runCommand } from '../fleet/docker.ts';
 import { nodePasswords } from '../fleet/image.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { ArgvWatch, argvBelow } from './argv-watch.ts';
 import type { Ended } from './fleet-cli.ts';
 import { clusterNodes, type Lab, on, startLab } from './lab.ts';
@@ -172,7 +173,7 @@ describe('a token, a registry password and a sudo password', () => {
   });
 });
 
-describe('a token that the first server makes', () => {
+describe.skipIf(!runsVariants)('a token that the first server makes', () => {
   let lab: Lab;
 
   beforeAll(async () => {

@@ -2,6 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { keepOnlyListedPrograms } from '../fleet/bare-node.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { endedAs } from './fleet-cli.ts';
 import { clusterNodes, kubectl, type Lab, on, remains, startLab } from './lab.ts';
 
@@ -92,7 +93,7 @@ describe('one server on SQLite and an agent', () => {
     expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
   });
 
-  test('a damaged file is refused, and the cluster runs on', async () => {
+  test.runIf(runsVariants)('a damaged file is refused, and the cluster runs on', async () => {
     const file = path.join(lab.cli.folder, 'backup', saved);
     const damaged = path.join(lab.cli.folder, 'damaged.sqlite.tar');
     const bytes = await readFile(file);
@@ -104,7 +105,7 @@ describe('one server on SQLite and an agent', () => {
     expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
   });
 
-  test('empty machines with another token get the old cluster back', async () => {
+  test.runIf(runsVariants)('empty machines with another token get the old cluster back', async () => {
     await lab.cli.run(['reset', ...confirmed], { expect: 0 });
     expect(await on(lab, 'server-1', 'ls /etc/systemd/system /usr/local/lib')).not.toContain('fleet');
     const other = ['-e', 'token=another'];
@@ -118,7 +119,7 @@ describe('one server on SQLite and an agent', () => {
     await lab.cli.plan({ expect: 0 });
   });
 
-  test('on a server that has etcd it is refused', async () => {
+  test.runIf(runsVariants)('on a server that has etcd it is refused', async () => {
     await lab.cli.up({ args: ['-e', JSON.stringify({ server_config_yaml: 'cluster-init: true' })] });
     const refused = await lab.cli.run(['snapshot', 'restore', saved, ...confirmed]);
     expect(refused.stderr).toContain('is a SQLite snapshot, but server-1 uses etcd');

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { k3sArtifacts, realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { endedAs, type FleetProcess, ofKind } from './fleet-cli.ts';
 import { on, remains, serviceStarts } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
@@ -26,6 +27,9 @@ async function drains(): Promise<string[]> {
 
 /** Begins an upgrade, and kills it while a PodDisruptionBudget blocks its drain. @returns whether that drain's kubectl still runs */
 async function killedInDrain(vars: object = {}): Promise<() => Promise<boolean>> {
+  await expect
+    .poll(() => kubectl('get deployment web -o jsonpath={.status.availableReplicas}'), soon)
+    .toBe('1');
   await lab.write({ k3s_version: patch, drain: 'agents', ...vars });
   const running = startUp();
   await running.until((event) => event.kind === 'task-started' && event.step === 'k3s_drain');
@@ -104,16 +108,16 @@ test('a run that wakes after a colleague has applied another value restarts noth
   await lab.cli.plan({ expect: 0 });
 });
 
-test('the drain of a killed run ends by its deadline, and uncordons the node', async () => {
-  await expect
-    .poll(() => kubectl('get deployment web -o jsonpath={.status.availableReplicas}'), soon)
-    .toBe('1');
-  const isDraining = await killedInDrain({ drain_timeout: 15 });
-  await expect.poll(isDraining, soon).toBe(false);
-  await expect.poll(lab.cordoned, soon).toEqual([]);
-});
+test.runIf(runsVariants)(
+  'the drain of a killed run ends by its deadline, and uncordons the node',
+  async () => {
+    const isDraining = await killedInDrain({ drain_timeout: 15 });
+    await expect.poll(isDraining, soon).toBe(false);
+    await expect.poll(lab.cordoned, soon).toEqual([]);
+  },
+);
 
-test('repair ends that drain before it uncordons the node', async () => {
+test.runIf(runsVariants)('repair ends that drain before it uncordons the node', async () => {
   const isDraining = await killedInDrain();
   expect([await isDraining(), await lab.cordoned()]).toEqual([true, ['agent-1']]);
   await lab.cli.run(['repair', '--yes'], { expect: 0 });

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ClusterDrift } from '../../src/gitops/drift/cluster-drift.ts';
 import type { StatusReport } from '../../src/k3s/status/status.ts';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { endedAs, ofKind } from './fleet-cli.ts';
 import { on } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
@@ -53,7 +54,7 @@ describe('a server and an agent that were changed by hand', () => {
     expect(await invocation()).toBe(before);
   });
 
-  test('a rollback keeps the name', async () => {
+  test.runIf(runsVariants)('a rollback keeps the name', async () => {
     await lab.write({ ...vars, extra_server_args: '--kube-apiserver-arg=no-such-flag=1' });
     const { events } = await lab.cli.up({ expect: 1 });
     expect(endedAs(events, 'changed')).toContain('server-1: Restore the previous state');
@@ -75,7 +76,7 @@ describe('a server and an agent that were changed by hand', () => {
     expect(await lab.versions()).toEqual(upgraded);
   });
 
-  test('a start keeps the names while the API is down', async () => {
+  test.runIf(runsVariants)('a start keeps the names while the API is down', async () => {
     await on(lab, 'agent-1', `systemctl stop k3s-agent; rm ${pin}`);
     await on(lab, 'server-1', `systemctl stop k3s; rm ${pin}`);
     await lab.cli.run(['start'], { expect: 0 });

@@ -5,6 +5,7 @@ import type { Fact } from '../../src/engine/fact.ts';
 import { agentNode, apiReady, k3sNodes } from '../../src/k3s/facts/nodes.ts';
 import { binaryPath, defaultDataFolder } from '../../src/k3s/rules/paths.ts';
 import { defaultK3sVersion, realReleases } from '../fleet/k3s-artifacts.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import {
   clusterNodes,
@@ -193,28 +194,31 @@ printf '%s\\n--\\n%s' "$answer" "$after"`,
 });
 
 /** Agents of k3s v1.34 and later can work for five minutes before they notify systemd. */
-test.skipIf(realReleases() !== undefined)('an agent that works is up, whatever systemd says', async () => {
-  await using lab = await startLab({ servers: 1, agents: 1 });
-  const unit = 'k3s-agent.service';
-  await on(
-    lab,
-    'agent-1',
-    `mkdir -p /run/systemd/system/${unit}.d && cat > /run/systemd/system/${unit}.d/late.conf <<'END'
+test.skipIf(!runsVariants || realReleases() !== undefined)(
+  'an agent that works is up, whatever systemd says',
+  async () => {
+    await using lab = await startLab({ servers: 1, agents: 1 });
+    const unit = 'k3s-agent.service';
+    await on(
+      lab,
+      'agent-1',
+      `mkdir -p /run/systemd/system/${unit}.d && cat > /run/systemd/system/${unit}.d/late.conf <<'END'
 [Service]
 Environment=K3S_STANDIN_AGENT_NOTIFY_SECONDS=3600
 END`,
-  );
-  const up = lab.cli.up();
-  // fleet believes it a minute after the start: here the start, and what k3s then read, become older than that.
-  const started = on(
-    lab,
-    'agent-1',
-    `${untilListening(10250)}
+    );
+    const up = lab.cli.up();
+    // fleet believes it a minute after the start: here the start, and what k3s then read, become older than that.
+    const started = on(
+      lab,
+      'agent-1',
+      `${untilListening(10250)}
 find /usr/local/bin/k3s /etc/rancher/k3s /etc/systemd/system/${unit}* -exec touch -d '9 minutes ago' {} +
 touch -h -d '3 minutes ago' /run/systemd/units/invocation:${unit}`,
-  );
-  await Promise.all([up, started]);
-  expect(await on(lab, 'agent-1', `systemctl is-active ${unit} || true`)).toBe('activating');
-  expect((await clusterNodes(lab.cli))['agent-1']).toMatchObject({ ready: true });
-  expect(endedAs((await lab.cli.up()).events, 'changed', 'failed')).toEqual([]);
-});
+    );
+    await Promise.all([up, started]);
+    expect(await on(lab, 'agent-1', `systemctl is-active ${unit} || true`)).toBe('activating');
+    expect((await clusterNodes(lab.cli))['agent-1']).toMatchObject({ ready: true });
+    expect(endedAs((await lab.cli.up()).events, 'changed', 'failed')).toEqual([]);
+  },
+);

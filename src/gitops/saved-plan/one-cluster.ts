@@ -64,7 +64,7 @@ export async function planWithDigests(
 }
 
 /** @param saved the plan that this one is compared with */
-function plannedCluster(
+export function plannedCluster(
   run: ClusterRun,
   digests: KeyedDigests,
   events: readonly StampedEvent[],

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
 import { type Ended, emptyFolder, fleet } from '../../cli/run-fleet.ts';
+import { runsVariants } from '../../fleet/tiers.ts';
 import { encryptVault } from '../inventory/encrypt-vault.ts';
 
 // The hosts are this machine, and only root can take its lock.
@@ -35,7 +36,7 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
     expect(code).toBe(0);
   });
 
-  test('ends only the current run of a role at meta: end_role', () => {
+  test.runIf(runsVariants)('ends only the current run of a role at meta: end_role', () => {
     const cwd = project({
       'site.yml': `- hosts: all
   gather_facts: false
@@ -58,7 +59,7 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
     expect(readFileSync(join(cwd, 'heard'), 'utf8').split('\n').filter(Boolean).sort()).toEqual(['a', 'b']);
   });
 
-  test('a loop continues after an item that failed, and fails at its end', () => {
+  test.runIf(runsVariants)('a loop continues after an item that failed, and fails at its end', () => {
     const cwd = project({
       'site.yml': `- hosts: all
   gather_facts: false
@@ -88,9 +89,11 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
     expect(err).toContain('1 of 1 host failed');
   });
 
-  test('a rescue can read the result that failed, and the host does not count as failed', () => {
-    const cwd = project({
-      'site.yml': `- hosts: all
+  test.runIf(runsVariants)(
+    'a rescue can read the result that failed, and the host does not count as failed',
+    () => {
+      const cwd = project({
+        'site.yml': `- hosts: all
   gather_facts: false
   tasks:
     - block:
@@ -99,12 +102,13 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
       rescue:
         - assert: {that: "said is failed and said.rc == 3 and ansible_failed_result.stdout == 'oh'"}
 `,
-    });
-    const { code, err } = play(cwd);
-    expect(code).toBe(0);
-    expect(err).toContain('Nothing to change on 2 hosts');
-    expect(err).not.toMatch(/\d of 2 hosts failed/);
-  });
+      });
+      const { code, err } = play(cwd);
+      expect(code).toBe(0);
+      expect(err).toContain('Nothing to change on 2 hosts');
+      expect(err).not.toMatch(/\d of 2 hosts failed/);
+    },
+  );
 
   test('a plan does not count steps that never change anything, and waits for run_once on all hosts', () => {
     const cwd = project({
@@ -124,7 +128,7 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
     expect(play(cwd).code).toBe(0);
   });
 
-  test('any_errors_fatal stops the other hosts before their next step', () => {
+  test.runIf(runsVariants)('any_errors_fatal stops the other hosts before their next step', () => {
     const book = (word: string): string => `- hosts: all
   gather_facts: false
   ${word}
@@ -144,8 +148,10 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
     expect(readFileSync(join(goesOn, 'reached-b'), 'utf8')).toBe('');
   });
 
-  test('runs handlers of other hosts after a failure, and with force_handlers those of the failed host', () => {
-    const book = (word: string): string => `- hosts: all
+  test.runIf(runsVariants)(
+    'runs handlers of other hosts after a failure, and with force_handlers those of the failed host',
+    () => {
+      const book = (word: string): string => `- hosts: all
   gather_facts: false
   ${word}
   tasks:
@@ -156,14 +162,15 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
     - name: note
       shell: touch {{ folder }}/noted-{{ inventory_hostname }}
 `;
-    const usual = project({ 'site.yml': book('become: false') });
-    expect(play(usual).code).toBe(1);
-    expect(readFileSync(join(usual, 'noted-b'), 'utf8')).toBe('');
-    expect(() => readFileSync(join(usual, 'noted-a'))).toThrow();
-    const forced = project({ 'site.yml': book('force_handlers: true') });
-    expect(play(forced).code).toBe(1);
-    expect(readFileSync(join(forced, 'noted-a'), 'utf8')).toBe('');
-  });
+      const usual = project({ 'site.yml': book('become: false') });
+      expect(play(usual).code).toBe(1);
+      expect(readFileSync(join(usual, 'noted-b'), 'utf8')).toBe('');
+      expect(() => readFileSync(join(usual, 'noted-a'))).toThrow();
+      const forced = project({ 'site.yml': book('force_handlers: true') });
+      expect(play(forced).code).toBe(1);
+      expect(readFileSync(join(forced, 'noted-a'), 'utf8')).toBe('');
+    },
+  );
 
   test('runs the steps before a failed one, and sets no facts after it', () => {
     const cwd = project({
@@ -258,7 +265,7 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
 });
 
 describe.skipIf(!isRoot)('ad hoc', () => {
-  test('a step with its arguments in one text, and its documentation', () => {
+  test.runIf(runsVariants)('a step with its arguments in one text, and its documentation', () => {
     const cwd = emptyFolder();
     const run = (...words: readonly string[]): Ended =>
       fleet(['run', ...words, '-i', 'a,', ...local], { cwd });

@@ -43,7 +43,7 @@ export function describeDifference({ at, fleet, expected }: Difference): string 
   return `${at}: ${JSON.stringify(fleet)} instead of ${JSON.stringify(expected)}`;
 }
 
-function differences(fleet: Outcome, expected: Outcome): readonly Difference[] {
+export function differences(fleet: Outcome, expected: Outcome): readonly Difference[] {
   const [ours, theirs] = [comparable(fleet), comparable(expected)];
   return Object.keys(ours).flatMap((part) => differencesAt(part, ours[part], theirs[part]));
 }

@@ -1,38 +1,50 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { runsVariants } from '../../fleet/tiers.ts';
 import { describeDifference, differencesFrom, type Reference } from './compare.ts';
 import { playbookOf } from './generator/playbook.ts';
 import { OracleNode } from './oracle-node.ts';
+import type { Outcome } from './outcome.ts';
+import { RecordedOutcomes } from './recorded-outcomes.ts';
 
 const cases = path.join(import.meta.dirname, 'cases');
+const recorded = new RecordedOutcomes();
+const isRecording = process.env.FLEET_TEST_RECORD === '1' && runsVariants;
 
 let node: OracleNode;
 beforeAll(async () => {
   node = await OracleNode.start();
 });
-afterAll(() => node.stop());
+afterAll(async () => {
+  if (isRecording) recorded.save();
+  await node.stop();
+});
 
-async function expectAgreement(playbook: string, references: readonly Reference[]): Promise<void> {
+async function expectAgreement(playbook: string, references: readonly Reference[]): Promise<Outcome> {
   const outcome = await node.run('fleet', playbook);
   expect(outcome.result, outcome.errors.join('\n')).not.toBe('refused');
   for (const reference of references) {
+    if (reference === 'ansible' && !runsVariants && recorded.agreesWith(playbook, outcome)) continue;
     const differences = await differencesFrom(reference, node, playbook, outcome);
     expect(differences.map(describeDifference), `compared with ${reference}:\n${playbook}`).toEqual([]);
   }
+  return outcome;
 }
 
 describe('fleet agrees with Ansible', () => {
-  test.each(readdirSync(cases))('on %s', (name) =>
-    expectAgreement(readFileSync(path.join(cases, name), 'utf8'), ['ansible']),
-  );
+  test.each(readdirSync(cases))('on %s', async (name) => {
+    const playbook = readFileSync(path.join(cases, name), 'utf8');
+    const outcome = await expectAgreement(playbook, ['ansible']);
+    if (isRecording) await recorded.record(node, playbook, outcome);
+  });
 });
 
 describe('on generated playbooks', () => {
-  const seeds = Array.from({ length: 15 }, (_, index) => index + 1);
-  test.each(seeds)('fleet agrees with Ansible and with itself one by one: seed %i', (seed) =>
-    expectAgreement(playbookOf(seed), ['ansible', 'one-by-one']),
-  );
+  const seeds = Array.from({ length: runsVariants ? 15 : 1 }, (_, index) => index + 1);
+  test.each(seeds)('fleet agrees with Ansible and with itself one by one: seed %i', async (seed) => {
+    await expectAgreement(playbookOf(seed), ['ansible', 'one-by-one']);
+  });
 });
 
 test('fleet batches its tasks on this node, and one by one it does not', async () => {

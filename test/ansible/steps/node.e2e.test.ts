@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { runsVariants } from '../../fleet/tiers.ts';
 import { StepNode } from './on-node.ts';
 
 /** Steps with real tools in a Debian container with systemd. */
@@ -152,7 +153,7 @@ describe('services', () => {
 });
 
 describe('programs from Debian packages', () => {
-  test('cron', async () => {
+  test.runIf(runsVariants)('cron', async () => {
     await using host = await StepNode.start({ ansible: true });
     await host.lands('cron', { name: 'snapshot', job: 'echo "100%" >/dev/null', minute: '0', hour: '3' });
     await host.lands('cron', { name: 'snapshot', job: 'true', special_time: 'daily' });
@@ -161,7 +162,7 @@ describe('programs from Debian packages', () => {
     await host.lands('cron', { name: 'file', job: 'true', cron_file: 'fleet', user: 'root' });
   });
 
-  test('firewalld, running and not', async () => {
+  test.runIf(runsVariants)('firewalld, running and not', async () => {
     await using host = await StepNode.start({ family: 'rocky' });
     await host.run('systemctl start firewalld');
     await host.lands('firewalld', { port: '6443/tcp', permanent: true, immediate: true, state: 'enabled' });
@@ -194,7 +195,7 @@ describe('programs from Debian packages', () => {
     await host.lands('firewalld', { port: '6443/tcp', permanent: true, state: 'disabled' });
   });
 
-  test('ufw', async () => {
+  test.runIf(runsVariants)('ufw', async () => {
     await using host = await StepNode.start({ family: 'ubuntu' });
     await host.lands('ufw', { rule: 'allow', port: 22, proto: 'tcp' });
     await host.lands('ufw', { rule: 'allow', port: 6443, proto: 'tcp', from: '10.0.0.0/24', comment: 'API' });
@@ -243,7 +244,7 @@ describe('programs from Debian packages', () => {
     await host.lands('ufw', { state: 'disabled' });
   });
 
-  test('nftables', async () => {
+  test.runIf(runsVariants)('nftables', async () => {
     await using host = await StepNode.start({ family: 'ubuntu' });
     const content =
       'flush ruleset\ntable inet fleet {\n  chain input { type filter hook input priority 0; policy accept; }\n}\n';
@@ -275,7 +276,7 @@ rm -rf /var/lib/apt/lists/* /var/lib/apt/periodic/update-success-stamp`);
     expect(made.stderr.replace(/dpkg-deb: warning.*\n/g, '')).toBe('');
   });
 
-  test('the lists are downloaded after another apt-get that has their lock', async () => {
+  test.runIf(runsVariants)('the lists are downloaded after another apt-get that has their lock', async () => {
     await on('touch /run/held');
     const other = on(
       "apt-get update -o APT::Update::Pre-Invoke::='touch /run/begun; while [ -e /run/held ]; do sleep 0.1; done'",
@@ -354,26 +355,29 @@ describe('the system', () => {
     expect(await plan('sysctl', { name: 'net.no.such', value: 1 })).toMatchObject({ verdict: 'refuse' });
   });
 
-  test('a kernel parameter is kept over a reboot, also where systemd does not read /etc/sysctl.conf', async () => {
-    const name = 'net.ipv4.ip_forward';
-    const value = await says('cat /proc/sys/net/ipv4/ip_forward');
-    // What systemd sets at boot, the last one in force.
-    const atBoot = () => says(`/lib/systemd/systemd-sysctl --cat-config | grep '^${name}' | tail -n 1`);
-    await on('rm -f /etc/sysctl.d/99-sysctl.conf /usr/lib/sysctl.d/99-sysctl.conf');
-    await lands('sysctl', { name, value });
-    expect(await atBoot()).toBe(`${name}=${value}`);
-    expect(await says(`grep "^${name}" /etc/sysctl.conf`)).toBe(`${name}=${value}`);
+  test.runIf(runsVariants)(
+    'a kernel parameter is kept over a reboot, also where systemd does not read /etc/sysctl.conf',
+    async () => {
+      const name = 'net.ipv4.ip_forward';
+      const value = await says('cat /proc/sys/net/ipv4/ip_forward');
+      // What systemd sets at boot, the last one in force.
+      const atBoot = () => says(`/lib/systemd/systemd-sysctl --cat-config | grep '^${name}' | tail -n 1`);
+      await on('rm -f /etc/sysctl.d/99-sysctl.conf /usr/lib/sysctl.d/99-sysctl.conf');
+      await lands('sysctl', { name, value });
+      expect(await atBoot()).toBe(`${name}=${value}`);
+      expect(await says(`grep "^${name}" /etc/sysctl.conf`)).toBe(`${name}=${value}`);
 
-    await on(`echo '${name} = 7' >/etc/sysctl.d/zz-other.conf`);
-    expect(await plan('sysctl', { name, value })).toMatchObject({
-      verdict: 'unchanged',
-      warning: { code: 'SYSCTL_REPLACED_AT_BOOT', message: expect.stringContaining('zz-other.conf') },
-    });
-    await on('rm /etc/sysctl.d/zz-other.conf');
-    expect(await plan('sysctl', { name, value, sysctl_file: '/opt/own.conf' })).toMatchObject({
-      warning: { code: 'SYSCTL_NOT_AT_BOOT' },
-    });
-  });
+      await on(`echo '${name} = 7' >/etc/sysctl.d/zz-other.conf`);
+      expect(await plan('sysctl', { name, value })).toMatchObject({
+        verdict: 'unchanged',
+        warning: { code: 'SYSCTL_REPLACED_AT_BOOT', message: expect.stringContaining('zz-other.conf') },
+      });
+      await on('rm /etc/sysctl.d/zz-other.conf');
+      expect(await plan('sysctl', { name, value, sysctl_file: '/opt/own.conf' })).toMatchObject({
+        warning: { code: 'SYSCTL_NOT_AT_BOOT' },
+      });
+    },
+  );
 
   test('modules and swap', async () => {
     expect(['unchanged', 'change']).toContain((await plan('kernel_module', 'br_netfilter')).verdict);

@@ -1,6 +1,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { variants } from '../../fleet/tiers.ts';
 import { newKey, PipelineLab } from './lab.ts';
 import { git } from './repository.ts';
 
@@ -51,7 +52,7 @@ const change = (version: number) =>
   lab.repository.commit('change', { 'clusters/a.yml': `version: ${version}\n` });
 const commentText = () => lab.host.comments[0]?.body ?? '';
 
-describe.each(['github', 'gitlab', 'gitea'] as const)('on %s', (platform) => {
+describe.each(['github', ...variants('gitlab', 'gitea')] as const)('on %s', (platform) => {
   beforeEach(() => start(platform));
 
   test('the plan of the approved commit is shown once, and runs after the merge', async () => {

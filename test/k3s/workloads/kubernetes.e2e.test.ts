@@ -5,6 +5,7 @@ import { recordPath } from '../../../src/k3s/workloads/facts/rollout-record.ts';
 import { workloadsFact } from '../../../src/k3s/workloads/facts/workloads.ts';
 import { ControlPlane, controlPlaneNeeds, provideKubernetes } from '../../fleet/control-plane.ts';
 import { defaultK3sVersion, realReleases } from '../../fleet/k3s-artifacts.ts';
+import { runsVariants } from '../../fleet/tiers.ts';
 import { type Ended, errorsOf, ofKind } from '../../up/fleet-cli.ts';
 import { type Lab, on, startLab } from '../../up/lab.ts';
 import { seed } from '../../up/random-moments.ts';
@@ -20,7 +21,7 @@ const needs = controlPlaneNeeds();
 if (needs !== undefined)
   process.stderr.write(`The tests with Kubernetes' control plane are skipped. ${needs}\n`);
 
-const clusters = Number(process.env.FLEET_TEST_CLUSTERS ?? 2);
+const clusters = Number(process.env.FLEET_TEST_CLUSTERS ?? (runsVariants ? 2 : 1));
 /** An agent asks the stand-in whether it is Ready, so after a reboot that starts only when this file says that the test has reported the boot. */
 const reported = '/run/boot-reported';
 const slowly = { timeout: 120_000, interval: 200 };
@@ -159,99 +160,108 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
       },
     );
 
-    test('moves replicas that share a node one at a time, and names what must be interrupted', async () => {
-      const annotations = { 'starts-in': '1000' };
-      const apps: App[] = [
-        { name: 'shared', replicas: 3, annotations },
-        { name: 'of-operator', kind: 'ReplicaSet', replicas: 2, budget: { minAvailable: 0 }, annotations },
-        { name: 'inseparable', replicas: 2, placement: 'together' },
-        { name: 'local', replicas: 2, placement: 'volume', node: 'agent-1' },
-        {
-          name: 'single',
+    test.runIf(runsVariants)(
+      'moves replicas that share a node one at a time, and names what must be interrupted',
+      async () => {
+        const annotations = { 'starts-in': '1000' };
+        const apps: App[] = [
+          { name: 'shared', replicas: 3, annotations },
+          { name: 'of-operator', kind: 'ReplicaSet', replicas: 2, budget: { minAvailable: 0 }, annotations },
+          { name: 'inseparable', replicas: 2, placement: 'together' },
+          { name: 'local', replicas: 2, placement: 'volume', node: 'agent-1' },
+          {
+            name: 'single',
+            replicas: 1,
+            placement: 'pinned',
+            node: 'agent-1',
+            annotations: { 'starts-in': '3000' },
+          },
+        ];
+        for (const agent of agents.slice(1)) await cordon(agent);
+        await deploy(apps);
+        for (const agent of agents.slice(1)) await cordon(agent, false);
+        const ended = await reboot({}, ['agent-1']);
+        expect([errorsOf(ended), incomplete(apps)]).toEqual([[], []]);
+        expect(Object.fromEntries(kubelets.fewest)).toMatchObject({ shared: 2, 'of-operator': 1 });
+        expect(ofKind(ended.events, 'waves-planned')[0]?.interrupted).toEqual([
+          { workload: 'Deployment default/local', because: 'all replicas are tied to agent-1' },
+          { workload: 'Deployment default/single', because: 'there is only one replica' },
+        ]);
+      },
+    );
+
+    test.runIf(runsVariants)(
+      'does not believe the status that pods had before a reboot without a drain',
+      async () => {
+        const apps: App[] = [
+          { name: 'stays', replicas: 3, placement: 'apart', annotations: { 'starts-in': '4000' } },
+        ];
+        await deploy(apps);
+        expect([errorsOf(await reboot({ drain: false }, ['agent-2'])), incomplete(apps)]).toEqual([[], []]);
+      },
+    );
+
+    test.runIf(runsVariants)(
+      'is not blocked by what was broken before, has no replicas, or is changed by somebody else',
+      async () => {
+        const annotations = { fails: 'replaced' };
+        const lost = (name: string, more: Partial<App> = {}): App => ({
+          name,
           replicas: 1,
           placement: 'pinned',
           node: 'agent-1',
-          annotations: { 'starts-in': '3000' },
-        },
-      ];
-      for (const agent of agents.slice(1)) await cordon(agent);
-      await deploy(apps);
-      for (const agent of agents.slice(1)) await cordon(agent, false);
-      const ended = await reboot({}, ['agent-1']);
-      expect([errorsOf(ended), incomplete(apps)]).toEqual([[], []]);
-      expect(Object.fromEntries(kubelets.fewest)).toMatchObject({ shared: 2, 'of-operator': 1 });
-      expect(ofKind(ended.events, 'waves-planned')[0]?.interrupted).toEqual([
-        { workload: 'Deployment default/local', because: 'all replicas are tied to agent-1' },
-        { workload: 'Deployment default/single', because: 'there is only one replica' },
-      ]);
-    });
-
-    test('does not believe the status that pods had before a reboot without a drain', async () => {
-      const apps: App[] = [
-        { name: 'stays', replicas: 3, placement: 'apart', annotations: { 'starts-in': '4000' } },
-      ];
-      await deploy(apps);
-      expect([errorsOf(await reboot({ drain: false }, ['agent-2'])), incomplete(apps)]).toEqual([[], []]);
-    });
-
-    test('is not blocked by what was broken before, has no replicas, or is changed by somebody else', async () => {
-      const annotations = { fails: 'replaced' };
-      const lost = (name: string, more: Partial<App> = {}): App => ({
-        name,
-        replicas: 1,
-        placement: 'pinned',
-        node: 'agent-1',
-        annotations,
-        ...more,
-      });
-      await deploy([
-        lost('broken', { annotations: { fails: 'always' } }),
-        lost('crash-loop', { annotations: { ...annotations, 'crash-loop': '' } }),
-        ...['deleted', 'scaled-down', 'rolled-out', 'exempt'].map((name) => lost(name)),
-        lost('scaled-up', { placement: 'prefers', node: 'agent-2', annotations: {} }),
-        lost('instance-manager-1', { kind: 'ReplicaSet', budget: { minAvailable: 0 } }),
-        lost('on-cordoned', { node: 'agent-2', annotations: {} }),
-        lost('on-down', { node: 'agent-3' }),
-      ]);
-      const spec = {
-        containers: [{ name: 'main', image: 'app' }],
-        nodeSelector: { 'kubernetes.io/hostname': 'agent-1' },
-        restartPolicy: 'OnFailure',
-      };
-      await api.send('POST', '/api/v1/namespaces/default/pods', {
-        metadata: { name: 'bare', labels: { app: 'batch' } },
-        spec,
-      });
-      const template = { metadata: { labels: { app: 'batch' }, annotations }, spec };
-      await api.send('POST', '/apis/batch/v1/namespaces/default/jobs', {
-        metadata: { name: 'job' },
-        spec: { template },
-      });
-      await expect.poll(() => kubelets.serving('batch'), slowly).toBe(2);
-      await cordon('agent-2');
-      await kubelets.reportNode('agent-3', false);
-      const vars = {
-        drain_force: true,
-        agent_batch: 1,
-        max_unavailable: 3,
-        workload_exempt: ['default/ex*'],
-      };
-      const ended = await reboot(vars, ['agent-1', 'agent-2'], async () => {
-        await api.send('DELETE', urlOf({ name: 'deleted' }));
-        await api.send('PATCH', urlOf({ name: 'scaled-down' }), { spec: { replicas: 0 } });
-        await api.send('PATCH', urlOf({ name: 'scaled-up' }), { spec: { replicas: 3 } });
-        await api.send('PATCH', urlOf({ name: 'rolled-out' }), {
-          spec: { template: { metadata: { labels: { release: '2' } } } },
+          annotations,
+          ...more,
         });
-        await createApp(api, lost('created'));
-      }).finally(() => kubelets.reportNode('agent-3', true));
-      expect([ended.code, errorsOf(ended)]).toEqual([0, []]);
-      expect(
-        ['crash-loop', 'rolled-out', 'exempt', 'instance-manager-1', 'on-cordoned', 'batch'].filter(
-          (app) => kubelets.serving(app) > 0,
-        ),
-      ).toEqual([]);
-    });
+        await deploy([
+          lost('broken', { annotations: { fails: 'always' } }),
+          lost('crash-loop', { annotations: { ...annotations, 'crash-loop': '' } }),
+          ...['deleted', 'scaled-down', 'rolled-out', 'exempt'].map((name) => lost(name)),
+          lost('scaled-up', { placement: 'prefers', node: 'agent-2', annotations: {} }),
+          lost('instance-manager-1', { kind: 'ReplicaSet', budget: { minAvailable: 0 } }),
+          lost('on-cordoned', { node: 'agent-2', annotations: {} }),
+          lost('on-down', { node: 'agent-3' }),
+        ]);
+        const spec = {
+          containers: [{ name: 'main', image: 'app' }],
+          nodeSelector: { 'kubernetes.io/hostname': 'agent-1' },
+          restartPolicy: 'OnFailure',
+        };
+        await api.send('POST', '/api/v1/namespaces/default/pods', {
+          metadata: { name: 'bare', labels: { app: 'batch' } },
+          spec,
+        });
+        const template = { metadata: { labels: { app: 'batch' }, annotations }, spec };
+        await api.send('POST', '/apis/batch/v1/namespaces/default/jobs', {
+          metadata: { name: 'job' },
+          spec: { template },
+        });
+        await expect.poll(() => kubelets.serving('batch'), slowly).toBe(2);
+        await cordon('agent-2');
+        await kubelets.reportNode('agent-3', false);
+        const vars = {
+          drain_force: true,
+          agent_batch: 1,
+          max_unavailable: 3,
+          workload_exempt: ['default/ex*'],
+        };
+        const ended = await reboot(vars, ['agent-1', 'agent-2'], async () => {
+          await api.send('DELETE', urlOf({ name: 'deleted' }));
+          await api.send('PATCH', urlOf({ name: 'scaled-down' }), { spec: { replicas: 0 } });
+          await api.send('PATCH', urlOf({ name: 'scaled-up' }), { spec: { replicas: 3 } });
+          await api.send('PATCH', urlOf({ name: 'rolled-out' }), {
+            spec: { template: { metadata: { labels: { release: '2' } } } },
+          });
+          await createApp(api, lost('created'));
+        }).finally(() => kubelets.reportNode('agent-3', true));
+        expect([ended.code, errorsOf(ended)]).toEqual([0, []]);
+        expect(
+          ['crash-loop', 'rolled-out', 'exempt', 'instance-manager-1', 'on-cordoned', 'batch'].filter(
+            (app) => kubelets.serving(app) > 0,
+          ),
+        ).toEqual([]);
+      },
+    );
 
     test('names the evictions that the API refuses, and stops a drain that cannot end before its first eviction', async () => {
       const budget = { maxUnavailable: 1 };
@@ -320,84 +330,93 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
       }
     });
 
-    test('protects the pods of an Argo Rollout that has the name of a Deployment without replicas', async () => {
-      await createApp(api, { name: 'argo', replicas: 0 });
-      const owner = {
-        apiVersion: 'argoproj.io/v1alpha1',
-        kind: 'Rollout',
-        name: 'argo',
-        uid: 'rollout',
-        controller: true,
-      };
-      await deploy([
-        {
-          name: 'argo-5d8f',
-          kind: 'ReplicaSet',
-          replicas: 2,
-          placement: 'prefers',
-          node: 'agent-1',
-          owner,
-          annotations: { fails: 'replaced' },
-        },
-      ]);
-      expect(errorsOf(await reboot({ workload_timeout: 5 }, ['agent-1']))).toMatchObject([
-        { code: 'WORKLOAD_UNAVAILABLE', message: expect.stringContaining('Rollout default/argo has 1 of 2') },
-      ]);
-      expect(kubelets.fewest.get('argo-5d8f')).toBe(1);
-    });
-
-    test('reads Longhorn’s volumes where that resource exists, with a request for each resource', async () => {
-      const fact = workloadsFact([], true);
-      const read = async () => fact.parse(await lab.nodes.exec(lab.nodes.node('server-1'), fact.sh.text));
-      expect(await read()).toMatchObject({ workloads: [] });
-      const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
-      for (const kind of ['Volume', 'Replica', 'Engine']) {
-        const plural = `${kind.toLowerCase()}s`;
-        await api.send('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
-          metadata: { name: `${plural}.longhorn.io` },
-          spec: {
-            group: 'longhorn.io',
-            scope: 'Namespaced',
-            names: { kind, plural },
-            versions: [{ name: 'v1beta2', served: true, storage: true, schema }],
-          },
-        });
-      }
-      for (const [kind, name, status] of [
-        ['Volume', 'a', { state: 'attached', robustness: 'healthy' }],
-        ['Volume', 'b', { state: 'attached', robustness: 'degraded' }],
-        ['Volume', 'c', { state: 'detached', robustness: 'unknown' }],
-        ['Replica', 'b-r', { currentState: 'stopped' }],
-        ['Engine', 'b-e', { rebuildStatus: { 'tcp://replica': { isRebuilding: true, progress: 40 } } }],
-      ] as const) {
-        const object = {
-          apiVersion: 'longhorn.io/v1beta2',
-          kind,
-          metadata: { name },
-          spec: { volumeName: 'b', nodeID: 'agent-1' },
-          status,
+    test.runIf(runsVariants)(
+      'protects the pods of an Argo Rollout that has the name of a Deployment without replicas',
+      async () => {
+        await createApp(api, { name: 'argo', replicas: 0 });
+        const owner = {
+          apiVersion: 'argoproj.io/v1alpha1',
+          kind: 'Rollout',
+          name: 'argo',
+          uid: 'rollout',
+          controller: true,
         };
-        const url = `/apis/longhorn.io/v1beta2/namespaces/default/${kind.toLowerCase()}s`;
-        await expect.poll(() => api.send('POST', url, object), slowly).toBeDefined();
-      }
-      await expect.poll(read, slowly).toMatchObject({
-        workloads: [
-          { name: 'default/a', desired: 1, reported: 1 },
+        await deploy([
           {
-            name: 'default/b',
-            desired: 1,
-            reported: 0,
-            problem: 'it is degraded',
-            degraded: { nodes: ['agent-1'], rebuilt: 40 },
+            name: 'argo-5d8f',
+            kind: 'ReplicaSet',
+            replicas: 2,
+            placement: 'prefers',
+            node: 'agent-1',
+            owner,
+            annotations: { fails: 'replaced' },
           },
-          { name: 'default/c', desired: 0 },
-        ],
-      });
-      const before = (await api.auditedRequests()).length;
-      await read();
-      const requests = (await api.auditedRequests()).slice(before);
-      expect(requests, requests.join(' ')).toHaveLength(12);
-      expect(requests.filter((url) => /limit=(?!1\b)/.test(url))).toEqual([]);
-    });
+        ]);
+        expect(errorsOf(await reboot({ workload_timeout: 5 }, ['agent-1']))).toMatchObject([
+          {
+            code: 'WORKLOAD_UNAVAILABLE',
+            message: expect.stringContaining('Rollout default/argo has 1 of 2'),
+          },
+        ]);
+        expect(kubelets.fewest.get('argo-5d8f')).toBe(1);
+      },
+    );
+
+    test.runIf(runsVariants)(
+      'reads Longhorn’s volumes where that resource exists, with a request for each resource',
+      async () => {
+        const fact = workloadsFact([], true);
+        const read = async () => fact.parse(await lab.nodes.exec(lab.nodes.node('server-1'), fact.sh.text));
+        expect(await read()).toMatchObject({ workloads: [] });
+        const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
+        for (const kind of ['Volume', 'Replica', 'Engine']) {
+          const plural = `${kind.toLowerCase()}s`;
+          await api.send('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+            metadata: { name: `${plural}.longhorn.io` },
+            spec: {
+              group: 'longhorn.io',
+              scope: 'Namespaced',
+              names: { kind, plural },
+              versions: [{ name: 'v1beta2', served: true, storage: true, schema }],
+            },
+          });
+        }
+        for (const [kind, name, status] of [
+          ['Volume', 'a', { state: 'attached', robustness: 'healthy' }],
+          ['Volume', 'b', { state: 'attached', robustness: 'degraded' }],
+          ['Volume', 'c', { state: 'detached', robustness: 'unknown' }],
+          ['Replica', 'b-r', { currentState: 'stopped' }],
+          ['Engine', 'b-e', { rebuildStatus: { 'tcp://replica': { isRebuilding: true, progress: 40 } } }],
+        ] as const) {
+          const object = {
+            apiVersion: 'longhorn.io/v1beta2',
+            kind,
+            metadata: { name },
+            spec: { volumeName: 'b', nodeID: 'agent-1' },
+            status,
+          };
+          const url = `/apis/longhorn.io/v1beta2/namespaces/default/${kind.toLowerCase()}s`;
+          await expect.poll(() => api.send('POST', url, object), slowly).toBeDefined();
+        }
+        await expect.poll(read, slowly).toMatchObject({
+          workloads: [
+            { name: 'default/a', desired: 1, reported: 1 },
+            {
+              name: 'default/b',
+              desired: 1,
+              reported: 0,
+              problem: 'it is degraded',
+              degraded: { nodes: ['agent-1'], rebuilt: 40 },
+            },
+            { name: 'default/c', desired: 0 },
+          ],
+        });
+        const before = (await api.auditedRequests()).length;
+        await read();
+        const requests = (await api.auditedRequests()).slice(before);
+        expect(requests, requests.join(' ')).toHaveLength(12);
+        expect(requests.filter((url) => /limit=(?!1\b)/.test(url))).toEqual([]);
+      },
+    );
   },
 );

@@ -2,14 +2,16 @@
  * Colleagues apply different inventories to one cluster while their runs are paused, cut off and killed. The history that the nodes
  * recorded is then checked, as in etcd's robustness tests. See "Runs that take over" in test/fleet/README.md.
  */
+
 import { afterAll, describe, test } from 'vitest';
+import { variants } from '../../fleet/tiers.ts';
 import { takeoversOf, violationsOf } from './check-history.ts';
 import { type History, historyText } from './history.ts';
 import { scenarioOf, scenarioText } from './scenario.ts';
 import { TakeoverLab } from './takeover-lab.ts';
 
 /** A killed run, one that is cut off while it restarts the servers, and a paused one. Each is taken over. */
-const usualSeeds = '11,57,67';
+const usualSeeds = [...variants(11, 57), 67].join();
 
 const seeds: readonly number[] = (process.env.FLEET_TEST_SEEDS ?? usualSeeds).split(',').flatMap((range) => {
   const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
