@@ -31,6 +31,9 @@
     - name: Restart k3s
       k3s_running:
         state: restarted
+    # A rollback has disabled it.
+    - name: Enable k3s at boot
+      k3s_service:
     - name: Keep the working state for a rollback
       k3s_keep:
 

@@ -10,9 +10,9 @@
   steps:
     - import: put-database-back.yml
 
-# The restore gave this server the token of the snapshot.
+# Each attempt gave its server the token of its snapshot.
 - name: Earlier token
-  hosts: "{{ lookup('input', 'restore_target') }}"
+  hosts: "{{ lookup('setting', 'server_group') }}"
   gather_facts: false
   become: true
   strategy: linear

@@ -23,6 +23,27 @@
       k3s_restore_sqlite:
         snapshot: "{{ lookup('input', 'restore_snapshot') }}"
         stamp: "{{ lookup('input', 'restore_stamp') }}"
+
+# No agent may keep the restored server from starting.
+- name: Agents need a restart
+  hosts: "{{ lookup('setting', 'agent_group') }}"
+  gather_facts: false
+  become: true
+  strategy: free
+  ignore_unreachable: true
+  steps:
+    - name: Mark k3s for a restart
+      when: not lookup('input', 'restore_has_data')
+      k3s_restore_pending:
+      ignore_errors: true
+
+- name: Start the restored server
+  hosts: "{{ lookup('input', 'restore_target') }}"
+  gather_facts: false
+  become: true
+  strategy: linear
+  any_errors_fatal: true
+  steps:
     - name: Start k3s with the restored data
       k3s_restore_started:
     - name: Check that k3s runs

@@ -1,6 +1,19 @@
 # Before any server stops: the target of a restore gets the snapshot, and k3s if it has none.
 
 - name: Snapshot before the restore
+  hosts: "{{ lookup('input', 'restore_saver') | default(lookup('input', 'restore_target')) }}"
+  gather_facts: false
+  become: true
+  strategy: linear
+  any_errors_fatal: true
+  steps:
+    - name: Save a snapshot of the present state
+      when: not lookup('input', 'restore_goes_on')
+      k3s_snapshot:
+        name: before-restore
+        required: false
+
+- name: Begin the restore
   hosts: "{{ lookup('input', 'restore_target') }}"
   gather_facts: false
   become: true
@@ -14,11 +27,6 @@
           k3s_release:
         - name: Check the requirements of k3s
           k3s_preflight:
-    - name: Save a snapshot of the present state
-      when: not lookup('input', 'restore_goes_on')
-      k3s_snapshot:
-        name: before-restore
-        required: false
     - import: restore-begin.yml
     # k3s does not start before it has the snapshot: it would bootstrap a new cluster, which the agents would try to join.
     - name: Install k3s on the new server

@@ -69,6 +69,8 @@ export interface K3sTraits {
   readonly prepares?: true;
   /** The part of the inventory that it applies. */
   readonly applies?: (typeof inventoryParts)[number];
+  /** The operation that it opens. A user's playbook with this step counts as that operation. */
+  readonly opens?: 'restore' | 'rollback';
   /** Users may write it in their own playbooks, so the reference has a page for it. */
   readonly isDocumented?: true;
 }

@@ -5,12 +5,13 @@ import { type Cell, type Table, withoutEmptyColumns } from './table.ts';
 /** Every k3s version renews certificates at a restart within this many days of expiry; newer versions do so within 120 days. */
 const RENEWABLE_DAYS = 90;
 
-/** The table that `fleet status` prints. It has INSTALLED only if a binary is not the one that runs, and ETCD only with etcd. */
+/** The table that `fleet status` prints. It has SIDE only if there are several, INSTALLED only if a binary is not the one that runs, and ETCD only with etcd. */
 export function statusTable(statuses: readonly NodeStatus[]): Table {
   const rows = statuses.map((one): (string | Cell)[] => [
     one.host,
     one.role,
     readiness(one),
+    one.side === undefined ? '-' : { text: one.side, paint: one.side === 'current' ? 'green' : 'red' },
     one.running ?? '-',
     one.installed === one.running || one.installed === undefined
       ? '-'
@@ -20,8 +21,19 @@ export function statusTable(statuses: readonly NodeStatus[]): Table {
     certificate(one.certificateDays),
     driftCell(one.drift),
   ]);
-  const head = ['HOST', 'ROLE', 'READY', 'RUNNING', 'INSTALLED', 'SERVICE', 'ETCD', 'CERTIFICATES', 'DRIFT'];
-  return withoutEmptyColumns({ head, rows }, ['INSTALLED', 'ETCD']);
+  const head = [
+    'HOST',
+    'ROLE',
+    'READY',
+    'SIDE',
+    'RUNNING',
+    'INSTALLED',
+    'SERVICE',
+    'ETCD',
+    'CERTIFICATES',
+    'DRIFT',
+  ];
+  return withoutEmptyColumns({ head, rows }, ['SIDE', 'INSTALLED', 'ETCD']);
 }
 
 function readiness(one: NodeStatus): Cell {

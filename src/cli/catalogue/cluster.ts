@@ -29,7 +29,7 @@ const become = [
 const forceBootstrap = {
   flags: '--force-bootstrap',
   description:
-    'Bootstrap a new cluster even if servers that may hold an existing one are unreachable. Use only if they are permanently lost.',
+    'Bootstrap a new cluster even if servers that may hold an existing one are unreachable, or have lost its data. Use only if it is permanently lost.',
 } as const satisfies Flag;
 
 const syntaxCheck = {

@@ -83,7 +83,7 @@ export class InitialFacts {
     let queries = 0;
     const recordsOf = (session: HostSession): readonly Fact<unknown>[] =>
       recorder?.hosts.includes(session.host) && session === this.sessions.of(session.host, asRoot)
-        ? recorder.facts
+        ? recorder.factsOf(session.host)
         : [];
     // With `oneByOne` the look-ahead only determines which hosts are needed, and which may be down.
     const prefetched = <Query>(facts: readonly Query[]): readonly Query[] => (context.oneByOne ? [] : facts);

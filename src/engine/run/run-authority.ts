@@ -73,7 +73,7 @@ export class RunAuthority {
     try {
       if (this.revoked !== undefined) return;
       if (this.#begun !== undefined) await this.options.recorder?.end(this.#hosts, status);
-      this.options.recorder?.finished?.(this.#hosts, status);
+      await this.options.recorder?.finished?.(this.#hosts, status);
     } finally {
       await this.locks.release();
     }

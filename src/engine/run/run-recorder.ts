@@ -7,7 +7,7 @@ export interface RunRecorder {
   /** The hosts that keep the record. */
   readonly hosts: readonly string[];
   /** Queried on each of them, as root, in its first round trip. */
-  readonly facts: readonly Fact<unknown>[];
+  factsOf(host: string): readonly Fact<unknown>[];
   /** Called in a plan and in an apply, when the hosts have been queried. An error fails the run. */
   observed(run: RolloutRun): Promise<void>;
   /** Called once in an apply, when the leaders are locked, before the first change. After an error no host is changed. */
@@ -15,7 +15,7 @@ export interface RunRecorder {
   /** Names the first run that was recorded after this one began. Asked when reboots have cleared the locks of all leaders. */
   successor(run: RolloutRun): Promise<string | undefined>;
   /** Called at the end of a plan and of an apply, unless the run has lost a lock or `begin` has refused it. */
-  finished?(run: RolloutRun, status: EventOf<'run-finished'>['status']): void;
+  finished?(run: RolloutRun, status: EventOf<'run-finished'>['status']): Promise<void>;
   /** Called if `begin` has succeeded, before the locks are released. Not called in a run that has lost a lock. */
   end(run: RolloutRun, status: EventOf<'run-finished'>['status']): Promise<void>;
 }

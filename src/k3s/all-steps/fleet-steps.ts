@@ -121,6 +121,7 @@ export { k3sRestoreAsideStep } from '../snapshots/restore-aside.ts';
 export { k3sRestoreBackStep } from '../snapshots/restore-back.ts';
 export { k3sRestoreBeginStep } from '../snapshots/restore-begin.ts';
 export { k3sRestoreEndStep, k3sRestoreOverStep } from '../snapshots/restore-end.ts';
+export { k3sRestorePendingStep } from '../snapshots/restore-pending.ts';
 export { k3sRestoreResetStep } from '../snapshots/restore-reset.ts';
 export { k3sRestoreSqliteStep, k3sRestoreUnpackedStep } from '../snapshots/restore-sqlite.ts';
 export { k3sRestoreStartedStep } from '../snapshots/restore-started.ts';

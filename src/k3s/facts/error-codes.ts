@@ -126,7 +126,7 @@ export const certificateRejected = waitHopeless.variant({
 
 export const nothingStartsK3s = waitHopeless.variant({
   message: ({ what }: { what: string }) =>
-    `stopped waiting for ${what}: k3s is stopped, and systemd is not starting it`,
+    `stopped waiting for ${what}: k3s is stopped, and nothing is starting it`,
   fix: 'fleet up starts k3s and enables it at boot. If it stays stopped, systemctl status "k3s*" on the host shows why.',
   example: { what: 'node1 to be Ready' },
 });

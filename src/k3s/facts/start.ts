@@ -9,7 +9,7 @@ import { type ProcessStart, processStart, processStartIn } from './process-start
 /** The service state and log findings of a starting k3s. */
 export interface StartState {
   readonly state: string;
-  /** It is inactive, and systemd has queued no start, as it does during a boot. */
+  /** It is inactive, and no start is queued, as it is during a boot. */
   readonly staysStopped?: true;
   readonly invocation: string;
   /** How often systemd has restarted it since it was last started by hand. */
@@ -52,6 +52,8 @@ if [ -d /run/systemd/system ]; then
   journalctl -u "$unit.service" -n ${searchedLines} -o short --no-pager 2> /dev/null | ${endingsOfStarts}
 else
   if rc-service "$unit" status > /dev/null 2>&1; then echo ActiveState=active; else echo ActiveState=inactive; fi
+  # OpenRC does not repeat a start that the guard has refused in this boot.
+  case $(find "/var/log/$unit.log" -newer /run/openrc/softlevel -exec tail -n 1 {} + 2> /dev/null) in *fleet-guard:*) echo Job= ;; esac
   started="/run/$unit.pid"; [ -e "$started" ] || started="/run/supervise-$unit.pid"
   pid=$(cat "$started" 2> /dev/null); [ -z "$pid" ] || echo "InvocationID=$pid"
   tail -n 60 "/var/log/$unit.log" 2> /dev/null | ${latestLines}

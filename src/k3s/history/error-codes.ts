@@ -1,6 +1,14 @@
 import { declareError, type ProblemTexts, wordedForLibrary } from '../../core/declare-error.ts';
+import { quote } from '../../core/shell.ts';
+import { oneLine } from '../../core/wording.ts';
+import { listed } from '../../core/words.ts';
 import type { Revision } from '../checkout/checkout.ts';
 import { gitMissing } from '../checkout/error-codes.ts';
+import { clusterRecordFormat, type RestoreRecord, type RotationRecord } from '../facts/cluster-record.ts';
+import { clusterDataLost } from '../planner/error-codes.ts';
+import { twoClusters } from '../rules/error-codes.ts';
+import { clusterRecordPath, defaultDataFolder } from '../rules/paths.ts';
+import { chooseCluster, lostQuorumPage } from '../rules/recovery-advice.ts';
 import { appliedText, type ComparedCommits, type Divergence, timesText } from './applied-commit.ts';
 import { commitText } from './history.ts';
 import { historyFormat, historyPath } from './history-file.ts';
@@ -114,4 +122,144 @@ export const rollbackUnfinished = declareError('ROLLBACK_UNFINISHED', {
   fix: ({ from, to }) =>
     `Finish it: run fleet rollback with k3s_version: ${to}. Until it has replaced the data, the same command with k3s_version: ${from} abandons it.`,
   example: { from: 'v1.34.1+k3s1', to: 'v1.33.4+k3s1' },
+});
+
+type Restore = Pick<RestoreRecord, 'snapshot' | 'on' | 'phase' | 'isOnEmpty'>;
+
+const exampleRestore: Restore = { snapshot: 'nightly-server1-1763682000', on: 'server1', phase: 'begun' };
+
+export const restoreUnfinished = declareError('RESTORE_UNFINISHED', {
+  explanation: 'A restore has begun, and not all nodes run with its data.',
+  message: ({ snapshot, on }: Restore) => `the restore of ${oneLine(snapshot)} on ${on} is not finished`,
+  fix: ({ snapshot, phase }) =>
+    `Finish it: \`fleet snapshot restore ${oneLine(quote(snapshot))}\`.${phase === 'begun' ? ' Or undo it: `fleet snapshot restore --back`.' : ''}`,
+  example: exampleRestore,
+});
+
+export const restoreNotJoined = restoreUnfinished.variant({
+  message: ({ snapshot, on }: Restore) =>
+    `the restore of ${oneLine(snapshot)} has started on ${on}, and not all nodes are known to have joined`,
+  fix: 'Finish it: `fleet up`. That keeps the changes since the restore.',
+  example: exampleRestore,
+});
+
+const newCredentials = { token: 'token', ca: 'CAs', 'encryption-keys': 'encryption key' } as const;
+
+const ifNodeIsLost =
+  'If a node is lost or cannot start, first run fleet remove HOST and take it out of the inventory.';
+
+export const rotationUnfinished = declareError('ROTATION_UNDER_WAY', {
+  explanation:
+    'A rotation of the token, the CAs or the encryption keys must be finished before other changes.',
+  message: ({ of }: Pick<RotationRecord, 'of'>) =>
+    `fleet rotate ${of} is not finished, and not every node has the new ${newCredentials[of]}`,
+  fix: ({ of }) => `Finish it first: \`fleet rotate ${of}\`. ${ifNodeIsLost}`,
+  example: { of: 'token' },
+});
+
+export const caRotationInterrupted = declareError('CA_ROTATION_BROKEN_OFF', {
+  explanation:
+    'A CA rotation must be finished before other changes: until then the servers look like two clusters.',
+  message: ({ server }: { server: string }) =>
+    `a CA rotation was interrupted on ${server}, and not all nodes have the new CAs`,
+  fix: `Finish it: \`fleet rotate ca\`. It resumes with the CAs that were already created. ${ifNodeIsLost}`,
+  example: { server: 'server1' },
+});
+
+/** Servers, each with its data directory and the mount point that had its database. */
+interface Places {
+  readonly places: readonly {
+    readonly host: string;
+    readonly directory: string;
+    readonly mount: string;
+    readonly hasSystemd: boolean;
+  }[];
+}
+
+const examplePlaces: Places = {
+  places: [{ host: 'server1', directory: defaultDataFolder, mount: '/var/lib/rancher', hasSystemd: true }],
+};
+
+function hostsIn({ places }: Places): string {
+  return listed(places.map(({ host }) => host));
+}
+
+function missingText(details: Places): string {
+  const directories = [...new Set(details.places.map(({ directory }) => `${directory}/server/db`))];
+  return `the database of ${hostsIn(details)} is missing in ${oneLine(listed(directories))}`;
+}
+
+export const dataNotMounted = declareError('DATA_NOT_MOUNTED', {
+  explanation:
+    'The file system that had the database of a server is not mounted. k3s does not create an empty cluster in its place.',
+  message: (details: Places) =>
+    `${missingText(details)}: nothing is mounted at ${oneLine(listed([...new Set(details.places.map(({ mount }) => mount))]))}`,
+  fix: ({ places }) =>
+    `Mount the disk: ${places.map(({ host, mount }) => `on ${host} run \`sudo mount ${oneLine(quote(mount))}\``).join(', ')}. Then run \`fleet start\`. Only if the disk is lost for good, mount a new one there, or delete ${clusterRecordPath} on that server.`,
+  example: examplePlaces,
+});
+
+export const allDatabasesLost = clusterDataLost.variant({
+  message: (details: Places) => `${missingText(details)}, and no other server has the data of the cluster`,
+  fix: 'Check that the right disks are mounted. If the data is lost, choose a snapshot in fleet snapshot ls or a file, and run `fleet snapshot restore NAME`. To give up the cluster and its local volumes: fleet reset, then fleet up.',
+  example: examplePlaces,
+});
+
+export const databaseLost = declareError('SERVER_DATA_LOST', {
+  explanation: 'A server has lost its database, and other servers may still have the data of the cluster.',
+  message: missingText,
+  fix: (details) =>
+    `Run \`fleet up\`, which lets ${hostsIn(details)} join the other servers again. If etcd has lost its quorum, see ${lostQuorumPage}.`,
+  example: examplePlaces,
+});
+
+export const serversStale = declareError('STALE_SERVERS', {
+  explanation:
+    'Servers have data from before a restore or a reset of the cluster. The restored side is the cluster, even if the others have a quorum.',
+  message: (details: Places & { current: readonly string[]; generation: string }) =>
+    `${hostsIn(details)} ${details.places.length === 1 ? 'has' : 'have'} stale data: the cluster has continued ${details.current.length === 0 ? '' : `on ${listed(details.current)} `}as generation ${details.generation}`,
+  fix: ({ places }) => {
+    const commands = places.map(({ host, directory, hasSystemd }) => {
+      const server = oneLine(quote(`${directory}/server`));
+      return `on ${host} run \`sudo ${hasSystemd ? 'systemctl stop k3s' : 'rc-service k3s stop'} && sudo mv ${server} ${server}.stale-$(date +%s)\``;
+    });
+    return `Move the stale data aside, which keeps it and the volumes: ${commands.join(', ')}. Then \`fleet up\` joins the cluster again. Or switch such a server off, and take it out of the inventory.`;
+  },
+  example: { ...examplePlaces, current: ['server3'], generation: '3f2a9c1d7b40' },
+});
+
+export const generationsDiverged = twoClusters.variant({
+  message: ({ sides }: { sides: readonly (readonly string[])[] }) =>
+    `the servers have ${sides.length} generations of the cluster, and neither descends from the other: ${sides.map((side) => listed(side)).join('; ')}`,
+  fix: chooseCluster,
+  example: { sides: [['server1', 'server2'], ['server3']] },
+});
+
+export const clusterReplaced = declareError('CLUSTER_REPLACED', {
+  explanation:
+    'A server runs another cluster than the one in its record: k3s has created a new one, or the data of another cluster was put there by hand.',
+  message: ({ servers }: { servers: readonly string[] }) =>
+    `the cluster on ${listed(servers)} is not the one that ran there before`,
+  fix: 'Check that the right disks are mounted, or restore a snapshot. To accept the present cluster, run fleet up --force-bootstrap.',
+  library: {
+    fix: 'Check that the right disks are mounted, or restore a snapshot. To accept the present cluster, apply it with the option forceBootstrap.',
+  },
+  example: { servers: ['server1'] },
+});
+
+export const recordFormatNewer = declareError('CLUSTER_RECORD_FORMAT', {
+  explanation:
+    'A newer version of fleet has written the cluster record, so this one cannot tell whether an operation is open.',
+  message: ({ host, format }: { host: string; format: number }) =>
+    `${clusterRecordPath} on ${host} has format ${format}, and this fleet knows only format ${clusterRecordFormat}`,
+  fix: 'Update fleet.',
+  example: { host: 'server1', format: clusterRecordFormat + 1 },
+});
+
+export const recordNotSaved = declareError('CLUSTER_RECORD_NOT_SAVED', {
+  explanation: "A server's cluster record or its start guard could not be written. The run continues.",
+  message: ({ host, reason }: { host: string; reason: string }) =>
+    `cannot save the cluster record on ${host}: ${reason}`,
+  fix: 'Check the disk of the host. The next fleet up writes the record again.',
+  example: { host: 'server1', reason: 'No space left on device' },
 });

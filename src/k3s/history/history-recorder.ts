@@ -11,7 +11,6 @@ import type { Notice } from '../../engine/step.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
 import type { Checkout } from '../checkout/checkout.ts';
 import { installedBinary } from '../facts/binary.ts';
-import { rollbackRecord, unfinishedRollback } from '../facts/rollback-record.ts';
 import { type Divergence, divergenceOf, goingBack, newerByTimeText } from './applied-commit.ts';
 import {
   applyingOlderCommit,
@@ -19,16 +18,17 @@ import {
   checkoutUnknown,
   checkoutUnverified,
   historyNotSaved,
-  rollbackUnfinished,
 } from './error-codes.ts';
 import { type HistoryCopies, mergeCopies, tidied } from './history.ts';
 import { historyCopy, type StoredEntry, writeHistory } from './history-file.ts';
+import type { RecordKeeper } from './record-keeper.ts';
 import { copyProblems } from './warnings.ts';
 
 export interface RecorderOptions {
   /** The hosts that keep a copy. */
   readonly hosts: readonly string[];
   readonly command: string;
+  readonly keeper: RecordKeeper;
   readonly checkout: Checkout | undefined;
   readonly redactor: Redactor;
   readonly note: (message: string) => void;
@@ -42,11 +42,8 @@ export interface RecorderOptions {
   };
 }
 
-const startNothing: readonly string[] = ['status', 'drift', 'stop', 'remove', 'reset'];
-
-/** Adds a run to the history of its cluster, and refuses one that would undo a newer commit or disturb an unfinished rollback. */
+/** Adds a run to the history of its cluster, and refuses one that would undo a newer commit. It calls the keeper of the cluster record. */
 export class HistoryRecorder implements RunRecorder {
-  readonly facts: readonly Fact<unknown>[] = [historyCopy, rollbackRecord];
   readonly hosts: readonly string[];
   /** As last read, without this run. */
   entries: readonly StoredEntry[] = [];
@@ -55,6 +52,7 @@ export class HistoryRecorder implements RunRecorder {
   /** Of the plan that is applied. Absent with `--yes`. */
   approval: Approval | undefined;
   #isApplyExpected = false;
+  #isAdmitted = false;
   /** The refusal as a warning. It is held back until it is known that no error repeats it. */
   #heldWarning: Notice | undefined;
   #divergence: Divergence | undefined;
@@ -67,29 +65,38 @@ export class HistoryRecorder implements RunRecorder {
     this.hosts = options.hosts;
   }
 
+  factsOf(host: string): readonly Fact<unknown>[] {
+    return [historyCopy, this.options.keeper.factOf(host) ?? []].flat();
+  }
+
   /** The plan is made in order to apply it, so the refusal ends the run if anything would change. */
   expectApply(): void {
     this.#isApplyExpected = true;
   }
 
   async observed(run: RolloutRun): Promise<void> {
-    await this.#checkRollback(run, 'ask');
-    if (this.options.applies === undefined) return;
-    await this.#check(run, await byHost(this.hosts, (host) => run.ask(host, historyCopy)));
+    const { applies, keeper } = this.options;
+    if (applies !== undefined)
+      await this.#check(run, await byHost(this.hosts, (host) => run.ask(host, historyCopy)));
+    await keeper.read(run, 'ask');
+    keeper.admit(run);
   }
 
   async begin(run: RolloutRun, runId: string): Promise<void> {
-    const { command, checkout, applies, redactor } = this.options;
+    const { command, checkout, applies, redactor, keeper } = this.options;
     this.#begun = undefined;
     // Agents that keep the history are not locked yet.
     requireLocks(await byHost(this.hosts, (host) => run.perform(host, [])));
     const [{ copies, k3sVersion }] = await Promise.all([
       readAgain(run, this.hosts),
-      this.#checkRollback(run, 'askAgain'),
+      keeper.read(run, 'askAgain'),
     ]);
+    keeper.admit(run);
     await this.#check(run, copies);
     if (this.refusal !== undefined) throw new FleetError(this.refusal);
     if (this.#goesBack !== undefined) this.#announce(run, this.#goesBack);
+    this.#isAdmitted = true;
+    await keeper.write(run);
     if ([...copies.values()].some((copy) => copy?.state === 'newer')) return;
     const git = await checkout?.revision().catch((error: unknown) => warnOfGit(run, error));
     const entry: StoredEntry = {
@@ -115,9 +122,32 @@ export class HistoryRecorder implements RunRecorder {
     this.#begun = { entry, hosts };
   }
 
-  finished(run: RolloutRun, status: RunResult['status']): void {
+  async finished(run: RolloutRun, status: RunResult['status']): Promise<void> {
     const warning = this.#heldWarning;
     if (warning !== undefined && (!run.isPlan || status === 'unchanged')) run.warn(warning, warning.message);
+    const mayWrite = (!run.isPlan || this.#isApplyExpected) && this.refusal === undefined;
+    if (mayWrite && status === 'unchanged' && !this.#isAdmitted) await this.#updateRecords(run);
+  }
+
+  /** A run with nothing to change still gives a cluster its records. If another run has the locks, that one does it. */
+  async #updateRecords(run: RolloutRun): Promise<void> {
+    const { keeper } = this.options;
+    const isApplied = this.#isApplied(run);
+    if (!keeper.needsWrite(isApplied)) return;
+    try {
+      await run.lock();
+      await keeper.read(run, 'askAgain');
+      await keeper.write(run, isApplied);
+    } catch (thrown) {
+      if (!(thrown instanceof FleetError)) throw thrown;
+    }
+  }
+
+  #isApplied(run: RolloutRun): boolean {
+    return (
+      this.options.applies?.isComplete === true &&
+      run.plays.every((play) => play.hosts.every(({ name }) => run.failureOf(name) === undefined))
+    );
   }
 
   async successor(run: RolloutRun): Promise<string | undefined> {
@@ -129,14 +159,15 @@ export class HistoryRecorder implements RunRecorder {
   }
 
   async end(run: RolloutRun, status: RunResult['status']): Promise<void> {
-    if (this.#begun === undefined) return;
-    const { entry, hosts } = this.#begun;
-    const { copies, k3sVersion } = await readAgain(run, hosts);
+    if (!this.#isAdmitted) return;
+    const { keeper } = this.options;
+    const { entry, hosts = [] } = this.#begun ?? {};
+    const [{ copies, k3sVersion }] = await Promise.all([readAgain(run, hosts), keeper.read(run, 'askAgain')]);
     const outcome = status === 'failed' || status === 'interrupted' ? status : 'succeeded';
-    const isApplied =
-      outcome === 'succeeded' &&
-      this.options.applies?.isComplete === true &&
-      run.plays.every((play) => play.hosts.every(({ name }) => run.failureOf(name) === undefined));
+    const isApplied = outcome === 'succeeded' && this.#isApplied(run);
+    if (outcome === 'failed') keeper.warnOfData(run);
+    await keeper.write(run, isApplied);
+    if (entry === undefined) return;
     const ended: StoredEntry = {
       ...entry,
       endedAt: new Date().toISOString(),
@@ -156,17 +187,6 @@ export class HistoryRecorder implements RunRecorder {
 
   get #goesBack(): Divergence | undefined {
     return this.#divergence?.isBehind === true && this.#divergence.filesDiffer ? this.#divergence : undefined;
-  }
-
-  /** @throws FleetError ROLLBACK_UNFINISHED */
-  async #checkRollback(run: RolloutRun, how: 'ask' | 'askAgain'): Promise<void> {
-    const { command } = this.options;
-    const rollback = unfinishedRollback(
-      (await byHost(this.hosts, (host) => run[how](host, rollbackRecord))).values(),
-    );
-    if (rollback === undefined || command === 'rollback') return;
-    if (!startNothing.includes(command)) throw new FleetError(rollbackUnfinished(rollback));
-    run.warn(rollbackUnfinished(rollback));
   }
 
   async #check(run: RolloutRun, copies: HistoryCopies): Promise<void> {

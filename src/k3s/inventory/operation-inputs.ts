@@ -77,7 +77,9 @@ export const operationInputs = {
   restore_lost: yesOrNo(),
   /** The target has no k3s, or may still be configured for etcd although the snapshot is of SQLite. */
   restore_installs: yesOrNo(),
-  /** An interrupted restore is resumed. */
+  /** The server that saves the present state. */
+  restore_saver: optional(),
+  /** No server can save it, as when an interrupted restore has stopped them. */
   restore_goes_on: yesOrNo(),
   /** The target has the data and the token of the snapshot already. Servers that have joined it may be stopped. */
   restore_has_data: yesOrNo(),

@@ -1,12 +1,13 @@
 import { FleetError } from '../../core/errors.ts';
 import { clusterName, requireServer } from '../inventory/cluster.ts';
-import { clientUrl } from '../node/api-address.ts';
+import { admit, queryIdentity } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { applyRun, type RunOutcome } from '../operation/run.ts';
 import { prepareStep } from '../operation/single-step.ts';
+import { currentClientUrl, isLeftBehind } from './current-servers.ts';
 import { kubeconfigWithoutCluster, noKubeconfigYet } from './error-codes.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
 import { type KubeconfigResult, k3sKubeconfigStep, kubeconfigIn } from './kubeconfig.ts';
@@ -26,6 +27,7 @@ export async function installKubeconfig(
 ): Promise<KubeconfigOutcome> {
   const cluster = loaded.cluster();
   requireServer(cluster, 'fleet kubeconfig');
+  admit('kubeconfig', await queryIdentity(loaded, context), context);
   const task = {
     command: 'kubeconfig',
     name: 'Merge the kubeconfig',
@@ -48,7 +50,10 @@ export async function installKubeconfig(
 /** The kubeconfig of a server, with the name and address of the inventory. */
 export async function fetchKubeconfig(loaded: LoadedCluster, context: OperationContext): Promise<string> {
   requireServer(loaded.cluster(), 'fleet kubeconfig');
-  const servers = await queryHosts(loaded, context, loaded.cluster().servers, () => ({
+  const identity = await queryIdentity(loaded, context);
+  admit('kubeconfig', identity, context);
+  const ofCluster = loaded.cluster().servers.filter(({ name }) => !isLeftBehind(identity, name));
+  const servers = await queryHosts(loaded, context, ofCluster, () => ({
     text: serverKubeconfig,
   }));
   const text = freshestKubeconfig(servers.map(({ facts }) => facts.text));
@@ -58,7 +63,11 @@ export async function fetchKubeconfig(loaded: LoadedCluster, context: OperationC
     throw failed ?? new FleetError(noKubeconfigYet());
   }
   const node = nodeViewOf(loaded, host);
-  const entry = entryFromK3s(text.reveal(), clusterName(loaded.fleet, loaded.cluster()), clientUrl(node));
+  const entry = entryFromK3s(
+    text.reveal(),
+    clusterName(loaded.fleet, loaded.cluster()),
+    currentClientUrl(node, identity),
+  );
   if (entry === undefined) {
     throw new FleetError({ ...kubeconfigWithoutCluster({ host: host.name }), host: host.name });
   }

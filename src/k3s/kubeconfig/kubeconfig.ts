@@ -17,7 +17,9 @@ import {
 } from '../../engine/step.ts';
 import { clusterName, defaultClusterName } from '../inventory/cluster.ts';
 import { k3sStep } from '../node/k3s-step.ts';
-import { clientUrl, k3sNode } from '../node/node.ts';
+import { k3sNode } from '../node/node.ts';
+import { askIdentities } from '../node/record-writes.ts';
+import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
 import {
   type Choice,
   chooseContext,
@@ -25,6 +27,7 @@ import {
   existingContexts,
   identityOf,
 } from './context-choice.ts';
+import { currentClientUrl, isLeftBehind } from './current-servers.ts';
 import type { ContextConflict } from './error-codes.ts';
 import {
   contextKept,
@@ -56,6 +59,7 @@ import {
 interface Observed {
   readonly remote: ReadonlyMap<string, Secret | undefined>;
   readonly local: LocalKubeconfig;
+  readonly identities: ObservedIdentities;
 }
 
 /** The result of the step, if the kubeconfig contains the cluster. */
@@ -114,12 +118,15 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
   plan(observed, args, host): Plan<Observed> {
     if (args.state === 'absent') return withoutContext(observed, host, args.authority ?? '');
     const node = k3sNode(host);
-    const url = clientUrl(node);
+    const cluster = identifyCluster(observed.identities);
+    const url = currentClientUrl(node, cluster);
     const identity = identityOf(node, host, authoritiesIn([...observed.remote.values()]));
     const chosen = chooseContext(observed.local, identity);
     if (chosen.name === undefined) return refuseWith(contextTaken(conflictOf(chosen, url)));
     if (args.state === 'free') return unchanged(`no other cluster has the context ${chosen.name}`);
-    const remote = freshestKubeconfig(observed.remote.values());
+    const remote = freshestKubeconfig(
+      [...observed.remote].map(([server, text]) => (isLeftBehind(cluster, server) ? undefined : text)),
+    );
     if (remote === undefined) {
       return refuseWith(noKubeconfigYet());
     }
@@ -212,6 +219,7 @@ function queriesFor(host: HostView): Queries<Observed> {
   const { servers, settings } = k3sNode(host);
   return {
     remote: askEach(servers, serverKubeconfig),
+    identities: askIdentities(k3sNode(host)),
     local: askControl(localKubeconfig(kubeconfigFiles(settings.kubeconfig), settings.clusterContext)),
   };
 }

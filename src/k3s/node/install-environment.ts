@@ -7,7 +7,7 @@ import type { ServerData } from '../facts/server-data.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/env-file.ts';
 import { inventoryTokenDiffers } from '../rules/error-codes.ts';
-import { passwordOf } from '../rules/membership.ts';
+import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { noProxyNames, proxyVariables } from '../rules/no-proxy.ts';
 import { agentNoProxy } from './agent-no-proxy.ts';
 import { replacesData } from './coming-releases.ts';
@@ -150,7 +150,9 @@ function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): st
       has !== undefined && [live, forAgents].some((token) => passwordOf(token) === passwordOf(has));
     return isAccepted ? has.reveal() : forAgents.reveal();
   }
-  if (live !== undefined) return keepForm(has, live);
+  // With the hash of another CA, as after an interrupted restore, the agent would refuse the cluster.
+  if (live !== undefined)
+    return has && ![undefined, caHashOf(live)].includes(caHashOf(has)) ? live.reveal() : keepForm(has, live);
   if (node.servers.length === 0) return keepForm(has, given);
   return refuseWith(noTokenYet());
 }

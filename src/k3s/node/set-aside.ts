@@ -1,18 +1,19 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { keepToken } from '../facts/old-tokens.ts';
 import { deleteWhileWalking, ownFileFunctions } from '../facts/own-files.ts';
-import { nextDatabase } from '../facts/restore-state.ts';
+import { nextDatabase, sharedBootstrapFiles } from '../facts/restore-state.ts';
 
 /**
  * Shell functions that move a server's data. Mount points, symlinks and unmanaged files stay in place. Each function exits the
  * script on failure.
  * - `delete_own KIND PATH`
- * - `copy_own KIND FROM TO` makes hard links where both are on one file system.
+ * - `copy_own KIND FROM TO` makes hard links where both are on one file system, unless `$real_copies` is set.
  * - `set_aside KIND FROM TO` deletes only after TO is complete. If TO exists, an interrupted run has made it, and what is in FROM
  * is either in TO or was made by a k3s that started meanwhile.
  * - `server_kind NAME` sets `$kind` for an entry of the `server` directory.
  */
 export const serverDataFunctions: ShellScript = sh`${ownFileFunctions}
-read_mounts
+read_mounts; real_copies=
 server_kind() { kind_of server "$1"; }
 delete_own() {
   ${deleteWhileWalking}
@@ -28,7 +29,7 @@ copy_own() {
     case $copy in *-wal|*-shm) suffix=-\${copy##*-} ;; *) suffix= ;; esac
     if [ -L "\${copy%"$suffix"}" ]; then copy=$(readlink -f "\${copy%"$suffix"}")$suffix; fi
     if [ -d "$1" ] && [ ! -L "$1" ]; then set -- "$1/."; fi
-    cp -al "$1" "$copy" 2> /dev/null || cp -a "$1" "$copy" || failed=yes
+    { [ -z "$real_copies" ] && cp -al "$1" "$copy" 2> /dev/null; } || cp -a "$1" "$copy" || failed=yes
   }
   walk "$1" "$2"; [ -z "$failed" ] || exit 1
 }
@@ -64,4 +65,41 @@ if [ -d "$next" ]; then
   done
   if [ -L "$next" ]; then rm "$next"; elif [ -d "$next" ]; then rmdir "$next"; fi
 fi`;
+}
+
+/**
+ * Leaves the server without a database and credentials, and deletes no database. The first time they move to `$aside`. What a failed
+ * restore or a k3s has made since moves to a new directory `db-discarded-TIME`. Needs `serverDataFunctions` and `set -e`.
+ */
+export function emptyServer(dataFolder: string): ShellScript {
+  const move = sh`set_aside database "$server/db" "$aside"; mkdir -p "$aside"
+  ${setAsideFromServer(dataFolder, sharedBootstrapFiles)}`;
+  return sh`server=${dataFolder}/server
+[ -d "$aside" ] || mkdir -p ${nextDatabase(dataFolder)}
+if [ -d ${nextDatabase(dataFolder)} ]; then
+  ${keepToken(dataFolder)}
+  ${move}
+elif [ -e "$aside/state.db" ] && ! exists "$aside/token"; then
+  # Earlier releases did not mark the move of SQLite as unfinished.
+  ${setAsideFromServer(dataFolder, sharedBootstrapFiles)}
+fi
+${endMove(dataFolder)}
+if [ -n "$(ls -A "$server/db/etcd/member/wal" 2> /dev/null)" ] || [ -s "$server/db/state.db" ]; then
+  first=$aside number=$(date +%s)
+  while exists "$server/db-discarded-$number"; do number=$((number + 1)); done
+  aside=$server/db-discarded-$number
+  ${move}
+  aside=$first
+fi
+delete_own database "$server/db"
+for shared in ${[...sharedBootstrapFiles]}; do server_kind "$shared"; delete_own "$kind" "$server/$shared"; done`;
+}
+
+/** Copies entries of `$aside` into the emptied `server` directory. k3s writes them in place, so hard links would change `$aside` too. */
+export function copyCredentialsBack(dataFolder: string, names: readonly string[]): ShellScript {
+  return sh`real_copies=yes
+for shared in ${names}; do
+  server_kind "$shared"; copy_own "$kind" "$aside/$shared" ${dataFolder}/server/"$shared"
+done
+real_copies=`;
 }

@@ -1,6 +1,7 @@
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
 import { deleteWhileWalking } from '../facts/own-files.ts';
+import { removeGuard } from '../facts/start-guard.ts';
 import { configuredDataFolder, type K3sPlaces, walkOfAllFiles } from '../facts/traces.ts';
 import { ciliumPins, pluginDevices, pluginRules } from '../rules/network-plugins.ts';
 import { killallPath } from '../rules/paths.ts';
@@ -135,7 +136,8 @@ export function deleteFiles(places: K3sPlaces, paths: readonly string[]): Run {
   return {
     ...longRun,
     what: `remove the files of k3s: ${paths.join(', ')}`,
-    script: sh`${walkOfAllFiles(places)}
+    script: sh`${removeGuard(places.systemdFolder)}
+${walkOfAllFiles(places)}
 ${unmountVolumes}
 # The mount of the kubelet's directory onto itself can hide earlier mounts.
 self_mounts "$kubelet" | while IFS= read -r mount; do umount -l "$mount" || exit 1; done || exit 1

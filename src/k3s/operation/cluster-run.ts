@@ -5,6 +5,7 @@ import { oncePer } from '../../core/once-per.ts';
 import { type Fleet, OPERATION_INPUTS } from '../../engine/fleet.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
 import { asData } from '../../engine/tasks/as-data.ts';
+import type { Activity } from '../history/operation-table.ts';
 import { clusterName, firstNodeOf } from '../inventory/cluster.ts';
 import { ignoredInput } from '../inventory/input-check.ts';
 import { isInputName, type OperationInputs } from '../inventory/operation-inputs.ts';
@@ -33,13 +34,15 @@ interface BundledPlaybook {
   readonly playbook: string;
   /** They are no templates. Neither the inventory nor the user's extra variables set those that are left out. */
   readonly inputs?: OperationInputs;
+  /** Its column in the operation table, if that is not the usual one of the playbook. */
+  readonly activity?: Activity | undefined;
   /** The inventory in which the causes of errors are searched, if fleet has overridden some of its variables. */
   readonly written?: Fleet;
 }
 
 export async function prepareClusterRun(
   loaded: LoadedCluster,
-  { command, playbook, inputs = {}, written = loaded.fleet }: BundledPlaybook,
+  { command, playbook, inputs = {}, activity, written = loaded.fleet }: BundledPlaybook,
   options: PlaybookOptions,
   context: OperationContext,
 ): Promise<ClusterRun> {
@@ -66,7 +69,7 @@ export async function prepareClusterRun(
     return host === undefined ? error : withInventoryPlace(error, { host, role, step, command });
   };
   return {
-    ...recordedRun(run, loaded, { bundled: playbook }, options, context),
+    ...recordedRun(run, loaded, { bundled: playbook, activity }, options, context),
     plays: run.plays.map((play) => ({ ...play, explain })),
     cluster: name,
     clusterName: name,

@@ -1,12 +1,15 @@
 import type { Host } from '../../engine/fleet.ts';
 import { inventoryParts } from '../../engine/step-traits.ts';
 import { stepsOf } from '../../engine/tasks/entries.ts';
+import { serverIdentity } from '../facts/server-identity.ts';
 import { HistoryRecorder, type RecorderOptions } from '../history/history-recorder.ts';
+import type { Activity } from '../history/operation-table.ts';
+import { RecordKeeper } from '../history/record-keeper.ts';
 import { firstNodeOf, wholeCluster } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
 import { parseVersion } from '../rules/version.ts';
 import { note, type OperationContext } from './context.ts';
-import { type LoadedCluster, selectedNodes } from './loaded-cluster.ts';
+import { type LoadedCluster, nodeViewOf, selectedNodes } from './loaded-cluster.ts';
 import type { PlaybookOptions, PlaybookRun } from './playbook-run.ts';
 
 /** The command of each bundled playbook with another name. */
@@ -19,10 +22,29 @@ const commands: Readonly<Record<string, string>> = {
   'rotate-token': 'rotate token',
 };
 
+/** The column of the operation table for each bundled playbook that does more than restart nodes. */
+const activities: Readonly<Record<string, Activity>> = {
+  site: 'up',
+  upgrade: 'up',
+  start: 'start',
+  stop: 'stop',
+  remove: 'remove',
+  reset: 'reset',
+  restore: 'restore',
+  'restore-back': 'back',
+  rollback: 'rollback',
+  'rollback-install': 'rollback',
+  'rollback-start': 'rollback',
+  'rollback-finish': 'rollback',
+  'rotate-ca': 'rotate ca',
+  'rotate-encryption-keys': 'rotate encryption-keys',
+  'rotate-token': 'rotate token',
+};
+
 /** A bundled playbook by its name, or one of the user. */
 type Playbook =
-  | { readonly bundled: string; readonly path?: never }
-  | { readonly bundled?: never; readonly path: string };
+  | { readonly bundled: string; readonly path?: never; readonly activity?: Activity | undefined }
+  | { readonly bundled?: never; readonly path: string; readonly activity?: never };
 
 export function appliesInventory({ plays }: PlaybookRun): boolean {
   return plays.flatMap(stepsOf).some(({ k3s }) => k3s?.applies !== undefined);
@@ -42,19 +64,32 @@ export function recordedRun(
   options: PlaybookOptions,
   context: OperationContext,
 ): PlaybookRun {
+  const { servers } = wholeCluster(loaded.fleet, loaded.cluster());
+  const activity = playbook.activity ?? activityOf(run, playbook);
   return {
     ...run,
     // The locks on all servers allow one run at a time per cluster, even with --limit.
-    leaders: wholeCluster(loaded.fleet, loaded.cluster()).servers.map(({ name }) => name),
+    leaders: servers.map(({ name }) => name),
     recorder: new HistoryRecorder({
       hosts: historyHosts(loaded).map(({ name }) => name),
       command: commands[playbook.bundled ?? ''] ?? run.command,
+      keeper: new RecordKeeper({
+        facts: new Map(servers.map((host) => [host.name, serverIdentity(nodeViewOf(loaded, host).settings)])),
+        activity,
+        acceptsNewCluster: activity === 'up' && options.forceBootstrap === true,
+      }),
       checkout: loaded.checkout?.(playbook.path),
       redactor: run.redactor,
       note: (message) => note(context, message),
       applies: whatIsApplied(run, loaded, playbook, options),
     }),
   };
+}
+
+function activityOf({ plays }: PlaybookRun, { bundled }: Playbook): Activity {
+  if (bundled !== undefined) return activities[bundled] ?? 'restart';
+  const opened = plays.flatMap(stepsOf).map(({ k3s }) => k3s?.opens);
+  return (['rollback', 'restore'] as const).find((operation) => opened.includes(operation)) ?? 'up';
 }
 
 function whatIsApplied(

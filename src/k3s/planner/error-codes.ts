@@ -282,7 +282,7 @@ export const bootstrapWithUnreachableHosts = clusterMayBeAway.variant({
 
 export const clusterDataLost = declareError('CLUSTER_DATA_LOST', {
   explanation:
-    'Agents have joined a cluster, but every server is empty. A new cluster would have another CA, and none of the workloads.',
+    'There was a cluster, but no server has its database. A new cluster would have another CA, and none of the workloads.',
   message: ({ agents, servers }: { agents: Hosts; servers: Hosts }) =>
     `${listed(agents)} ${agents.length === 1 ? 'is an agent' : 'are agents'} of a cluster whose data no server has (${listed(servers)}): this would create a second, empty cluster`,
   fix: "Check that the inventory names the right servers, and that their data disks are mounted. If the data is lost, restore a snapshot: fleet snapshot restore FILE. To discard the cluster, including the agents' local volumes: fleet reset, then fleet up.",

@@ -1,11 +1,15 @@
 import { hostFacts } from '../../ansible/facts/host.ts';
+import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
+import { serverIdentity } from '../facts/server-identity.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { askRelease } from '../node/queries.ts';
+import { admit } from '../operation/admit.ts';
 import { connectionsTo } from '../operation/connect.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, selectedNodes } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
+import { identifyCluster } from '../planner/cluster-identity.ts';
 import { parseVersion } from '../rules/version.ts';
 import { allChecks } from './all-checks.ts';
 import { type CheckQuery, factOf } from './check-query.ts';
@@ -23,13 +27,17 @@ export async function checkHosts(
   const hosts = selectedNodes(loaded);
   const [first] = hosts;
   const queries = [...queriesOf(allChecks)];
+  const { servers } = loaded.cluster();
+  const identityOf = (host: Host) =>
+    servers.includes(host) ? serverIdentity(nodeViewOf(loaded, host).settings) : undefined;
   const [queried, ofControl, release] = await Promise.all([
     queryHosts(loaded, context, hosts, (host) =>
-      Object.fromEntries(
-        queries.flatMap(([name, query]) =>
+      Object.fromEntries([
+        ...queries.flatMap(([name, query]) =>
           'onControl' in query ? [] : [[name, factOf(query, viewOf(host, fleet))]],
         ),
-      ),
+        ['server identity', identityOf(host)],
+      ]),
     ),
     first && controlResults(queries, nodeViewOf(loaded, first)),
     // If the channel cannot be resolved, only the requirements of its version stay unchecked: `outside` reports unreachable URLs.
@@ -38,6 +46,10 @@ export async function checkHosts(
         .fact.read()
         .catch(() => undefined),
   ]);
+  const identities = servers.map(
+    (host) => [host.name, queried.find((one) => one.host === host)?.result.of(identityOf(host))] as const,
+  );
+  admit('read', identifyCluster(new Map(identities)), context);
   const server = queried.find(
     ({ host, result }) => result.failed === undefined && nodeViewOf(loaded, host).role === 'server',
   );

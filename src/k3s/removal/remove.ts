@@ -7,15 +7,18 @@ import { type Cluster, clusterName, requireServer } from '../../k3s/inventory/cl
 import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { addressOf, k3sNode } from '../../k3s/node/node.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
+import { serverIdentity } from '../facts/server-identity.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { observedNodeName } from '../node/node.ts';
+import { admit } from '../operation/admit.ts';
 import { confirmPlaybook } from '../operation/cluster-run.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
-import { refuseLimit } from '../operation/loaded-cluster.ts';
+import { nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import type { RunOutcome } from '../operation/run.ts';
+import { type ClusterIdentity, hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
 import {
   endpointLeaves,
   hostOutsideCluster,
@@ -49,6 +52,9 @@ export async function removeNodes(
   requireServer(cluster, 'fleet remove');
   const named = namedIn(options.hosts, loaded, cluster);
   const observed = await observe(loaded, named.hosts, context);
+  const areLost = observed.staying.length > 0 && !named.hosts.some(observed.isWorking);
+  const activity = areLost ? 'remove lost' : 'remove';
+  admit(activity, observed.identity);
   const { staying, leaving, unreachable, gone } = removalOf(named, cluster, observed, options.gone === true);
   for (const host of unreachable) {
     const node = observed.nodeNameOf(host);
@@ -66,7 +72,13 @@ export async function removeNodes(
     gone,
     removed_nodes: [...gone, ...leaving.flatMap((host) => observed.nodeNameOf(host) ?? [])],
   };
-  const playbook = { command: 'remove', playbook: 'remove', inputs, question: 'Remove them?' };
+  const playbook = {
+    command: 'remove',
+    playbook: 'remove',
+    inputs,
+    activity,
+    question: 'Remove them?',
+  } as const;
   const outcome = await confirmPlaybook(loaded, playbook, options, context);
   return { ...outcome, hosts: [...leaving, ...unreachable].map(({ name }) => name) };
 }
@@ -101,6 +113,9 @@ interface Observed {
   /** Set for an unreachable host. */
   readonly errorOf: (host: Host) => FleetError | undefined;
   readonly nodeNameOf: (host: Host) => string | undefined;
+  readonly identity: ClusterIdentity;
+  /** Whether it is reachable and Ready, and as a server has the data of the cluster. */
+  readonly isWorking: (host: Host) => boolean;
 }
 
 async function observe(
@@ -112,19 +127,32 @@ async function observe(
   const hosts = await queryHosts(loaded, context, [...new Set([...servers, ...leaving])], (host) => ({
     hostName: nodeIdentity(k3sNode(viewOf(host, loaded.fleet)).settings.k3sServerLocation),
     api: servers.includes(host) ? k3sNodes : undefined,
+    identity: servers.includes(host) ? serverIdentity(nodeViewOf(loaded, host).settings) : undefined,
   }));
+  const byHost = new Map(hosts.map((queried) => [queried.host, queried]));
+  const identity = identifyCluster(
+    new Map(servers.map((host) => [host.name, byHost.get(host)?.facts.identity])),
+  );
+  const stale = hostsThatAre(identity, 'stale');
   const staying = hosts.flatMap(({ host, facts: { api } }) =>
-    api !== undefined && 'nodes' in api && !leaving.includes(host)
+    api !== undefined && 'nodes' in api && !leaving.includes(host) && !stale.includes(host.name)
       ? [{ name: host.name, nodes: api.nodes }]
       : [],
   );
   const nodes = staying[0]?.nodes ?? [];
-  const byHost = new Map(hosts.map((queried) => [queried.host, queried]));
+  const nodeNameOf = (host: Host): string | undefined =>
+    nodeOf(host, loaded, nodes, byHost.get(host)?.facts.hostName);
+  const withoutData = hostsThatAre(identity, 'stale', 'missing', 'unmounted');
   return {
     staying: staying.map(({ name }) => name),
     nodes,
     errorOf: (host) => byHost.get(host)?.result.failed,
-    nodeNameOf: (host) => nodeOf(host, loaded, nodes, byHost.get(host)?.facts.hostName),
+    nodeNameOf,
+    identity,
+    isWorking: (host) =>
+      byHost.get(host)?.result.failed === undefined &&
+      !withoutData.includes(host.name) &&
+      nodes.some(({ name, ready }) => ready && name === nodeNameOf(host)),
   };
 }
 

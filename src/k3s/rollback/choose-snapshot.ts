@@ -44,17 +44,18 @@ function isOf(content: SnapshotContent | undefined, version: K3sVersion): boolea
  */
 export async function snapshotBeforeUpgrade(
   loaded: LoadedCluster,
-  { servers }: ObservedCluster,
+  cluster: ObservedCluster,
   version: K3sVersion,
   context: OperationContext,
 ): Promise<ChosenSnapshot> {
+  const { servers } = cluster;
   const names = [...new Set(snapshotsOn(servers).map(({ name }) => name))].reverse();
   for (const snapshot of names) {
     const upgrade = upgradeNamedIn(snapshot);
     if (upgrade === undefined || !isOneWay(version, upgrade, snapshot) || upgrade.minor > version.minor + 1)
       continue;
     const stored = serversWith(servers, snapshot).length === 0;
-    const chosen = await readSnapshot(loaded, targetFor({ snapshot, stored }, servers, new Date()), context);
+    const chosen = await readSnapshot(loaded, targetFor({ snapshot, stored }, cluster, new Date()), context);
     if (chosen.content.version === undefined || isOf(chosen.content, version)) return chosen;
   }
   const contents = await snapshotContentsOn(loaded, servers, context);

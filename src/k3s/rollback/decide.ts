@@ -1,5 +1,5 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
-import type { RollbackRecord } from '../facts/rollback-record.ts';
+import { isRestoreOfRollback, type RollbackRecord } from '../facts/cluster-record.ts';
 import { rollbackUnfinished } from '../history/error-codes.ts';
 import { agentDowngrade } from '../planner/error-codes.ts';
 import { etcdMinorOf, hasOutgrownEtcd, precedesEtcdUpgrade } from '../rules/etcd-path.ts';
@@ -36,8 +36,7 @@ export interface RemainingWork {
 
 export type Decision =
   | RemainingWork
-  /** With `stamp`, it replaces a rollback that has moved databases aside under that stamp. */
-  | { readonly next: 'begin'; readonly from: string; readonly stamp?: string }
+  | { readonly next: 'begin'; readonly from: string }
   | { readonly next: 'revert the inventory' }
   | { readonly next: 'refuse'; readonly problem: DeclaredProblem };
 
@@ -53,7 +52,7 @@ function refusal(problem: DeclaredProblem): Decision {
 }
 
 function fromRecord(
-  { record, servers, nodes, history, isExternal }: ObservedCluster,
+  { record, identity, nodes, history, isExternal }: ObservedCluster,
   { version, snapshot, datastoreRestored }: RollbackRequest,
 ): Decision | undefined {
   if (record === undefined) return undefined;
@@ -65,29 +64,28 @@ function fromRecord(
     if (!isSame || !isInstalled || last?.command !== 'rollback') return undefined;
     return { next: last.outcome === 'succeeded' ? 'nothing' : 'finish', record };
   }
+  const open = identity.shared.operation.restore;
+  const restore = open?.stamp === stamp ? open : undefined;
   const isRestored =
-    phase === 'restored' ||
-    servers.some(({ restore }) => restore?.pending?.stamp === stamp && restore.pending.phase === 'reset');
-  // The restored server was lost after others had joined it. Their present databases must be moved aside under a new stamp.
-  const hasRejoined = servers.some(
-    ({ restore, data }) => restore?.movedAside.includes(stamp) && data?.datastore === 'etcd',
+    phase === 'restored' || (isRestoreOfRollback(identity.shared.operation) && restore?.phase !== 'begun');
+  // The restored data was lost with its server. The databases of those that had joined it must be moved aside under a new stamp.
+  const isLost = !identity.servers.some(
+    ({ host, database }) => host === restore?.on && database !== undefined,
   );
-  const hasTarget = servers.some(({ restore }) => restore?.pending?.stamp === stamp);
-  if (!hasTarget && hasRejoined && version.text !== from) return { next: 'begin', from };
+  if (restore?.phase === 'started' && isLost && version.text !== from) return { next: 'begin', from };
   if (isSame) {
-    if (isRestored) return { next: 'start', record };
+    if (isRestored && (isExternal || !isLost)) return { next: 'start', record };
     if (!isExternal || !isInstalled || !nodes.every(({ isStopped }) => isStopped))
       return { next: 'restore', record };
     return datastoreRestored
       ? { next: 'start', record: { ...record, phase: 'restored' } }
       : refusal(datastoreAwaitsRestore({ running: from, version: to }));
   }
-  const hasPresentData = !isRestored && !servers.some(({ restore }) => restore?.isHalfReset);
+  const hasPresentData =
+    phase === 'begun' && (restore === undefined || (restore.phase === 'begun' && !restore.isHalfReset));
   if (hasPresentData && snapshot === undefined && version.text === from) return { next: 'abandon', record };
   if (snapshot === undefined && !isExternal) return refusal(rollbackUnfinished(record));
-  return isRestored
-    ? { next: 'begin', from: version.text === to ? from : to }
-    : { next: 'begin', from, stamp };
+  return { next: 'begin', from: isRestored && version.text !== to ? to : from };
 }
 
 function fromVersions(cluster: ObservedCluster, request: RollbackRequest): Decision {

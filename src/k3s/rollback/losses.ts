@@ -2,7 +2,7 @@ import { formatDuration } from '../../core/duration-text.ts';
 import { count, nameList, oneLine } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { type DangerKind, dangerSubject, type KnownDanger } from '../../engine/danger.ts';
-import type { RollbackRecord } from '../facts/rollback-record.ts';
+import type { RollbackRecord } from '../facts/cluster-record.ts';
 import { timeText } from '../history/history.ts';
 import type { SnapshotContent } from '../snapshots/rules/snapshot-content.ts';
 import type { ObservedCluster } from './observe.ts';

@@ -1,24 +1,26 @@
 import { FleetError } from '../../core/errors.ts';
 import { viewOf } from '../../engine/step.ts';
 import { installedBinary } from '../facts/binary.ts';
+import type { RollbackRecord } from '../facts/cluster-record.ts';
 import { etcdClusterMinor } from '../facts/etcd-history.ts';
 import { inUse, isStopped } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
 import { nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
-import { newestRollback, type RollbackRecord } from '../facts/rollback-record.ts';
 import { mergeCopies } from '../history/history.ts';
 import { historyCopy, type StoredEntry } from '../history/history-file.ts';
 import { answeringServer, isNodeOf } from '../node/cluster-nodes.ts';
 import { observedNodeName } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
+import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
+import { type ClusterIdentity, hostsThatAre } from '../planner/cluster-identity.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { agentsUnreachable, noClusterYet } from '../snapshots/error-codes.ts';
 import { presentServers, withoutHosts } from '../snapshots/restore.ts';
-import { queryServers, type ServerState } from '../snapshots/server-states.ts';
+import { hasExternalDatastore, queryServers, type ServerState } from '../snapshots/server-states.ts';
 import { nodesOutsideInventory } from './error-codes.ts';
 
 /** A host that has k3s, and takes part in a rollback. */
@@ -35,6 +37,7 @@ export interface ObservedNode {
 
 export interface ObservedCluster {
   readonly servers: readonly (ServerState & { readonly etcdMinor: number | undefined })[];
+  readonly identity: ClusterIdentity;
   readonly nodes: readonly ObservedNode[];
   /** Hosts without k3s. */
   readonly skippedHosts: readonly string[];
@@ -53,6 +56,7 @@ export async function observeCluster(
 ): Promise<ObservedCluster> {
   refuseLimit(loaded, { operation: 'restore' });
   const states = presentServers(loaded, await queryServers(loaded, context), gone);
+  admit('rollback', states.identity);
   const hosts = await queryHosts(loaded, context, withoutHosts(loaded, gone).cluster().nodes, (host) => {
     const { role, settings } = nodeViewOf(loaded, host);
     const isServer = role === 'server';
@@ -75,7 +79,7 @@ export async function observeCluster(
 
   const withK3s = hosts.filter(({ facts }) => facts.service?.state !== 'absent');
   const servers = withK3s.flatMap(({ host, facts: { etcdMinor } }) =>
-    states.filter((state) => state.host.name === host.name).map((state) => ({ ...state, etcdMinor })),
+    states.servers.filter((state) => state.host.name === host.name).map((state) => ({ ...state, etcdMinor })),
   );
   if (servers.length === 0) throw new FleetError(noClusterYet());
   const nodes = withK3s.map(({ host, facts: { identity, binary, service } }): ObservedNode => {
@@ -89,23 +93,21 @@ export async function observeCluster(
         k3sSetting(node, 'docker') === 'true' || k3sSetting(node, 'container-runtime-endpoint') !== undefined,
     };
   });
+  const stale = hostsThatAre(states.identity, 'stale');
+  const ofCluster = hosts.filter(({ host }) => !stale.includes(host.name));
   const registered =
-    answeringServer(new Map(hosts.map(({ host, facts }) => [host.name, facts.nodes])))?.nodes ?? [];
+    answeringServer(new Map(ofCluster.map(({ host, facts }) => [host.name, facts.nodes])))?.nodes ?? [];
   const views = loaded.cluster().nodes.map((host) => viewOf(host, loaded.fleet));
-  const record = newestRollback(servers.map(({ rollback }) => rollback));
-  // Halfway through a restore a server has no database, as if it were external.
-  const isRestoring = servers.some(({ restore }) => restore?.pending !== undefined);
   return {
     servers,
+    identity: states.identity,
     nodes,
     skippedHosts: namesOf(hosts.filter((one) => !withK3s.includes(one))),
     unmanaged: registered.filter(
       (one) => !nodes.some(({ name }) => name === one.name) && !views.some((view) => isNodeOf(view, one)),
     ),
-    isExternal:
-      servers.some(({ node }) => node.externalDatastore) ||
-      (!isRestoring && servers.every(({ data }) => data?.datastore === 'external')),
-    record,
+    isExternal: hasExternalDatastore(states),
+    record: states.identity.shared.operation.rollback,
     history: mergeCopies(new Map(hosts.map(({ host, facts }) => [host.name, facts.history]))),
   };
 }

@@ -1,6 +1,6 @@
 import { oneLine } from '../../core/wording.ts';
 import type { KnownDanger } from '../../engine/danger.ts';
-import type { RollbackRecord } from '../facts/rollback-record.ts';
+import type { RollbackRecord } from '../facts/cluster-record.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
@@ -9,10 +9,15 @@ import { mustParseVersion } from '../rules/version.ts';
 import { beforeRollback } from '../snapshots/before-upgrade.ts';
 import { requireRestorable } from '../snapshots/inspect.ts';
 import { snapshotsOn } from '../snapshots/list.ts';
-import { type RestoreOptions, refuseWithoutObjectStore, restoreInputs } from '../snapshots/restore.ts';
+import {
+  type RestoreOptions,
+  refuseWithoutObjectStore,
+  restoreInputs,
+  tokenSource,
+} from '../snapshots/restore.ts';
 import { type RestoreTarget, refuseOtherDatastore, targetFor } from '../snapshots/restore-target.ts';
-import { fileForToken, tokenFor } from '../snapshots/restore-token.ts';
-import { isSqliteSnapshot } from '../snapshots/rules/sqlite-snapshot.ts';
+import { fileForToken, namedToken, tokenFor } from '../snapshots/restore-token.ts';
+import { type ServerState, savingServer } from '../snapshots/server-states.ts';
 import { readSnapshot, snapshotBeforeUpgrade } from './choose-snapshot.ts';
 import type { RemainingWork } from './decide.ts';
 import { lossesWithExternalDatabase, lossesWithSnapshot } from './losses.ts';
@@ -47,7 +52,9 @@ export async function rollbackRun(
 ): Promise<RollbackRun> {
   const { next } = work;
   const { servers, nodes } = cluster;
-  const target = servers.find(({ restore }) => restore?.pending?.stamp === work.record.stamp) ?? servers[0];
+  const { restore, rotation } = cluster.identity.shared.operation;
+  const name = next === 'abandon' ? tokenSource(cluster, [rotation?.on, restore?.on]) : restore?.on;
+  const target = servers.find(({ host }) => host.name === name) ?? servers[0];
   // With SQLite, the data directory has the restored token only once k3s has started.
   const token = target?.installed?.env.get('K3S_TOKEN') ?? target?.data?.token;
   const presentTokenFile =
@@ -55,7 +62,7 @@ export async function rollbackRun(
   const parts =
     next === 'restore' && !cluster.isExternal
       ? await withSnapshot(loaded, cluster, work.record, options, context)
-      : withDataInPlace(cluster, work, presentTokenFile);
+      : withDataInPlace(target, work, presentTokenFile);
   const { record = work.record, losses = [], tokenFile = presentTokenFile } = parts;
   const ended = next === 'abandon' ? { ...record, to: record.from, departed: [] } : record;
   const stopped = nodes.filter(
@@ -83,7 +90,7 @@ export async function rollbackRun(
 
 /** For work in which fleet replaces no data. */
 function withDataInPlace(
-  { servers }: ObservedCluster,
+  target: ServerState | undefined,
   { next, record }: RemainingWork,
   tokenFile: string,
 ): RunParts {
@@ -101,8 +108,15 @@ function withDataInPlace(
     };
   const question = `This completes the rollback to ${to}, whose data is already restored.`;
   if (next !== 'start') return { playbook: 'rollback-finish', question };
-  if (snapshot === undefined) return { playbook: 'rollback-start', question };
-  const request = targetFor({ snapshot: snapshot.name, stored: snapshot.stored }, servers, new Date());
+  if (snapshot === undefined || target === undefined) return { playbook: 'rollback-start', question };
+  const request = {
+    target,
+    snapshot: snapshot.name,
+    stored: snapshot.stored,
+    file: undefined,
+    stamp: record.stamp,
+    isRestored: true,
+  };
   return { playbook: 'rollback', question, inputs: restoreInputs(request, undefined, tokenFile) };
 }
 
@@ -118,16 +132,15 @@ async function withSnapshot(
   const release = mustParseVersion(begun.to);
   const known =
     options.named ??
-    (recorded && targetFor({ snapshot: recorded.name, stored: recorded.stored }, servers, new Date()));
+    (recorded && targetFor({ snapshot: recorded.name, stored: recorded.stored }, cluster, new Date()));
   const { request, content } = await (known === undefined
     ? snapshotBeforeUpgrade(loaded, cluster, release, context)
     : readSnapshot(loaded, known, context));
   const { snapshot, stored, target } = request;
-  refuseOtherDatastore(snapshot, target);
+  refuseOtherDatastore(snapshot, target, cluster.identity);
   if (stored) refuseWithoutObjectStore(target);
-  const present = servers.find(({ data }) => data?.token !== undefined)?.data?.token;
-  const token =
-    (await tokenFor(request, options)) ?? (target.data?.token === undefined ? present : undefined);
+  const present = [target, ...servers].find(({ data }) => data?.token !== undefined)?.data?.token;
+  const token = tokenFor(request, servers, content, { named: await namedToken(request, options) });
   if (token !== undefined) loaded.options.redactor.add(token);
   requireRestorable(options.snapshot ?? snapshot, content, { release, token: token ?? present }, context);
 
@@ -137,8 +150,7 @@ async function withSnapshot(
   const snapshots = snapshotsOn(servers);
   const isSaved = snapshots.some(({ name }) => name.startsWith(undoLabel(stamp)));
   // SQLite needs no API, but a stopped server may be halfway through its restore.
-  const saver =
-    servers.find(({ api }) => api === true) ?? (isSqliteSnapshot(snapshot) && !isSaved ? target : undefined);
+  const saver = savingServer(isSaved ? servers.filter(({ api }) => api === true) : servers);
   const facts = {
     ...content,
     savedAt: timeInName(snapshot) ?? snapshots.find(({ name }) => name === snapshot)?.at,

@@ -8,7 +8,7 @@ import { confirmByNameAndApply, succeeded } from '../operation/run.ts';
 import { parseVersion } from '../rules/version.ts';
 import { externalDatastoreHasNoSnapshots } from '../snapshots/error-codes.ts';
 import { keptState, type RestoreOptions, type RestoreOutcome, withoutHosts } from '../snapshots/restore.ts';
-import { type RestoreTarget, restoreTargetOf, stampOf } from '../snapshots/restore-target.ts';
+import { nextStamp, type RestoreTarget, restoreTargetOf } from '../snapshots/restore-target.ts';
 import { applyUntilUsable, type UpOutcome } from '../up/usable-cluster.ts';
 import { previousVersion } from './choose-snapshot.ts';
 import { decideRollback, type RemainingWork } from './decide.ts';
@@ -41,7 +41,7 @@ export async function rollBackCluster(
   const named =
     options.snapshot === undefined
       ? undefined
-      : restoreTargetOf(options.snapshot, options.s3 === true, cluster.servers, new Date());
+      : restoreTargetOf(options.snapshot, options.s3 === true, cluster, new Date());
   const work = await remainingWork(remaining, cluster, { ...options, named }, context);
   const { playbook, inputs, question, tokenFile } = await rollbackRun(
     loaded,
@@ -91,7 +91,8 @@ async function remainingWork(
   if (decision.next === 'refuse') throw new FleetError(decision.problem);
   if (decision.next === 'revert the inventory') throw await wrongVersion(versionNotReverted);
   if (decision.next !== 'begin') return decision;
-  const { from, stamp = stampOf(new Date()) } = decision;
+  const { from } = decision;
+  const stamp = nextStamp(cluster.identity.shared.operation.restore, new Date());
   const serial = cluster.record?.serial ?? 0;
   return {
     next: 'restore',

@@ -3,8 +3,10 @@ import { change } from '../../engine/step.ts';
 import { placesOf, uninstallExclusionsOf } from '../node/k3s-places.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askService } from '../node/queries.ts';
+import { askIdentities, holdServer } from '../node/record-writes.ts';
 import { stopAction } from '../node/start-stop-restart.ts';
 import { killPods, stopWithKillall } from '../node/uninstall.ts';
+import { identifyCluster } from '../planner/cluster-identity.ts';
 import { unitName } from '../rules/paths.ts';
 import { disableAction } from '../snapshots/restore-stopped.ts';
 import { podsEnd } from './losses.ts';
@@ -35,8 +37,8 @@ export const k3sRollbackStoppedStep = nodeStep({
   nodeEffect: 'restart',
   summary: `k3s is stopped and does not start at boot, and the node has no pods. Containers get SIGTERM, and are killed after ${graceS} s.`,
   does: 'stop k3s and its pods',
-  look: (node) => ({ service: askService(node) }),
-  plan({ service }, node) {
+  look: (node) => ({ service: askService(node), identities: askIdentities(node) }),
+  plan({ service, identities }, node) {
     const unit = unitName(node.role);
     const spared = uninstallExclusionsOf(node);
     const job = { kind: 'run', danger: 'none', survives: true, deadlineMs: 300_000 } as const;
@@ -44,6 +46,7 @@ export const k3sRollbackStoppedStep = nodeStep({
       'its binary and the data of the cluster are replaced',
       [
         disableAction(unit),
+        ...holdServer(identifyCluster(identities), node.host).actions,
         { ...stopAction(unit), danger: 'none' },
         { ...job, what: 'end the containers', script: endContainers },
         stopWithKillall(node.settings.k3sServerLocation, spared),

@@ -1,13 +1,15 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
-import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
+import { askIdentities } from '../node/record-writes.ts';
+import type { ObservedIdentities } from '../planner/cluster-identity.ts';
 import { differingCas } from './authorities.ts';
 import { caAlreadyInUse, caNotTrusted, caWithoutChain, rootKeyNotOnServer } from './error-codes.ts';
 import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
 import { type CustomCas, noCustomCas, readCustomCas } from './facts/custom-cas.ts';
+import { phaseOn } from './rotation-record.ts';
 import { rootReached } from './rules/authorities.ts';
 
 const args = argumentsOf([], {
@@ -15,7 +17,7 @@ const args = argumentsOf([], {
 });
 
 interface Observed {
-  readonly rotation: CaRotation;
+  readonly identities: ObservedIdentities;
   readonly server: ServerAuthorities;
   readonly own: CustomCas | undefined;
 }
@@ -34,13 +36,14 @@ export const k3sCaRotatableStep = k3sStep<typeof args, Observed>({
   look({ path }, host) {
     const { k3sServerLocation } = k3sNode(host).settings;
     return {
-      rotation: ask(caRotation(k3sServerLocation)),
+      identities: askIdentities(k3sNode(host)),
       server: ask(serverAuthorities(k3sServerLocation)),
       own: askControl(path === undefined ? noCustomCas : readCustomCas([path])),
     };
   },
-  plan({ rotation, server, own }, _args, host): Plan<Observed> {
-    if (rotation === 'loaded') return unchanged('an interrupted rotation will continue with its CAs');
+  plan({ identities, server, own }, _args, host): Plan<Observed> {
+    if (phaseOn(identities, 'ca', host.name) === 'loaded')
+      return unchanged('an interrupted rotation will continue with its CAs');
     return own === undefined ? checkServerCanSign(server, host.name) : checkCustomCas(server, own);
   },
 });

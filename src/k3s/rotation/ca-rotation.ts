@@ -2,21 +2,24 @@ import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { ask, askControl, askEach } from '../../engine/fact.ts';
+import { ask, askControl } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
-import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
-import { type CaRotation, caRotation, caRotationFolder } from '../facts/ca-rotation.ts';
+import { change, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { caRotationFolder, type StagedCas, stagedCas } from '../facts/ca-rotation.ts';
 import type { InUse } from '../facts/in-use.ts';
+import { admittedStep } from '../history/admitted-step.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { ownServerOf } from '../node/own-server.ts';
-import { askService, inDataFolder } from '../node/queries.ts';
+import { askService } from '../node/queries.ts';
+import { askIdentities } from '../node/record-writes.ts';
 import { rootFile } from '../node/root-files.ts';
+import type { ObservedIdentities } from '../planner/cluster-identity.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
 import { writeCustomCas } from './authorities.ts';
-import { caRotationInterrupted } from './error-codes.ts';
 import { type CustomCas, noCustomCas, readCustomCas } from './facts/custom-cas.ts';
+import { closeRotation, openRotation, phaseOn, type RotationScripts } from './rotation-record.ts';
 import { tokenHashOf } from './rules/authorities.ts';
 
 const args = argumentsOf([], {
@@ -27,7 +30,8 @@ const args = argumentsOf([], {
 
 interface Observed {
   readonly service: InUse;
-  readonly rotation: CaRotation;
+  readonly staged: StagedCas;
+  readonly identities: ObservedIdentities;
   readonly own: CustomCas | undefined;
 }
 
@@ -52,17 +56,20 @@ export const k3sCaRotationStep = k3sStep<typeof args, Observed>({
     const node = k3sNode(host);
     return {
       service: askService(node),
-      rotation: ask(caRotation(node.settings.k3sServerLocation)),
+      staged: ask(stagedCas(node.settings.k3sServerLocation)),
+      identities: askIdentities(node),
       own: askControl(path === undefined ? noCustomCas : readCustomCas([path])),
     };
   },
-  plan({ service, rotation, own }, _args, host): Plan<Observed> {
+  plan({ service, staged, identities, own }, _args, host): Plan<Observed> {
     const node = k3sNode(host);
     const folder = node.settings.k3sServerLocation;
-    if (rotation === 'loaded')
+    if (phaseOn(identities, 'ca', host.name) === 'loaded')
       return unchanged('the new CAs are in the datastore, and nodes are getting them');
     if (service.state !== 'active')
       return refuse(`k3s does not run on ${host.name}`, 'Start the servers first: fleet start.');
+    const record = openRotation(identities, 'ca', host.name);
+    if ('verdict' in record) return record;
     const make: Action = {
       kind: 'run',
       what: 'create new authorities, signed by the old ones',
@@ -77,18 +84,22 @@ export const k3sCaRotationStep = k3sStep<typeof args, Observed>({
       subject: dangerSubject('ca-rotation'),
       survives: true,
       deadlineMs: 120_000,
-      script: loadCasScript(node),
+      script: loadCasScript(node, record),
     } as const satisfies Action;
     if (own !== undefined) {
-      return change(`the cluster will use the CAs in ${own.folder}`, [...stageCustomCas(own, folder), load], {
-        touches: ['k3s:server-data:*', 'k3s:authorities:*'],
-        after: { rotation: 'loaded' },
-      });
+      return change(
+        `the cluster will use the CAs in ${own.folder}`,
+        [...stageCustomCas(own, folder), load, ...record.others],
+        {
+          touches: ['k3s:server-data:*', 'k3s:authorities:*'],
+          after: { staged: 'other', identities: record.identities },
+        },
+      );
     }
     return change(
-      rotation === 'made' ? 'the new CAs exist, but are not in the datastore yet' : 'new CAs were requested',
-      rotation === 'made' ? [load] : [make, load],
-      { touches: ['k3s:server-data:*'], after: { rotation: 'loaded' } },
+      staged === 'made' ? 'the new CAs exist, but are not in the datastore yet' : 'new CAs were requested',
+      staged === 'made' ? [load, ...record.others] : [make, load, ...record.others],
+      { touches: ['k3s:server-data:*'], after: { staged: 'other', identities: record.identities } },
     );
   },
 });
@@ -168,20 +179,27 @@ cd ..; rm -rf work; touch made; sync`;
  * Writes the hash of the new root to the token, as k3s does at its next start, so that this node can use it in that
  * start.
  */
-function loadCasScript(node: K3sNodeView): ShellScript {
+function loadCasScript(node: K3sNodeView, record: RotationScripts): ShellScript {
   const folder = node.settings.k3sServerLocation;
   const staged = caRotationFolder(folder);
   const token = `${folder}/server/token`;
   return sh`umask 077; set -e
 sum=$(cat ${`${staged}/root.sha256`})
-${ownServerCommand(ownServerOf(node), 'certificate', 'rotate-ca', `--path=${staged}`)}
+${record.begun}
+${ownServerCommand(ownServerOf(node), 'certificate', 'rotate-ca', `--path=${staged}`)} || {
+  code=$?
+  ${record.refused}
+  exit "$code"
+}
 sed "s/^K10[0-9a-f]*::/K10$sum::/" ${token} > ${`${token}.fleet-new`}
 mv ${`${token}.fleet-new`} ${token}
-touch ${`${staged}/loaded`}; sync`;
+sync
+${record.loaded}`;
 }
 
 interface ObservedRotation {
-  readonly rotation: CaRotation;
+  readonly staged: StagedCas;
+  readonly identities: ObservedIdentities;
 }
 
 export const k3sCaRotationEndStep = nodeStep<ObservedRotation>({
@@ -190,33 +208,24 @@ export const k3sCaRotationEndStep = nodeStep<ObservedRotation>({
   summary:
     'All nodes have the new CAs. The files that the rotation used are removed, and the next `k3s_ca_rotation` creates new ones.',
   does: hostless('finish the CA rotation'),
-  look: (node) => ({ rotation: ask(caRotation(node.settings.k3sServerLocation)) }),
+  look: (node) => ({
+    staged: ask(stagedCas(node.settings.k3sServerLocation)),
+    identities: askIdentities(node),
+  }),
   plan(observed, node): Plan<ObservedRotation> {
-    if (observed.rotation === 'none') return unchanged('there is no rotation to finish');
+    const { actions, identities } = closeRotation(observed.identities, 'ca', node.host);
+    if (actions.length === 0 && observed.staged === 'none')
+      return unchanged('there is no rotation to finish');
+    const path = caRotationFolder(node.settings.k3sServerLocation);
+    // First, or the next rotation would load these CAs again.
     return change(
       'all nodes have the new CAs',
-      [
-        {
-          kind: 'remove',
-          path: caRotationFolder(node.settings.k3sServerLocation),
-          recursive: true,
-          danger: 'none',
-        },
-      ],
-      { changesNothing: true, after: { rotation: 'none' } },
+      [{ kind: 'remove', path, recursive: true, danger: 'none' }, ...actions],
+      {
+        after: { staged: 'none', identities },
+      },
     );
   },
 });
 
-/** Guards `up`: servers whose tokens have different CA hashes would look like two clusters. */
-export const k3sCaRotationOverStep = nodeStep({
-  name: 'k3s_ca_rotation_over',
-  summary: 'No CA rotation was interrupted before all nodes had the new CAs.',
-  readsOnly: true,
-  look: (node) => ({ servers: askEach(node.servers, inDataFolder(node, caRotation)) }),
-  plan({ servers }) {
-    const [on] = [...servers].find(([, state]) => state === 'loaded') ?? [];
-    if (on === undefined) return unchanged('no CA rotation was interrupted');
-    return refuseWith(caRotationInterrupted({ server: on }));
-  },
-});
+export const k3sCaRotationOverStep = admittedStep({ name: 'k3s_ca_rotation_over', operation: 'rotate ca' });

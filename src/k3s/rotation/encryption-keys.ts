@@ -1,12 +1,15 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
-import { waitUntil } from '../../engine/action.ts';
+import { type Action, waitUntil } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, type Queries } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { lastLogLines } from '../facts/start.ts';
+import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { ownServerOf } from '../node/own-server.ts';
+import { askIdentities } from '../node/record-writes.ts';
+import type { ObservedIdentities } from '../planner/cluster-identity.ts';
 import { type OwnServer, ownServerCommand } from '../rules/own-server.ts';
 import { unitName } from '../rules/paths.ts';
 import {
@@ -16,17 +19,37 @@ import {
   type ObservedEncryption,
 } from './encryption-rotatable.ts';
 import { type EncryptionStatus, encryptionStatus } from './facts/encryption.ts';
+import { closeRotation, openRotation, type RotationScripts } from './rotation-record.ts';
 
 /** k3s encrypts five Secrets a second, so two hours are enough for 36,000. */
 const reencryptionDeadlineMs = 2 * 60 * 60 * 1000;
 
-export const k3sEncryptionKeysStep = nodeStep<ObservedEncryption>({
+interface Observed extends ObservedEncryption {
+  readonly identities: ObservedIdentities;
+}
+
+function queries(node: K3sNodeView): Queries<Observed> {
+  return { ...encryptionQueries(node), identities: askIdentities(node) };
+}
+
+function recorded(script: ShellScript, { begun, refused, loaded }: RotationScripts): ShellScript {
+  return sh`${begun}
+(
+${script}
+) || {
+  ${refused}
+  exit 1
+}
+${loaded}`;
+}
+
+export const k3sEncryptionKeysStep = nodeStep<Observed>({
   name: 'k3s_encryption_keys',
   nodeEffect: 'live',
   summary:
     'All Secrets are encrypted with a new key. Afterwards the servers must be restarted, this one first. No new rotation begins until that has been done.',
   does: hostless('encrypt all Secrets with a new key'),
-  look: encryptionQueries,
+  look: queries,
   plan(observed, node) {
     const obstacle = keyRotationRefusal(observed, node);
     if (obstacle !== undefined) return obstacle;
@@ -50,6 +73,8 @@ export const k3sEncryptionKeysStep = nodeStep<ObservedEncryption>({
       });
     if (stage === 'reencrypt_finished' && !('unavailable' in observed.status) && !observed.status.hashesMatch)
       return unchanged('the keys were rotated, and the servers need a restart');
+    const record = openRotation(observed.identities, 'encryption-keys', node.host);
+    if ('verdict' in record) return record;
     return change(
       isUnencrypted(observed.status) ? 'Secrets are not encrypted yet' : 'a new key was requested',
       [
@@ -59,11 +84,12 @@ export const k3sEncryptionKeysStep = nodeStep<ObservedEncryption>({
           subject: dangerSubject('encryption-key-rotation'),
           survives: true,
           deadlineMs: 180_000,
-          script: rotationScript(server),
+          script: recorded(rotationScript(server), record),
         },
+        ...record.others,
         wait,
       ],
-      { imperative: true, touches: ['k3s:encryption:*'] },
+      { imperative: true, touches: ['k3s:encryption:*'], after: { identities: record.identities } },
     );
   },
 });
@@ -86,17 +112,19 @@ exit 1`;
 }
 
 /** @see https://docs.k3s.io/cli/secrets-encrypt */
-export const k3sEncryptionBegunStep = nodeStep<ObservedEncryption>({
+export const k3sEncryptionBegunStep = nodeStep<Observed>({
   name: 'k3s_encryption_begun',
   nodeEffect: 'live',
   summary:
     'The datastore has a configuration for encrypting Secrets, at first without a key. The servers use it after a restart with `secrets-encryption`.',
   does: hostless('enable the encryption of Secrets'),
-  look: encryptionQueries,
+  look: queries,
   plan(observed, node) {
     const { status } = observed;
     if ('unavailable' in status ? status.needsRestart : status.stage !== '')
       return unchanged('the encryption configuration exists');
+    const record = openRotation(observed.identities, 'encryption-keys', node.host);
+    if ('verdict' in record) return record;
     return (
       keyRotationRefusal(observed, node) ??
       change(
@@ -108,10 +136,16 @@ export const k3sEncryptionBegunStep = nodeStep<ObservedEncryption>({
             subject: dangerSubject('encryption-config'),
             survives: true,
             deadlineMs: 60_000,
-            script: ownServerCommand(ownServerOf(node), 'secrets-encrypt', 'enable'),
+            script: recorded(ownServerCommand(ownServerOf(node), 'secrets-encrypt', 'enable'), record),
           },
+          ...record.others,
         ],
-        { after: { status: { unavailable: 'the server must be restarted', needsRestart: true } } },
+        {
+          after: {
+            status: { unavailable: 'the server must be restarted', needsRestart: true },
+            identities: record.identities,
+          },
+        },
       )
     );
   },
@@ -120,23 +154,21 @@ export const k3sEncryptionBegunStep = nodeStep<ObservedEncryption>({
 export const k3sEncryptionAgreedStep = nodeStep({
   name: 'k3s_encryption_agreed',
   nodeEffect: 'live',
-  summary: 'Waits until all servers have the same keys for encrypting Secrets.',
+  summary:
+    'Waits until all servers have the same keys for encrypting Secrets, and closes the rotation in the cluster record.',
   does: hostless('wait for all servers to have the same encryption keys'),
-  look: (node) => ({ status: ask(encryptionStatus(ownServerOf(node))) }),
+  look: (node) => ({ status: ask(encryptionStatus(ownServerOf(node))), identities: askIdentities(node) }),
   plan(observed, node) {
+    const { actions } = closeRotation(observed.identities, 'encryption-keys', node.host);
+    const wait: Action = waitUntil({
+      what: 'all servers to have the same keys',
+      fact: encryptionStatus(ownServerOf(node)),
+      holds: agreement,
+      deadlineMs: node.settings.nodeReadyTimeoutS * 1000,
+    });
+    if (actions.length > 0) return change('the rotation is open', [wait, ...actions]);
     if (agreement(observed.status) === true) return unchanged('all servers have the same keys');
-    return change(
-      'the servers have different keys',
-      [
-        waitUntil({
-          what: 'all servers to have the same keys',
-          fact: encryptionStatus(ownServerOf(node)),
-          holds: agreement,
-          deadlineMs: node.settings.nodeReadyTimeoutS * 1000,
-        }),
-      ],
-      { changesNothing: true },
-    );
+    return change('the servers have different keys', [wait], { changesNothing: true });
   },
 });
 

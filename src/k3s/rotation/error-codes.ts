@@ -98,24 +98,6 @@ export const caExpired = caFileInvalid.variant({
   example: { folder: exampleFolder, name: 'server-ca', validTo: 'Mar  1 09:30:00 2025 GMT' },
 });
 
-export const caRotationInterrupted = declareError('CA_ROTATION_BROKEN_OFF', {
-  explanation:
-    'A CA rotation must be finished before other changes: until then the servers look like two clusters.',
-  message: ({ server }: { server: string }) =>
-    `a CA rotation was interrupted on ${server}, and not all nodes have the new CAs`,
-  fix: 'Finish it: fleet rotate ca. It resumes with the CAs that were already created.',
-  example: { server: 'server1' },
-});
-
-export const otherRotationUnfinished = declareError('ROTATION_UNDER_WAY', {
-  explanation:
-    'A full token contains the hash of the CA, so the token and the CAs cannot be rotated at the same time.',
-  message: ({ other }: { other: 'ca' | 'token' }) =>
-    `fleet rotate ${other} was interrupted, and not every node has the new ${other === 'ca' ? 'CAs' : 'token'}`,
-  fix: ({ other }) => `Finish it first: fleet rotate ${other}.`,
-  example: { other: 'token' },
-});
-
 export const encryptionNotEnabled = declareError('NOT_ENCRYPTED', {
   explanation:
     'The cluster does not encrypt Secrets, so there is no key to rotate, and encryption cannot begin yet.',

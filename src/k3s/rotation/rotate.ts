@@ -1,16 +1,16 @@
 import { resolve } from 'node:path';
-import { FleetError } from '../../core/errors.ts';
+import type { RotationRecord } from '../facts/cluster-record.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { ownServerOf } from '../node/own-server.ts';
+import { admit } from '../operation/admit.ts';
 import { confirmPlaybook } from '../operation/cluster-run.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import type { RunOutcome } from '../operation/run.ts';
-import { queryServers, readyServer } from '../snapshots/server-states.ts';
+import { queryServers, readyServer, type ServerState } from '../snapshots/server-states.ts';
 import { tokenFileOf } from '../snapshots/token-file.ts';
-import { otherRotationUnfinished } from './error-codes.ts';
 import { encryptionStatus } from './facts/encryption.ts';
 
 /** New certificates and keys for every node. */
@@ -30,17 +30,11 @@ export async function rotateToken(
   context: OperationContext,
 ): Promise<RunOutcome & { readonly tokenFile: string }> {
   requireWholeCluster(loaded, 'a node without the new token could not start again');
-  const servers = await queryServers(loaded, context);
-  refuseWhile(
-    'ca',
-    servers.some(({ caRotation }) => caRotation === 'loaded'),
-  );
-  const begun = servers.find(({ rotation }) => rotation !== undefined && rotation !== 'none');
-  const server = begun ?? readyServer(servers);
+  const { server, isLoaded } = await rotatingServer(loaded, 'token', context);
   const tokenFile = tokenFileOf(server, loaded);
   const inputs: OperationInputs = {
     rotate_on: server.host.name,
-    rotate_goes_on: begun?.rotation === 'rotated',
+    rotate_goes_on: isLoaded,
     rotate_note: tokenFile,
   };
   const question = 'Give the cluster a new token, and restart every node with it?';
@@ -56,7 +50,7 @@ export async function rotateEncryptionKeys(
 ): Promise<RunOutcome> {
   requireWholeCluster(loaded, 'all servers must have the same keys');
   const { servers } = loaded.cluster();
-  const ready = readyServer(await queryServers(loaded, context)).host;
+  const ready = (await rotatingServer(loaded, 'encryption-keys', context)).server.host;
   const statuses = await queryHosts(loaded, context, servers, (host) => ({
     status: encryptionStatus(ownServerOf(nodeViewOf(loaded, host))),
   }));
@@ -86,16 +80,11 @@ export async function rotateCa(
   context: OperationContext,
 ): Promise<RunOutcome> {
   requireWholeCluster(loaded, 'a node that does not trust the new CAs could not reconnect');
-  const servers = await queryServers(loaded, context);
-  refuseWhile(
-    'token',
-    servers.some(({ rotation }) => rotation !== undefined && rotation !== 'none'),
-  );
-  const begun = servers.find(({ caRotation }) => caRotation !== undefined && caRotation !== 'none');
+  const { server, isLoaded } = await rotatingServer(loaded, 'ca', context);
   const { path } = options;
   const inputs: OperationInputs = {
-    rotate_on: (begun ?? readyServer(servers)).host.name,
-    rotate_goes_on: begun?.caRotation === 'loaded',
+    rotate_on: server.host.name,
+    rotate_goes_on: isLoaded,
     rotate_ca_path: path === undefined ? undefined : resolve(path),
   };
   const question =
@@ -114,7 +103,18 @@ function requireWholeCluster(loaded: LoadedCluster, reason: string): void {
   refuseLimit(loaded, { operation: 'rotate', reason });
 }
 
-/** A full token contains the hash of the CA, so only one of the two may change at a time. */
-function refuseWhile(other: 'ca' | 'token', isUnderWay: boolean): void {
-  if (isUnderWay) throw new FleetError(otherRotationUnfinished({ other }));
+/** The server of an interrupted rotation, or else a ready one. @throws FleetError during another operation */
+async function rotatingServer(
+  loaded: LoadedCluster,
+  of: RotationRecord['of'],
+  context: OperationContext,
+): Promise<{ readonly server: ServerState; readonly isLoaded: boolean }> {
+  const { servers, identity } = await queryServers(loaded, context);
+  admit(`rotate ${of}`, identity);
+  const { rotation } = identity.shared.operation;
+  const begun = servers.find(({ host, standing }) => host.name === rotation?.on && standing === 'current');
+  return {
+    server: begun ?? readyServer(servers),
+    isLoaded: begun !== undefined && rotation?.phase === 'loaded',
+  };
 }

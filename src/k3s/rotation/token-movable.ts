@@ -3,13 +3,14 @@ import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { ask, askOn } from '../../engine/fact.ts';
 import { refuse, unchanged } from '../../engine/step.ts';
 import { serverData } from '../facts/server-data.ts';
-import { tokenRotation } from '../facts/token-rotation.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation, inDataFolder } from '../node/queries.ts';
+import { askIdentities } from '../node/record-writes.ts';
 import { overridingTokens, writtenTokens } from '../node/written-token.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configPath } from '../rules/paths.ts';
+import { phaseOn } from './rotation-record.ts';
 
 const args = argumentsOf(['from'], {
   from: text('The server that creates the new token, or has created it.'),
@@ -32,12 +33,12 @@ export const k3sTokenMovableStep = k3sStep({
       there: askInstallation(node),
       config: ask(contentOf(configPath)),
       source: askOn(from, inDataFolder(node, serverData)(from)),
-      rotation: askOn(from, inDataFolder(node, tokenRotation)(from)),
+      identities: askIdentities(node),
     };
   },
-  plan(observed, { full }, host) {
+  plan(observed, { from, full }, host) {
     const { token } = observed.source;
-    const isMade = observed.rotation === 'rotated' && token !== undefined;
+    const isMade = phaseOn(observed.identities, 'token', from) === 'loaded' && token !== undefined;
     const node = k3sNode(host);
     const held = [
       ...writtenTokens(node, observed.config.text),

@@ -3,7 +3,7 @@ import { fileUnreadable } from '../../core/error-codes.ts';
 import { listed } from '../../core/words.ts';
 import { apiVipFix } from './api-vip-fix.ts';
 import { exampleMinor, exampleVersion } from './example-version.ts';
-import { renameServerFolder } from './recovery-advice.ts';
+import { chooseCluster } from './recovery-advice.ts';
 
 export const versionMalformed = declareError('K3S_VERSION_FORM', {
   explanation: `A k3s version is none of the three forms: a release such as ${exampleVersion}, a minor version such as "${exampleMinor}", or a channel.`,
@@ -177,9 +177,6 @@ export const inventoryTokenDiffers = tokenDiffers.variant({
 });
 
 type Servers = readonly string[];
-
-/** Neither the size of a cluster nor its place in the inventory shows that it is the wanted one. */
-const chooseCluster = `Find the cluster that has your workloads, with sudo k3s kubectl get pods -A on each server. Take the other servers out of the inventory. Or let them join it: stop k3s on them, ${renameServerFolder}, and run fleet up. Their old datastore and their volumes stay on the disk.`;
 
 export const twoClusters = declareError('TWO_CLUSTERS', {
   explanation:

@@ -113,7 +113,7 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
   ],
   settings: [
     ['k3s.yaml', 'kubeconfig'],
-    ['k3s.env k3s-agent.env fleet-kubelet.yaml', 'file'],
+    ['k3s.env k3s-agent.env fleet-kubelet.yaml fleet-cluster.json fleet-guard.sh', 'file'],
     ['config.yaml', 'config'],
     ['config.yaml.d', 'drop_ins'],
     ['registries.yaml', 'recorded'],
@@ -143,7 +143,7 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
   server: [
     ...credentials,
     ['db', 'db'],
-    ['db-before-restore-* db.fleet-next', 'old_db'],
+    ['db-before-restore-* db-discarded-* db.fleet-next', 'old_db'],
     [`tls-${unixTime}`, 'tls'],
     ['etc', 'server_etc'],
     ['manifests', 'manifests'],

@@ -23,7 +23,7 @@ export interface LogCause {
   readonly setting?: string;
   /** k3s will exit for this reason at every start. */
   readonly final: boolean;
-  /** The error may clear by itself, because another host is still starting. */
+  /** The error may clear by itself, because another host is still starting, or a disk is being mounted. */
   readonly passes?: true;
   /** k3s repeats the error until a setting or the cluster changes. */
   readonly stays?: true;
@@ -32,6 +32,13 @@ export interface LogCause {
 }
 
 export const logCauses: readonly LogCause[] = [
+  {
+    line: /^fleet-guard: /,
+    cause: "fleet's start guard protects the data of the cluster",
+    advice: '`fleet status` names the way out',
+    final: false,
+    passes: true,
+  },
   {
     // k3s has checked its token before. A server that starts refuses every request for some seconds: "not authorized".
     line: /Waiting to retrieve etcd cluster member list/,

@@ -8,6 +8,8 @@ export const configPath = `${configFolder}/config.yaml`;
 export const fleetConfigPath = `${configFolder}/config.yaml.d/90-fleet.yaml`;
 /** Keeps the Node name of a renamed host. Separate from `fleetConfigPath`, because a rollback must not remove it. */
 export const nodeNamePath = `${configFolder}/config.yaml.d/91-fleet-node-name.yaml`;
+/** Not in the data directory, whose disk may be missing. k3s' uninstall script deletes it. */
+export const clusterRecordPath = `${configFolder}/fleet-cluster.json`;
 export const kubeletFolder = '/var/lib/kubelet';
 export const registriesPath = `${configFolder}/registries.yaml`;
 export const kubeconfigPath = `${configFolder}/k3s.yaml`;

@@ -29,6 +29,9 @@ export const restoreAdvice =
 
 export const renameServerFolder = `rename the directory "server" in the data directory (by default ${defaultDataFolder})`;
 
+/** Neither the size of a cluster nor its place in the inventory shows that it is the wanted one. */
+export const chooseCluster = `Find the cluster that has your workloads, with sudo k3s kubectl get pods -A on each server. Take the other servers out of the inventory. Or let them join it: stop k3s on them, ${renameServerFolder}, and run fleet up. Their old datastore and their volumes stay on the disk.`;
+
 /** @param logged begins with the paths of the files */
 export function newerFilesAdvice({ host }: AdvisedNode, logged: string): string {
   const files = logged.replace(/ newer than datastore.*/s, '').split(', ');

@@ -1,4 +1,5 @@
 import { usageError } from '../../core/errors.ts';
+import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
@@ -16,7 +17,8 @@ export async function deleteSnapshot(
   context: OperationContext,
 ): Promise<RunOutcome> {
   const { name } = options;
-  const servers = await queryServers(loaded, context);
+  const { servers, identity } = await queryServers(loaded, context);
+  admit('read', identity, context);
   const onDisk = serversWith(servers, name);
   const listing = servers.filter(
     ({ stored, node }) => commandsUseObjectStore(node) && stored.some((file) => file.name === name),

@@ -9,12 +9,14 @@ import { makeFolder } from '../../core/make-folder.ts';
 import type { ShellScript } from '../../core/shell.ts';
 import { saveFile } from '../../engine/actions/save.ts';
 import type { HostSession } from '../../engine/hosts/host-session.ts';
+import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { withHostQueries } from '../operation/query-hosts.ts';
 import { fetchDeadlineMs, type SnapshotSource, sourceOf } from './download-source.ts';
-import { snapshotDownloadDamaged } from './error-codes.ts';
-import { tokenAt } from './facts/old-tokens.ts';
+import { snapshotDownloadDamaged, snapshotTokenNotKept } from './error-codes.ts';
+import { inspectFile } from './inspect.ts';
+import { knownTokens, tokenThatOpens } from './restore-token.ts';
 import { sealFrom, sealToken, type TokenKeys, tokenSuffix } from './sealed-token.ts';
 import { queryServers, refuseWithoutSnapshots } from './server-states.ts';
 
@@ -25,25 +27,29 @@ export interface DownloadOptions extends TokenKeys {
   readonly withoutToken?: boolean;
 }
 
-/** Downloads a snapshot, verifies its checksum, and writes its encrypted token beside it. */
+/** Downloads a snapshot, verifies its checksum, and writes the token that opens it beside it, encrypted. */
 export async function downloadSnapshot(
   loaded: LoadedCluster,
   options: DownloadOptions,
   context: OperationContext,
 ): Promise<{ readonly path: string; readonly tokenFile: string | undefined }> {
   const { name, directory = '.' } = options;
-  const servers = await queryServers(loaded, context);
-  refuseWithoutSnapshots(servers);
+  const states = await queryServers(loaded, context);
+  const { servers } = states;
+  refuseWithoutSnapshots(states);
+  admit('read', states.identity, context);
   const { holder, at, from } = await sourceOf(loaded, servers, name, context);
   const path = join(directory, name);
-  const token = tokenAt(holder.oldTokens, at) ?? holder.data?.token;
+  const tokens = knownTokens(holder, servers, at);
   // Ask for the passphrase before the long transfer.
-  const seal = options.withoutToken || token === undefined ? undefined : await sealFrom(options);
+  const seal = options.withoutToken || tokens.length === 0 ? undefined : await sealFrom(options);
   makeFolder(directory, 0o700);
   await withHostQueries(loaded, context, { asRoot: true }, (query) =>
     fetchFile(query.session(holder.host.name), from, path),
   );
-  if (token === undefined || seal === undefined) return { path, tokenFile: undefined };
+  if (seal === undefined) return { path, tokenFile: undefined };
+  const token = tokenThatOpens(await inspectFile(name, path), tokens);
+  if (token === undefined) throw new FleetError(snapshotTokenNotKept({ path }));
   const tokenFile = `${path}${tokenSuffix}`;
   await saveFile({ kind: 'save', path: tokenFile, content: await sealToken(token, seal), mode: '0600' });
   return { path, tokenFile };

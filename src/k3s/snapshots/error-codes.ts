@@ -276,6 +276,13 @@ export const snapshotTokenDiffers = declareError('SNAPSHOT_TOKEN', {
   example: { snapshot: exampleSnapshot },
 });
 
+export const snapshotTokenNotKept = snapshotTokenDiffers.variant({
+  message: ({ path }: { path: string }) =>
+    `${oneLine(path)} was downloaded, but no reachable server has the token that it was made with`,
+  fix: 'Bring the other servers back, and run this again. If you have that token yourself, add --without-token.',
+  example: { path: exampleSnapshot },
+});
+
 export const snapshotUnverified = declareError('SNAPSHOT_UNVERIFIED', {
   explanation:
     'fleet cannot read the snapshot, so its checksum, version and token are unknown. A restore only warns, and a rollback is refused.',
@@ -338,10 +345,11 @@ export const noInterruptedRestore = declareError('NOTHING_TO_TAKE_BACK', {
 });
 
 export const snapshotAlreadyRestored = noInterruptedRestore.variant({
-  message: ({ snapshot }: { snapshot: string }) =>
-    `${snapshot} is restored already, and only the other nodes are missing`,
-  fix: ({ snapshot }) => `Finish it first: fleet snapshot restore ${snapshot}`,
-  example: { snapshot: exampleSnapshot },
+  message: ({ snapshot }: { snapshot: string; phase: string }) =>
+    `${snapshot} has replaced the database already`,
+  fix: ({ snapshot, phase }) =>
+    `Finish the restore: \`fleet ${phase === 'started' ? 'up' : `snapshot restore ${oneLine(quote(snapshot))}`}\`. To undo it, restore the snapshot before-restore-… (fleet snapshot ls).`,
+  example: { snapshot: exampleSnapshot, phase: 'restored' },
 });
 
 export const snapshotTokenUnknown = declareError('NO_TOKEN', {

@@ -19,7 +19,7 @@ import type { RestoreTarget } from './restore-target.ts';
 import { bootstrapKey, type InspectedSnapshot, newerComponent } from './rules/snapshot-content.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
-type Inspection = InspectedSnapshot | { readonly unreadable: string };
+export type Inspection = InspectedSnapshot | { readonly unreadable: string };
 
 /** Reads the whole snapshot where it is, and changes nothing. k3s may reach an object store that fleet cannot read. */
 export async function inspectSnapshot(
@@ -42,7 +42,7 @@ export async function inspectSnapshot(
   });
 }
 
-function inspectFile(snapshot: string, path: string): Promise<InspectedSnapshot> {
+export function inspectFile(snapshot: string, path: string): Promise<InspectedSnapshot> {
   return inspectStream(snapshot, createReadStream(path)).catch((cause: unknown) => {
     throw new FleetError({
       ...sourceUnreadable({ path, reason: whyFailed(cause) }),

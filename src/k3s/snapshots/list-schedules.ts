@@ -1,5 +1,6 @@
 import type { FleetError, Problem } from '../../core/errors.ts';
 import { k3sSetting } from '../node/written-settings.ts';
+import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
@@ -38,8 +39,10 @@ export async function listSchedules(
   readonly warnings: readonly Problem[];
   readonly errors: readonly FleetError[];
 }> {
-  const servers = await queryServers(loaded, context);
-  refuseWithoutSnapshots(servers);
+  const states = await queryServers(loaded, context);
+  const { servers } = states;
+  refuseWithoutSnapshots(states);
+  admit('read', states.identity, context);
   const scheduled = servers.flatMap(({ host, node, failed }) =>
     failed === undefined && scheduleFailureOf(node) !== undefined ? host : [],
   );

@@ -1,4 +1,5 @@
 import type { FleetError } from '../../core/errors.ts';
+import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
@@ -19,8 +20,10 @@ export async function listSnapshots(
   loaded: LoadedCluster,
   context: OperationContext,
 ): Promise<{ readonly snapshots: readonly ListedSnapshot[]; readonly errors: readonly FleetError[] }> {
-  const servers = await queryServers(loaded, context);
-  refuseWithoutSnapshots(servers);
+  const states = await queryServers(loaded, context);
+  const { servers } = states;
+  refuseWithoutSnapshots(states);
+  admit('read', states.identity, context);
   const contents = await snapshotContentsOn(loaded, servers, context);
   return {
     snapshots: snapshotsOn(servers).map((one) => ({

@@ -3,19 +3,15 @@ import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
-import {
-  asideFolder,
-  nextDatabase,
-  type RestoreState,
-  restoreState,
-  sharedBootstrapFiles,
-} from '../facts/restore-state.ts';
+import { asideFolder, type RestoreState, restoreState } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askServerData, askService } from '../node/queries.ts';
-import { endMove, serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
-import { refuseUnlessStopped } from './restore-stopped.ts';
+import { askIdentities } from '../node/record-writes.ts';
+import { emptyServer, serverDataFunctions } from '../node/set-aside.ts';
+import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
+import { hasRestoredData, refuseUnlessStopped } from './restore-stopped.ts';
 
 const args = argumentsOf(['stamp'], {
   stamp: text('The suffix of the directory that receives the database: `server/db-before-restore-STAMP`.'),
@@ -25,6 +21,7 @@ interface Observed {
   readonly service: InUse;
   readonly state: RestoreState;
   readonly data: ServerData;
+  readonly identities: ObservedIdentities;
 }
 
 /**
@@ -47,16 +44,21 @@ export const k3sRestoreAsideStep = k3sStep<typeof args, Observed>({
       service: askService(node),
       state: ask(restoreState(node.settings.k3sServerLocation)),
       data: askServerData(node),
+      identities: askIdentities(node),
     };
   },
   plan(observed, args, host): Plan<Observed> {
     const folder = k3sNode(host).settings.k3sServerLocation;
-    if (observed.state.movedAside.includes(args.stamp)) return unchanged('its database was moved aside');
-    if (observed.data.datastore === 'none') return unchanged('it has no database');
+    const { state, identities } = observed;
+    if (hasRestoredData(identifyCluster(identities), host.name))
+      return unchanged('it joins the restored database');
+    if (!state.hasData && state.isHalfMoved !== true)
+      return unchanged(
+        state.movedAside.includes(args.stamp) ? 'its database was moved aside' : 'it has no database',
+      );
     const running = observed.service.state === 'absent' ? undefined : refuseUnlessStopped(observed.service);
     if (running !== undefined) return running;
     const aside = asideFolder(folder, args.stamp);
-    const next = nextDatabase(folder);
     return change(
       `its database is not the restored one; it is kept as ${aside}`,
       [
@@ -68,22 +70,17 @@ export const k3sRestoreAsideStep = k3sStep<typeof args, Observed>({
           survives: true,
           script: sh`${serverDataFunctions}
 set -e; umask 077; aside=${aside}
-[ -d "$aside" ] || mkdir -p ${next}
-if [ -d ${next} ]; then
-  set_aside database ${folder}/server/db "$aside"
-  ${setAsideFromServer(folder, sharedBootstrapFiles)}
-fi
-${endMove(folder)}
+${emptyServer(folder)}
 sync`,
         },
       ],
       {
-        touches: ['k3s:snapshots:*', 'k3s:ca-rotation:*', 'k3s:token-rotation:*'],
+        touches: ['k3s:snapshots:*', 'k3s:ca-rotation:*', 'k3s:old-tokens:*'],
         after: {
           state: {
-            pending: observed.state.pending,
-            movedAside: [...observed.state.movedAside, args.stamp],
-            keptFolders: [...observed.state.keptFolders, aside],
+            movedAside: [...state.movedAside, args.stamp],
+            keptFolders: [...state.keptFolders, aside],
+            hasData: false,
           },
           data: { datastore: 'none', token: undefined, running: observed.data.running },
         },

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { posix } from 'node:path';
 import { type Content, digestOf } from '../../ansible/facts/file.ts';
 import { argumentsOf, flag, list, text } from '../../ansible/steps/arguments.ts';
@@ -7,19 +8,17 @@ import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askControl, type ControlFact } from '../../engine/fact.ts';
 import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { localFile } from '../../engine/transfer/local-file.ts';
+import type { RestoreRecord } from '../facts/cluster-record.ts';
 import type { Installation } from '../facts/installation.ts';
-import {
-  markerLines,
-  type PendingRestore,
-  type RestoreState,
-  restoreMarker,
-  restoreState,
-} from '../facts/restore-state.ts';
 import { writtenRecord } from '../facts/written-files.ts';
+import { admission } from '../history/operation-table.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation } from '../node/queries.ts';
-import { makeFolder, rootFile } from '../node/root-files.ts';
+import { askIdentities, writeRecords } from '../node/record-writes.ts';
+import { makeFolder } from '../node/root-files.ts';
+import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
+import { withOperation } from '../planner/desired-records.ts';
 import { fleetFolder } from '../rules/paths.ts';
 import { snapshotNotInDirectory } from './error-codes.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
@@ -44,6 +43,12 @@ function localSnapshot(path: string): ControlFact<LocalSnapshot> {
   };
 }
 
+const newGeneration: ControlFact<string> = {
+  key: 'k3s:new-generation',
+  read: async () => randomBytes(6).toString('hex'),
+  lasts: 'run',
+};
+
 const args = argumentsOf(['snapshot', 'stamp'], {
   snapshot: text('The name of the snapshot in the snapshot directory of the server.'),
   file: text('A file of the control node that is first copied there under that name.'),
@@ -56,7 +61,8 @@ const args = argumentsOf(['snapshot', 'stamp'], {
 });
 
 interface Observed {
-  readonly state: RestoreState;
+  readonly identities: ObservedIdentities;
+  readonly generation: string;
   readonly there: Installation;
   readonly snapshots: SnapshotFolder;
   readonly local?: LocalSnapshot | undefined;
@@ -67,15 +73,17 @@ interface Observed {
 export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
   name: 'k3s_restore_begin',
   nodeEffect: 'live',
+  k3s: { opens: 'restore' },
   summary:
-    'The server has the snapshot, and a marker shows that its restore has begun, until `k3s_restore_end`.',
+    'The server has the snapshot, and the cluster record of every server has the open restore, until `k3s_restore_end`.',
   does: ({ snapshot }) => (snapshot ? `begin the restore of ${snapshot}` : 'begin the restore'),
   args,
   examples: ['- k3s_restore_begin: {snapshot: nightly-server-1-1763682000, stamp: 20261121-003000}\n'],
   look(args, host) {
     const node = k3sNode(host);
     return {
-      state: ask(restoreState(node.settings.k3sServerLocation)),
+      identities: askIdentities(node),
+      generation: askControl(newGeneration),
       there: askInstallation(node),
       snapshots: ask(snapshotFolder(snapshotFolderOf(node))),
       ...(args.file === undefined
@@ -88,7 +96,10 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
   },
   plan(observed, args, host): Plan<Observed> {
     const { k3sServerLocation } = k3sNode(host).settings;
-    const { pending } = observed.state;
+    const identity = identifyCluster(observed.identities);
+    const { refusal } = admission('restore', identity);
+    if (refusal !== undefined) return refuseWith(refusal);
+    const { restore: open, rollback } = identity.shared.operation;
     if (observed.there.args === undefined && args.empty !== true) {
       return refuse('k3s is not installed', 'Install it: fleet up. Then restore.');
     }
@@ -100,16 +111,27 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
         snapshotNotInDirectory({ name: args.snapshot, directory: observed.snapshots.folder }),
       );
     }
-    if (isThere && pending?.stamp === args.stamp && pending.snapshot === args.snapshot) {
-      return unchanged(`the restore of ${args.snapshot} has begun`);
-    }
-    const begun: PendingRestore = {
+    const continues =
+      isThere && open?.stamp === args.stamp && open.snapshot === args.snapshot && open.on === host.name;
+    const begun: RestoreRecord = {
+      phase: 'begun',
       stamp: args.stamp,
       snapshot: args.snapshot,
-      phase: 'begun',
+      on: host.name,
+      generation: observed.generation,
       ...(args.empty === true ? { isOnEmpty: true } : {}),
+      ...(open?.stamp === args.stamp && open.isHalfReset ? { isHalfReset: true } : {}),
     };
-    const write = rootFile(restoreMarker(k3sServerLocation), `${markerLines(begun).join('\n')}\n`);
+    // Once the restore of a rollback has started k3s, nothing is left of the rollback to finish or to abandon.
+    const changes = { restore: begun, rollback: open?.phase === 'started' ? undefined : rollback };
+    const { actions, identities } = writeRecords(
+      continues ? identity : withOperation(identity, changes),
+      host.name,
+    );
+    const [write, ...writes] = actions;
+    const isRecorded = observed.identities.get(host.name)?.record?.operation.restore?.stamp === args.stamp;
+    if (write === undefined || (continues && isRecorded))
+      return unchanged(`the restore of ${args.snapshot} has begun`);
     const [first = write, ...rest] = [
       // All users need the programs that k3s unpacks into its data directory.
       ...(args.empty === true
@@ -119,15 +141,13 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
         ? []
         : upload(args.file, observed.snapshots.folder, args.snapshot)),
       write,
+      ...writes,
     ];
     return change(`${args.snapshot} is to be restored`, [first, ...rest], {
       dangers: [laterChangesLost(args.snapshot), ...goneNodesDeleted(args.gone)],
       after: {
         ...(observed.local === undefined ? {} : { copy: { sha256: observed.local.sha256 } }),
-        state: {
-          ...observed.state,
-          pending: begun,
-        },
+        identities,
         snapshots: {
           ...observed.snapshots,
           files: [

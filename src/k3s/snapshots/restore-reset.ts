@@ -1,23 +1,19 @@
 import { posix } from 'node:path';
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
-import { ask } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
-import {
-  markerLines,
-  type RestoreState,
-  restoreMarker,
-  restoreState,
-  rotationFiles,
-} from '../facts/restore-state.ts';
+import { asideFolder, credentialFiles } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation, askServersData, askService } from '../node/queries.ts';
+import { askIdentities, ownRecordScript, writeRecords } from '../node/record-writes.ts';
+import { copyCredentialsBack, emptyServer, serverDataFunctions } from '../node/set-aside.ts';
+import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
+import { withOperation } from '../planner/desired-records.ts';
 import { binaryPath } from '../rules/paths.ts';
-import { oldTokensFolder } from './facts/old-tokens.ts';
 import { laterChangesLost } from './restore-begin.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
 import { snapshotFolderOf, usesObjectStore } from './snapshot-folder.ts';
@@ -58,7 +54,7 @@ const args = argumentsOf(['snapshot', 'stamp'], {
 });
 
 interface Observed {
-  readonly state: RestoreState;
+  readonly identities: ObservedIdentities;
   readonly there: Installation;
   readonly service: InUse;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
@@ -70,26 +66,27 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
   name: 'k3s_restore_reset',
   nodeEffect: 'restart',
   summary:
-    'The etcd of this server contains the data of the snapshot, with this server as its only member. k3s keeps the old database as server/db/etcd-old-TIME.',
+    'The etcd of this server contains the data of the snapshot, with this server as its only member. The old database is kept as server/db-before-restore-STAMP, with its CAs, credentials and token.',
   does: ({ snapshot }) => (snapshot ? `restore etcd from ${snapshot}` : 'restore etcd'),
   args,
   examples: ['- k3s_restore_reset: {snapshot: nightly-server-1-1763682000, stamp: 20261121-003000}\n'],
   look(_args, host) {
     const node = k3sNode(host);
     return {
-      state: ask(restoreState(node.settings.k3sServerLocation)),
+      identities: askIdentities(node),
       there: askInstallation(node),
       service: askService(node),
       servers: askServersData(node),
     };
   },
   plan(observed, args, host): Plan<Observed> {
-    const { pending } = observed.state;
-    if (pending?.stamp === args.stamp && pending.phase === 'reset')
-      return unchanged('its database is restored');
-    if (pending?.stamp !== args.stamp) {
+    const identity = identifyCluster(observed.identities);
+    const { restore } = identity.shared.operation;
+    if (restore?.stamp !== args.stamp || restore.on !== host.name) {
       return refuse('this restore has not begun here', 'Put the step k3s_restore_begin before this one.');
     }
+    if (restore.phase !== 'begun') return unchanged('its database is restored');
+    const done = withOperation(identity, { restore: { ...restore, phase: 'restored' } });
     const running = refuseUnlessStopped(observed.service);
     if (running !== undefined) return running;
     const others = [...observed.servers].filter(
@@ -110,7 +107,7 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
           danger: 'none',
           survives: true,
           deadlineMs: resetDeadlineMs,
-          script: resetScript(observed, args, host),
+          script: resetScript(observed, args, host, ownRecordScript(done, host.name)),
         },
       ],
       {
@@ -120,12 +117,12 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
           'k3s:snapshots:*',
           'k3s:old-tokens:*',
           'k3s:ca-rotation:*',
-          'k3s:token-rotation:*',
+          'k3s:restore:*',
           'file:*',
           'content:*',
         ],
         after: {
-          state: { ...observed.state, pending: { ...pending, phase: 'reset' } },
+          identities: withDatabase(writeRecords(done, host.name).identities, host.name, 'etcd'),
           servers: new Map(
             [...observed.servers].map(([name, data]) => [name, restored(data, name === host.name)]),
           ),
@@ -135,22 +132,33 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
   },
 });
 
+/** For a plan: the servers after this one has got a database. */
+export function withDatabase(
+  identities: ObservedIdentities,
+  host: string,
+  database: 'etcd' | 'sqlite',
+): ObservedIdentities {
+  const own = identities.get(host);
+  return new Map(identities).set(host, own && { ...own, database });
+}
+
 function restored(data: ServerData | undefined, isOwn: boolean): ServerData | undefined {
   return isOwn && data !== undefined ? { ...data, datastore: 'etcd' } : data;
 }
 
 /**
- * k3s reads the same config files as in the service, and the token from the environment file. If the reset fails, the
- * script moves back the database that k3s moved in this attempt.
+ * k3s reads the same config files as in the service, and the token from the environment file.
+ * Each attempt begins without a database, and with the credentials from before the restore.
+ * @param recordSuccess is part of the job, which may outlive the run
  */
 function resetScript(
   observed: Observed,
   args: { readonly snapshot: string; readonly stored?: boolean; readonly stamp: string },
   host: HostView,
+  recordSuccess: ShellScript,
 ): ShellScript {
   const node = k3sNode(host);
-  const folder = `${node.settings.k3sServerLocation}/server`;
-  const marker = restoreMarker(node.settings.k3sServerLocation);
+  const folder = node.settings.k3sServerLocation;
   const { path, before, after } = snapshotPath(args.snapshot, args.stored === true, snapshotFolderOf(node));
   const words = [
     ...(observed.there.args ?? ['server']),
@@ -160,31 +168,27 @@ function resetScript(
     `--cluster-reset-restore-path=${path}`,
     ...(args.stored !== true && usesObjectStore(node) ? ['--etcd-s3=false'] : []),
   ];
-  return sh`umask 077
-if [ -r ${observed.there.envPath} ]; then set -a; . ${observed.there.envPath}; set +a; fi
-# k3s refuses to start with a tombstone and no server to join, also for a restore.
-rm -f ${`${folder}/db/reset-flag`} ${`${folder}/db/etcd/tombstone`}
+  return sh`${serverDataFunctions}
+set -e; umask 077; aside=${asideFolder(folder, args.stamp)}
+${emptyServer(folder)}
+${copyCredentialsBack(folder, credentialFiles)}
+sync; set +e
 log=/run/fleet/k3s-restore.log; mkdir -p /run/fleet
-before=$(ls -d ${folder}/db/etcd-old-* 2> /dev/null)
-# Snapshots of the time until now open only with the present token.
-old=${oldTokensFolder(node.settings.k3sServerLocation)}; mkdir -p "$old"; old=$old/$(date +%s)
-if [ -r ${folder}/token ]; then cp ${folder}/token "$old"; had=$(cat "$old"); fi
 ${before}
-${binaryPath} ${words} > "$log" 2>&1; code=$?
+(
+  if [ -r ${observed.there.envPath} ]; then set -a; . ${observed.there.envPath}; set +a; fi
+  exec ${binaryPath} ${words}
+) > "$log" 2>&1; code=$?
 ${after}
-if [ "$code" = 0 ]; then
-  if [ "\${K3S_TOKEN##*:}" = "\${had##*:}" ]; then rm -f "$old"; fi
-  for name in ${[...rotationFiles]}; do
-    if [ -e ${folder}/"$name" ]; then mv ${folder}/"$name" ${folder}/"$name"-before-restore-${args.stamp}; fi
-  done
-  printf '%s\n' ${markerLines({ ...observed.state.pending, stamp: args.stamp, snapshot: args.snapshot, phase: 'reset' })} > ${marker}.new && sync && mv ${marker}.new ${marker} && rm -f "$log"
-else
-  rm -f "$old"
-  for database in ${folder}/db/etcd-old-*; do
-    if [ -d "$database" ] && ! printf '%s\n' "$before" | grep -qxF "$database"; then rm -rf ${folder}/db/etcd; mv "$database" ${folder}/db/etcd; fi
-  done
+# k3s renames the directory in which it has just put the name of the new member.
+for renamed in ${folder}/server/db/etcd-old-*; do
+  if [ ! -L "$renamed" ] && [ "$(ls -A "$renamed" 2> /dev/null)" = name ]; then rm -r "$renamed"; fi
+done
+if [ "$code" != 0 ]; then
   tail -n 8 "$log" >&2; rm -f "$log"
   echo 'Nothing is lost: restore another snapshot, or go back with: fleet snapshot restore --back' >&2
   exit "$code"
-fi`;
+fi
+rm -f "$log"; sync
+${recordSuccess}`;
 }

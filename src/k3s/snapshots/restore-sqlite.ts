@@ -4,22 +4,18 @@ import { sh } from '../../core/shell.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
-import {
-  asideFolder,
-  markerLines,
-  type RestoreState,
-  restoreMarker,
-  restoreState,
-  sharedBootstrapFiles,
-} from '../facts/restore-state.ts';
+import { asideFolder, type RestoreState, restoreState } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askServerData, askService } from '../node/queries.ts';
-import { serverDataFunctions, setAsideFromServer } from '../node/set-aside.ts';
+import { askIdentities, ownRecordScript, writeRecords } from '../node/record-writes.ts';
+import { copyCredentialsBack, emptyServer, serverDataFunctions } from '../node/set-aside.ts';
+import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
+import { withOperation } from '../planner/desired-records.ts';
 import { serverHasNoToken } from './error-codes.ts';
-import { oldTokensFolder } from './facts/old-tokens.ts';
 import { laterChangesLost } from './restore-begin.ts';
+import { withDatabase } from './restore-reset.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
 import { bootstrapKey } from './rules/snapshot-content.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
@@ -38,7 +34,10 @@ function unpackedFolder(dataFolder: string): string {
 }
 
 /** Runs before k3s is stopped, so that a damaged snapshot, a wrong token or a full disk causes no downtime. */
-export const k3sRestoreUnpackedStep = k3sStep<typeof unpackArgs, { state: RestoreState; data: ServerData }>({
+export const k3sRestoreUnpackedStep = k3sStep<
+  typeof unpackArgs,
+  Omit<Observed, 'service'> & { state: RestoreState }
+>({
   name: 'k3s_restore_unpacked',
   nodeEffect: 'live',
   summary: 'A SQLite snapshot is unpacked next to the database. Its checksums and its token are verified.',
@@ -47,15 +46,25 @@ export const k3sRestoreUnpackedStep = k3sStep<typeof unpackArgs, { state: Restor
   examples: ['- k3s_restore_unpacked: {snapshot: nightly-server-1-1763682000.sqlite.tar}\n'],
   look(_args, host) {
     const node = k3sNode(host);
-    return { state: ask(restoreState(node.settings.k3sServerLocation)), data: askServerData(node) };
+    return {
+      state: ask(restoreState(node.settings.k3sServerLocation)),
+      data: askServerData(node),
+      identities: askIdentities(node),
+    };
   },
   plan(observed, args, host) {
     const node = k3sNode(host);
     const data = node.settings.k3sServerLocation;
-    if (observed.state.pending?.phase === 'reset') return unchanged('its database is restored');
-    const { pending, movedAside } = observed.state;
-    // The marker stays while the server has no database, so that `fleet up` does not create an empty one.
-    const isBegun = pending !== undefined && movedAside.includes(pending.stamp);
+    const identity = identifyCluster(observed.identities);
+    const { restore } = identity.shared.operation;
+    if (restore !== undefined && restore.phase !== 'begun') return unchanged('its database is restored');
+    // The restore stays open while the server has no database.
+    const isBegun =
+      restore !== undefined &&
+      (observed.state.movedAside.includes(restore.stamp) || observed.state.isHalfMoved);
+    const close = isBegun
+      ? sh`:`
+      : ownRecordScript(withOperation(identity, { restore: undefined }), host.name);
     const token = args.token ?? observed.data.token;
     if (token === undefined) return refuseWith(serverHasNoToken());
     return change(
@@ -71,7 +80,10 @@ export const k3sRestoreUnpackedStep = k3sStep<typeof unpackArgs, { state: Restor
 umask 077
 work=${unpackedFolder(data)} file=${posix.join(snapshotFolderOf(node), args.snapshot)}
 trap 'exit 1' HUP INT PIPE TERM
-failed() { rm -rf "$work" ${isBegun ? [] : [restoreMarker(data)]}; echo "$1. "${isBegun ? 'Restore another snapshot, or go back with: fleet snapshot restore --back' : 'Nothing was changed.'} >&2; exit 1; }
+close_restore() (
+${close}
+)
+failed() { rm -rf "$work"; close_restore; echo "$1. "${isBegun ? 'Restore another snapshot, or go back with: fleet snapshot restore --back' : 'Nothing was changed.'} >&2; exit 1; }
 [ -r "$file" ] || failed "$file cannot be read"
 rm -rf "$work"; mkdir -p "$work" && cd "$work" || failed 'There is no place for it'
 case $(od -An -tx1 -N 2 "$file") in
@@ -103,7 +115,7 @@ const restoreArgs = argumentsOf(['snapshot', 'stamp'], {
 });
 
 interface Observed {
-  readonly state: RestoreState;
+  readonly identities: ObservedIdentities;
   readonly service: InUse;
   readonly data: ServerData;
 }
@@ -121,22 +133,22 @@ export const k3sRestoreSqliteStep = k3sStep<typeof restoreArgs, Observed>({
   look(_args, host) {
     const node = k3sNode(host);
     return {
-      state: ask(restoreState(node.settings.k3sServerLocation)),
+      identities: askIdentities(node),
       service: askService(node),
       data: askServerData(node),
     };
   },
   plan(observed, args, host): Plan<Observed> {
     const folder = k3sNode(host).settings.k3sServerLocation;
-    const { pending } = observed.state;
-    if (pending?.stamp === args.stamp && pending.phase === 'reset')
-      return unchanged('its database is restored');
-    if (pending?.stamp !== args.stamp)
+    const identity = identifyCluster(observed.identities);
+    const { restore } = identity.shared.operation;
+    if (restore?.stamp !== args.stamp)
       return refuse('this restore has not begun here', 'Put the step k3s_restore_begin before this one.');
+    if (restore.phase !== 'begun') return unchanged('its database is restored');
     const running = refuseUnlessStopped(observed.service);
     if (running !== undefined) return running;
     const aside = asideFolder(folder, args.stamp);
-    const marker = restoreMarker(folder);
+    const done = withOperation(identity, { restore: { ...restore, phase: 'restored' } });
     return change(
       `its database is replaced by ${args.snapshot}; the old one is kept as ${aside}`,
       [
@@ -144,43 +156,28 @@ export const k3sRestoreSqliteStep = k3sStep<typeof restoreArgs, Observed>({
           kind: 'run',
           what: `put the database of ${args.snapshot} in place`,
           survives: true,
-          // Safe to rerun after an interruption. The old files move to `aside` atomically, so any files found in their place were
-          // created by a k3s that started in the meantime.
           danger: 'none',
           deadlineMs: 900_000,
           script: sh`${serverDataFunctions}
 set -e; umask 077
 server=${folder}/server work=${unpackedFolder(folder)} aside=${aside}
 [ -f "$work/state.db" ] || { echo "$work has no database" >&2; exit 1; }
-mkdir -p "$server/db"; set_aside database "$server/db" "$aside"; mkdir -p "$server/db"
+${emptyServer(folder)}
+mkdir -p "$server/db"
 # Older releases of fleet moved them with the database.
 if [ -d "$aside/snapshots" ]; then mv "$aside/snapshots" "$server/db/"; fi
-${setAsideFromServer(
-  folder,
-  sharedBootstrapFiles.filter((name) => name !== 'token'),
-)}
 # k3s starts with this token, unless its settings have one.
-if [ ! -e "$aside/token" ] && [ -e "$server/token" ]; then cp -p "$server/token" "$aside/.fleet-token~"; mv "$aside/.fleet-token~" "$aside/token"; fi
-# Snapshots of the time until now open only with that token.
-old=${oldTokensFolder(folder)}
-if [ -e "$aside/token" ]; then mkdir -p "$old"; cp "$aside/token" "$old/$(date +%s)"; fi
-copy_own database "$work" "$server/db"
-printf '%s\n' ${markerLines({ ...pending, snapshot: args.snapshot, phase: 'reset' })} > ${marker}.new; sync; mv ${marker}.new ${marker}
-rm -rf "$work"
-# A new machine had nothing to keep.
-rmdir "$aside" 2> /dev/null || true`,
+${copyCredentialsBack(folder, ['token'])}
+copy_own database "$work" "$server/db"; sync
+${ownRecordScript(done, host.name)}
+rm -rf "$work"`,
         },
       ],
       {
         dangers: [laterChangesLost(args.snapshot)],
-        touches: ['k3s:snapshots:*', 'file:*', 'content:*'],
+        touches: ['k3s:snapshots:*', 'k3s:restore:*', 'file:*', 'content:*'],
         after: {
-          state: {
-            ...observed.state,
-            pending: { ...pending, phase: 'reset' },
-            movedAside: [...observed.state.movedAside, args.stamp],
-            keptFolders: [...observed.state.keptFolders, aside],
-          },
+          identities: withDatabase(writeRecords(done, host.name).identities, host.name, 'sqlite'),
           data: { ...observed.data, datastore: 'sqlite' },
         },
       },

@@ -8,15 +8,19 @@ import { type StartState, startState } from '../facts/start.ts';
 import { observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askService } from '../node/queries.ts';
+import { askIdentities, writeRecords } from '../node/record-writes.ts';
 import { startAction } from '../node/service.ts';
 import { startFailure, withAdvice } from '../node/start-failure.ts';
 import { failsWithK3s } from '../node/start-fault.ts';
 import { stoppedService, waitUnlessBlocked } from '../node/wait-obstacles.ts';
+import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
+import { withRestoreStarted } from '../planner/desired-records.ts';
 import { kubectl, unitName } from '../rules/paths.ts';
 
 interface Observed {
   readonly hostName: NodeIdentity;
   readonly service: InUse;
+  readonly identities: ObservedIdentities;
 }
 
 const refused = 'Node password rejected';
@@ -30,9 +34,13 @@ export const k3sRestoreStartedStep = nodeStep<Observed>({
   name: 'k3s_restore_started',
   nodeEffect: 'live',
   summary:
-    'k3s starts with the restored database. The restored node passwords are deleted, because machines that were replaced since the snapshot have new passwords.',
+    'k3s starts with the restored database, which begins a new generation of the cluster. The restored node passwords are deleted, because machines that were replaced since the snapshot have new passwords.',
   does: 'start k3s with the restored data',
-  look: (node) => ({ hostName: askIdentity(node), service: askService(node) }),
+  look: (node) => ({
+    hostName: askIdentity(node),
+    service: askService(node),
+    identities: askIdentities(node),
+  }),
   plan(observed, node): Plan<Observed> {
     const { role, settings } = node;
     const unit = unitName(role);
@@ -76,20 +84,28 @@ until names=$(${kubectl} get secrets -n kube-system --request-timeout=${scaled(1
 done
 printf '%s\n' "$names" | grep '\\.node-password\\.k3s$' | xargs -r -n 100 env ${kubectl} delete -n kube-system --ignore-not-found`,
     };
+    const identity = identifyCluster(observed.identities);
+    const { restore } = identity.shared.operation;
+    // This also ends the hold of the start guards.
+    const { actions: records, identities } = writeRecords(
+      restore?.phase === 'restored' ? withRestoreStarted(identity, restore) : identity,
+      node.host,
+    );
     // An interrupted run may have ended between the start and the deletion.
+    const [record = forgetOthers, ...more] = [...records, forgetOthers];
     if (state === 'active')
-      return change(`${unit} is active`, [forgetOthers], {
+      return change(`${unit} is active`, [record, ...more], {
         does: ['delete the restored node passwords'],
         imperative: true,
-        after: {},
+        after: { identities },
       });
     const start = state === 'activating' ? [] : [startAction(node, false)];
-    const [first = wait, ...rest] = [...start, wait, forget, forgetOthers];
+    const [first = wait, ...rest] = [...records, ...start, wait, forget, forgetOthers];
     return change(`${unit} is ${state}`, [first, ...rest], {
       does: start.length === 0 ? ['wait for k3s to start', 'delete the restored node passwords'] : undefined,
       imperative: true,
       touches: ['k3s:server-data:*', 'k3s:kubeconfig', 'file:*', 'content:*'],
-      after: { service: { ...observed.service, state: 'activating' } },
+      after: { service: { ...observed.service, state: 'activating' }, identities },
     });
   },
 });

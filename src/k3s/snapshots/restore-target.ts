@@ -3,10 +3,12 @@ import { basename, resolve } from 'node:path';
 import { constants, gunzipSync } from 'node:zlib';
 import { usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
+import type { RestoreRecord } from '../facts/cluster-record.ts';
 import { k3sSetting } from '../node/written-settings.ts';
+import type { ClusterIdentity } from '../planner/cluster-identity.ts';
 import { otherDatastore, snapshotNotSpecified, snapshotToRestoreNotFound } from './error-codes.ts';
 import { isSqliteSnapshot, sqliteSuffix } from './rules/sqlite-snapshot.ts';
-import type { ServerState } from './server-states.ts';
+import type { ServerState, ServerStates } from './server-states.ts';
 import { serversWith } from './server-states.ts';
 
 /** The snapshot to restore, and the server to restore it on. */
@@ -17,25 +19,25 @@ export interface RestoreTarget {
   readonly file: string | undefined;
   readonly stored: boolean;
   readonly stamp: string;
-  /** Whether an earlier run began it. */
-  readonly resumes: boolean;
+  /** Whether an earlier run has put its data in place, and no server has run since. */
+  readonly isRestored: boolean;
 }
 
 /**
- * Finds the snapshot and its server. An interrupted restore of the same snapshot continues on the same server and with the same
- * timestamp.
+ * Finds the snapshot and its server. An interrupted restore of the same snapshot continues on the same server. Any restore
+ * takes the stamp of one that has not started k3s, and so the databases that it has moved aside.
  * @throws FleetError SNAPSHOT_UNKNOWN
  */
 export function restoreTargetOf(
   given: string | undefined,
   stored: boolean,
-  servers: readonly ServerState[],
+  states: ServerStates,
   now: Date,
 ): RestoreTarget {
   if (given === undefined) throw usageError(snapshotNotSpecified());
   const file = !stored && existsSync(given) ? resolve(given) : undefined;
   const snapshot = file === undefined ? given : nameOnServer(file, basename(file));
-  return targetFor({ snapshot, file, stored }, servers, now);
+  return targetFor({ snapshot, file, stored }, states, now);
 }
 
 /** As `restoreTargetOf`, if the place of the snapshot is known. */
@@ -45,30 +47,31 @@ export function targetFor(
     file,
     stored,
   }: Pick<RestoreTarget, 'snapshot' | 'stored'> & { readonly file?: string | undefined },
-  servers: readonly ServerState[],
+  { servers, identity }: ServerStates,
   now: Date,
 ): RestoreTarget {
   const candidates =
     file === undefined && !stored
       ? serversWith(servers, snapshot)
       : [...servers.filter(({ installed }) => installed?.args !== undefined), ...servers];
-  const begun = servers.find(({ restore }) => restore?.pending?.snapshot === snapshot);
-  const target = begun ?? candidates[0];
+  const { restore } = identity.shared.operation;
+  const begun =
+    restore?.snapshot === snapshot ? servers.find(({ host }) => host.name === restore.on) : undefined;
+  const isRestored = begun !== undefined && restore?.phase === 'restored';
+  const target = isRestored ? begun : (candidates.find((one) => one === begun) ?? candidates[0]);
   if (target === undefined) {
     const names = servers.flatMap(({ snapshots }) => snapshots?.files.map(({ name }) => name) ?? []);
     throw usageError(snapshotToRestoreNotFound({ name: snapshot, nearest: nearest(snapshot, names) }));
   }
-  const stamp = begun?.restore?.pending?.stamp ?? stampOf(now);
-  return { target, snapshot, file, stored, stamp, resumes: begun !== undefined };
+  return { target, snapshot, file, stored, stamp: nextStamp(restore, now), isRestored };
 }
 
-/** Whether an interrupted run has already put the data of the snapshot in place. */
-export function isRestored({ resumes, target }: RestoreTarget): boolean {
-  return resumes && target.restore?.pending?.phase === 'reset';
+export function nextStamp(open: RestoreRecord | undefined, now: Date): string {
+  return open === undefined || open.phase === 'started' ? stampOf(now) : open.stamp;
 }
 
 /** `20261121-003000`, in UTC. */
-export function stampOf(now: Date): string {
+function stampOf(now: Date): string {
   return now.toISOString().slice(0, 19).replaceAll(/[-:]/g, '').replace('T', '-');
 }
 
@@ -100,13 +103,19 @@ function holdsSqlite(file: string): boolean {
  * several servers, it would migrate a SQLite snapshot to etcd without reading its CAs and keys, and generate new ones.
  * @throws FleetError OTHER_DATASTORE
  */
-export function refuseOtherDatastore(snapshot: string, { data, host, node }: ServerState): void {
+export function refuseOtherDatastore(
+  snapshot: string,
+  { data, host, node }: ServerState,
+  { shared }: ClusterIdentity,
+): void {
   const isSqlite = isSqliteSnapshot(snapshot);
-  const isServerEmpty = data?.datastore === 'none';
+  // A server that has lost only its database still has the settings and the credentials for it.
+  const datastore = data?.datastore === 'external' ? shared.datastore : data?.datastore;
+  const isServerEmpty = datastore === 'none' || datastore === undefined;
   const hasClusterInit = k3sSetting(node, 'cluster-init') === 'true';
   const hasOtherServers = node.servers.length > 1;
   const willBeEtcd = isServerEmpty && (hasClusterInit || hasOtherServers);
-  if (isSqlite ? data?.datastore !== 'etcd' && !willBeEtcd : data?.datastore !== 'sqlite') return;
+  if (isSqlite ? datastore !== 'etcd' && !willBeEtcd : datastore !== 'sqlite') return;
   throw usageError(
     otherDatastore({ snapshot, host: host.name, isSqlite, isServerEmpty, hasClusterInit, hasOtherServers }),
   );

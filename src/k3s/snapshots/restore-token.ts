@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
 import { FleetError } from '../../core/errors.ts';
-import type { Secret } from '../../core/secret.ts';
+import { Secret } from '../../core/secret.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { passwordOf } from '../rules/membership.ts';
-import { tokenAt } from './facts/old-tokens.ts';
+import type { Inspection } from './inspect.ts';
 import { survivingToken } from './lost-servers.ts';
 import type { RestoreTarget } from './restore-target.ts';
+import { bootstrapKey } from './rules/snapshot-content.ts';
 import { openToken, type TokenKeys, tokenSuffix } from './sealed-token.ts';
 import type { ServerState } from './server-states.ts';
 import { tokenFileOf } from './token-file.ts';
@@ -16,31 +17,77 @@ export interface TokenOptions extends TokenKeys {
   readonly tokenFile?: string;
 }
 
-/** The token that decrypts the snapshot, if it differs from the cluster's. */
-export async function tokenFor(request: RestoreTarget, options: TokenOptions): Promise<Secret | undefined> {
-  if (options.tokenFile !== undefined) return openToken(options.tokenFile, options);
-  if (request.file !== undefined) {
-    const beside = `${request.file}${tokenSuffix}`;
-    return existsSync(beside) ? openToken(beside, options) : undefined;
-  }
-  const { snapshots, stored } = request.target;
-  const file = (request.stored ? stored : snapshots?.files)?.find(({ name }) => name === request.snapshot);
-  return file === undefined ? undefined : tokenAt(request.target.oldTokens, file.at);
+/** The tokens that the servers have or had, the likeliest first. @param savedAt of a snapshot on `holder` */
+export function knownTokens(
+  holder: ServerState,
+  servers: readonly ServerState[],
+  savedAt?: Date,
+): readonly Secret[] {
+  const ofLater = holder.oldTokens.filter(({ until }) => savedAt !== undefined && until >= savedAt);
+  const present = [holder, ...servers].flatMap(({ data }) => data?.token ?? []);
+  // With SQLite, the data directory has a restored token only once k3s has started.
+  const configured = servers.flatMap(({ installed }) => installed?.env.get('K3S_TOKEN') ?? []);
+  const [next, ...later] = ofLater.map(({ token }) => token);
+  return [
+    next ?? [],
+    present,
+    later,
+    holder.oldTokens.map(({ token }) => token).reverse(),
+    configured,
+  ].flat();
+}
+
+/** The first one whose key is in the snapshot. The first of all if the snapshot shows no key. */
+export function tokenThatOpens(content: Inspection, tokens: readonly Secret[]): Secret | undefined {
+  const keys = 'unreadable' in content ? [] : content.bootstrapKeys;
+  return tokens.find((token) => keys.length === 0 || keys.includes(bootstrapKey(token)));
+}
+
+/** The token in the file that the user has named, or in the one beside a local snapshot. */
+export async function namedToken(
+  { file }: RestoreTarget,
+  options: TokenOptions,
+): Promise<Secret | undefined> {
+  const beside =
+    file !== undefined && existsSync(`${file}${tokenSuffix}`) ? `${file}${tokenSuffix}` : undefined;
+  const path = options.tokenFile ?? beside;
+  return path === undefined ? undefined : openToken(path, options);
+}
+
+/**
+ * The token that the target needs for the snapshot; `undefined` if it has the right one, or none is known.
+ * @param more tokens from elsewhere than the servers
+ */
+export function tokenFor(
+  { target, snapshot, file, stored }: RestoreTarget,
+  servers: readonly ServerState[],
+  content: Inspection,
+  { named, more = [] }: { readonly named: Secret | undefined; readonly more?: readonly Secret[] },
+): Secret | undefined {
+  const saved = file === undefined ? (stored ? target.stored : target.snapshots?.files) : [];
+  const known = [...knownTokens(target, servers, saved?.find(({ name }) => name === snapshot)?.at), ...more];
+  // If none opens it, the check of the snapshot says so.
+  const token = named ?? tokenThatOpens(content, known) ?? known[0];
+  const own = target.data?.token;
+  // A server without a CA accepts only the short form.
+  if (own === undefined) return token && new Secret(passwordOf(token));
+  return token === own ? undefined : token;
 }
 
 /** The passphrase of a sealed token is optional while the inventory or an agent has a token: a wrong token cannot decrypt the snapshot. */
-export async function tokenForLostCluster(
+export async function tokensForLostCluster(
   loaded: LoadedCluster,
   request: RestoreTarget,
   options: TokenOptions,
   context: OperationContext,
-): Promise<Secret | undefined> {
-  const surviving = await survivingToken(loaded, request.target, context);
+): Promise<{ readonly named: Secret | undefined; readonly more: readonly Secret[] }> {
+  const more = [(await survivingToken(loaded, request.target, context)) ?? []].flat();
   try {
-    return (await tokenFor(request, options)) ?? surviving;
+    return { named: await namedToken(request, options), more };
   } catch (thrown) {
-    const isOptional = surviving !== undefined && options.tokenFile === undefined;
-    if (isOptional && thrown instanceof FleetError && thrown.code === 'NO_PASSPHRASE') return surviving;
+    const isOptional = more.length > 0 && options.tokenFile === undefined;
+    if (isOptional && thrown instanceof FleetError && thrown.code === 'NO_PASSPHRASE')
+      return { named: undefined, more };
     throw thrown;
   }
 }

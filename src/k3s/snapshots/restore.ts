@@ -2,11 +2,11 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import type { Secret } from '../../core/secret.ts';
 import { oneLine } from '../../core/wording.ts';
 import { installation } from '../facts/installation.ts';
-import { unfinishedRollback } from '../facts/rollback-record.ts';
-import { rollbackUnfinished } from '../history/error-codes.ts';
+import type { Activity } from '../history/operation-table.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { namedRelease } from '../node/queries.ts';
 import { k3sSetting } from '../node/written-settings.ts';
+import { admit } from '../operation/admit.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
 import { type OperationContext, warn } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
@@ -23,15 +23,29 @@ import {
   objectStoreNotConfigured,
   serversUnreachable,
   snapshotAlreadyRestored,
+  snapshotTokenUnknown,
   snapshotUnverified,
 } from './error-codes.ts';
 import { inspectSnapshot, requireRestorable } from './inspect.ts';
 import { snapshotsOn } from './list.ts';
-import { areAllLost, tokenForEmptyServer } from './lost-servers.ts';
-import { isRestored, type RestoreTarget, refuseOtherDatastore, restoreTargetOf } from './restore-target.ts';
-import { fileForToken, type TokenOptions, tokenFor, tokenForLostCluster } from './restore-token.ts';
+import { areAllLost } from './lost-servers.ts';
+import { canGoBack } from './restore-back.ts';
+import { type RestoreTarget, refuseOtherDatastore, restoreTargetOf } from './restore-target.ts';
+import {
+  fileForToken,
+  namedToken,
+  type TokenOptions,
+  tokenFor,
+  tokensForLostCluster,
+} from './restore-token.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
-import { queryServers, refuseWithoutSnapshots, type ServerState } from './server-states.ts';
+import {
+  queryServers,
+  refuseWithoutSnapshots,
+  type ServerState,
+  type ServerStates,
+  savingServer,
+} from './server-states.ts';
 import { usesObjectStore } from './snapshot-folder.ts';
 
 export interface RestoreOptions extends PlaybookOptions, TokenOptions {
@@ -64,32 +78,38 @@ export async function restoreSnapshot(
   context: OperationContext,
 ): Promise<RestoreOutcome> {
   const { gone = [] } = options;
-  const { servers, withoutK3s } = await participants(loaded, gone, context);
-  const isLost = areAllLost(servers);
-  const request = restoreTargetOf(options.snapshot, options.s3 === true, servers, new Date());
+  const { states, withoutK3s } = await participants(loaded, 'restore', gone, context);
+  const { servers, identity } = states;
+  const isLost = areAllLost(identity);
+  const request = restoreTargetOf(options.snapshot, options.s3 === true, states, new Date());
   const { target, snapshot } = request;
   const targetName = target.host.name;
   const skippedHosts = withoutK3s.filter((name) => name !== targetName);
-  refuseOtherDatastore(snapshot, target);
+  refuseOtherDatastore(snapshot, target, identity);
   if (request.stored) refuseWithoutObjectStore(target);
-  const token = isLost
-    ? tokenForEmptyServer(
-        await tokenForLostCluster(loaded, request, options, context),
-        oneLine(snapshot),
-        targetName,
-      )
-    : await tokenFor(request, options);
+  const tokens = isLost
+    ? await tokensForLostCluster(loaded, request, options, context)
+    : { named: await namedToken(request, options) };
+  const content = await inspectSnapshot(loaded, request, context);
+  const token = tokenFor(request, servers, content, tokens);
+  if ((token ?? target.data?.token) === undefined)
+    throw usageError(snapshotTokenUnknown({ snapshot: oneLine(snapshot), server: targetName }));
   if (token !== undefined) loaded.options.redactor.add(token);
-  if (!isRestored(request)) {
-    const content = await inspectSnapshot(loaded, request, context);
+  if (!request.isRestored) {
     const reader = { release: await oldestRelease(servers, target), token: token ?? target.data?.token };
     if ('unreadable' in content) warn(context, snapshotUnverified({ snapshot, reason: content.unreadable }));
     else requireRestorable(options.snapshot ?? snapshot, content, reader, context);
   }
   const tokenFile = fileForToken(target, loaded, token);
   const mayHaveEtcdSettings = isLost && isSqliteSnapshot(snapshot) && target.data?.datastore === 'none';
+  const open = identity.shared.operation.restore;
+  // A held server has saved its snapshot before it stopped, and its database may not be the cluster's any more.
+  const isHeld = open !== undefined && identity.servers.some(({ record }) => record?.server.isHeld);
+  const saver = savingServer(isHeld ? servers.filter(({ api }) => api === true) : servers);
   const inputs: OperationInputs = {
     ...restoreInputs(request, token, tokenFile),
+    restore_saver: saver?.host.name ?? targetName,
+    restore_goes_on: saver === undefined,
     restore_gone: gone,
     restore_lost: isLost,
     restore_installs: target.installed?.args === undefined || mayHaveEtcdSettings,
@@ -111,12 +131,25 @@ export async function restoreSnapshot(
   const outcome = await confirmByNameAndApply({ ...run, mayBeDown: gone }, texts, options, context);
   if (options.dryRun || !succeeded(outcome)) return outcome;
   const kept = await keptState(withoutHosts(loaded, gone), 'before-restore', context);
-  return { ...outcome, restored: { ...kept, skippedHosts, tokenFile: tokenFile || undefined } };
+  // The newest one has the state of an interrupted restore.
+  const earlier =
+    open?.phase === 'started' && open.snapshot === snapshot
+      ? newestSnapshot(servers, 'before-restore')
+      : undefined;
+  return {
+    ...outcome,
+    restored: {
+      ...kept,
+      undoSnapshot: earlier ?? kept.undoSnapshot,
+      skippedHosts,
+      tokenFile: tokenFile || undefined,
+    },
+  };
 }
 
 /** The inputs that name the snapshot. */
 export function restoreInputs(
-  { target, snapshot, file, stored, stamp, resumes }: RestoreTarget,
+  { target, snapshot, file, stored, stamp }: RestoreTarget,
   token: Secret | undefined,
   tokenFile: string,
 ): OperationInputs {
@@ -127,7 +160,6 @@ export function restoreInputs(
     restore_stored: stored,
     restore_sqlite: isSqliteSnapshot(snapshot),
     restore_stamp: stamp,
-    restore_goes_on: resumes,
     restore_note: tokenFile,
     restore_token: token,
   };
@@ -140,13 +172,17 @@ export async function keptState(
   context: OperationContext,
 ): Promise<Pick<NonNullable<RestoreOutcome['restored']>, 'keptDatabases' | 'undoSnapshot'>> {
   // Not cancellable: the caller must learn where the token is.
-  const servers = await queryServers(loaded, { ...context, signal: new AbortController().signal });
+  const { servers } = await queryServers(loaded, { ...context, signal: new AbortController().signal });
   return {
     keptDatabases: servers.flatMap(({ host, restore }) =>
       (restore?.keptFolders ?? []).map((path) => ({ host: host.name, path })),
     ),
-    undoSnapshot: snapshotsOn(servers).findLast(({ name }) => name.startsWith(`${label}-`))?.name,
+    undoSnapshot: newestSnapshot(servers, label),
   };
+}
+
+function newestSnapshot(servers: readonly ServerState[], label: string): string | undefined {
+  return snapshotsOn(servers).findLast(({ name }) => name.startsWith(`${label}-`))?.name;
 }
 
 /** Every server must read the restored data. A new server gets the version of the inventory. */
@@ -160,15 +196,14 @@ async function oldestRelease(servers: readonly ServerState[], target: ServerStat
 /** The servers that take part in a restore, and the reachable hosts without k3s, such as reinstalled machines. */
 async function participants(
   loaded: LoadedCluster,
+  activity: Activity,
   gone: readonly string[],
   context: OperationContext,
-): Promise<{ readonly servers: readonly ServerState[]; readonly withoutK3s: readonly string[] }> {
+): Promise<{ readonly states: ServerStates; readonly withoutK3s: readonly string[] }> {
   refuseLimit(loaded, { operation: 'restore' });
-  const servers = presentServers(loaded, await queryServers(loaded, context), gone);
-  const rollback = unfinishedRollback(servers.map((server) => server.rollback));
-  if (rollback !== undefined) throw new FleetError(rollbackUnfinished(rollback));
-  // Halfway through a restore a server has no database, as if it were external.
-  if (servers.every(({ restore }) => restore?.pending === undefined)) refuseWithoutSnapshots(servers);
+  const states = presentServers(loaded, await queryServers(loaded, context), gone);
+  admit(activity, states.identity);
+  refuseWithoutSnapshots(states);
   const nodes = await queryHosts(loaded, context, withoutHosts(loaded, gone).cluster().nodes, (host) => {
     const { role, settings } = nodeViewOf(loaded, host);
     return { installed: installation(role, settings.systemdDir) };
@@ -176,15 +211,15 @@ async function participants(
   const withoutK3s = nodes.flatMap(({ host, facts: { installed } }) =>
     installed !== undefined && installed.args === undefined && !installed.otherRole ? host.name : [],
   );
-  return { servers, withoutK3s };
+  return { states, withoutK3s };
 }
 
 /** The servers that take part. @throws FleetError for an unreachable one that is not in `gone` */
 export function presentServers(
   loaded: LoadedCluster,
-  states: readonly ServerState[],
+  { servers: states, identity }: ServerStates,
   gone: readonly string[],
-): readonly ServerState[] {
+): ServerStates {
   const names = loaded.cluster().nodes.map(({ name }) => name);
   const unknown = gone.find((name) => !names.includes(name));
   if (unknown !== undefined) throw usageError(goneHostUnknown({ host: unknown }));
@@ -200,7 +235,7 @@ export function presentServers(
   );
   if (reachable !== undefined) throw usageError(goneHostReachable({ host: reachable }));
   if (servers.length === 0) throw usageError(noServerToRestoreOn());
-  return servers;
+  return { servers, identity };
 }
 
 /** The inventory without machines that are gone. */
@@ -238,27 +273,15 @@ export async function undoRestore(
   context: OperationContext,
 ): Promise<RunOutcome> {
   const { gone = [] } = options;
-  const { servers, withoutK3s } = await participants(loaded, gone, context);
-  const begun = servers.filter(({ restore }) => restore?.pending !== undefined);
-  const [target] = begun;
-  const pending = target?.restore?.pending;
-  // After a reset, the other etcd servers have joined the restored one. Only a single SQLite server can still be rolled back.
-  if (
-    target === undefined ||
-    pending === undefined ||
-    (pending.phase === 'reset' && (!isSqliteSnapshot(pending.snapshot) || pending.isOnEmpty === true))
-  ) {
-    throw new FleetError(
-      pending === undefined
-        ? noInterruptedRestore()
-        : snapshotAlreadyRestored({ snapshot: pending.snapshot }),
-    );
-  }
-  const skipped = withoutK3s.filter((name) => !begun.some(({ host }) => host.name === name));
+  const { states, withoutK3s } = await participants(loaded, 'back', gone, context);
+  const { restore, rotation } = states.identity.shared.operation;
+  if (restore === undefined) throw new FleetError(noInterruptedRestore());
+  if (!canGoBack(restore)) throw new FleetError(snapshotAlreadyRestored(restore));
+  const skipped = withoutK3s.filter((name) => name !== restore.on);
   const inputs: OperationInputs = {
-    restore_stamp: pending.stamp,
-    restore_target: target.host.name,
-    restore_lost: pending.isOnEmpty === true,
+    restore_stamp: restore.stamp,
+    restore_target: tokenSource(states, [rotation?.on, restore.on]),
+    restore_lost: restore.isOnEmpty === true,
   };
   const playbook = { command: 'snapshot', playbook: 'restore-back', inputs };
   const run = await prepareClusterRun(
@@ -269,7 +292,21 @@ export async function undoRestore(
   );
   const texts = {
     summary: 'fleet snapshot restore --back starts the previous cluster again',
-    question: `This puts the databases back that were moved aside for ${oneLine(pending.snapshot)}.`,
+    question: `This puts the databases back that were moved aside for ${oneLine(restore.snapshot)}.`,
   };
   return confirmByNameAndApply(run, texts, options, context);
+}
+
+/** The server whose token the others get after the databases are back. @param preferred in this order */
+export function tokenSource(
+  { identity }: ServerStates,
+  preferred: readonly (string | undefined)[],
+): string | undefined {
+  const ofCluster = identity.servers.filter(({ record, database }) =>
+    record === undefined
+      ? database !== undefined
+      : record.server.hadDatabase && record.generation === identity.shared.generation,
+  );
+  const names = ofCluster.map(({ host }) => host);
+  return preferred.find((name) => names.includes(name ?? '')) ?? names[0] ?? identity.servers[0]?.host;
 }

@@ -1,11 +1,18 @@
 import { type Problem, usageError } from '../../core/errors.ts';
+import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { applyRun, type RunOutcome, succeeded } from '../operation/run.ts';
 import { prepareStep } from '../operation/single-step.ts';
 import { objectStoreOnlyInArguments, snapshotNameInvalid } from './error-codes.ts';
-import { queryServers, readyServer, refuseWithoutSnapshots, type ServerState } from './server-states.ts';
+import {
+  queryServers,
+  readyServer,
+  refuseWithoutSnapshots,
+  type ServerState,
+  savingServer,
+} from './server-states.ts';
 import { k3sSnapshotStep } from './snapshot.ts';
 import { commandsUseObjectStore, usesObjectStore } from './snapshot-folder.ts';
 import { sqliteNotStored } from './snapshot-schedule.ts';
@@ -29,10 +36,10 @@ export async function saveSnapshot(
   if (name !== undefined && !/^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/.test(name)) {
     throw usageError(snapshotNameInvalid({ name }));
   }
-  const servers = await queryServers(loaded, context);
-  refuseWithoutSnapshots(servers);
-  // Unlike etcd, SQLite can be saved without an API.
-  const server = servers.find(({ data }) => data?.datastore === 'sqlite') ?? readyServer(servers);
+  const states = await queryServers(loaded, context);
+  refuseWithoutSnapshots(states);
+  admit('save', states.identity, context);
+  const server = savingServer(states.servers) ?? readyServer(states.servers);
   const { host } = server;
   const task = {
     command: 'snapshot',
@@ -45,7 +52,7 @@ export async function saveSnapshot(
   };
   const outcome = await applyRun(await prepareStep(loaded, task, options, context), options, context);
   if (options.dryRun || !succeeded(outcome)) return outcome;
-  const after = (await queryServers(loaded, context)).find((one) => one.host === host);
+  const after = (await queryServers(loaded, context)).servers.find((one) => one.host === host);
   const newest = after?.snapshots?.files.at(-1)?.name;
   if (newest === undefined) return outcome;
   const objectStoreLocation = after?.stored.find((stored) => stored.name === newest)?.location;

@@ -1,20 +1,19 @@
 import { FleetError } from '../../core/errors.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
-import { type CaRotation, caRotation } from '../facts/ca-rotation.ts';
 import { type Installation, installation } from '../facts/installation.ts';
 import { apiReady } from '../facts/nodes.ts';
+import { type OldToken, oldTokens } from '../facts/old-tokens.ts';
 import { type RestoreState, restoreState } from '../facts/restore-state.ts';
-import { type RollbackRecord, rollbackRecord } from '../facts/rollback-record.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
-import { type TokenRotation, tokenRotation } from '../facts/token-rotation.ts';
+import { serverIdentity } from '../facts/server-identity.ts';
 import { requireServer } from '../inventory/cluster.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
+import { type ClusterIdentity, identifyCluster, type Standing } from '../planner/cluster-identity.ts';
 import { externalDatastoreHasNoSnapshots, noApiReady, noClusterYet } from './error-codes.ts';
-import { type OldToken, oldTokens } from './facts/old-tokens.ts';
 import {
   type SnapshotFolder,
   type StoredSnapshot,
@@ -38,16 +37,17 @@ export interface ServerState {
   /** Of the whole cluster, oldest first. */
   readonly oldTokens: readonly OldToken[];
   readonly restore: RestoreState | undefined;
-  readonly rollback: RollbackRecord | undefined;
-  readonly rotation: TokenRotation | undefined;
-  readonly caRotation: CaRotation | undefined;
+  /** How its data relates to the cluster. */
+  readonly standing: Standing | undefined;
 }
 
-/** The state of all servers, in inventory order. */
-export async function queryServers(
-  loaded: LoadedCluster,
-  context: OperationContext,
-): Promise<readonly ServerState[]> {
+export interface ServerStates {
+  /** In inventory order. */
+  readonly servers: readonly ServerState[];
+  readonly identity: ClusterIdentity;
+}
+
+export async function queryServers(loaded: LoadedCluster, context: OperationContext): Promise<ServerStates> {
   requireServer(loaded.cluster(), 'this command');
   const servers = await queryHosts(loaded, context, loaded.cluster().servers, (host) => {
     const node = nodeViewOf(loaded, host);
@@ -61,40 +61,53 @@ export async function queryServers(
       stored: storedSnapshots,
       oldTokens: oldTokens(folder),
       restore: restoreState(folder),
-      rollback: rollbackRecord,
-      rotation: tokenRotation(folder),
-      caRotation: caRotation(folder),
+      identity: serverIdentity(node.settings),
     };
   });
-  // Only the server that replaced a token keeps it, but the snapshots of all servers need it.
+  // A server that has joined since lacks them, and may still be given an old snapshot.
   const allOldTokens = servers
     .flatMap(({ facts }) => facts.oldTokens ?? [])
     .sort((a, b) => a.until.getTime() - b.until.getTime());
-  return servers.map(({ host, facts, result }) => ({
-    ...facts,
-    host,
-    node: nodeViewOf(loaded, host),
-    failed: result.failed,
-    stored: facts.stored ?? [],
-    oldTokens: allOldTokens,
-  }));
+  const identity = identifyCluster(new Map(servers.map(({ host, facts }) => [host.name, facts.identity])));
+  return {
+    identity,
+    servers: servers.map(({ host, facts: { identity: _identity, ...facts }, result }) => ({
+      ...facts,
+      host,
+      node: nodeViewOf(loaded, host),
+      failed: result.failed,
+      stored: facts.stored ?? [],
+      oldTokens: allOldTokens,
+      standing: identity.servers.find((one) => one.host === host.name)?.standing,
+    })),
+  };
+}
+
+export function hasExternalDatastore({ servers, identity }: ServerStates): boolean {
+  return identity.shared.datastore === 'external' || servers.some(({ node }) => node.externalDatastore);
 }
 
 /** @throws FleetError NO_SNAPSHOTS for a cluster with an external database */
-export function refuseWithoutSnapshots(servers: readonly ServerState[]): void {
-  const known = servers.find(({ data }) => data !== undefined && data.datastore !== 'none')?.data;
-  const external = servers.some(({ node }) => node.externalDatastore);
-  if (external || known?.datastore === 'external') throw new FleetError(externalDatastoreHasNoSnapshots());
+export function refuseWithoutSnapshots(states: ServerStates): void {
+  if (hasExternalDatastore(states)) throw new FleetError(externalDatastoreHasNoSnapshots());
 }
 
-/** The first server whose API is ready. @throws FleetError NO_CLUSTER or NO_SERVER_ANSWERS */
+/** A server that can save a snapshot of the cluster now. Unlike etcd, SQLite needs no API for that. */
+export function savingServer(servers: readonly ServerState[]): ServerState | undefined {
+  return servers.find(
+    ({ standing, api, data }) => standing === 'current' && (api === true || data?.datastore === 'sqlite'),
+  );
+}
+
+/** The first server of the cluster whose API is ready. @throws FleetError NO_CLUSTER or NO_SERVER_ANSWERS */
 export function readyServer(servers: readonly ServerState[]): ServerState {
-  const found = servers.find(({ api }) => api === true);
+  const ofCluster = servers.filter(({ standing }) => standing !== 'stale');
+  const found = ofCluster.find(({ api }) => api === true);
   if (found !== undefined) return found;
   if (servers.every(({ failed, data }) => failed === undefined && data?.datastore === 'none')) {
     throw new FleetError(noClusterYet());
   }
-  const [first] = servers.flatMap(({ failed, host, api }) =>
+  const [first] = ofCluster.flatMap(({ failed, host, api }) =>
     failed === undefined ? [`${host.name}: ${api ?? 'no answer'}`] : [failed.message],
   );
   throw new FleetError(noApiReady({ reason: first }));

@@ -7,6 +7,8 @@ import { type ServerData, serverData } from '../facts/server-data.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
 import { askIdentity } from '../node/queries.ts';
+import { askIdentities } from '../node/record-writes.ts';
+import { hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
 import { externalDatastoreHasNoSnapshots } from './error-codes.ts';
 import { saveEtcd } from './save-etcd.ts';
 import { saveSqlite } from './save-sqlite.ts';
@@ -49,11 +51,14 @@ export const k3sSnapshotStep = k3sStep({
     hostName: askIdentity(k3sNode(host)),
     data: ask(serverData(k3sNode(host).settings.k3sServerLocation)),
     api: ask(apiReady),
+    identities: askIdentities(k3sNode(host)),
   }),
   plan(observed, args, host) {
     const node = k3sNode(host);
     const isSqlite = observed.data.datastore === 'sqlite';
+    const isStale = hostsThatAre(identifyCluster(observed.identities), 'stale').includes(host.name);
     const obstacle =
+      (isStale ? { because: `${host.name} has stale data`, fix: 'See fleet status.' } : undefined) ??
       noSnapshots(observed.data.datastore) ??
       (observed.api === true || isSqlite
         ? undefined

@@ -8,7 +8,7 @@ import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
 import { type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
 import { type WrongLabel, wrongLabels } from '../facts/selinux-labels.ts';
-import { type ServerData, serverData } from '../facts/server-data.ts';
+import { type ServerIdentity, serverIdentity } from '../facts/server-identity.ts';
 import { type SelinuxPolicy, selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { serverKubeconfig } from '../kubeconfig/facts/kubeconfig.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
@@ -24,6 +24,9 @@ import type { Role } from '../rules/paths.ts';
 import type { FailedSnapshot } from '../snapshots/facts/failed-snapshot.ts';
 import { scheduleFailureOf } from '../snapshots/schedule-failure.ts';
 
+/** `current`: the cluster, or the largest side if fleet cannot tell which one that is. */
+export type Side = 'current' | 'stale' | 'separate';
+
 /** One node, as the inventory, the host and the API describe it. */
 export interface NodeStatus {
   readonly host: string;
@@ -38,6 +41,8 @@ export interface NodeStatus {
   readonly ready: boolean | undefined;
   /** Why it is not ready. */
   readonly reason?: string;
+  /** Only if the servers do not all have the same data, and the side of the node is known. */
+  readonly side?: Side;
   readonly voter: boolean | undefined;
   readonly cordoned: boolean;
   readonly certificateDays: number | undefined;
@@ -65,7 +70,7 @@ export interface StatusFacts {
   readonly nodes: Fact<K3sNodes> | undefined;
   readonly snapshotFailure: Fact<FailedSnapshot | undefined> | undefined;
   readonly moved: ReturnType<typeof movedMember> | undefined;
-  readonly data: Fact<ServerData> | undefined;
+  readonly server: Fact<ServerIdentity> | undefined;
   readonly policy: Fact<SelinuxPolicy>;
   readonly labels: Fact<readonly WrongLabel[]>;
   readonly domain: Fact<WrongDomain | undefined>;
@@ -82,12 +87,18 @@ export function statusFacts(loaded: LoadedCluster, host: Host, role: Role): Stat
     nodes: role === 'server' ? k3sNodes : node.servers.length === 0 ? ownNodeOf(node) : undefined,
     snapshotFailure: scheduleFailureOf(node),
     moved: role === 'server' ? movedMember(node.settings.k3sServerLocation) : undefined,
-    data: role === 'server' ? serverData(node.settings.k3sServerLocation) : undefined,
+    server: role === 'server' ? serverIdentity(node.settings) : undefined,
     policy: selinuxPolicy,
     labels: wrongLabels(node.settings),
     domain: wrongDomain(role),
   };
 }
+
+const reasonsOfSides: Readonly<Record<Side, string | undefined>> = {
+  current: undefined,
+  stale: 'it belongs to a stale generation of the cluster',
+  separate: 'it belongs to a separate cluster',
+};
 
 export function nodeStatus(input: {
   loaded: LoadedCluster;
@@ -96,14 +107,16 @@ export function nodeStatus(input: {
   result: QueryResult;
   facts: StatusFacts;
   nodes: readonly K3sNode[] | undefined;
-  /** A server whose cluster is not the one that `nodes` belong to. */
-  isElsewhere: boolean;
+  /** `nodes` are those of the current side. */
+  sideOf: (nodeName: string) => Side | undefined;
 }): NodeStatus {
   const { result, facts, host, role, nodes, loaded } = input;
   const view = nodeViewOf(loaded, host);
   const name = observedNodeName(view, result.of(facts.identity));
   const own = result.of(facts.nodes);
-  const found = input.isElsewhere ? undefined : nodes?.find((one) => one.name === name);
+  const side = input.sideOf(name);
+  const elsewhere = side && reasonsOfSides[side];
+  const found = elsewhere !== undefined ? undefined : nodes?.find((one) => one.name === name);
   // While one etcd member is dead, the API can report that a healthy one does not vote.
   const node = found && own !== undefined && 'nodes' in own ? withConfirmedVote(found) : found;
   const service = result.of(facts.service);
@@ -112,13 +125,11 @@ export function nodeStatus(input: {
   const reason =
     moved !== undefined
       ? `${movedEvidence(moved.from)} (run fleet check for the fix)`
-      : service === undefined || nodes === undefined
-        ? undefined
+      : service === undefined || nodes === undefined || elsewhere !== undefined
+        ? elsewhere
         : role === 'agent' && runs && own !== undefined && 'unavailable' in own
           ? `the API does not answer: ${own.unavailable}`
-          : input.isElsewhere
-            ? 'it belongs to a separate cluster'
-            : notReadyReason(node, service, view);
+          : notReadyReason(node, service, view);
   return {
     host: host.name,
     node: name,
@@ -126,8 +137,9 @@ export function nodeStatus(input: {
     installed: result.of(facts.binary)?.version?.text,
     running: runs ? node?.version : undefined,
     service: service?.state ?? 'unknown',
-    ready: service === undefined || nodes === undefined ? undefined : reason === undefined,
+    ready: service === undefined || (nodes ?? elsewhere) === undefined ? undefined : reason === undefined,
     ...(reason === undefined ? {} : { reason }),
+    ...(side === undefined ? {} : { side }),
     voter: runs ? node?.etcdVoter : undefined,
     cordoned: node?.unschedulable ?? false,
     certificateDays: result.of(facts.certificates)?.leaves[0]?.days,

@@ -3,7 +3,9 @@ import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { type HelmChart, helmCharts } from '../charts/facts/helm-charts.ts';
+import type { SharedRecord } from '../facts/cluster-record.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
+import { type Condition, conditionsOf } from '../history/operation-table.ts';
 import { selinuxProblems } from '../host/selinux-problems.ts';
 import { firstNodeOf } from '../inventory/cluster.ts';
 import {
@@ -12,10 +14,9 @@ import {
   manifestStates,
 } from '../manifests/facts/manifest-states.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
-import { observedServers } from '../node/membership.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { HostQueries, QueryResult } from '../operation/query-hosts.ts';
-import { type SeveralClusters, severalClusters } from '../rules/membership.ts';
+import { type ClusterIdentity, hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
 import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
@@ -24,7 +25,7 @@ import { type ExpiryProblem, kubeconfigExpiry, nodeExpiryProblems } from './expi
 import { clusterServices } from './facts/cluster-services.ts';
 import { type ServedAddress, servedAddresses } from './facts/cluster-services-addresses.ts';
 import { type NotRunning, podsNotRunning } from './facts/pods.ts';
-import { type NodeStatus, nodeStatus, type StatusFacts, statusFacts } from './node-status.ts';
+import { type NodeStatus, nodeStatus, type Side, type StatusFacts, statusFacts } from './node-status.ts';
 import { quorumWarning } from './quorum-warning.ts';
 
 /** The state of a cluster at one moment. */
@@ -34,7 +35,10 @@ export interface ObservedCluster {
   readonly nodes: readonly NodeStatus[];
   /** Nodes of the cluster that are not in the inventory; known only if every host is reachable. */
   readonly unmanagedNodes: readonly string[];
-  readonly several: SeveralClusters | undefined;
+  /** Absent for a cluster that has no record, and whose API does not answer. */
+  readonly record?: SharedRecord | undefined;
+  /** The rows of the operation table that apply. */
+  readonly conditions?: readonly Condition[];
   readonly failures: readonly FleetError[];
   /** One error for each server whose last scheduled snapshot failed. */
   readonly snapshotErrors?: readonly FleetError[];
@@ -105,7 +109,7 @@ export class ClusterObserver {
     const followUp = (result: QueryResult): readonly Fact<unknown>[] => {
       if (apiServer !== undefined || listedNodes(result) === undefined) return [];
       apiServer = result.host;
-      return [clusterServices, helmCharts, this.#manifestsOf(result.host)];
+      return this.#workloadFacts(result.host);
     };
     this.queries.refresh();
     const results = await Promise.all(
@@ -115,28 +119,39 @@ export class ClusterObserver {
       }),
     );
     const resultOf = new Map(results.map((result) => [result.host, result]));
-    const several = severalClusters(
-      observedServers(
-        new Map(
-          this.#targets.map(({ host, facts: { data } }) => [host.name, resultOf.get(host.name)?.of(data)]),
-        ),
+    const identity = identifyCluster(
+      new Map(
+        this.loaded
+          .cluster()
+          .servers.map(({ name }) => [
+            name,
+            resultOf.get(name)?.of(this.#targets.find(({ host }) => host.name === name)?.facts.server),
+          ]),
       ),
     );
-    const ofCluster = results.filter(({ host }) => several === undefined || several.largest.includes(host));
+    const elsewhere = hostsThatAre(identity, 'stale', 'separate');
+    const ofCluster = results.filter(({ host }) => !elsewhere.includes(host));
     const found = ofCluster.map(listedNodes).find((nodes) => nodes !== undefined) ?? this.#ownNodes(resultOf);
     const nodes = this.#targets.flatMap((one) => {
       const result = resultOf.get(one.host.name);
       if (result === undefined) return [];
-      const isElsewhere = several?.others.includes(one.host.name) === true;
-
-      return [nodeStatus({ ...one, loaded: this.loaded, result, nodes: found, isElsewhere })];
+      const sideOf = (nodeName: string): Side | undefined =>
+        elsewhere.length === 0 ? undefined : sideOfNode(identity, resultOf, one, nodeName);
+      return [nodeStatus({ ...one, loaded: this.loaded, result, nodes: found, sideOf })];
     });
-    const listed = ofCluster.find(({ host }) => host === apiServer);
+    const answering = ofCluster.find((result) => listedNodes(result) !== undefined)?.host;
+    // The first API to respond may have been that of another side.
+    const listed =
+      ofCluster.find(({ host }) => host === apiServer) ??
+      (answering === undefined
+        ? undefined
+        : await this.queries.host(answering, this.#workloadFacts(answering), { timeoutMs }));
     return {
       apiAnswers: found !== undefined,
       nodes,
       unmanagedNodes: this.#isLimited ? [] : unmanagedNodes(found, nodes),
-      several,
+      record: identity.isKnown ? identity.shared : undefined,
+      conditions: conditionsOf(identity),
       failures: results.flatMap((result) => result.failed ?? []),
       snapshotErrors: this.#targets.flatMap(({ host: { name }, facts: { snapshotFailure } }) => {
         const failed = resultOf.get(name)?.of(snapshotFailure);
@@ -182,11 +197,34 @@ export class ClusterObserver {
     return read.length === 0 ? undefined : read.flat();
   }
 
+  #workloadFacts(server: string): readonly Fact<unknown>[] {
+    return [clusterServices, helmCharts, this.#manifestsOf(server)];
+  }
+
   #manifestsOf(server: string): Fact<ManifestStates> {
     const { fleet } = this.loaded;
     const host = fleet.hosts.get(server) ?? firstNodeOf(this.loaded.cluster());
     return manifestStates(manifestsFolder(viewOf(host, fleet)));
   }
+}
+
+/** An agent has no record: it is on the side whose API has it Ready. */
+function sideOfNode(
+  { servers }: ClusterIdentity,
+  results: ReadonlyMap<string, QueryResult>,
+  target: Target,
+  nodeName: string,
+): Side | undefined {
+  const listsAsReady = (server: string): boolean => {
+    const result = results.get(server);
+    return (result && listedNodes(result))?.some(({ name, ready }) => name === nodeName && ready) === true;
+  };
+  const witnesses = servers.filter(({ host }) =>
+    target.role === 'server' ? host === target.host.name : listsAsReady(host),
+  );
+  return (['current', 'stale', 'separate'] as const).find((side) =>
+    witnesses.some(({ standing }) => standing === side),
+  );
 }
 
 function selinuxWarnings(

@@ -2,8 +2,8 @@ import type { ErrorCode } from '../../core/declare-error.ts';
 import { FleetError, type Problem, usageError } from '../../core/errors.ts';
 import { oneLine } from '../../core/wording.ts';
 import { changesByHost } from '../../engine/events/plan-counts.ts';
-import { problemOf } from '../../engine/step.ts';
 import { type HistoryEntry, publicEntry } from '../history/history.ts';
+import type { Condition } from '../history/operation-table.ts';
 import { historyWarningIn, warningOf } from '../history/warnings.ts';
 import { hostDriftCodes } from '../node/overrides.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
@@ -47,11 +47,15 @@ export interface StatusOptions {
 export interface StatusReport extends Partial<Omit<ObservedServices, 'pods'>> {
   readonly cluster: string;
   readonly apiAnswers: boolean;
+  /** `initial`, or the ID that the last restore gave the cluster. */
+  readonly generation?: string;
+  /** The open operation. A warning says how to finish it. */
+  readonly operation?: { readonly name: string; readonly phase: string };
   readonly nodes: readonly NodeStatus[];
   /** Nodes that are not in the inventory. */
   readonly strangers: readonly string[];
   readonly warnings: readonly Problem[];
-  /** Expired certificates, and failed manifests, charts and scheduled snapshots. */
+  /** Missing and stale data, expired certificates, and failed manifests, charts and scheduled snapshots. */
   readonly errors: readonly Problem[];
   readonly api: ApiAddress;
   readonly pods: readonly Omit<NotRunning, 'isStarting'>[] | undefined;
@@ -111,11 +115,23 @@ export async function clusterStatus(
 }
 
 function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift): StatusReport {
-  const { apiAnswers, several, quorum, services, snapshotErrors = [], selinuxWarnings = [] } = observed;
+  const {
+    apiAnswers,
+    record,
+    conditions = [],
+    quorum,
+    services,
+    snapshotErrors = [],
+    selinuxWarnings = [],
+  } = observed;
   const isStarting = ({ service }: NodeStatus): boolean => service === 'activating';
   const isApiStarting = !apiAnswers && observed.nodes.some((one) => one.role === 'server' && isStarting(one));
   const { expiry = [] } = observed;
+  const isWarning = ({ name, operation }: Condition): boolean =>
+    operation !== undefined || name === 'two clusters';
+  const open = conditions.findLast(({ operation }) => operation);
   const errors = [
+    ...conditions.flatMap((condition) => (isWarning(condition) ? [] : new FleetError(condition.problem))),
     ...expiry.flatMap(({ problem, breaksNode }) => (breaksNode ? new FleetError(problem) : [])),
     ...snapshotErrors,
     ...(services === undefined ? [] : serviceErrors(services)),
@@ -123,6 +139,8 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
   return {
     cluster: loaded.cluster().name,
     apiAnswers,
+    generation: record?.generation,
+    operation: open?.operation,
     // A plan counts a k3s that is still starting, and all objects that its API cannot list yet, as changes.
     nodes: observed.nodes.map((one) =>
       one.error === undefined && !isStarting(one) && !isApiStarting
@@ -131,7 +149,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
     ),
     strangers: observed.unmanagedNodes,
     warnings: [
-      ...(several === undefined ? [] : [problemOf(several)]),
+      ...conditions.filter(isWarning).map(({ problem }) => problem),
       ...(quorum === undefined ? [] : [quorum]),
       ...(observed.pressureWarnings ?? []),
       ...expiry.flatMap(({ problem, breaksNode }) => (breaksNode ? [] : problem)),

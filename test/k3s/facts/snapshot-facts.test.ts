@@ -5,11 +5,10 @@ import { describe, expect, it } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
 import { nodeCertificates } from '../../../src/k3s/facts/certificates.ts';
-import { restoreMarker, restoreState } from '../../../src/k3s/facts/restore-state.ts';
+import { oldTokens } from '../../../src/k3s/facts/old-tokens.ts';
+import { restoreState } from '../../../src/k3s/facts/restore-state.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
-import { rotationMarker, tokenRotation } from '../../../src/k3s/facts/token-rotation.ts';
 import { encryptionStatus } from '../../../src/k3s/rotation/facts/encryption.ts';
-import { oldTokens, tokenAt } from '../../../src/k3s/snapshots/facts/old-tokens.ts';
 import { snapshotFolder, storedSnapshots } from '../../../src/k3s/snapshots/facts/snapshots.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 
@@ -32,25 +31,11 @@ describe('answers of servers', () => {
     ]);
   });
 
-  it('the token at a certain time: the first that was replaced afterwards', () => {
+  it('old tokens, oldest first', () => {
     const tokens = oldTokens('/x').parse(answer('200 second\n100 first\n'));
-    const at = (seconds: number): string | undefined => tokenAt(tokens, new Date(seconds * 1000))?.reveal();
-    expect([at(50), at(100), at(150), at(250)]).toEqual(['first', 'first', 'second', undefined]);
+    expect(tokens.map(({ token }) => token.reveal())).toEqual(['first', 'second']);
     expect(JSON.stringify(tokens)).not.toContain('second');
     expect(tokens[0]?.token).toBeInstanceOf(Secret);
-  });
-
-  it('an unfinished restore, and the kept databases', () => {
-    const state = restoreState('/d').parse(
-      answer(
-        'marker 20261121-003000\nmarker nightly\nmarker reset\nkept /d/server/db-before-restore-20261121-003000\nkept /d/server/db/etcd-old-1\n',
-      ),
-    );
-    expect(state).toEqual({
-      pending: { stamp: '20261121-003000', snapshot: 'nightly', phase: 'reset' },
-      movedAside: ['20261121-003000'],
-      keptFolders: ['/d/server/db-before-restore-20261121-003000', '/d/server/db/etcd-old-1'],
-    });
   });
 
   it('an interrupted move does not count as done', () => {
@@ -80,25 +65,19 @@ describe('files on a disk', () => {
     expect(asked(snapshotFolder('/nonexistent'))).toEqual({ folder: '/nonexistent', files: [] });
   });
 
-  it('a restore', () => {
+  it('the databases that restores have kept', () => {
     const folder = dataFolder();
-    expect(asked(restoreState(folder))).toEqual({ pending: undefined, movedAside: [], keptFolders: [] });
-    mkdirSync(join(folder, 'server', 'db-before-restore-20261121-003000'));
-    writeFileSync(restoreMarker(folder), '20261121-003000\nnightly 1\nbegun\n');
-    expect(asked(restoreState(folder))).toMatchObject({
-      pending: { stamp: '20261121-003000', snapshot: 'nightly 1', phase: 'begun' },
+    expect(asked(restoreState(folder))).toEqual({ movedAside: [], keptFolders: [], hasData: false });
+    const kept = ['db-before-restore-20261121-003000', 'db-discarded-2', 'db/etcd-old-1'].map((name) =>
+      join(folder, 'server', name),
+    );
+    for (const path of kept) mkdirSync(path);
+    writeFileSync(join(folder, 'server', 'db', 'state.db'), 'x');
+    expect(asked(restoreState(folder))).toEqual({
       movedAside: ['20261121-003000'],
+      keptFolders: kept,
+      hasData: true,
     });
-  });
-
-  it('a rotation of the token', () => {
-    const folder = dataFolder();
-    const states = [asked(tokenRotation(folder))];
-    writeFileSync(rotationMarker(folder), '/old\n');
-    states.push(asked(tokenRotation(folder)));
-    writeFileSync(rotationMarker(folder), '/old\nrotated\n');
-    states.push(asked(tokenRotation(folder)));
-    expect(states).toEqual(['none', 'begun', 'rotated']);
   });
 
   it('a separate agent-token, and the link that k3s creates without one', () => {

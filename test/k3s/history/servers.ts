@@ -9,6 +9,7 @@ import type { RolloutRun } from '../../../src/engine/waves.ts';
 import { mergeCopies } from '../../../src/k3s/history/history.ts';
 import { historyCopy, type StoredEntry } from '../../../src/k3s/history/history-file.ts';
 import { HistoryRecorder, type RecorderOptions } from '../../../src/k3s/history/history-recorder.ts';
+import { RecordKeeper } from '../../../src/k3s/history/record-keeper.ts';
 import { loadCluster } from '../../../src/k3s/load/load-cluster.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
 
@@ -68,6 +69,7 @@ export class Servers {
     return new HistoryRecorder({
       hosts: this.hosts,
       command,
+      keeper: new RecordKeeper({ facts: new Map(), activity: command, acceptsNewCluster: false }),
       checkout: loaded?.checkout?.(),
       redactor,
       note: (message) => void this.notes.push(message),

@@ -6,6 +6,7 @@ import { clustersOf } from '../../../src/k3s/inventory/cluster.ts';
 import { uniqueName } from '../../../src/k3s/inventory/unique-names.ts';
 import { k3sKubeconfigStep } from '../../../src/k3s/kubeconfig/kubeconfig.ts';
 import { mergeKubeconfig } from '../../../src/k3s/kubeconfig/rules/kubeconfig.ts';
+import { identitiesOf } from '../rules/identities-of.ts';
 import { type AnyPlan, decided, nodesOf, settled } from '../rules/inventory-of.ts';
 
 /** As k3s writes it on a server of the cluster with this CA. */
@@ -62,13 +63,15 @@ const ownNameOf = ({ fleet }: HostView): string =>
 const hostWith = async (vars: object = {}): Promise<HostView> =>
   (await nodesOf({ vars: { kubeconfig: path, ...vars } }))('s1');
 
+const identities = identitiesOf(['s1']);
+
 describe('a cluster without a cluster_context', () => {
   const theirs = kubeconfigOf(['k3s-ansible', '10.9.9.9', 'VEhFSVJT']);
 
   it('is called after its inventory if another one has the usual name, and is found again', async () => {
     const host = await hostWith();
     const own = ownNameOf(host);
-    const observed = { remote: ours, local: localOf(theirs) };
+    const observed = { identities, remote: ours, local: localOf(theirs) };
     const plan = decided(k3sKubeconfigStep, observed, host);
     expect(plan).toMatchObject({
       warning: {
@@ -86,21 +89,24 @@ describe('a cluster without a cluster_context', () => {
     });
     // Also when the other one is gone.
     const alone = kubeconfigOf([own, '10.0.0.1', 'T1VSUw==']);
-    expect(decided(k3sKubeconfigStep, { remote: ours, local: localOf(alone) }, host).verdict).toBe(
-      'unchanged',
-    );
+    expect(
+      decided(k3sKubeconfigStep, { identities, remote: ours, local: localOf(alone) }, host).verdict,
+    ).toBe('unchanged');
   });
 
   it('leaves a context alone that its user made for it through another address', async () => {
     const host = await hostWith();
     const before = kubeconfigOf([ownNameOf(host), 'vpn', 'T1VSUw==']);
-    const text = saved(decided(k3sKubeconfigStep, { remote: ours, local: localOf(before) }, host), before);
+    const text = saved(
+      decided(k3sKubeconfigStep, { identities, remote: ours, local: localOf(before) }, host),
+      before,
+    );
     expect(leadsTo(text)).toEqual({ [ownNameOf(host)]: 'T1VSUw==', 'k3s-ansible': 'T1VSUw==' });
     expect(text).toContain('https://vpn:6443');
   });
 
   it('decides anew if another run has taken the usual name in the meantime', async () => {
-    const plan = decided(k3sKubeconfigStep, { remote: ours, local: localOf() }, await hostWith());
+    const plan = decided(k3sKubeconfigStep, { identities, remote: ours, local: localOf() }, await hostWith());
     expect(() => saved(plan, theirs)).toThrow(expect.objectContaining({ code: 'CHANGED_MEANWHILE' }));
   });
 
@@ -109,7 +115,11 @@ describe('a cluster without a cluster_context', () => {
     ['replaces what an earlier installation left at its address', '10.0.0.1', 'QkVGT1JF', 'another CA'],
   ])('%s', async (_what, address, ca, because) => {
     const before = kubeconfigOf(['k3s-ansible', address, ca]);
-    const plan = decided(k3sKubeconfigStep, { remote: ours, local: localOf(before) }, await hostWith());
+    const plan = decided(
+      k3sKubeconfigStep,
+      { identities, remote: ours, local: localOf(before) },
+      await hostWith(),
+    );
     expect(plan).not.toHaveProperty('warning');
     expect(plan).toHaveProperty('because', expect.stringContaining(because));
     expect(leadsTo(saved(plan, before))).toEqual({ 'k3s-ansible': 'T1VSUw==' });
@@ -121,7 +131,7 @@ describe('a cluster without a cluster_context', () => {
       ['k3s-ansible', '10.9.9.9', 'VEhFSVJT'],
       [ownNameOf(host), '10.0.0.1', 'T1VSUw=='],
     );
-    const observed = { remote: ours, local: localOf(both) };
+    const observed = { identities, remote: ours, local: localOf(both) };
     const plan = decided(k3sKubeconfigStep, observed, host, { state: 'absent' });
     expect(leadsTo(saved(plan, both))).toEqual({ 'k3s-ansible': 'VEhFSVJT' });
     expect(settled(k3sKubeconfigStep, observed, host, { state: 'absent' }).verdict).toBe('unchanged');
@@ -134,7 +144,7 @@ describe('a cluster without a cluster_context', () => {
       { path: '/me/lab', text: new Secret(kubeconfigOf([ownNameOf(host), '10.0.0.1', 'T1VSUw=='])) },
     ];
     const local = { ...localOf(theirs), path: '/me/work', currentElsewhere: true, files };
-    expect(decided(k3sKubeconfigStep, { remote: ours, local }, host)).toMatchObject({
+    expect(decided(k3sKubeconfigStep, { identities, remote: ours, local }, host)).toMatchObject({
       verdict: 'unchanged',
       because: expect.stringContaining('/me/lab'),
     });
@@ -153,7 +163,9 @@ describe('a cluster_context that belongs to another cluster', () => {
     ],
   ])('is refused, and both are named: %s', async (_what, text, context) => {
     const host = await hostWith({ cluster_context: 'home' });
-    expect(decided(k3sKubeconfigStep, { remote: ours, local: localOf(text) }, host)).toMatchObject({
+    expect(
+      decided(k3sKubeconfigStep, { identities, remote: ours, local: localOf(text) }, host),
+    ).toMatchObject({
       verdict: 'refuse',
       code: 'CONTEXT_TAKEN',
       because: expect.stringMatching(
@@ -167,7 +179,11 @@ describe('a cluster_context that belongs to another cluster', () => {
     const check = async (address: string) =>
       decided(
         k3sKubeconfigStep,
-        { remote: new Map([['s1', undefined]]), local: localOf(kubeconfigOf(['home', address, 'VEhFSVJT'])) },
+        {
+          identities,
+          remote: new Map([['s1', undefined]]),
+          local: localOf(kubeconfigOf(['home', address, 'VEhFSVJT'])),
+        },
         await hostWith({ cluster_context: 'home' }),
         { state: 'free' },
       );
@@ -177,7 +193,7 @@ describe('a cluster_context that belongs to another cluster', () => {
 
   it('is not overwritten either if it was added in the meantime', async () => {
     const host = await hostWith({ cluster_context: 'home' });
-    const plan = decided(k3sKubeconfigStep, { remote: ours, local: localOf() }, host);
+    const plan = decided(k3sKubeconfigStep, { identities, remote: ours, local: localOf() }, host);
     expect(() => saved(plan, theirs)).toThrow(expect.objectContaining({ code: 'CONTEXT_TAKEN' }));
   });
 
@@ -186,7 +202,7 @@ describe('a cluster_context that belongs to another cluster', () => {
     // kubectl config delete-context leaves the cluster and the user.
     const left = theirs.replace(/contexts:\n(?: .*\n)+/, 'contexts: []\n');
     expect(left).toContain('VEhFSVJT');
-    const plan = decided(k3sKubeconfigStep, { remote: ours, local: localOf(left) }, host);
+    const plan = decided(k3sKubeconfigStep, { identities, remote: ours, local: localOf(left) }, host);
     expect(leadsTo(saved(plan, left))).toEqual({ home: 'T1VSUw==' });
   });
 });
@@ -226,7 +242,7 @@ describe('a cluster that has the name of its inventory', () => {
   ])('%s', async (_what, contexts, vars, context, own) => {
     const host = await hostInShop(vars);
     const before = kubeconfigOf(other, ...contexts);
-    const observed = { remote: ours, local: localOf(before) };
+    const observed = { identities, remote: ours, local: localOf(before) };
     const after = saved(decided(k3sKubeconfigStep, observed, host), before);
     expect(Object.entries(leadsTo(after)).flatMap(([name, ca]) => (ca === 'T1VSUw==' ? name : []))).toEqual(
       own,
@@ -235,7 +251,7 @@ describe('a cluster that has the name of its inventory', () => {
       verdict: 'unchanged',
       result: { context, path },
     });
-    const reset = decided(k3sKubeconfigStep, { remote: ours, local: localOf(after) }, host, {
+    const reset = decided(k3sKubeconfigStep, { identities, remote: ours, local: localOf(after) }, host, {
       state: 'absent',
     });
     expect(reset).toHaveProperty('actions.length', own.length);
@@ -244,7 +260,7 @@ describe('a cluster that has the name of its inventory', () => {
   it('leaves a context of that name alone that its user made for another address', async () => {
     const before = kubeconfigOf(['k3s-ansible', '10.0.0.1', 'T1VSUw=='], ['shop', 'vpn', 'T1VSUw==']);
     expect(
-      decided(k3sKubeconfigStep, { remote: ours, local: localOf(before) }, await hostInShop()),
+      decided(k3sKubeconfigStep, { identities, remote: ours, local: localOf(before) }, await hostInShop()),
     ).toMatchObject({
       verdict: 'unchanged',
       result: { context: 'k3s-ansible' },
@@ -258,17 +274,21 @@ describe('a kubeconfig whose current context is another one', () => {
   it('is reported by the first and by every later run, and the plan names its backup', async () => {
     const host = await hostWith({ cluster_context: 'lab' });
     const result = { context: 'lab', path, otherCurrent: 'work' };
-    const first = decided(k3sKubeconfigStep, { remote: ours, local: localOf(work) }, host);
+    const first = decided(k3sKubeconfigStep, { identities, remote: ours, local: localOf(work) }, host);
     expect(first.verdict === 'change' && [first.result?.([]), first.localFiles]).toEqual([
       result,
       [path, `${path}.bak`],
     ]);
-    const later = decided(k3sKubeconfigStep, { remote: ours, local: localOf(saved(first, work)) }, host);
+    const later = decided(
+      k3sKubeconfigStep,
+      { identities, remote: ours, local: localOf(saved(first, work)) },
+      host,
+    );
     expect(later).toMatchObject({ verdict: 'unchanged', result });
   });
 
   it('is named by a plan that cannot decide the step yet', async () => {
     const [check] = k3sKubeconfigStep.mayImpact?.({}, await hostWith()) ?? [];
-    expect(check?.assess({ remote: new Map(), local: localOf() }).localFiles).toContain(path);
+    expect(check?.assess({ identities, remote: new Map(), local: localOf() }).localFiles).toContain(path);
   });
 });

@@ -12,6 +12,7 @@ import { k3sUserKubectlStep } from '../../../src/k3s/kubeconfig/user-kubectl.ts'
 import { k3sStaleNodeStep } from '../../../src/k3s/node/stale-node.ts';
 import { k3sQuorumStep } from '../../../src/k3s/node/start-stopped-members.ts';
 import { k3sAbsentStep } from '../../../src/k3s/removal/absent.ts';
+import { identitiesOf } from '../rules/identities-of.ts';
 import {
   actionsIn,
   decided,
@@ -33,6 +34,8 @@ kind: Config
 users: [{name: default, user: {client-key-data: ${Buffer.from(password).toString('base64')}}}]
 `;
 
+const identities = identitiesOf(['s1']);
+
 describe('the kubeconfig of the control node', () => {
   const nodes = {
     servers: ['s1', 's2'],
@@ -49,13 +52,17 @@ describe('the kubeconfig of the control node', () => {
 
   it('stays as it is if it contains the cluster', async () => {
     const local = localOf(mergeKubeconfig('# mine\napiVersion: v1\n', entry));
-    expect(decided(k3sKubeconfigStep, { remote, local }, (await nodesOf(nodes))('s1')).verdict).toBe(
-      'unchanged',
-    );
+    expect(
+      decided(k3sKubeconfigStep, { identities, remote, local }, (await nodesOf(nodes))('s1')).verdict,
+    ).toBe('unchanged');
   });
 
   it.each([undefined, 'apiVersion: v1\nkind: Config\nclusters: []\n'])('gets it: %j', async (text) => {
-    const plan = decided(k3sKubeconfigStep, { remote, local: localOf(text) }, (await nodesOf(nodes))('s1'));
+    const plan = decided(
+      k3sKubeconfigStep,
+      { identities, remote, local: localOf(text) },
+      (await nodesOf(nodes))('s1'),
+    );
     expect(plan).toMatchObject({
       verdict: 'change',
       actions: [{ kind: 'save', path, mode: '0600', backup: true }],
@@ -69,7 +76,8 @@ describe('the kubeconfig of the control node', () => {
     const saved = content(new Secret('# theirs\napiVersion: v1\n')).reveal();
     expect(saved).toContain('# theirs');
     expect(
-      decided(k3sKubeconfigStep, { remote, local: localOf(saved) }, (await nodesOf(nodes))('s1')).verdict,
+      decided(k3sKubeconfigStep, { identities, remote, local: localOf(saved) }, (await nodesOf(nodes))('s1'))
+        .verdict,
     ).toBe('unchanged');
     expect(shownOf(plan)).not.toContain(Buffer.from(password).toString('base64'));
   });
@@ -85,7 +93,7 @@ describe('the kubeconfig of the control node', () => {
       /cannot use \/home\/me\/\.kube\/config: (?![\s\S]*hunter2).* at line \d+, column \d+$/,
     ],
   ])('is left alone: %s', async (_name, from, local, because) => {
-    const observed = { remote: from, local: localOf(local) };
+    const observed = { identities, remote: from, local: localOf(local) };
     expect(decided(k3sKubeconfigStep, observed, (await nodesOf(nodes))('s1'))).toMatchObject({
       verdict: 'refuse',
       because: expect.stringMatching(because),

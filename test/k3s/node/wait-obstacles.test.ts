@@ -17,7 +17,7 @@ it.each([
   ['active', `${invalid} is before 2031-01-01T00:00:00Z`, undefined],
   ['active', 'connection refused', undefined],
   ['activating', unauthorized, undefined],
-  ['inactive\nJob=', 'connection refused', 'systemd is not starting it'],
+  ['inactive\nJob=', 'connection refused', 'nothing is starting it'],
   ['inactive\nJob=71', 'connection refused', undefined],
   ['inactive', 'connection refused', undefined],
 ])('the wait for a node that is %j with "%s" ends: %s', async (state, unavailable, reason) => {

@@ -10,6 +10,7 @@ import { k3sReleaseStep } from '../../../src/k3s/preflight/release.ts';
 import { k3sTokenMovableStep } from '../../../src/k3s/rotation/token-movable.ts';
 import { configPath } from '../../../src/k3s/rules/paths.ts';
 import { mustParseVersion, parseVersion } from '../../../src/k3s/rules/version.ts';
+import { rotating } from '../rules/identities-of.ts';
 import { type AnyPlan, decided, nodesOf, shownOf } from '../rules/inventory-of.ts';
 import { plainInstallation } from '../rules/seen-of.ts';
 
@@ -345,7 +346,7 @@ describe('a token before its rotation', () => {
         there: plainInstallation,
         config: text(config),
         source: { ...member, token: live('fresh') },
-        rotation,
+        identities: rotating('token', rotation),
       } as never,
       { from: 's1' },
       view,
@@ -371,7 +372,7 @@ describe('a token before its rotation', () => {
   });
 
   it('may be the new one if an interrupted rotation has created it', async () => {
-    expect((await planned(yaml({ token: 'fresh' }), 'rotated')).verdict).toBe('unchanged');
+    expect((await planned(yaml({ token: 'fresh' }), 'loaded')).verdict).toBe('unchanged');
     expect((await planned(yaml({ token: 'fresh' }), 'none')).verdict).toBe('refuse');
     expect((await planned({ token: 'mine' }, 'none')).verdict).toBe('unchanged');
   });

@@ -10,6 +10,7 @@ import { k3sRestoreSqliteStep } from '../../../src/k3s/snapshots/restore-sqlite.
 import { hasProgram } from '../../fleet/programs.ts';
 import { seed } from '../../up/random-moments.ts';
 import { install, onScratchHost, script, scriptsOf, tracesQuery, useBusybox } from '../node/scratch-host.ts';
+import { identitiesOf, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
 import { nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { member, stopped } from '../rules/seen-of.ts';
 
@@ -172,15 +173,23 @@ ${query.text}`);
 
 test('a restore and its undoing leave them too, and move all data of the server', async () => {
   const stamp = '20261121-003000';
-  const state = { pending: { stamp, snapshot: 'x', phase: 'begun' }, movedAside: [], keptFolders: [] };
+  const state = { movedAside: [], keptFolders: [], hasData: true };
+  const identities = identitiesOf(['s1'], { restore: restoreOnS1 });
   await fc.assert(
     fc.asyncProperty(layouts, fc.boolean(), async (layout, isSqlite) => {
       const { setup, check } = disksOf(layout);
       const host = (await nodesOf({ vars: { k3s_server_location: layout.data } }))('s1');
       const run = (step: AnyStep, observed: object): string =>
         script(
-          scriptsIn(
-            step.plan({ service: stopped, data: member, state: observed }, { stamp, snapshot: 'x' }, host),
+          withRecordIn(
+            '/run/record',
+            scriptsIn(
+              step.plan(
+                { service: stopped, data: member, state: observed, identities },
+                { stamp, snapshot: 'x' },
+                host,
+              ),
+            ),
           ),
         );
       const holders = `for name in ${replaced.join(' ')}; do if grep -qs SECRET "$name"; then echo "$name"; fi; done; echo`;
@@ -190,7 +199,7 @@ ${run(isSqlite ? k3sRestoreSqliteStep : k3sRestoreAsideStep, state)}
 ${check}
 ${isSqlite ? 'grep -q snapshot server/db/state.db' : ':'}
 ${holders}
-${run(k3sRestoreBackStep, { ...state, pending: undefined, movedAside: [stamp] })}
+${run(k3sRestoreBackStep, { ...state, movedAside: [stamp] })}
 ${check}
 [ ! -e server/db-before-restore-${stamp} ]; [ ! -e server/db.fleet-next ]
 ${holders}`);

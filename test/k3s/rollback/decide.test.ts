@@ -1,16 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { restoreState } from '../../../src/k3s/facts/restore-state.ts';
-import { rollbackRecord, unfinishedRollback } from '../../../src/k3s/facts/rollback-record.ts';
+import { identifyCluster } from '../../../src/k3s/planner/cluster-identity.ts';
 import { decideRollback } from '../../../src/k3s/rollback/decide.ts';
 import { lossesWithSnapshot } from '../../../src/k3s/rollback/losses.ts';
 import type { ObservedCluster } from '../../../src/k3s/rollback/observe.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
+import { recordedServer, restoreOnS1 } from '../rules/identities-of.ts';
 
 const release = (text: string) => mustParseVersion(`v1.${text}+k3s1`);
-const parsed = (stdout: string) => rollbackRecord.parse({ stdout, stderr: '', code: 0 });
-const record = parsed(readFileSync(new URL('rollback-record-1.json', import.meta.url), 'utf8'));
-const stamp = '20261121-003000';
+const record = JSON.parse(readFileSync(new URL('rollback-record-1.json', import.meta.url), 'utf8'));
 const saved = 'fleet-before-v1.34.1-k3s1-s1-1763682000';
 
 interface Situation {
@@ -21,6 +19,9 @@ interface Situation {
   snapshot?: string;
   datastoreRestored?: boolean;
 }
+
+const identityWith = (operation: object, disk: object = {}) =>
+  identifyCluster(new Map([['s1', { ...recordedServer('s1', { operation }), ...disk }]]));
 
 function clusterOf(versions: string, { server, cluster, agent, isStopped }: Situation = {}) {
   const servers = versions.split(' ');
@@ -40,6 +41,7 @@ function clusterOf(versions: string, { server, cluster, agent, isStopped }: Situ
       version: release(version),
       isStopped,
     })),
+    identity: identityWith({}),
     unmanaged: [],
     history: [],
     ...cluster,
@@ -57,11 +59,11 @@ const unmanaged = (more: object) => ({
   cluster: { unmanaged: [{ name: 'x', ready: true, version: 'v1.33.10+k3s1', ...more }] },
 });
 const begun = { cluster: { record } };
-const restored = { ...begun, server: { restore: { pending: { stamp, phase: 'reset' }, movedAside: [] } } };
-const withOldEtcd = (movedAtS: number) => {
-  const stdout = `marker ${stamp}\nmarker ${saved}\nmarker begun\nwritten 100\nkept /db/etcd-old-${movedAtS}\n`;
-  return { ...begun, server: { restore: restoreState('/data').parse({ stdout, stderr: '', code: 0 }) } };
+const restoring = (more: object, disk?: object) => {
+  const restore = { ...restoreOnS1, snapshot: record.snapshot.name, ...more };
+  return { cluster: { record, identity: identityWith({ rollback: record, restore }, disk) } };
 };
+const restored = restoring({ phase: 'restored' });
 const started = (...history: object[]) => ({ cluster: { record: { ...record, phase: 'started' }, history } });
 const external = { cluster: { record: { ...record, snapshot: undefined }, isExternal: true } };
 
@@ -111,17 +113,23 @@ test.each<[what: string, servers: string, desired: string, Situation, decision: 
   ['an old unmanaged agent', '34.1', '33.10', unmanaged({}), 'begin'],
   ['replaced binaries', '33.10', '33.10', begun, 'restore'],
   ['a change of mind', '33.10', '34.1', begun, 'abandon'],
-  ['a change of mind after an earlier restore', '33.10', '34.1', withOldEtcd(99), 'abandon'],
-  ['a change of mind in the middle of the reset', '33.10', '34.1', withOldEtcd(101), 'ROLLBACK_UNFINISHED'],
+  ['a change of mind after a failed restore', '33.10', '34.1', restoring({}), 'abandon'],
+  [
+    'a change of mind in the middle of the reset',
+    '33.10',
+    '34.1',
+    restoring({ isHalfReset: true }),
+    'ROLLBACK_UNFINISHED',
+  ],
   [
     'a database that is just being moved',
     '33.10',
     '33.10',
-    { ...begun, server: { restore: { pending: { stamp, phase: 'begun' }, movedAside: [stamp] } } },
+    restoring({}, { database: undefined }),
     'restore',
   ],
   ['a third version', '33.10', '33.9', begun, 'ROLLBACK_UNFINISHED'],
-  ['another snapshot', '33.10', '33.10', { ...begun, snapshot: 'other' }, `begin ${stamp}`],
+  ['another snapshot', '33.10', '33.10', { ...begun, snapshot: 'other' }, 'begin'],
   ['restored data', '33.10', '33.10', restored, 'start'],
   ['a late change of mind', '33.10', '34.1', restored, 'ROLLBACK_UNFINISHED'],
   ['another snapshot after the restore', '33.10', '33.10', { ...restored, snapshot: 'other' }, 'begin'],
@@ -129,7 +137,7 @@ test.each<[what: string, servers: string, desired: string, Situation, decision: 
     'the loss of the restored server',
     '33.10',
     '33.10',
-    { ...begun, server: { restore: { movedAside: [stamp] } } },
+    restoring({ phase: 'started' }, { database: undefined }),
     'begin',
   ],
   ['missing workloads', '33.10', '33.10', started(run('rollback', 'failed')), 'finish'],
@@ -165,8 +173,7 @@ test.each<[what: string, servers: string, desired: string, Situation, decision: 
   ],
 ])('%s: from %s to %s', (_what, servers, desired, situation, expected) => {
   const decision = decideRollback(clusterOf(servers, situation), { ...situation, version: release(desired) });
-  const kept = 'stamp' in decision ? ` ${decision.stamp}` : '';
-  expect(decision.next === 'refuse' ? decision.problem.code : `${decision.next}${kept}`).toBe(expected);
+  expect(decision.next === 'refuse' ? decision.problem.code : decision.next).toBe(expected);
 });
 
 test('a second snapshot for the same version keeps the version to return to', () => {
@@ -175,12 +182,6 @@ test('a second snapshot for the same version keeps the version to return to', ()
     snapshot: 'other',
   });
   expect(decision).toEqual({ next: 'begin', from: 'v1.34.1+k3s1' });
-});
-
-test('the newest readable copy of the record decides', () => {
-  const ended = parsed(JSON.stringify({ ...record, serial: 2, phase: 'started' }));
-  expect(unfinishedRollback([parsed(''), parsed('{"format":1'), record])).toMatchObject({ stamp });
-  expect(unfinishedRollback([record, ended])).toBeUndefined();
 });
 
 test('the plan names the age, the nodes and the rotations since the snapshot', () => {

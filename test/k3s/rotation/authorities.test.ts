@@ -12,6 +12,7 @@ import { serverAuthorities } from '../../../src/k3s/rotation/facts/authorities.t
 import { type CustomCas, readCustomCas } from '../../../src/k3s/rotation/facts/custom-cas.ts';
 import { tokenHashOf } from '../../../src/k3s/rotation/rules/authorities.ts';
 import { runIn } from '../../ansible/steps/here.ts';
+import { rotating } from '../rules/identities-of.ts';
 import {
   type AnyPlan,
   actionsIn,
@@ -123,7 +124,11 @@ describe('a new cluster starts with the authorities of its inventory', () => {
 
 describe('the authorities of a cluster can be replaced', () => {
   const rotatable = async (server: ServerAuthorities, own?: CustomCas, rotation = 'none') =>
-    k3sCaRotatableStep.plan({ server, own, rotation } as never, {}, (await nodesOf())('s1')) as AnyPlan;
+    k3sCaRotatableStep.plan(
+      { server, own, identities: rotating('ca', rotation) } as never,
+      {},
+      (await nodesOf())('s1'),
+    ) as AnyPlan;
   /** As k3s creates them, and as they are after a rotation by fleet, when the key of the root is there. */
   const selfMade = (): ServerAuthorities => ({
     openssl: true,
@@ -182,7 +187,12 @@ describe('the authorities of a cluster can be replaced', () => {
     };
     const rotation = async (state: string) =>
       k3sCaRotationStep.plan(
-        { service, rotation: state, own: two } as never,
+        {
+          service,
+          staged: state === 'made' ? state : 'none',
+          identities: rotating('ca', state),
+          own: two,
+        } as never,
         {},
         (await nodesOf())('s1'),
       ) as AnyPlan;

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -20,6 +20,7 @@ import { k3sTokenMovableStep } from '../../../src/k3s/rotation/token-movable.ts'
 import { k3sTokenRotationStep } from '../../../src/k3s/rotation/token-rotation.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sSnapshotStep } from '../../../src/k3s/snapshots/snapshot.ts';
+import { identitiesOf, rotating, withRecordIn } from '../rules/identities-of.ts';
 import {
   type AnyPlan,
   actionsIn,
@@ -150,7 +151,7 @@ describe('the token of a node', () => {
 
 describe('a new token', () => {
   const rotation = (state: string, service = running) =>
-    planned(k3sTokenRotationStep, {}, { data: source(old), service, rotation: state });
+    planned(k3sTokenRotationStep, {}, { data: source(old), service, identities: rotating('token', state) });
 
   it('is created by k3s, and is in no command line or plan', async () => {
     const script = scriptsIn(await rotation('none'));
@@ -160,7 +161,7 @@ describe('a new token', () => {
   });
 
   it('is created once: a run after an interruption distributes the existing one', async () => {
-    expect((await rotation('rotated')).verdict).toBe('unchanged');
+    expect((await rotation('loaded')).verdict).toBe('unchanged');
     expect((await rotation('begun')).verdict).toBe('change');
   });
 
@@ -171,7 +172,16 @@ describe('a new token', () => {
 
 describe('new authorities', () => {
   const rotation = (state: string, service = running) =>
-    planned(k3sCaRotationStep, {}, { service, rotation: state, own: undefined });
+    planned(
+      k3sCaRotationStep,
+      {},
+      {
+        service,
+        staged: state === 'made' ? state : 'none',
+        identities: rotating('ca', state),
+        own: undefined,
+      },
+    );
 
   it('are created and loaded, or only loaded after an interruption in between', async () => {
     expect(actionsIn(await rotation('none'))).toEqual([
@@ -196,9 +206,8 @@ describe('new authorities', () => {
   });
 
   it('prevent other changes until all nodes have them', async () => {
-    const over = (state: string) => planned(k3sCaRotationOverStep, {}, { servers: new Map([['s1', state]]) });
+    const over = (state: string) => planned(k3sCaRotationOverStep, {}, { identities: rotating('ca', state) });
     expect((await over('none')).verdict).toBe('unchanged');
-    expect((await over('made')).verdict).toBe('unchanged');
     expect(await over('loaded')).toMatchObject({ verdict: 'refuse', code: 'CA_ROTATION_BROKEN_OFF' });
   });
 
@@ -209,7 +218,7 @@ describe('new authorities', () => {
         config: { text: undefined, sha256: undefined },
         there: plainInstallation,
         source: source(old),
-        rotation: 'none',
+        identities: identitiesOf(['s1']),
       };
       return k3sTokenMovableStep.plan(observed as never, { from: 's1', full: true }, view);
     };
@@ -218,10 +227,19 @@ describe('new authorities', () => {
   });
 
   it('leave no key in the folder at the end', async () => {
-    expect((await planned(k3sCaRotationEndStep, {}, { rotation: 'none' })).verdict).toBe('unchanged');
-    const plan = await planned(k3sCaRotationEndStep, {}, { rotation: 'loaded' });
+    expect(
+      (await planned(k3sCaRotationEndStep, {}, { staged: 'none', identities: identitiesOf(['s1']) })).verdict,
+    ).toBe('unchanged');
+    const plan = await planned(
+      k3sCaRotationEndStep,
+      {},
+      { staged: 'made', identities: rotating('ca', 'loaded') },
+    );
     expect(plan).toMatchObject({
-      actions: [{ kind: 'remove', path: '/var/lib/rancher/k3s/server/fleet-ca-rotation', recursive: true }],
+      actions: [
+        { kind: 'remove', path: '/var/lib/rancher/k3s/server/fleet-ca-rotation', recursive: true },
+        { what: 'write the cluster record on s1' },
+      ],
     });
   });
 });
@@ -232,7 +250,11 @@ describe('a new encryption key', () => {
     planned(
       step,
       {},
-      { status, installed: { machine: 'x86_64', version: parseVersion(version), broken: undefined } },
+      {
+        status,
+        identities: identitiesOf(['s1']),
+        installed: { machine: 'x86_64', version: parseVersion(version), broken: undefined },
+      },
       's1',
       more,
     );
@@ -308,11 +330,17 @@ describe('a new encryption key', () => {
         writeFileSync(join(folder, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
       program('k3s', `cat <<'END' >&2\n${said}\nEND\nexit 1`);
       program('journalctl', `echo 'level=error msg="secret-encrypt error ID 42: hash does not match"'`);
-      const script = scriptsIn(await keys(ready)).replaceAll('/usr/local/bin/k3s', join(folder, 'k3s'));
+      const script = withRecordIn(folder, scriptsIn(await keys(ready))).replaceAll(
+        '/usr/local/bin/k3s',
+        join(folder, 'k3s'),
+      );
       const env = { PATH: `${folder}:${process.env.PATH}` };
       const done = spawnSync('sh', ['-c', script], { encoding: 'utf8', env });
       expect(done.status).toBe(code);
       expect(done.stderr).toContain(reason);
+      expect(readFileSync(join(folder, 'fleet-cluster.json'), 'utf8').includes('encryption-keys')).toBe(
+        code === 0,
+      );
     } finally {
       rmSync(folder, { recursive: true, force: true });
     }
@@ -324,7 +352,12 @@ describe('a snapshot', () => {
     planned(
       k3sSnapshotStep,
       { name: 'nightly', required },
-      { hostName: { inUse: 'S1' }, data: { ...source(old), datastore }, api },
+      {
+        hostName: { inUse: 'S1' },
+        data: { ...source(old), datastore },
+        api,
+        identities: identitiesOf(['s1']),
+      },
     );
 
   it('is made by k3s for etcd, and by fleet for SQLite even if no API answers', async () => {

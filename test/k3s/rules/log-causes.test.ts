@@ -3,6 +3,7 @@ import { causeOf, causeText, logCauses } from '../../../src/k3s/rules/log-causes
 
 /** Lines as k3s logs them, from its issue threads; what they are about, and whether waiting can help. */
 const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[] = [
+  ['fleet-guard: the database in /data/server/db is missing', /start guard/, false],
   [
     'Waiting to retrieve etcd cluster member list: failed to get MemberList from server: not authorized',
     /is starting/,

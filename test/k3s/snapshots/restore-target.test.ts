@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { identifyCluster } from '../../../src/k3s/planner/cluster-identity.ts';
 import { otherDatastore } from '../../../src/k3s/snapshots/error-codes.ts';
 import {
   nameOnServer,
@@ -10,26 +11,30 @@ import {
 } from '../../../src/k3s/snapshots/restore-target.ts';
 import type { ServerState } from '../../../src/k3s/snapshots/server-states.ts';
 import { emptyFolder, fleet } from '../../cli/run-fleet.ts';
+import { identitiesOf, restoreOnS1 } from '../rules/identities-of.ts';
 
 const now = new Date('2026-11-21T00:30:00Z');
 
-function server(name: string, files: readonly string[], pending?: ServerState['restore']): ServerState {
+function server(name: string, files: readonly string[]): ServerState {
   return {
     host: { name },
     installed: { args: ['server'] },
     snapshots: { folder: '/snapshots', files: files.map((file) => ({ name: file, sizeBytes: 1, at: now })) },
-    restore: pending ?? { pending: undefined, movedAside: [], keptFolders: [] },
   } as unknown as ServerState;
 }
 
+function statesOf(servers: readonly ServerState[], operation = {}) {
+  return { servers, identity: identifyCluster(identitiesOf(['s1', 's2'], operation)) };
+}
+
 describe('the server for a restore', () => {
-  const servers = [server('s1', ['weekly-s1-1']), server('s2', ['nightly-s2-1'])];
+  const servers = statesOf([server('s1', ['weekly-s1-1']), server('s2', ['nightly-s2-1'])]);
 
   it('is the one that has the snapshot', () => {
     expect(restoreTargetOf('nightly-s2-1', false, servers, now)).toMatchObject({
       target: { host: { name: 's2' } },
       stamp: '20261121-003000',
-      resumes: false,
+      isRestored: false,
     });
   });
 
@@ -43,18 +48,23 @@ describe('the server for a restore', () => {
     });
   });
 
-  it('continues an interrupted restore of the same snapshot, with its timestamp', () => {
-    const pending = { stamp: '20261120-000000', snapshot: 'weekly-s1-1', phase: 'reset' as const };
-    const observed = [
-      servers[0],
-      server('s2', ['weekly-s1-1'], { pending, movedAside: [], keptFolders: [] }),
-    ];
-    expect(restoreTargetOf('weekly-s1-1', false, observed as ServerState[], now)).toMatchObject({
-      target: { host: { name: 's2' } },
-      stamp: '20261120-000000',
-      resumes: true,
-    });
-  });
+  it.each([
+    ['weekly', 'restored', 's2', '20261120-000000', true],
+    ['weekly', 'begun', 's2', '20261120-000000', false],
+    ['nightly', 'restored', 's1', '20261120-000000', false],
+    ['weekly', 'started', 's2', '20261121-003000', false],
+  ])(
+    'of %s, while that of weekly is %s on s2, is %s with the stamp %s',
+    (name, phase, host, stamp, isRestored) => {
+      const restore = { ...restoreOnS1, stamp: '20261120-000000', snapshot: 'weekly', on: 's2', phase };
+      const states = statesOf([server('s1', ['weekly', 'nightly']), server('s2', ['weekly'])], { restore });
+      expect(restoreTargetOf(name, false, states, now)).toMatchObject({
+        target: { host: { name: host } },
+        stamp,
+        isRestored,
+      });
+    },
+  );
 
   it('is an error if there is none, with the most similar name', () => {
     expect(() => restoreTargetOf('nightly-s2-2', false, servers, now)).toThrow(
@@ -94,7 +104,7 @@ describe('a snapshot of SQLite', () => {
       settings: { extraInstallEnvs: {}, extraServiceEnvs: [] },
     };
     const target = { ...server('s1', []), data: { datastore }, node } as unknown as ServerState;
-    const restore = () => refuseOtherDatastore(name, target);
+    const restore = () => refuseOtherDatastore(name, target, identifyCluster(new Map()));
     if (isRefused) expect(restore).toThrow(expect.objectContaining({ code: 'OTHER_DATASTORE' }));
     else expect(restore).not.toThrow();
   });

@@ -14,10 +14,12 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
 import type { AnyStep, HostView } from '../../../src/engine/step.ts';
+import type { RestoreRecord } from '../../../src/k3s/facts/cluster-record.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Installation } from '../../../src/k3s/facts/installation.ts';
-import type { PendingRestore, RestoreState } from '../../../src/k3s/facts/restore-state.ts';
+import type { RestoreState } from '../../../src/k3s/facts/restore-state.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
+import type { ObservedIdentities } from '../../../src/k3s/planner/cluster-identity.ts';
 import { k3sRestoreAsideStep } from '../../../src/k3s/snapshots/restore-aside.ts';
 import { k3sRestoreBackStep } from '../../../src/k3s/snapshots/restore-back.ts';
 import { k3sRestoreBeginStep } from '../../../src/k3s/snapshots/restore-begin.ts';
@@ -25,6 +27,7 @@ import { k3sRestoreEndStep, k3sRestoreOverStep } from '../../../src/k3s/snapshot
 import { k3sRestoreResetStep } from '../../../src/k3s/snapshots/restore-reset.ts';
 import { k3sRestoreStartedStep } from '../../../src/k3s/snapshots/restore-started.ts';
 import { k3sRestoreStoppedStep } from '../../../src/k3s/snapshots/restore-stopped.ts';
+import { identitiesOf, recordedServer, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
 import { type AnyPlan, type Nodes, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { running as active, member as running, serverNode, stopped } from '../rules/seen-of.ts';
 
@@ -32,12 +35,12 @@ const stamp = '20261121-003000';
 const snapshot = 'nightly-s1-1';
 const data = '/var/lib/rancher/k3s';
 
-const nothing: RestoreState = { pending: undefined, movedAside: [], keptFolders: [] };
-const at = (phase: PendingRestore['phase']): RestoreState => ({
-  ...nothing,
-  pending: { stamp, snapshot, phase },
-});
-const moved: RestoreState = { ...nothing, movedAside: [stamp] };
+const nothing: RestoreState = { movedAside: [], keptFolders: [], hasData: true };
+const moved: RestoreState = { ...nothing, movedAside: [stamp], hasData: false };
+const hosts = ['s1', 's2', 's3'];
+const closed = identitiesOf(hosts);
+const at = (phase: RestoreRecord['phase'], more: Partial<RestoreRecord> = {}, isHeld = false) =>
+  identitiesOf(hosts, { restore: { ...restoreOnS1, phase, ...more } }, { isHeld });
 const failed: InUse = { ...stopped, state: 'failed' };
 const member: ServerData = { ...running, running: false };
 const there: Installation = {
@@ -64,37 +67,39 @@ async function planned(
 }
 
 describe('stopping servers for a restore', () => {
-  const stop = (service: InUse, own: RestoreState, target: RestoreState, on: string) =>
-    planned(k3sRestoreStoppedStep, { target: 's1' }, { service, own, target }, on);
+  const stop = (service: InUse, identities: ObservedIdentities, on: string) =>
+    planned(k3sRestoreStoppedStep, { target: 's1' }, { service, identities }, on);
+  const generation = { generation: 'restored', ancestors: ['initial'] };
+  const operation = { restore: { ...restoreOnS1, phase: 'started' as const } };
+  const withStale = new Map(closed).set('s1', recordedServer('s1', { ...generation, operation }));
 
-  it.each<[string, InUse, RestoreState, RestoreState, string, AnyPlan['verdict']]>([
-    ['a server at work', active, nothing, at('begun'), 's2', 'change'],
-    ['the server that is set back', active, at('begun'), at('begun'), 's1', 'change'],
-    ['one that is stopped', stopped, nothing, at('begun'), 's2', 'unchanged'],
-    ['one that failed when it was stopped', failed, nothing, at('begun'), 's2', 'unchanged'],
-    ['the restored one, in a run that goes on', active, at('reset'), at('reset'), 's1', 'unchanged'],
-    ['one that has joined it', active, moved, at('reset'), 's2', 'unchanged'],
-    ['one that somebody started with the old database', active, nothing, at('reset'), 's3', 'change'],
-    ['one that was moved aside, and runs before the restore', active, moved, at('begun'), 's2', 'change'],
-  ])('%s', async (_what, service, own, target, on, verdict) => {
-    expect((await stop(service, own, target, on)).verdict).toBe(verdict);
+  it.each<[string, InUse, ObservedIdentities, string, AnyPlan['verdict']]>([
+    ['a server at work', active, at('begun'), 's2', 'change'],
+    ['the server that is set back', active, at('begun'), 's1', 'change'],
+    ['one that is stopped and held', stopped, at('begun', {}, true), 's2', 'unchanged'],
+    ['one that failed when it was stopped', failed, at('begun', {}, true), 's2', 'unchanged'],
+    ['the restored one, in a run that goes on', active, at('started'), 's1', 'unchanged'],
+    ['one that has joined it', active, at('started'), 's2', 'unchanged'],
+    ['one that runs with the old database', active, withStale, 's3', 'change'],
+    ['one that somebody started although it is held', active, at('begun', {}, true), 's2', 'change'],
+  ])('%s', async (_what, service, identities, on, verdict) => {
+    expect((await stop(service, identities, on)).verdict).toBe(verdict);
   });
 
-  it('a stopped server without a database is only disabled, and its plan says so', async () => {
-    const onEmpty: RestoreState = {
-      ...nothing,
-      pending: { stamp, snapshot, phase: 'begun', isOnEmpty: true },
-    };
-    expect(await stop({ ...stopped, enabled: true }, onEmpty, onEmpty, 's1')).toMatchObject({
-      does: ['disable k3s at boot'],
-    });
-    expect(await stop(active, onEmpty, onEmpty, 's1')).toMatchObject({ verdict: 'change', does: undefined });
+  it('a server is held before it stops, and one that is stopped is only held', async () => {
+    expect(scriptsIn(await stop(active, at('begun'), 's1'))).toMatch(/"isHeld": true.*stop/s);
+    expect(await stop(stopped, at('begun'), 's1')).toMatchObject({ does: ['keep k3s from starting'] });
   });
 });
 
 describe('the database of another server', () => {
-  const aside = (state: RestoreState, own: ServerData, service = stopped) =>
-    planned(k3sRestoreAsideStep, { stamp }, { service, state, data: own }, 's2');
+  const aside = (state: RestoreState, service = stopped, identities = at('begun')) =>
+    planned(k3sRestoreAsideStep, { stamp }, { service, state, data: member, identities }, 's2');
+
+  const inPlace = (server: string) =>
+    readdirSync(server)
+      .filter((name) => name !== 'fleet-old-tokens')
+      .sort();
 
   /** The data folder of a stopped server, in which the script of a step runs. */
   const onDisk = () => {
@@ -108,10 +113,10 @@ describe('the database of another server', () => {
     symlinkSync(join(server, 'token'), join(server, 'node-token'));
     const run = async (step: AnyStep, state: RestoreState): Promise<void> => {
       const vars = { k3s_server_location: folder };
-      const observed = { service: stopped, state, data: member };
+      const observed = { service: stopped, state, data: member, identities: at('begun') };
       execFileSync('sh', [
         '-c',
-        scriptsIn(await planned(step, { stamp }, observed, 's2', { ...three, vars })),
+        withRecordIn(folder, scriptsIn(await planned(step, { stamp }, observed, 's2', { ...three, vars }))),
       ]);
     };
     return { server, aside: join(server, `db-before-restore-${stamp}`), run };
@@ -133,6 +138,7 @@ describe('the database of another server', () => {
       expect(readdirSync(server).filter((name) => name !== 'tls')).toEqual([
         'db',
         `db-before-restore-${stamp}`,
+        'fleet-old-tokens',
         'manifests',
       ]);
       expect(readdirSync(join(server, 'db'))).toEqual(['snapshots']);
@@ -149,7 +155,7 @@ describe('the database of another server', () => {
       if (broken > 1) renameSync(join(server, 'db', 'snapshots'), join(server, 'db.fleet-next', 'snapshots'));
       if (broken > 2) renameSync(join(server, 'db'), kept);
       await run(k3sRestoreBackStep, { ...nothing, isHalfMoved: true });
-      expect(readdirSync(server).sort()).toEqual(['cred', 'db', 'manifests', 'node-token', 'tls', 'token']);
+      expect(inPlace(server)).toEqual(['cred', 'db', 'manifests', 'node-token', 'tls', 'token']);
       expect(readdirSync(join(server, 'db')).sort()).toEqual(['etcd', 'snapshots']);
       expect(readdirSync(join(server, 'db', 'snapshots'))).toEqual(['one']);
     }
@@ -161,19 +167,33 @@ describe('the database of another server', () => {
     mkdirSync(join(server, 'tls'));
     writeFileSync(join(server, 'tls', 'server-ca.crt'), 'new');
     await run(k3sRestoreBackStep, moved);
-    expect(readdirSync(server).sort()).toEqual(['cred', 'db', 'manifests', 'node-token', 'tls', 'token']);
+    expect(inPlace(server)).toEqual(['cred', 'db', 'manifests', 'node-token', 'tls', 'token']);
     expect(readdirSync(join(server, 'db')).sort()).toEqual(['etcd', 'snapshots']);
     expect(readFileSync(join(server, 'tls', 'server-ca.crt'), 'utf8')).toBe('old');
   });
 
+  it.each([k3sRestoreAsideStep, k3sRestoreBackStep])(
+    '$name deletes no database that has appeared since the move',
+    async (step) => {
+      const { server, run } = onDisk();
+      await run(k3sRestoreAsideStep, nothing);
+      mkdirSync(join(server, 'db/etcd/member/wal'), { recursive: true });
+      writeFileSync(join(server, 'db/etcd/member/wal/0.wal'), 'later writes');
+      await run(step, { ...moved, hasData: true });
+      const discarded = readdirSync(server).find((name) => name.startsWith('db-discarded-')) ?? '';
+      expect(readFileSync(join(server, discarded, 'etcd/member/wal/0.wal'), 'utf8')).toBe('later writes');
+      expect(readdirSync(join(server, 'db'), { recursive: true })).not.toContain('etcd/member');
+    },
+  );
+
   it('is not moved twice, so that a server that has joined the restored cluster keeps its data', async () => {
-    expect((await aside(moved, member)).verdict).toBe('unchanged');
-    expect((await aside(nothing, { ...member, datastore: 'none' })).verdict).toBe('unchanged');
+    expect((await aside(moved)).verdict).toBe('unchanged');
+    expect((await aside({ ...moved, hasData: true }, active, at('started'))).verdict).toBe('unchanged');
   });
 
   it('is not moved while k3s runs', async () => {
-    expect((await aside(nothing, member, failed)).verdict).toBe('change');
-    expect(await aside(nothing, member, active)).toMatchObject({
+    expect((await aside(nothing, failed)).verdict).toBe('change');
+    expect(await aside(nothing, active)).toMatchObject({
       verdict: 'refuse',
       because: 'k3s is active',
     });
@@ -185,7 +205,7 @@ describe('resetting etcd', () => {
     new Map([['s1', member], ...others.map((one, index) => [`s${index + 2}`, one] as const)]);
   const emptied = { ...member, datastore: 'none' as const };
   const observed = (more: object = {}) => ({
-    state: at('begun'),
+    identities: at('begun'),
     there,
     service: stopped,
     servers: servers(emptied, emptied),
@@ -197,7 +217,7 @@ describe('resetting etcd', () => {
   it('runs k3s once with the arguments of its unit, without a token in the command line', async () => {
     const script = scriptsIn(await reset());
     expect(script).toContain(
-      `k3s server --server= --cluster-reset --cluster-reset-restore-path=${data}/server/db/snapshots/${snapshot} >`,
+      `k3s server --server= --cluster-reset --cluster-reset-restore-path=${data}/server/db/snapshots/${snapshot}\n`,
     );
     expect(script).toContain('set -a; . /etc/systemd/system/k3s.service.env; set +a');
   });
@@ -215,7 +235,7 @@ describe('resetting etcd', () => {
       `--cluster-reset-restore-path=/backup/${snapshot} --etcd-s3=false`,
     );
     expect(scriptsIn(await reset({}, { ...three, vars }, { stored: true }))).toContain(
-      `--cluster-reset-restore-path=${snapshot} >`,
+      `--cluster-reset-restore-path=${snapshot}\n`,
     );
   });
 
@@ -250,14 +270,17 @@ ${more.fails === true ? 'exit 1' : ''}`,
       { ...three, vars },
       { snapshot: name, stored: more.stored },
     );
-    const script = scriptsIn(plan).replaceAll('/usr/local/bin/k3s', k3s).replaceAll('/run/fleet', root);
+    const script = withRecordIn(root, scriptsIn(plan))
+      .replaceAll('/usr/local/bin/k3s', k3s)
+      .replaceAll('/run/fleet', root);
     const { status } = spawnSync('sh', ['-c', script], { encoding: 'utf8' });
     const old = join(server, 'fleet-old-tokens');
     return {
       status,
       restored: readFileSync(join(root, 'restored'), 'utf8'),
       snapshots: readdirSync(snapshots).sort(),
-      server: readdirSync(server),
+      aside: readdirSync(join(server, `db-before-restore-${stamp}`)).sort(),
+      isRecorded: readdirSync(root).includes('fleet-cluster.json'),
       oldTokens: readdirSync(old).map((file) => readFileSync(join(old, file), 'utf8')),
     };
   };
@@ -276,20 +299,20 @@ ${more.fails === true ? 'exit 1' : ''}`,
     });
   });
 
-  it('keeps the token from before the restore if the snapshot has another, because later snapshots need it', async () => {
-    expect((await onDisk('nightly')).oldTokens).toEqual([]);
-    expect((await onDisk('nightly', { env: 'K3S_TOKEN=K10bb::server:old\n' })).oldTokens).toEqual([
-      'K10aa::server:new\n',
-    ]);
-    expect((await onDisk('nightly', { env: 'K3S_TOKEN=old\n', fails: true })).oldTokens).toEqual([]);
+  it('keeps the token from before the restore, because later snapshots need it', async () => {
+    const { oldTokens } = await onDisk('nightly', { env: 'K3S_TOKEN=K10bb::server:old\n' });
+    expect(oldTokens).toEqual(['K10aa::server:new\n']);
   });
 
-  it('ends a rotation that was interrupted, unless the restore fails', async () => {
-    const after = (await onDisk('nightly')).server;
-    expect(after).not.toContain('fleet-ca-rotation');
-    expect(after).toContain(`fleet-ca-rotation-before-restore-${stamp}`);
-    expect((await onDisk('nightly', { fails: true })).server).toContain('fleet-ca-rotation');
-  });
+  it.each([false, true])(
+    'keeps the files of a rotation for --back, and records only a success (fails: %s)',
+    async (fails) => {
+      expect(await onDisk('nightly', { fails })).toMatchObject({
+        aside: expect.arrayContaining(['fleet-ca-rotation', 'token']),
+        isRecorded: !fails,
+      });
+    },
+  );
 
   it('is refused while another server still has the old database, because there would be two clusters', async () => {
     expect(await reset({ servers: servers(emptied, member) })).toMatchObject({
@@ -299,11 +322,11 @@ ${more.fails === true ? 'exit 1' : ''}`,
   });
 
   it('is not done twice', async () => {
-    expect((await reset({ state: at('reset') })).verdict).toBe('unchanged');
+    expect((await reset({ identities: at('restored') })).verdict).toBe('unchanged');
   });
 
   it('is refused if no restore has begun or k3s runs', async () => {
-    expect((await reset({ state: nothing })).verdict).toBe('refuse');
+    expect((await reset({ identities: closed })).verdict).toBe('refuse');
     expect((await reset({ service: active })).verdict).toBe('refuse');
     expect((await reset({ service: failed })).verdict).toBe('change');
   });
@@ -311,17 +334,28 @@ ${more.fails === true ? 'exit 1' : ''}`,
 
 describe('the beginning', () => {
   const file = { name: snapshot, sizeBytes: 7, at: new Date(0) };
-  const begin = (state: RestoreState, files: readonly object[], args: object = {}, local?: object) =>
+  const begin = (
+    identities: ObservedIdentities,
+    files: readonly object[],
+    args: object = {},
+    local?: object,
+  ) =>
     planned(
       k3sRestoreBeginStep,
       { snapshot, stamp, ...args },
-      { state, there, snapshots: { folder: `${data}/server/db/snapshots`, files }, ...local },
+      {
+        identities,
+        generation: 'new',
+        there,
+        snapshots: { folder: `${data}/server/db/snapshots`, files },
+        ...local,
+      },
     );
 
   it('sends a file that is missing, or differs at the same size', async () => {
     const sent = async (files: readonly object[], sha256?: string): Promise<boolean> => {
       const plan = await begin(
-        nothing,
+        closed,
         files,
         { file: '/backup/nightly-s1-1' },
         { local: { sizeBytes: 7, sha256: 'a' }, copy: { sha256 } },
@@ -335,11 +369,15 @@ describe('the beginning', () => {
     const gone = ['s3'];
     const snapshots = { folder: '/snapshots', files: [{ name: snapshot, sizeBytes: 1, at: new Date(0) }] };
     const plans = [
-      await planned(k3sRestoreBeginStep, { snapshot, stamp, gone }, { state: nothing, there, snapshots }),
+      await planned(
+        k3sRestoreBeginStep,
+        { snapshot, stamp, gone },
+        { identities: closed, generation: 'new', there, snapshots },
+      ),
       await planned(
         k3sRestoreEndStep,
         { gone },
-        { state: at('reset'), nodes: { nodes: [serverNode('s3')] } },
+        { identities: at('started'), nodes: { nodes: [serverNode('s3')] } },
       ),
     ];
     const [first, last] = plans.map((plan) => (plan.verdict === 'change' ? dangersOf(plan) : []));
@@ -350,11 +388,11 @@ describe('the beginning', () => {
   });
 
   it('is not repeated after it has begun', async () => {
-    expect((await begin(at('reset'), [file])).verdict).toBe('unchanged');
+    expect((await begin(at('restored'), [file])).verdict).toBe('unchanged');
   });
 
   it('is refused for an unknown snapshot', async () => {
-    expect((await begin(nothing, [])).verdict).toBe('refuse');
+    expect((await begin(closed, [])).verdict).toBe('refuse');
   });
 });
 
@@ -363,7 +401,7 @@ describe('a machine that replaces an older one of the same name', () => {
     planned(
       k3sRestoreStartedStep,
       {},
-      { hostName: { inUse: 'S1', onDisk: 'S1', hasHostnamectl: true }, service },
+      { hostName: { inUse: 'S1', onDisk: 'S1', hasHostnamectl: true }, service, identities: closed },
     );
 
   it('can join after the old node password is deleted, if k3s reports it', async () => {
@@ -402,18 +440,7 @@ describe('a machine that replaces an older one of the same name', () => {
 });
 
 describe('fleet up', () => {
-  const over = (state: RestoreState) =>
-    planned(
-      k3sRestoreOverStep,
-      {},
-      {
-        servers: new Map([
-          ['s1', state],
-          ['s2', undefined],
-        ]),
-      },
-      's2',
-    );
+  const over = (identities: ObservedIdentities) => planned(k3sRestoreOverStep, {}, { identities }, 's2');
 
   it('an interrupted restore is refused, with the ways to finish it', async () => {
     expect(await over(at('begun'))).toMatchObject({
@@ -421,34 +448,23 @@ describe('fleet up', () => {
       fix: expect.stringContaining('fleet snapshot restore --back'),
     });
     // The others can now join the restored server.
-    expect((await over(at('reset'))).verdict).toBe('unchanged');
-    expect((await over(nothing)).verdict).toBe('unchanged');
+    expect((await over(at('started'))).verdict).toBe('unchanged');
+    expect((await over(closed)).verdict).toBe('unchanged');
   });
 });
 
 describe('going back', () => {
-  const back = (state: RestoreState, service = stopped) =>
-    planned(k3sRestoreBackStep, { stamp }, { service, state });
+  const back = (state: RestoreState, identities = at('begun')) =>
+    planned(k3sRestoreBackStep, { stamp }, { service: stopped, state, identities });
 
-  it('undoing a restore affects only the servers that it has changed', async () => {
-    expect([
-      (await back(moved)).verdict,
-      (await back(moved, failed)).verdict,
-      (await back(at('begun'))).verdict,
-      (await back(nothing)).verdict,
-      (await back(moved, active)).verdict,
-    ]).toEqual(['change', 'change', 'change', 'unchanged', 'refuse']);
-  });
-
-  it.each<[string, RestoreState, string[] | undefined]>([
-    ['a database that was moved aside', moved, undefined],
-    ['a database that is still in place', at('begun'), ['cancel the restore']],
-    [
-      'no database',
-      { ...nothing, pending: { stamp, snapshot, phase: 'begun', isOnEmpty: true } },
-      ['delete the restored data'],
-    ],
-  ])('the plan says what happens to a server with %s', async (_case, state, does) => {
-    expect(await back(state)).toMatchObject({ verdict: 'change', does });
+  it.each<[string, RestoreState, ObservedIdentities, object]>([
+    ['a database that was moved aside', moved, at('begun'), { verdict: 'change', does: undefined }],
+    ['a database that is still in place', nothing, at('begun'), { does: ['cancel the restore'] }],
+    ['no database', moved, at('begun', { isOnEmpty: true }), { does: ['move the restored data aside'] }],
+    ['no open restore', moved, closed, { verdict: 'unchanged' }],
+    ['another open restore', moved, at('begun', { stamp: '20261122-000000' }), { verdict: 'unchanged' }],
+    ['a restore that has started', moved, at('started'), { verdict: 'refuse' }],
+  ])('the plan for a server with %s', async (_case, state, identities, plan) => {
+    expect(await back(state, identities)).toMatchObject(plan);
   });
 });

@@ -21,6 +21,7 @@ import { nodePrograms } from '../../../src/k3s/preflight/rules/node-programs.ts'
 import { k3sRestoreSqliteStep, k3sRestoreUnpackedStep } from '../../../src/k3s/snapshots/restore-sqlite.ts';
 import { saveSqlite } from '../../../src/k3s/snapshots/save-sqlite.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
+import { identitiesOf, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
 import { type AnyPlan, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { stopped } from '../rules/seen-of.ts';
 
@@ -108,11 +109,8 @@ touch ${programs}/done; echo 'newer database' > ${folder}/db/state.db; echo 2222
 });
 
 describe('restoring SQLite', () => {
-  const begun: RestoreState = {
-    pending: { stamp, snapshot: 'kept', phase: 'begun' },
-    movedAside: [],
-    keptFolders: [],
-  };
+  const begun: RestoreState = { movedAside: [], keptFolders: [], hasData: true };
+  const identities = identitiesOf(['s1'], { restore: restoreOnS1 });
   const data: ServerData = { datastore: 'sqlite', token, running: false };
 
   /** A server with a snapshot, whose database has changed since. */
@@ -129,23 +127,28 @@ describe('restoring SQLite', () => {
       writeFileSync(join(folder, shared, file), 'later');
     }
     symlinkSync(join(folder, 'token'), join(folder, 'node-token'));
-    writeFileSync(join(folder, 'fleet-restore'), `${stamp}\n${name}\nbegun\n`);
-    const run = (plan: AnyPlan) => spawnSync('sh', ['-c', scriptsIn(plan)], { encoding: 'utf8' });
+    const record = join(made.data, 'fleet-cluster.json');
+    writeFileSync(record, JSON.stringify(identities.get('s1')?.record));
+    const phase = () => JSON.parse(readFileSync(record, 'utf8')).operation.restore?.phase;
+    const run = (plan: AnyPlan) =>
+      spawnSync('sh', ['-c', withRecordIn(made.data, scriptsIn(plan))], { encoding: 'utf8' });
     const unpack = (given?: Secret, state = begun) =>
-      run(k3sRestoreUnpackedStep.plan({ state, data }, { snapshot: name, token: given }, made.view));
+      run(
+        k3sRestoreUnpackedStep.plan({ state, data, identities }, { snapshot: name, token: given }, made.view),
+      );
     const restore = () =>
       run(
         k3sRestoreSqliteStep.plan(
-          { state: begun, service: stopped, data },
+          { identities, service: stopped, data },
           { snapshot: name, stamp },
           made.view,
         ),
       );
-    return { ...made, name, unpack, restore, aside: join(folder, `db-before-restore-${stamp}`) };
+    return { ...made, name, phase, unpack, restore, aside: join(folder, `db-before-restore-${stamp}`) };
   };
 
   it('keeps the old database with all that k3s would find newer than the snapshot', async () => {
-    const { unpack, restore, folder, aside, snapshots, name } = await changed();
+    const { unpack, restore, folder, aside, snapshots, name, phase } = await changed();
     expect(unpack()).toMatchObject({ status: 0 });
     expect(restore()).toMatchObject({ status: 0, stderr: '' });
     expect(readFileSync(join(folder, 'db', 'state.db'), 'utf8')).toContain(bootstrapKey);
@@ -162,11 +165,10 @@ describe('restoring SQLite', () => {
       'db',
       `db-before-restore-${stamp}`,
       'fleet-old-tokens',
-      'fleet-restore',
       'token',
     ]);
     expect(readdirSync(snapshots)).toEqual([name]);
-    expect(readFileSync(join(folder, 'fleet-restore'), 'utf8')).toBe(`${stamp}\n${name}\nreset\n`);
+    expect(phase()).toBe('restored');
   });
 
   it.each([0, 1, 2, 3])(
@@ -202,7 +204,7 @@ describe('restoring SQLite', () => {
   });
 
   it('stops nothing for a damaged snapshot or another token', async () => {
-    const { unpack, snapshots, name, folder } = await changed();
+    const { unpack, snapshots, name, folder, phase } = await changed();
     const other = unpack(new Secret('wrong'));
     expect(other.stderr).toMatch(/another token.*Nothing was changed/s);
     const file = join(snapshots, name);
@@ -212,13 +214,13 @@ describe('restoring SQLite', () => {
       stderr: expect.stringMatching(/checksums.*Nothing was changed/s),
     });
     expect(readdirSync(folder)).not.toContain('db-unpacked-by-fleet');
-    expect(readdirSync(folder)).not.toContain('fleet-restore');
+    expect(phase()).toBeUndefined();
   });
 
-  it('keeps the mark of a restore that has moved the database already', async () => {
-    const { unpack, folder } = await changed();
+  it('keeps a restore open that has moved the database already', async () => {
+    const { unpack, phase } = await changed();
     const { stderr } = unpack(new Secret('wrong'), { ...begun, movedAside: [stamp] });
     expect(stderr).toContain('--back');
-    expect(readdirSync(folder)).toContain('fleet-restore');
+    expect(phase()).toBe('begun');
   });
 });

@@ -1,0 +1,230 @@
+import { amended, type DeclaredProblem } from '../../core/declare-error.ts';
+import { isRestoreOfRollback, type Operation, unfinishedRollback } from '../facts/cluster-record.ts';
+import { type ClusterIdentity, hostsThatAre, type Standing } from '../planner/cluster-identity.ts';
+import { twoClusters } from '../rules/error-codes.ts';
+import {
+  allDatabasesLost,
+  caRotationInterrupted,
+  clusterReplaced,
+  databaseLost,
+  dataNotMounted,
+  generationsDiverged,
+  recordFormatNewer,
+  restoreNotJoined,
+  restoreUnfinished,
+  rollbackUnfinished,
+  rotationUnfinished,
+  serversStale,
+} from './error-codes.ts';
+
+/** The one table of what each command does while an operation is open, or while the servers do not hold exactly one cluster. */
+
+/** Commands that the table treats alike. */
+export const activities = [
+  /** `snapshot ls`, `get`, `delete` and `schedule`, and `check`. */
+  'read',
+  'save',
+  'kubeconfig',
+  /** Also `plan`, `upgrade`, and the plans of `status` and `drift`. */
+  'up',
+  'start',
+  'stop',
+  /** Also `reboot`, `rotate certs`, `repair` and the upgrade of the operating system. */
+  'restart',
+  'remove',
+  /** `remove` of hosts that are unreachable or not Ready, which no operation could finish with. */
+  'remove lost',
+  'reset',
+  'restore',
+  'back',
+  'rollback',
+  'rotate token',
+  'rotate ca',
+  'rotate encryption-keys',
+] as const;
+
+export type Activity = (typeof activities)[number];
+
+/** `spare`: proceed unless the run includes one of the servers concerned. */
+type Verdict = 'proceed' | 'spare' | 'finish' | 'supersede' | 'refuse';
+
+/** An activity that a row does not list is refused. */
+type Row = Readonly<Partial<Record<Activity, Verdict>>>;
+
+const always: Row = { read: 'proceed', stop: 'proceed', reset: 'proceed' };
+const meanwhile: Row = {
+  ...always,
+  save: 'proceed',
+  kubeconfig: 'proceed',
+  'remove lost': 'proceed',
+  reset: 'supersede',
+  restore: 'supersede',
+  rollback: 'supersede',
+};
+const duringRotation: Row = { ...meanwhile, start: 'proceed' };
+const replacingData: Row = { restore: 'supersede', rollback: 'supersede', back: 'proceed' };
+const removing: Row = { remove: 'proceed', 'remove lost': 'proceed' };
+
+export const operationTable = {
+  rollback: { ...meanwhile, rollback: 'finish' },
+  restore: { ...meanwhile, restore: 'finish', back: 'finish' },
+  'restore started': { ...meanwhile, up: 'finish', start: 'proceed', back: 'finish' },
+  'rotate token': { ...duringRotation, 'rotate token': 'finish' },
+  'rotate ca': { ...duringRotation, 'rotate ca': 'finish' },
+  'rotate encryption-keys': { ...duringRotation, 'rotate encryption-keys': 'finish' },
+  'newer record': always,
+  'two clusters': { ...always, ...removing, start: 'proceed' },
+  diverged: always,
+  replaced: { ...always, ...replacingData },
+  unmounted: { ...always, ...removing, save: 'proceed', kubeconfig: 'proceed', start: 'spare' },
+  lost: { ...always, ...replacingData },
+  stale: { ...always, ...replacingData, ...removing, save: 'proceed', kubeconfig: 'proceed', start: 'spare' },
+  missing: {
+    ...Object.fromEntries(activities.map((activity) => [activity, 'proceed'])),
+    ...replacingData,
+    up: 'finish',
+  },
+} satisfies Record<string, Row>;
+
+export type ConditionName = keyof typeof operationTable;
+
+export interface Condition {
+  readonly name: ConditionName;
+  /** Names the way out. */
+  readonly problem: DeclaredProblem;
+  /** Set for an open operation, with the command that has begun it. */
+  readonly operation?: { readonly name: string; readonly phase: string };
+  readonly servers?: readonly string[];
+}
+
+/** The rows of the table that apply. The first one that refuses a command is the first to resolve. */
+export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
+  const { servers, shared, split, replaced } = identity;
+  const newer = servers.find(({ unreadable }) => typeof unreadable === 'number');
+  if (newer !== undefined)
+    return [
+      {
+        name: 'newer record',
+        problem: recordFormatNewer({ host: newer.host, format: Number(newer.unreadable) }),
+      },
+    ];
+  const placesOf = (standing: Standing) =>
+    servers
+      .filter((server) => server.standing === standing)
+      .map(({ host, directories, record, hasSystemd }) => ({
+        host,
+        directory: directories.k3sServerLocation,
+        mount: record?.server.mount ?? '/',
+        hasSystemd,
+      }));
+  const ofServers = (
+    name: ConditionName,
+    standing: Standing,
+    problem: (places: ReturnType<typeof placesOf>) => DeclaredProblem,
+  ): readonly Condition[] => {
+    const places = placesOf(standing);
+    return places.length === 0
+      ? []
+      : [{ name, problem: problem(places), servers: places.map(({ host }) => host) }];
+  };
+  const unmounted = ofServers('unmounted', 'unmounted', (places) => dataNotMounted({ places }));
+  if (split !== undefined) {
+    const [largest = [], ...others] = split.sides;
+    return [
+      ...unmounted,
+      split.of === 'clusters'
+        ? { name: 'two clusters', problem: twoClusters({ largest, others }) }
+        : { name: 'diverged', problem: generationsDiverged({ sides: split.sides }) },
+    ];
+  }
+  const { restore } = shared.operation;
+  const current = hostsThatAre(identity, 'current');
+  const hasDatabase = servers.some(
+    ({ standing, database }) => standing === 'current' && database !== undefined,
+  );
+  const isLost = !hasDatabase && unmounted.length === 0 && servers.length === identity.observed.size;
+  // A restore moves the databases away on purpose.
+  const isReplacing = restore !== undefined && restore.phase !== 'started';
+  const lost =
+    isLost && !isReplacing ? ofServers('lost', 'missing', (places) => allDatabasesLost({ places })) : [];
+  return [
+    ...unmounted,
+    ...(replaced.length === 0
+      ? []
+      : [{ name: 'replaced', problem: clusterReplaced({ servers: replaced }) } as const]),
+    ...lost,
+    ...operationConditions(shared.operation),
+    ...ofServers('stale', 'stale', (places) =>
+      serversStale({ places, current, generation: shared.generation }),
+    ),
+    ...(isLost || restore !== undefined
+      ? []
+      : ofServers('missing', 'missing', (places) => databaseLost({ places }))),
+  ];
+}
+
+/** Two only if a restore supersedes a rollback, which can still be finished until that restore starts k3s. */
+function operationConditions(operation: Operation): readonly Condition[] {
+  const { restore, rotation } = operation;
+  const rollback = unfinishedRollback(operation);
+  const open: Condition[] = [];
+  if (rollback !== undefined)
+    open.push({
+      name: 'rollback',
+      problem: rollbackUnfinished(rollback),
+      operation: { name: 'rollback', phase: rollback.phase },
+    });
+  if (restore !== undefined && !isRestoreOfRollback(operation))
+    open.push({
+      name: restore.phase === 'started' ? 'restore started' : 'restore',
+      problem: (restore.phase === 'started' ? restoreNotJoined : restoreUnfinished)(restore),
+      operation: { name: 'snapshot restore', phase: restore.phase },
+    });
+  if (rotation !== undefined && open.length === 0)
+    open.push({
+      name: `rotate ${rotation.of}`,
+      problem: rotationUnfinished(rotation),
+      operation: { name: `rotate ${rotation.of}`, phase: rotation.phase },
+    });
+  return open;
+}
+
+export interface Admission {
+  readonly refusal: DeclaredProblem | undefined;
+  readonly warnings: readonly DeclaredProblem[];
+}
+
+/** Whether a command may run. @param hosts those that it works on; default: all */
+export function admission(
+  activity: Activity,
+  identity: ClusterIdentity,
+  hosts?: readonly string[],
+): Admission {
+  const warnings: DeclaredProblem[] = [];
+  for (const { name, problem, servers = [], operation } of conditionsOf(identity)) {
+    const verdict = (operationTable[name] as Row)[activity] ?? 'refuse';
+    const isIncluded = servers.some((server) => hosts?.includes(server) ?? true);
+    if (verdict === 'refuse' || (verdict === 'spare' && isIncluded))
+      return { refusal: inEarlierWords(name, activity, identity) ?? problem, warnings: [] };
+    if (verdict === 'proceed' || verdict === 'spare') warnings.push(problem);
+    // A plan of `up` may have nothing else to say.
+    else if (operation !== undefined && (verdict === 'supersede' || activity === 'up'))
+      warnings.push(
+        amended(problem, ({ message }) => ({
+          message,
+          fix: verdict === 'finish' ? 'fleet up finishes it.' : 'This command supersedes it.',
+        })),
+      );
+  }
+  return { refusal: undefined, warnings };
+}
+
+/** Scripts know this code from `up`. */
+function inEarlierWords(
+  name: ConditionName,
+  activity: Activity,
+  { shared }: ClusterIdentity,
+): DeclaredProblem | undefined {
+  const server = shared.operation.rotation?.on ?? '';
+  return name === 'rotate ca' && activity === 'up' ? caRotationInterrupted({ server }) : undefined;
+}
