@@ -68,10 +68,11 @@ export const k3sRestoreStartedStep = nodeStep<Observed>({
 else said=$(tail -n 20 ${`/var/log/${unit}.log`}); fi
 case $said in *${refused}*) ;; *) exit 0 ;; esac
 for turn in $(seq ${scaled(10)}); do
-  ${kubectl} delete secret ${secret} -n kube-system --ignore-not-found --request-timeout=${scaled(10)}s && exit 0
+  ${kubectl} delete secret ${secret} -n kube-system --ignore-not-found --wait=false --request-timeout=${scaled(10)}s && exit 0
   sleep 2
 done; exit 1`,
     };
+    // k3s stores a password again at once, and kubectl may then wait for ever for the deletion.
     const forgetOthers: Action = {
       kind: 'run',
       what: 'delete the node passwords of the snapshot',
@@ -82,7 +83,7 @@ done; exit 1`,
 until names=$(${kubectl} get secrets -n kube-system --request-timeout=${scaled(10)}s -o name); do
   turn=$((turn + 1)); [ "$turn" -lt ${scaled(30)} ] || exit 1; sleep 2
 done
-printf '%s\n' "$names" | grep '\\.node-password\\.k3s$' | xargs -r -n 100 env ${kubectl} delete -n kube-system --ignore-not-found`,
+printf '%s\n' "$names" | grep '\\.node-password\\.k3s$' | xargs -r -n 100 env ${kubectl} delete -n kube-system --ignore-not-found --wait=false`,
     };
     const identity = identifyCluster(observed.identities);
     const { restore } = identity.shared.operation;
