@@ -6,6 +6,16 @@ import type { FleetProcess } from './fleet-cli.ts';
 /** The seed of the random moments. Tests have it in their titles, so that every report contains it. */
 export const seed = Number(process.env.FLEET_TEST_SEED ?? 20_261_121);
 
+/** The seeds of scenarios that `FLEET_TEST_SEEDS` names, such as `7,31` or `1-200`. */
+export function seedsOr(usual: readonly number[]): readonly number[] {
+  return (process.env.FLEET_TEST_SEEDS ?? usual.join()).split(',').flatMap((range) => {
+    const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
+    if (first === undefined)
+      throw new Error(`FLEET_TEST_SEEDS has ${range}, which is neither like 7 nor like 1-200`);
+    return Array.from({ length: Number(last) - Number(first) + 1 }, (_, index) => Number(first) + index);
+  });
+}
+
 /** mulberry32: small, and the same everywhere. */
 export function randomOf(start: number): () => number {
   let state = start;

@@ -2,7 +2,6 @@ import { readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { armor, Decrypter, Encrypter } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { runsVariants } from '../fleet/tiers.ts';
 import { etcdSnapshot } from '../k3s/snapshots/etcd-snapshot.ts';
 import { endedAs } from './fleet-cli.ts';
 import { clusterNodes, kubectl, type Lab, on, startLab } from './lab.ts';
@@ -98,7 +97,7 @@ describe('three servers and an agent', () => {
     await everybodyIsWell();
     const kept = await on(lab, 'server-2', 'ls -d /var/lib/rancher/k3s/server/db-before-restore-*/etcd');
     expect(kept.split('\n')).toHaveLength(1);
-    expect(await on(lab, 'server-1', 'ls /var/lib/rancher/k3s/server')).not.toContain('fleet-restore');
+    await lab.cli.run(['status'], { expect: 0 });
 
     const up = await lab.cli.up();
     expect(endedAs(up.events, 'changed')).toEqual([]);
@@ -138,26 +137,23 @@ describe('three servers and an agent', () => {
     await lab.cli.plan({ expect: 0 });
   });
 
-  test.runIf(runsVariants)(
-    'after a permanent loss of the quorum one server is restored, and the dead ones leave the cluster',
-    async () => {
-      await note('lost');
-      for (const name of ['server-2', 'server-3']) await lab.nodes.kill(lab.nodes.node(name));
-      const file = path.join(lab.cli.folder, 'backup', saved);
-      const env = { FLEET_SNAPSHOT_PASSPHRASE: passphrase };
-      const restore = ['snapshot', 'restore', file, ...confirmed, '--timeout', '10'];
-      const refused = await lab.cli.run(restore, { env });
-      expect(refused.stderr).toContain('--gone server-2 --gone server-3');
+  test('after a permanent loss of the quorum one server is restored, and the dead ones leave the cluster', async () => {
+    await note('lost');
+    for (const name of ['server-2', 'server-3']) await lab.nodes.kill(lab.nodes.node(name));
+    const file = path.join(lab.cli.folder, 'backup', saved);
+    const env = { FLEET_SNAPSHOT_PASSPHRASE: passphrase };
+    const restore = ['snapshot', 'restore', file, ...confirmed, '--timeout', '10'];
+    const refused = await lab.cli.run(restore, { env });
+    expect(refused.stderr).toContain('--gone server-2 --gone server-3');
 
-      await lab.cli.run([...restore, '--gone', 'server-2', '--gone', 'server-3'], { env, expect: 0 });
-      expect(await notes()).toEqual(['note-kept']);
-      expect(await clusterNodes(lab.cli)).toMatchObject({
-        'server-1': { ready: true, voter: true },
-        'agent-1': { ready: true },
-      });
-      expect(Object.keys(await clusterNodes(lab.cli))).toHaveLength(2);
-    },
-  );
+    await lab.cli.run([...restore, '--gone', 'server-2', '--gone', 'server-3'], { env, expect: 0 });
+    expect(await notes()).toEqual(['note-kept']);
+    expect(await clusterNodes(lab.cli)).toMatchObject({
+      'server-1': { ready: true, voter: true },
+      'agent-1': { ready: true },
+    });
+    expect(Object.keys(await clusterNodes(lab.cli))).toHaveLength(2);
+  });
 });
 
 async function sha256(file: string): Promise<string> {

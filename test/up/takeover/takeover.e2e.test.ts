@@ -5,20 +5,14 @@
 
 import { afterAll, describe, test } from 'vitest';
 import { variants } from '../../fleet/tiers.ts';
+import { seedsOr } from '../random-moments.ts';
 import { takeoversOf, violationsOf } from './check-history.ts';
 import { type History, historyText } from './history.ts';
 import { scenarioOf, scenarioText } from './scenario.ts';
 import { TakeoverLab } from './takeover-lab.ts';
 
 /** A killed run, one that is cut off while it restarts the servers, and a paused one. Each is taken over. */
-const usualSeeds = [...variants(11, 57), 67].join();
-
-const seeds: readonly number[] = (process.env.FLEET_TEST_SEEDS ?? usualSeeds).split(',').flatMap((range) => {
-  const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
-  if (first === undefined)
-    throw new Error(`FLEET_TEST_SEEDS has ${range}, which is neither like 7 nor like 1-200`);
-  return Array.from({ length: Number(last) - Number(first) + 1 }, (_, index) => Number(first) + index);
-});
+const seeds = seedsOr([...variants(11, 57), 67]);
 const isUsual = process.env.FLEET_TEST_SEEDS === undefined;
 
 /** Labs whose last scenario ended without a violation. */

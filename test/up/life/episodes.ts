@@ -1,0 +1,145 @@
+/** What happens in the life of a cluster. Each episode begins with a healthy cluster, and ends with one. */
+import { expect } from 'vitest';
+import { testedReleases } from '../../fleet/k3s-artifacts.ts';
+import type { Operator, Outcome } from './operator.ts';
+
+type Episode = (operator: Operator) => Promise<void>;
+
+/** About how many tasks of a command change something on each server. */
+const changesPerServer: Readonly<Record<string, number>> = { snapshot: 6, rollback: 11, up: 4 };
+
+/** Runs a command, and with this chance kills it. */
+function attempt(operator: Operator, command: string, chance = 0.7): Promise<Outcome> {
+  const most = (changesPerServer[command.split(' ')[0] ?? ''] ?? 2) * operator.machines.servers.length + 1;
+  const changes = 1 + Math.floor(operator.random() * most);
+  return operator.run(command, operator.random() < chance ? changes : undefined);
+}
+
+function someOf(operator: Operator, hosts: readonly string[]): readonly string[] {
+  const first = operator.pick(hosts);
+  return hosts.filter((host) => host === first || operator.random() < 0.4);
+}
+
+async function fault(
+  operator: Operator,
+  kind: 'boot' | 'powerOff' | 'loseDatabase',
+  hosts: readonly string[],
+): Promise<void> {
+  operator.story.push(`${kind}: ${hosts.join(', ')}`);
+  await operator.machines[kind](hosts);
+}
+
+function anyRestore(operator: Operator): string {
+  return `snapshot restore ${operator.pick(operator.snapshots)[0]}`;
+}
+
+/** A command that has nothing to do with the state of the cluster. */
+function anyCommand(operator: Operator): string {
+  const commands = [
+    'start',
+    'restart',
+    'status',
+    'snapshot save saved',
+    'rotate token',
+    'snapshot restore --back',
+  ];
+  return operator.pick([...commands, anyRestore(operator), anyRestore(operator)]);
+}
+
+/** After a command that has not succeeded, more may go wrong before anybody reads the screen. */
+async function aftermath(operator: Operator, outcome: Outcome): Promise<void> {
+  if (outcome.code === 0) return;
+  const { machines, random } = operator;
+  await operator.write();
+  const drawn = random();
+  if (drawn < 0.45) await fault(operator, 'boot', someOf(operator, machines.hosts));
+  else if (drawn < 0.55) await fault(operator, 'powerOff', [operator.pick(machines.servers)]);
+  await operator.write();
+  await operator.recover(random() < 0.4 ? await operator.run(anyCommand(operator)) : outcome);
+}
+
+export async function save(operator: Operator): Promise<void> {
+  const { servers } = operator.machines;
+  const server = operator.pick(servers);
+  if (server === servers[0])
+    return void expect(await operator.run('snapshot save saved')).toMatchObject({ code: 0 });
+  operator.story.push(`k3s saves a snapshot on ${server}`);
+  await operator.machines.onEach([server], 'k3s etcd-snapshot save --name saved');
+  await operator.noteSnapshots();
+}
+
+export const episodes: Readonly<Record<string, Episode>> = {
+  restore: async (operator) => aftermath(operator, await attempt(operator, anyRestore(operator), 0.9)),
+
+  async 'failed restore'(operator) {
+    const [name, server] = operator.pick(operator.snapshots);
+    operator.story.push(`k3s on ${server} has a bad setting`);
+    const restore = () => operator.run(`snapshot restore ${name}`);
+    await aftermath(operator, await operator.machines.whileBroken(server, restore));
+  },
+
+  async 'upgrade and rollback'(operator) {
+    await operator.setVersion(testedReleases.minor);
+    await aftermath(operator, await attempt(operator, 'up', 0.3));
+    await operator.write();
+    await operator.setVersion(testedReleases.first);
+    await aftermath(operator, await attempt(operator, 'rollback', 0.9));
+  },
+
+  async rotation(operator) {
+    const what = operator.pick(['token', 'token', 'ca', 'encryption-keys', 'certs']);
+    await aftermath(operator, await attempt(operator, `rotate ${what}`));
+  },
+
+  /** The host stays in the inventory, so `up` brings it back. */
+  async removal(operator) {
+    const host = operator.pick(operator.machines.hosts.slice(1));
+    await operator.recover(await operator.run(`remove ${host}`));
+  },
+
+  async 'unmounted disk'(operator) {
+    const { machines } = operator;
+    const servers = someOf(operator, machines.servers);
+    operator.story.push(`no disk at the next boot: ${servers.join(', ')}`);
+    await machines.mountAtBoot(servers, false);
+    const isPlanned = operator.random() < 0.3;
+    if (!isPlanned) await fault(operator, 'boot', servers);
+    const outcome = await operator.run(
+      isPlanned ? 'reboot' : operator.pick(['up', 'status', 'start', anyRestore(operator)]),
+    );
+    expect(outcome.code).not.toBe(0);
+    await machines.mountAtBoot(servers, true);
+    await operator.write();
+    await operator.recover(outcome);
+  },
+
+  async 'lost database'(operator) {
+    const { servers } = operator.machines;
+    const lost = operator.random() < 0.5 ? servers : [operator.pick(servers)];
+    await fault(operator, 'loseDatabase', lost);
+    if (lost.length === servers.length) operator.ledger.lostLastCopy();
+    await operator.write();
+    await operator.recover(await operator.run(operator.pick(['up', 'status'])));
+  },
+
+  async 'servers that return'(operator) {
+    const { machines } = operator;
+    const [name, server] = operator.pick(operator.snapshots);
+    const gone = machines.servers.filter((one) => one !== server);
+    await fault(operator, 'powerOff', gone.length === 0 ? [server] : gone);
+    if (gone.length === 0) return operator.recover(await operator.run('up'));
+    for (const one of gone) operator.leftBehind.add(one);
+    const restore = `snapshot restore ${name} ${gone.map((one) => `--gone ${one}`).join(' ')}`;
+    expect(await operator.run(restore)).toMatchObject({ code: 0 });
+    await operator.write();
+    await machines.powerOn();
+    await operator.run(operator.pick(['snapshot save saved', 'kubeconfig']));
+    await operator.recover(await operator.run(operator.pick(['up', 'status'])));
+  },
+
+  async reboot(operator) {
+    if (operator.random() < 0.5) return aftermath(operator, await attempt(operator, 'reboot', 0.5));
+    await fault(operator, 'boot', someOf(operator, operator.machines.hosts));
+    await operator.recover(await operator.run('up'));
+  },
+};

@@ -1,0 +1,117 @@
+/** The machines of a cluster whose servers have their data on a disk of its own, and what can happen to them without fleet. */
+import { k3sArtifacts, testedReleases } from '../../fleet/k3s-artifacts.ts';
+import type { NodesWanted } from '../../fleet/nodes.ts';
+import { serverFolder, withoutAddons } from '../follow-advice.ts';
+import { type Lab, on, startLab } from '../lab.ts';
+import type { Objects } from './ledger.ts';
+
+export const mountPoint = '/var/lib/rancher';
+const badSettings = '/etc/rancher/k3s/config.yaml.d/99-bad.yaml';
+const kubectl = 'k3s kubectl --request-timeout=5s';
+
+/** The objects in any text that names them. */
+export function objectsIn(text: string): Objects {
+  return [...new Set([...text.matchAll(/\bobject-(\d+)/g)].map(([, number]) => Number(number)))];
+}
+
+export class Machines implements AsyncDisposable {
+  readonly off = new Set<string>();
+  readonly servers: readonly string[];
+  readonly hosts: readonly string[];
+
+  private constructor(readonly lab: Lab) {
+    this.servers = lab.nodes.servers.map(({ name }) => name);
+    this.hosts = lab.nodes.nodes.map(({ name }) => name);
+  }
+
+  /** Without k3s. */
+  static async start(desired: NodesWanted): Promise<Machines> {
+    const { directory } = await k3sArtifacts([testedReleases.first, testedReleases.minor]);
+    const server_config_yaml = `${withoutAddons}\nsecrets-encryption: true`;
+    const vars = { airgap_dir: directory, token: null, server_config_yaml, ...desired.vars };
+    const machines = new Machines(await startLab({ user: 'root', ...desired, vars }));
+    const fstab = `/srv/disk ${mountPoint} none bind,nofail 0 0`;
+    await machines.onEach(
+      machines.servers,
+      `mkdir -p /srv/disk ${mountPoint} && echo '${fstab}' >> /etc/fstab && mount ${mountPoint}`,
+    );
+    return machines;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.lab.stop();
+  }
+
+  async onEach(hosts: readonly string[], script: string): Promise<readonly string[]> {
+    return Promise.all(hosts.filter((host) => !this.off.has(host)).map((host) => on(this.lab, host, script)));
+  }
+
+  async powerOff(hosts: readonly string[]): Promise<void> {
+    const running = hosts.filter((host) => !this.off.has(host));
+    for (const host of running) this.off.add(host);
+    await Promise.all(running.map((host) => this.lab.nodes.kill(this.lab.nodes.node(host))));
+  }
+
+  async powerOn(hosts: readonly string[] = [...this.off]): Promise<void> {
+    await Promise.all(hosts.map((host) => this.lab.nodes.start(this.lab.nodes.node(host))));
+    for (const host of hosts) this.off.delete(host);
+  }
+
+  /** After a power cut. */
+  async boot(hosts: readonly string[]): Promise<void> {
+    await this.powerOff(hosts);
+    await this.powerOn(hosts);
+  }
+
+  /** Whether the next boots mount the disks of these servers. */
+  async mountAtBoot(servers: readonly string[], isMounted: boolean): Promise<void> {
+    await this.onEach(
+      servers,
+      `sed -i 's/ bind,no[a-z]* / bind,${isMounted ? 'nofail' : 'noauto'} /' /etc/fstab`,
+    );
+  }
+
+  /** The snapshots and the credentials stay. */
+  async loseDatabase(servers: readonly string[]): Promise<void> {
+    await this.onEach(servers, `systemctl stop k3s; cd ${serverFolder}/db && rm -rf etcd state.db*`);
+    await this.boot(servers);
+  }
+
+  /** While the work runs, k3s on this server neither starts nor restores a snapshot. */
+  async whileBroken<Value>(server: string, work: () => Promise<Value>): Promise<Value> {
+    await on(
+      this.lab,
+      server,
+      `mkdir -p $(dirname ${badSettings}); echo 'cluster-cidr: bad' > ${badSettings}`,
+    );
+    const value = await work();
+    await on(this.lab, server, `rm ${badSettings}`);
+    return value;
+  }
+
+  /** The server that has each snapshot. */
+  async snapshots(): Promise<ReadonlyMap<string, string>> {
+    const lists = await Promise.all(
+      this.servers.map(async (server) => {
+        const [list = ''] = await this.onEach([server], `ls ${serverFolder}/db/snapshots 2> /dev/null; true`);
+        return list
+          .split('\n')
+          .flatMap((name) => (/-\d{10}(\.sqlite\.tar)?$/.test(name) ? [[name, server] as const] : []));
+      }),
+    );
+    return new Map(lists.flat());
+  }
+
+  /** `undefined` if its API does not answer. */
+  async objectsOn(server: string): Promise<Objects | undefined> {
+    const { nodes } = this.lab;
+    const { code, stdout } = await nodes.exec(nodes.node(server), `${kubectl} get namespaces -o name`);
+    return code === 0 ? objectsIn(stdout) : undefined;
+  }
+
+  /** Whether the server has acknowledged it. */
+  async write(server: string, number: number): Promise<boolean> {
+    const { nodes } = this.lab;
+    return (await nodes.exec(nodes.node(server), `${kubectl} create namespace object-${number}`)).code === 0;
+  }
+}
