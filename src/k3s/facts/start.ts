@@ -53,7 +53,7 @@ if [ -d /run/systemd/system ]; then
 else
   if rc-service "$unit" status > /dev/null 2>&1; then echo ActiveState=active; else echo ActiveState=inactive; fi
   # OpenRC does not repeat a start that the guard has refused in this boot.
-  case $(find "/var/log/$unit.log" -newer /run/openrc/softlevel -exec tail -n 1 {} + 2> /dev/null) in *fleet-guard:*) echo Job= ;; esac
+  case $(find /run/openrc/softlevel ! -newer "/var/log/$unit.log" -exec tail -n 1 "/var/log/$unit.log" ';' 2> /dev/null) in *fleet-guard:*) echo Job= ;; esac
   started="/run/$unit.pid"; [ -e "$started" ] || started="/run/supervise-$unit.pid"
   pid=$(cat "$started" 2> /dev/null); [ -z "$pid" ] || echo "InvocationID=$pid"
   tail -n 60 "/var/log/$unit.log" 2> /dev/null | ${latestLines}
