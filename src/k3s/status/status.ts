@@ -104,7 +104,10 @@ export async function clusterStatus(
   const areReady = apiAnswers && nodes.every(({ ready, error }) => ready === true && error === undefined);
   const hasTimedOut = waitMs !== undefined && missing.length > 0 && !isHopeless(observed);
   return {
-    isHealthy: errors.length === 0 && (waitMs === undefined ? areReady : missing.length === 0),
+    isHealthy:
+      errors.length === 0 &&
+      report.operation === undefined &&
+      (waitMs === undefined ? areReady : missing.length === 0),
     report,
     observed,
     isDriftKnown: drift.changes !== undefined,
