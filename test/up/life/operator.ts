@@ -31,6 +31,7 @@ export class Operator {
   /** The `k3s_version` of the inventory. */
   version = testedReleases.first;
   readonly #savedByNewer = new Set<string>();
+  #hasRollbackFailed = false;
   #known: ReadonlyMap<string, string> = new Map();
 
   constructor(
@@ -159,11 +160,11 @@ export class Operator {
         code === 0,
       );
     // A rollback that is run again keeps the writes since its restore.
-    else if (command === 'rollback')
-      ledger.wentBack(
-        ledger.contentOf((name) => name.startsWith('fleet-before-')),
-        false,
-      );
+    else if (command === 'rollback') {
+      const before = ledger.contentOf((name) => name.startsWith('fleet-before-'));
+      ledger.wentBack(before, code === 0 && !this.#hasRollbackFailed);
+      this.#hasRollbackFailed = code !== 0;
+    }
   }
 
   get #servers(): readonly string[] {
@@ -197,7 +198,7 @@ export class Operator {
     if (!/^(?:up|rollback|kubeconfig|snapshot restore [^-])/.test(command)) return;
     const { text } = await askApi(await apiAccess(lab.cli.kubeconfig), '/api/v1/namespaces');
     this.ledger.observed(objectsIn(text));
-    if (command !== 'up') return;
+    if (command !== 'up' && command !== 'rollback') return;
     const nodes = await clusterNodes(lab.cli);
     for (const host of hosts.filter((one) => !off.has(one)))
       expect(nodes[host], host).toMatchObject({ ready: true, version: this.version });
