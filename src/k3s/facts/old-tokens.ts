@@ -37,7 +37,11 @@ done; true`,
 
 /** Sets `$kept` to the newest file. */
 export function newestOldToken(dataFolder: string): ShellScript {
-  return sh`old=${oldTokensFolder(dataFolder)}; until=$(ls "$old" 2> /dev/null | grep -x '[0-9]*' | sort -n | tail -n 1); kept=$old/$until`;
+  return sh`old=${oldTokensFolder(dataFolder)}; until=
+for kept in "$old"/[0-9]*; do
+  if [ "\${kept##*/}" -gt "\${until:-0}" ] 2> /dev/null; then until=\${kept##*/}; fi
+done
+kept=$old/$until`;
 }
 
 /** Keeps the present token of the server for the snapshots until now, as the newest file also after the clock was set back. */

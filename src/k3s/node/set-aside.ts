@@ -97,9 +97,8 @@ for shared in ${[...sharedBootstrapFiles]}; do server_kind "$shared"; delete_own
 
 /** Copies entries of `$aside` into the emptied `server` directory. k3s writes them in place, so hard links would change `$aside` too. */
 export function copyCredentialsBack(dataFolder: string, names: readonly string[]): ShellScript {
-  return sh`real_copies=yes
-for shared in ${names}; do
-  server_kind "$shared"; copy_own "$kind" "$aside/$shared" ${dataFolder}/server/"$shared"
-done
-real_copies=`;
+  const copies = names.map(
+    (name) => sh`server_kind ${name}; copy_own "$kind" "$aside"/${name} ${dataFolder}/server/${name}`,
+  );
+  return lines(sh`real_copies=yes`, ...copies, sh`real_copies=`);
 }

@@ -73,10 +73,10 @@ export const k3sTokenRotationStep = nodeStep<Observed>({
       survives: true,
       deadlineMs: 120_000,
       // After an interruption the record may not show that k3s has finished, but then the token differs from the kept one.
-      script: sh`${sameContentFunction}
-${phase === 'begun' ? sh`:` : keepToken(folder)}
+      script: sh`${phase === 'begun' ? sh`:` : keepToken(folder)}
 ${record.begun}
 ${newestOldToken(folder)}
+${sameContentFunction}
 is_old() { [ ! -f "$kept" ] || same_content "$kept" ${folder}/server/token; }
 if is_old; then ${ownServerCommand(ownServerOf(node), 'token', 'rotate')} > /dev/null; fi
 if [ -f "$kept" ] && is_old; then
