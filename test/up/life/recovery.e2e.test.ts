@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { armor, Decrypter } from 'age-encryption';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { realReleases } from '../../fleet/k3s-artifacts.ts';
 import { confirmed, serverFolder } from '../follow-advice.ts';
 import { on } from '../lab.ts';
 import { randomOf } from '../random-moments.ts';
@@ -149,7 +150,8 @@ describe('three servers and an agent', () => {
     expect((await decrypter.decrypt(armor.decode(sealed), 'text')).trim()).toBe(token);
   });
 
-  test('a reset by hand makes its server the cluster', async () => {
+  // The stand-in keeps the name of its member in a reset, and lists the members only for a token.
+  test.runIf(realReleases() !== undefined)('a reset by hand makes its server the cluster', async () => {
     await machines.onEach(machines.servers, 'systemctl stop k3s');
     await on(machines.lab, 'server-3', 'k3s server --cluster-reset --server= && systemctl start k3s');
     await operator.recover(await fails('up', 'server-1 and server-2 have stale data'));
