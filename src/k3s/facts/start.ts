@@ -9,7 +9,7 @@ import { type ProcessStart, processStart, processStartIn } from './process-start
 /** The service state and log findings of a starting k3s. */
 export interface StartState {
   readonly state: string;
-  /** It is inactive, and no start is queued, as it is during a boot. */
+  /** It is inactive, and nothing will start it: systemd has queued no job, or under OpenRC the start guard has refused. */
   readonly staysStopped?: true;
   readonly invocation: string;
   /** How often systemd has restarted it since it was last started by hand. */
