@@ -544,15 +544,13 @@ func (s *server) clusterReset() int {
 	}
 	if s.hasEtcd() && s.opt.str("cluster-reset-restore-path") != "" {
 		old := fmt.Sprintf("%s-old-%d", s.etcdDir(), time.Now().Unix())
-		name := readTrim(s.nameFile())
 		if err := os.Rename(s.etcdDir(), old); err != nil {
 			fatalf("Error: %v", err)
 		}
 		infof("Moved the etcd data directory %s to %s", s.etcdDir(), old)
-		if name != "" {
-			writeFile(s.nameFile(), []byte(name), 0o600)
-		}
 	}
+	// Every reset gives the member a new name (Reset in pkg/etcd/etcd.go).
+	os.Remove(s.nameFile())
 	img.Cluster = randomHex(8) // a new cluster: old members must not speak to it
 	self, err := s.selfMember(img.Cluster)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"sort"
 	"strconv"
@@ -96,6 +97,10 @@ func secretText(o obj, key string) string {
 
 func (s *server) serveSupervisor(w http.ResponseWriter, r *http.Request) {
 	role := s.role(r)
+	// IsLocalOrHasRole in pkg/server/auth.
+	if client, _, _ := net.SplitHostPort(r.RemoteAddr); r.URL.Path == "/db/info" && (client == "127.0.0.1" || client == "::1") {
+		role = "server"
+	}
 	if role == "" {
 		writeError(w, &apiError{401, "Unauthorized", "Unauthorized", nil})
 		return
