@@ -108,7 +108,7 @@ export async function restoreSnapshot(
   const saver = savingServer(isHeld ? servers.filter(({ api }) => api === true) : servers);
   const inputs: OperationInputs = {
     ...restoreInputs(request, token, tokenFile),
-    restore_saver: saver?.host.name ?? targetName,
+    restore_saver: saver?.host.name,
     restore_goes_on: saver === undefined,
     restore_gone: gone,
     restore_lost: isLost,
