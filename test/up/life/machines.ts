@@ -1,4 +1,5 @@
 /** The machines of a cluster whose servers have their data on a disk of its own, and what can happen to them without fleet. */
+import { randomUUID } from 'node:crypto';
 import { k3sArtifacts, testedReleases } from '../../fleet/k3s-artifacts.ts';
 import type { NodesWanted } from '../../fleet/nodes.ts';
 import { serverFolder, withoutAddons } from '../follow-advice.ts';
@@ -71,6 +72,15 @@ export class Machines implements AsyncDisposable {
     );
   }
 
+  /** As when the data was copied to its disk, and never deleted from the root file system. */
+  async copyBeneathMount(server: string): Promise<void> {
+    await on(
+      this.lab,
+      server,
+      `k3s-killall.sh > /dev/null 2>&1; umount ${mountPoint} && cp -a /srv/disk/. ${mountPoint} && mount ${mountPoint} && systemctl start k3s`,
+    );
+  }
+
   /** The snapshots and the credentials stay. */
   async loseDatabase(servers: readonly string[]): Promise<void> {
     await this.onEach(servers, `systemctl stop k3s; cd ${serverFolder}/db && rm -rf etcd state.db*`);
@@ -107,6 +117,15 @@ export class Machines implements AsyncDisposable {
     const { nodes } = this.lab;
     const { code, stdout } = await nodes.exec(nodes.node(server), `${kubectl} get namespaces -o name`);
     return code === 0 ? objectsIn(stdout) : undefined;
+  }
+
+  /** Those that see a write to the first one. Two halves of a cluster can have equal objects. */
+  async sharingDatastore(servers: readonly string[]): Promise<readonly string[]> {
+    if (servers.length < 2) return servers;
+    const label = randomUUID();
+    await this.onEach(servers.slice(0, 1), `${kubectl} label --overwrite namespace default probe=${label}`);
+    const answers = await this.onEach(servers, `${kubectl} get --raw /api/v1/namespaces/default`);
+    return servers.filter((_, index) => answers[index]?.includes(label));
   }
 
   /** Whether the server has acknowledged it. */

@@ -189,12 +189,16 @@ export class Operator {
         (await on(lab, one, `ls ${serverFolder}/token; true`)) === '' ? [] : one,
       ),
     );
-    if (command !== 'status' && command !== 'kubeconfig')
+    if (command !== 'status' && command !== 'kubeconfig') {
       for (const server of installed.flat()) {
         const objects = await this.machines.objectsOn(server);
         if (objects === undefined) throw new Error(`the API of ${server} does not answer`);
         this.ledger.observed(objects);
       }
+      expect(await this.machines.sharingDatastore(installed.flat()), 'one etcd cluster').toEqual(
+        installed.flat(),
+      );
+    }
     if (!/^(?:up|rollback|kubeconfig|snapshot restore [^-])/.test(command)) return;
     const { text } = await askApi(await apiAccess(lab.cli.kubeconfig), '/api/v1/namespaces');
     this.ledger.observed(objectsIn(text));
