@@ -68,12 +68,14 @@ export class RunAuthority {
     this.options.onChange?.();
   }
 
-  /** Records the outcome, and releases the locks. */
-  async end(status: RunResult['status']): Promise<void> {
+  /** Records the outcome, and releases the locks. @returns the error with which the recorder fails the run */
+  async end(status: RunResult['status']): Promise<FleetError | undefined> {
     try {
-      if (this.revoked !== undefined) return;
-      if (this.#begun !== undefined) await this.options.recorder?.end(this.#hosts, status);
-      await this.options.recorder?.finished?.(this.#hosts, status);
+      if (this.revoked !== undefined) return undefined;
+      const { recorder } = this.options;
+      const failure = this.#begun === undefined ? undefined : await recorder?.end(this.#hosts, status);
+      await recorder?.finished?.(this.#hosts, status);
+      return failure;
     } finally {
       await this.locks.release();
     }

@@ -1,3 +1,4 @@
+import type { FleetError } from '../../core/errors.ts';
 import type { EventOf } from '../event.ts';
 import type { Fact } from '../fact.ts';
 import type { RolloutRun } from '../waves.ts';
@@ -16,6 +17,9 @@ export interface RunRecorder {
   successor(run: RolloutRun): Promise<string | undefined>;
   /** Called at the end of a plan and of an apply, unless the run has lost a lock or `begin` has refused it. */
   finished?(run: RolloutRun, status: EventOf<'run-finished'>['status']): Promise<void>;
-  /** Called if `begin` has succeeded, before the locks are released. Not called in a run that has lost a lock. */
-  end(run: RolloutRun, status: EventOf<'run-finished'>['status']): Promise<void>;
+  /**
+   * Called if `begin` has succeeded, before the locks are released. Not called in a run that has lost a lock.
+   * @returns why the run fails although its tasks have succeeded
+   */
+  end(run: RolloutRun, status: EventOf<'run-finished'>['status']): Promise<FleetError | undefined>;
 }

@@ -131,7 +131,8 @@ export class Run {
     } finally {
       if (mode === 'plan') this.#predictions.clear();
       else this.#initialFacts.firstLocks.clear();
-      await authority.end(resultOf(states, isLeftOut, mode, this.options.signal).status);
+      const failure = await authority.end(resultOf(states, isLeftOut, mode, this.options.signal).status);
+      if (failure !== undefined) fail(failure);
     }
     if (authority.revoked !== undefined) {
       // It is the cause of whatever has stopped the hosts.

@@ -40,8 +40,12 @@ export interface ServerIdentity {
   /** The setting because of which it has none. */
   readonly setting?: 'datastore-endpoint' | 'disable-etcd' | undefined;
   readonly member: string | undefined;
+  /** k3s has not started since `--cluster-reset`, which may have failed. */
+  readonly hasResetFlag?: boolean;
   readonly ca: string | undefined;
-  /** The mount point of the file system that has the directory of the database. */
+  /** The directory of the database, or its nearest parent that exists, without symlinks. */
+  readonly realPath?: string | undefined;
+  /** The mount point of the file system that has that directory. */
   readonly mount: string;
   readonly isRecordedMountPresent: boolean;
   /** Queried only if the record does not match the disk. */
@@ -73,7 +77,9 @@ const factByDirectories = cacheByString((json): Fact<ServerIdentity> => {
         database: first('database') as ServerIdentity['database'],
         setting: first('setting') as ServerIdentity['setting'],
         member: first('member'),
+        hasResetFlag: first('reset') !== undefined,
         ca: first('ca'),
+        realPath: first('path'),
         mount: linesOf(stdout, 'mount').toSorted((a, b) => b.length - a.length)[0] ?? '/',
         isRecordedMountPresent: first('mounted') !== undefined,
         live: cluster === undefined ? undefined : { cluster, members: linesOf(stdout, 'peer') },
@@ -107,11 +113,13 @@ has_setting() { cat ${configPath} ${configFolder}/config.yaml.d/*.y*ml "$unit" "
 if [ -e "$data/db/etcd/tombstone" ]; then :
 elif [ -n "$(ls -A "$data/db/etcd/member/wal" 2> /dev/null)" ]; then
   member=$(cat "$data/db/etcd/name" 2> /dev/null); printf 'database etcd\\nmember %s\\n' "$member"
+  [ ! -e "$data/db/reset-flag" ] || echo 'reset yes'
 elif has_setting 'datastore[-_]endpoint'; then echo 'setting datastore-endpoint'
 elif [ -s "$data/db/state.db" ]; then echo 'database sqlite'
 elif has_setting disable-etcd; then echo 'setting disable-etcd'; fi
 if [ -s "$data/tls/server-ca.crt" ]; then ca=$(sha256sum < "$data/tls/server-ca.crt"); ca=\${ca%% *}; echo "ca $ca"; fi
 path=$data/db/etcd; until cd -P "\${path:-/}" 2> /dev/null; do path=\${path%/*}; done
+printf 'path %s\\n' "$PWD"
 cut -d ' ' -f 5 /proc/self/mountinfo | sed '\\|/kubelet/|d; \\|^/run/k3s/|d; s/\\\\040/ /g' | while IFS= read -r point; do
   case $PWD/ in "\${point%/}"/*) printf 'mount %s\\n' "$point" ;; esac
   case $text in *"\\"mount\\": \\"$point\\""*) echo 'mounted yes' ;; esac

@@ -7,8 +7,8 @@ import { gitMissing } from '../checkout/error-codes.ts';
 import { clusterRecordFormat, type RestoreRecord, type RotationRecord } from '../facts/cluster-record.ts';
 import { clusterDataLost } from '../planner/error-codes.ts';
 import { twoClusters } from '../rules/error-codes.ts';
-import { clusterRecordPath, defaultDataFolder } from '../rules/paths.ts';
-import { chooseCluster, lostQuorumPage } from '../rules/recovery-advice.ts';
+import { clusterRecordPath, defaultDataFolder, killallPath } from '../rules/paths.ts';
+import { chooseCluster, lostQuorumPage, renameServerFolder } from '../rules/recovery-advice.ts';
 import { appliedText, type ComparedCommits, type Divergence, timesText } from './applied-commit.ts';
 import { commitText } from './history.ts';
 import { historyFormat, historyPath } from './history-file.ts';
@@ -173,6 +173,7 @@ interface Places {
     readonly directory: string;
     readonly mount: string;
     readonly hasSystemd: boolean;
+    readonly hasOldCopy?: boolean | undefined;
   }[];
 }
 
@@ -192,10 +193,22 @@ function missingText(details: Places): string {
 export const dataNotMounted = declareError('DATA_NOT_MOUNTED', {
   explanation:
     'The file system that had the database of a server is not mounted. k3s does not create an empty cluster in its place.',
-  message: (details: Places) =>
-    `${missingText(details)}: nothing is mounted at ${oneLine(listed([...new Set(details.places.map(({ mount }) => mount))]))}`,
-  fix: ({ places }) =>
-    `Mount the disk: ${places.map(({ host, mount }) => `on ${host} run \`sudo mount ${oneLine(quote(mount))}\``).join(', ')}. Then run \`fleet start\`. Only if the disk is lost for good, mount a new one there, or delete ${clusterRecordPath} on that server.`,
+  message: (details: Places) => {
+    const mounts = oneLine(listed([...new Set(details.places.map(({ mount }) => mount))]));
+    const copies = hostsIn({ places: details.places.filter(({ hasOldCopy }) => hasOldCopy) });
+    return `${missingText(details)}: nothing is mounted at ${mounts}${copies && `, and k3s on ${copies} uses another copy beneath the mount point`}`;
+  },
+  fix: ({ places }) => {
+    // k3s and its pods would keep the files of the copy open.
+    const commands = places.map(
+      ({ host, mount, hasOldCopy }) =>
+        `on ${host} run \`${hasOldCopy ? `sudo ${killallPath} && ` : ''}sudo mount ${oneLine(quote(mount))}\``,
+    );
+    const otherwise = places.some(({ hasOldCopy }) => hasOldCopy)
+      ? 'Changes since the boot stay in the copy. Only if you mean to continue without the disk,'
+      : 'Only if the disk is lost for good, mount a new one there, or';
+    return `Mount the disk: ${commands.join(', ')}. Then run \`fleet start\`. ${otherwise} delete ${clusterRecordPath} on that server.`;
+  },
   example: examplePlaces,
 });
 
@@ -226,6 +239,14 @@ export const serversStale = declareError('STALE_SERVERS', {
     return `Move the stale data aside, which keeps it and the volumes: ${commands.join(', ')}. Then \`fleet up\` joins the cluster again. Or switch such a server off, and take it out of the inventory.`;
   },
   example: { ...examplePlaces, current: ['server3'], generation: '3f2a9c1d7b40' },
+});
+
+export const resetPending = serversStale.variant({
+  message: ({ on, oldMembers }: { on: string; oldMembers: readonly string[] }) =>
+    `etcd on ${on} was reset by hand and has not started since, and the data of ${listed(oldMembers)} is from before that`,
+  fix: ({ on }) =>
+    `Start that server alone: \`fleet start --limit ${oneLine(quote(on))}\`. If the reset has failed or was a mistake, stop k3s on ${on}, ${renameServerFolder}, and run fleet up.`,
+  example: { on: 'server3', oldMembers: ['server1', 'server2'] },
 });
 
 export const generationsDiverged = twoClusters.variant({

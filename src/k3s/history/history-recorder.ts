@@ -158,16 +158,19 @@ export class HistoryRecorder implements RunRecorder {
     return next && `${next.user}, run ${next.run}`;
   }
 
-  async end(run: RolloutRun, status: RunResult['status']): Promise<void> {
-    if (!this.#isAdmitted) return;
+  async end(run: RolloutRun, status: RunResult['status']): Promise<FleetError | undefined> {
+    if (!this.#isAdmitted) return undefined;
     const { keeper } = this.options;
     const { entry, hosts = [] } = this.#begun ?? {};
     const [{ copies, k3sVersion }] = await Promise.all([readAgain(run, hosts), keeper.read(run, 'askAgain')]);
-    const outcome = status === 'failed' || status === 'interrupted' ? status : 'succeeded';
+    const hasStopped = status === 'failed' || status === 'interrupted';
+    const problem = keeper.dataProblem(run);
+    if (problem !== undefined && hasStopped) run.warn(problem);
+    const failure = problem === undefined || hasStopped ? undefined : new FleetError(problem);
+    const outcome = hasStopped ? status : failure === undefined ? 'succeeded' : 'failed';
     const isApplied = outcome === 'succeeded' && this.#isApplied(run);
-    if (outcome === 'failed') keeper.warnOfData(run);
     await keeper.write(run, isApplied);
-    if (entry === undefined) return;
+    if (entry === undefined) return failure;
     const ended: StoredEntry = {
       ...entry,
       endedAt: new Date().toISOString(),
@@ -183,6 +186,7 @@ export class HistoryRecorder implements RunRecorder {
       (host) => run.perform(host, writeHistory(copies.get(host)?.state === 'no-k3s' ? [] : entries)),
     );
     warnOfUnsaved(run, errors);
+    return failure;
   }
 
   get #goesBack(): Divergence | undefined {

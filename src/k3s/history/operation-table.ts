@@ -10,6 +10,7 @@ import {
   dataNotMounted,
   generationsDiverged,
   recordFormatNewer,
+  resetPending,
   restoreNotJoined,
   restoreUnfinished,
   rollbackUnfinished,
@@ -77,6 +78,8 @@ export const operationTable = {
   diverged: always,
   replaced: { ...always, ...replacingData },
   unmounted: { ...always, ...removing, save: 'proceed', kubeconfig: 'proceed', start: 'spare' },
+  'old copy': { ...always, 'remove lost': 'proceed', start: 'spare' },
+  'pending reset': { ...always, ...replacingData, start: 'spare' },
   lost: { ...always, ...replacingData },
   stale: { ...always, ...replacingData, ...removing, save: 'proceed', kubeconfig: 'proceed', start: 'spare' },
   missing: {
@@ -99,7 +102,7 @@ export interface Condition {
 
 /** The rows of the table that apply. The first one that refuses a command is the first to resolve. */
 export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
-  const { servers, shared, split, replaced } = identity;
+  const { servers, shared, split, replaced, pendingReset } = identity;
   const newer = servers.find(({ unreadable }) => typeof unreadable === 'number');
   if (newer !== undefined)
     return [
@@ -111,11 +114,12 @@ export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
   const placesOf = (standing: Standing) =>
     servers
       .filter((server) => server.standing === standing)
-      .map(({ host, directories, record, hasSystemd }) => ({
+      .map(({ host, directories, record, hasSystemd, hasOldCopy }) => ({
         host,
         directory: directories.k3sServerLocation,
         mount: record?.server.mount ?? '/',
         hasSystemd,
+        hasOldCopy,
       }));
   const ofServers = (
     name: ConditionName,
@@ -127,7 +131,10 @@ export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
       ? []
       : [{ name, problem: problem(places), servers: places.map(({ host }) => host) }];
   };
-  const unmounted = ofServers('unmounted', 'unmounted', (places) => dataNotMounted({ places }));
+  const hasOldCopy = servers.some((server) => server.hasOldCopy);
+  const unmounted = ofServers(hasOldCopy ? 'old copy' : 'unmounted', 'unmounted', (places) =>
+    dataNotMounted({ places }),
+  );
   if (split !== undefined) {
     const [largest = [], ...others] = split.sides;
     return [
@@ -153,6 +160,15 @@ export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
       ? []
       : [{ name: 'replaced', problem: clusterReplaced({ servers: replaced }) } as const]),
     ...lost,
+    ...(pendingReset === undefined
+      ? []
+      : [
+          {
+            name: 'pending reset',
+            problem: resetPending(pendingReset),
+            servers: pendingReset.oldMembers,
+          } as const,
+        ]),
     ...operationConditions(shared.operation),
     ...ofServers('stale', 'stale', (places) =>
       serversStale({ places, current, generation: shared.generation }),
@@ -201,12 +217,12 @@ export function admission(
   hosts?: readonly string[],
 ): Admission {
   const warnings: DeclaredProblem[] = [];
-  for (const { name, problem, servers = [], operation } of conditionsOf(identity)) {
-    const verdict = (operationTable[name] as Row)[activity] ?? 'refuse';
-    const isIncluded = servers.some((server) => hosts?.includes(server) ?? true);
-    if (verdict === 'refuse' || (verdict === 'spare' && isIncluded))
+  for (const condition of conditionsOf(identity)) {
+    const { name, problem, operation } = condition;
+    const verdict = verdictOf(activity, condition, hosts);
+    if (verdict === 'refuse')
       return { refusal: inEarlierWords(name, activity, identity) ?? problem, warnings: [] };
-    if (verdict === 'proceed' || verdict === 'spare') warnings.push(problem);
+    if (verdict === 'proceed') warnings.push(problem);
     // A plan of `up` may have nothing else to say.
     else if (operation !== undefined && (verdict === 'supersede' || activity === 'up'))
       warnings.push(
@@ -217,6 +233,27 @@ export function admission(
       );
   }
   return { refusal: undefined, warnings };
+}
+
+/** The state of the data for which a command would be refused now. A reboot or a start in its own run may have brought that to light. */
+export function dataRefusal(
+  activity: Activity,
+  identity: ClusterIdentity,
+  hosts: readonly string[],
+): DeclaredProblem | undefined {
+  return conditionsOf(identity).find(
+    (condition) => condition.operation === undefined && verdictOf(activity, condition, hosts) === 'refuse',
+  )?.problem;
+}
+
+function verdictOf(
+  activity: Activity,
+  { name, servers = [] }: Condition,
+  hosts: readonly string[] | undefined,
+): Exclude<Verdict, 'spare'> {
+  const verdict = (operationTable[name] as Row)[activity] ?? 'refuse';
+  if (verdict !== 'spare') return verdict;
+  return servers.some((server) => hosts?.includes(server) ?? true) ? 'refuse' : 'proceed';
 }
 
 /** Scripts know this code from `up`. */

@@ -1,4 +1,4 @@
-import { FleetError } from '../../core/errors.ts';
+import { FleetError, type Problem } from '../../core/errors.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
 import type { ServerIdentity } from '../facts/server-identity.ts';
@@ -6,7 +6,13 @@ import { recordAction } from '../node/record-writes.ts';
 import { type ClusterIdentity, identifyCluster } from '../planner/cluster-identity.ts';
 import { type RecordChanges, recordChanges, withRestoreFinished } from '../planner/desired-records.ts';
 import { recordNotSaved } from './error-codes.ts';
-import { type Activity, admission, type ConditionName, conditionsOf } from './operation-table.ts';
+import {
+  type Activity,
+  admission,
+  type ConditionName,
+  conditionsOf,
+  dataRefusal,
+} from './operation-table.ts';
 
 export interface KeeperOptions {
   /** The query of each server. */
@@ -48,16 +54,14 @@ export class RecordKeeper {
 
   /** @throws FleetError if the table refuses the run */
   admit(run: RolloutRun): void {
-    const hosts = run.plays.flatMap((play) => play.hosts.map(({ name }) => name));
-    const { refusal, warnings } = admission(this.options.activity, this.#identity, hosts);
+    const { refusal, warnings } = admission(this.options.activity, this.#identity, hostsOf(run));
     if (refusal !== undefined) throw new FleetError(refusal);
     for (const warning of warnings) run.warn(warning);
   }
 
-  /** For a run that has failed: the cause may be a disk that is missing after a reboot. */
-  warnOfData(run: RolloutRun): void {
-    for (const { name, problem } of conditionsOf(this.#identity))
-      if (name === 'unmounted' || name === 'lost') run.warn(problem);
+  /** For the end of a run, such as a disk that is missing after a reboot. */
+  dataProblem(run: RolloutRun): Problem | undefined {
+    return dataRefusal(this.options.activity, this.#identity, hostsOf(run));
   }
 
   /** @param isApplied a complete `up` has succeeded, which finishes a restore */
@@ -85,4 +89,8 @@ export class RecordKeeper {
       return new Map();
     return recordChanges(isApplied && activity === 'up' ? withRestoreFinished(identity) : identity);
   }
+}
+
+function hostsOf({ plays }: RolloutRun): readonly string[] {
+  return plays.flatMap((play) => play.hosts.map(({ name }) => name));
 }

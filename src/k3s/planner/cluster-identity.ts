@@ -5,6 +5,7 @@ import {
   initialGeneration,
   type Operation,
   type SharedRecord,
+  unfinishedRollback,
 } from '../facts/cluster-record.ts';
 import type { ServerIdentity } from '../facts/server-identity.ts';
 
@@ -31,6 +32,8 @@ interface Lineage {
 
 interface Server extends ServerIdentity {
   readonly host: string;
+  /** A database lies beneath the mount point of its missing disk. The other fields leave it out. */
+  readonly hasOldCopy?: true;
 }
 
 export interface IdentifiedServer extends Server {
@@ -54,6 +57,8 @@ export interface ClusterIdentity {
   };
   /** The servers that run another cluster than their records name. */
   readonly replaced: readonly string[];
+  /** A server that was reset by hand, beside members from before. Only its start shows whether that has begun a generation. */
+  readonly pendingReset?: { readonly on: string; readonly oldMembers: readonly string[] } | undefined;
 }
 
 /** Compares the records of the servers with their disks and their APIs. A pure function. */
@@ -91,10 +96,15 @@ export function identifyCluster(observed: ObservedIdentities): ClusterIdentity {
     const withData = isSeparate ? 'separate' : generations[0] === newest.generations[0] ? 'current' : 'stale';
     return { ...server, generations, standing: placed.has(server) ? withData : standingWithoutData(server) };
   });
+  const shared = sharedRecord(identified, newest);
   return {
     observed,
     servers: identified,
-    shared: sharedRecord(identified, newest),
+    shared,
+    pendingReset:
+      (shared.operation.restore ?? unfinishedRollback(shared.operation))
+        ? undefined
+        : pendingResetAmong(identified),
     isKnown: servers.some(({ record, live, markers }) => record ?? live ?? markers),
     ...(split === undefined ? {} : { split }),
     replaced: holders.filter(isReplaced).map(({ host }) => host),
@@ -121,11 +131,11 @@ function reachableServers(observed: ObservedIdentities): readonly Server[] {
     const isRestoring =
       server.record?.operation.restore?.on === host || server.markers?.restore !== undefined;
     return [
-      {
+      withoutOldCopy({
         ...server,
         host,
         ...(server.isInstalled || isRestoring ? {} : { record: undefined, markers: undefined }),
-      },
+      }),
     ];
   });
   // An API that lists a member answers for it too.
@@ -133,6 +143,22 @@ function reachableServers(observed: ObservedIdentities): readonly Server[] {
     ...server,
     live: server.live ?? all.find(({ live }) => live?.members.includes(server.member ?? ''))?.live,
   }));
+}
+
+/** Data that has moved to another path, or to a disk that is mounted further down, is no such copy. */
+function withoutOldCopy(server: Server): Server {
+  const { record, database, realPath, mount } = server;
+  if (database === undefined || record?.server.hadDatabase !== true) return server;
+  const recorded = record.server.mount;
+  if (mount.length >= recorded.length || !`${realPath}/`.startsWith(`${recorded}/`)) return server;
+  const unread = {
+    database: undefined,
+    member: undefined,
+    ca: undefined,
+    live: undefined,
+    markers: undefined,
+  };
+  return { ...server, ...unread, hasOldCopy: true };
 }
 
 function holdsData({ database, setting, ca }: Server): boolean {
@@ -151,6 +177,13 @@ function matchesRecord({ record, member, ca }: Server): boolean {
 
 function isReplaced({ record, live }: Server): boolean {
   return record?.cluster !== undefined && live !== undefined && live.cluster !== record.cluster;
+}
+
+function pendingResetAmong(servers: readonly IdentifiedServer[]): ClusterIdentity['pendingReset'] {
+  const members = servers.filter(({ standing, database }) => standing === 'current' && database === 'etcd');
+  const reset = members.find((one) => one.hasResetFlag && !matchesRecord(one));
+  const oldMembers = members.filter((one) => one !== reset).map(({ host }) => host);
+  return reset === undefined || oldMembers.length === 0 ? undefined : { on: reset.host, oldMembers };
 }
 
 function recordedLineage({ cluster, generation, ancestors }: ClusterRecord): Lineage {

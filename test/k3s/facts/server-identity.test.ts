@@ -45,6 +45,12 @@ describe('the cluster record', () => {
   });
 });
 
+it('reports a reset that k3s has not started on', () => {
+  const etcd = { 'server/db/etcd/member/wal/0.wal': 'x' };
+  expect(observe(etcd).server.hasResetFlag).toBe(false);
+  expect(observe({ ...etcd, 'server/db/reset-flag': '' }).server.hasResetFlag).toBe(true);
+});
+
 describe('the markers of earlier releases', () => {
   const stamp = '20261121-003000';
   const restore = (...lines: string[]) => ({

@@ -44,6 +44,38 @@ function written(identity: ClusterIdentity): ObservedIdentities {
   );
 }
 
+const withoutDisk = (server: ServerIdentity, realPath = '/mnt/ssd/server/db', mount = '/') => ({
+  ...server,
+  realPath,
+  mount,
+  isRecordedMountPresent: false,
+});
+
+describe('a database on a server whose recorded mount is missing', () => {
+  const identityAt = (realPath: string, mount: string) =>
+    identifyCluster(
+      new Map([['s1', withoutDisk(recordedServer('s1', {}, { mount: '/mnt/ssd' }), realPath, mount)]]),
+    );
+
+  test.each([
+    ['/mnt/ssd/server/db', '/'],
+    ['/mnt/ssd', '/mnt'],
+  ])('in %s on %s is an old copy, which is neither used nor recorded', (realPath, mount) => {
+    const identity = identityAt(realPath, mount);
+    const allowed = activities.filter((one) => refusalOf(one, identity) !== 'DATA_NOT_MOUNTED');
+    expect(allowed).toEqual(['read', 'stop', 'remove lost', 'reset']);
+    expect(recordChanges(identity).size).toBe(0);
+  });
+
+  test.each([
+    ['/mnt/ssd2/server/db', '/'],
+    ['/mnt/ssd/server/db', '/mnt/ssd/server'],
+  ])('in %s on %s has moved, and the record follows', (realPath, mount) => {
+    const identity = identityAt(realPath, mount);
+    expect([conditionsOf(identity), recordChanges(identity).get('s1')?.server.mount]).toEqual([[], mount]);
+  });
+});
+
 describe('random clusters', () => {
   /** Each generation with its ancestors. `b` and `x` have diverged. */
   const lineages = [['initial'], ['a', 'initial'], ['b', 'a', 'initial'], ['x', 'a', 'initial']];
@@ -63,6 +95,7 @@ describe('random clusters', () => {
     'off',
     'lost',
     'unmounted',
+    'old copy',
     'no record',
     'damaged record',
   ] as const;
@@ -90,6 +123,9 @@ describe('random clusters', () => {
         off: undefined,
         lost: empty,
         unmounted: { ...empty, ca: undefined, isRecordedMountPresent: false },
+        'old copy': withoutDisk(
+          recordedServer(host, { generation, ancestors, operation }, { mount: '/mnt/ssd' }),
+        ),
         'no record': unrecorded,
         'damaged record': { ...unrecorded, unreadable: 'damaged' as const },
       };
@@ -98,7 +134,7 @@ describe('random clusters', () => {
     return { servers, operation, identity: identifyCluster(new Map(observed)) };
   }
 
-  const cases = Array.from({ length: 3000 }, (_, seed) => ({ seed, ...draw(seed) }));
+  const cases = Array.from({ length: 4000 }, (_, seed) => ({ seed, ...draw(seed) }));
   /** The seeds of the cases that break a rule, which must apply to some. */
   const breaking = (rule: (drawn: (typeof cases)[number]) => boolean | undefined): number[] => {
     const results = cases.map(rule);
@@ -143,7 +179,7 @@ describe('random clusters', () => {
   test('up never runs on a missing disk, beside stale data, or without any data', () => {
     const broken = breaking(({ servers, identity }) => {
       const isUnsafe =
-        servers.some(({ fate }) => fate === 'unmounted') ||
+        servers.some(({ fate }) => fate === 'unmounted' || fate === 'old copy') ||
         servers.every(({ fate }) => fate === 'lost') ||
         hostsThatAre(identity, 'stale').length > 0;
       return isUnsafe ? refusalOf('up', identity) !== undefined : undefined;
@@ -206,6 +242,22 @@ describe('random clusters', () => {
   });
 });
 
+describe('a server with data from before a restore is stale', () => {
+  const restored = { generation: 'a', ancestors: ['initial'] };
+  const staleOf = (s1: ServerIdentity, s2: ServerIdentity) =>
+    hostsThatAre(identifyCluster(new Map(Object.entries({ s1, s2 }))), 'stale');
+
+  test('without a record, if the restore has declared it gone', () => {
+    const returned = { ...recordedServer('s2'), record: undefined };
+    expect(staleOf(recordedServer('s1', { ...restored, gone: ['s2'] }), returned)).toEqual(['s2']);
+  });
+
+  test('with a current record, if its old database was put back', () => {
+    const putBack = { ...recordedServer('s2', restored, { formerMembers: ['s2-old'] }), member: 's2-old' };
+    expect(staleOf(recordedServer('s1', restored), putBack)).toEqual(['s2']);
+  });
+});
+
 describe('what a person has done by the manual of k3s', () => {
   const withS3 = (changes: Partial<ServerIdentity>, operation: Operation = {}) =>
     identifyCluster(
@@ -224,6 +276,29 @@ describe('what a person has done by the manual of k3s', () => {
     expect(hostsThatAre(identity, 'stale')).toEqual(['s1', 's2']);
     expect(identity.shared).toMatchObject({ generation: '7f7f7f7f', ancestors: ['initial'] });
     expect(identity.shared.operation).toEqual({});
+  });
+
+  describe('a reset whose server has not started', () => {
+    const reset = { member: 's3-7f7f7f7f', hasResetFlag: true };
+
+    test('lets only that server start, and calls no data stale yet', () => {
+      const identity = withS3(reset);
+      for (const activity of ['up', 'start', 'save', 'kubeconfig'] as const)
+        expect(admission(activity, identity).refusal?.fix).toContain('fleet start --limit s3');
+      expect(admission('start', identity, ['s3']).refusal).toBeUndefined();
+      expect([hostsThatAre(identity, 'stale'), recordChanges(identity).size]).toEqual([[], 0]);
+    });
+
+    test('refuses nothing without old members', () => {
+      expect(conditionsOf(identifyCluster(new Map([['s3', { ...recordedServer('s3'), ...reset }]])))).toEqual(
+        [],
+      );
+    });
+
+    test('is not named during a restore or a rollback, which refuse that start', () => {
+      expect(refusalOf('up', withS3(reset, { restore: restoreOnS1 }))).toBe('RESTORE_UNFINISHED');
+      expect(refusalOf('up', withS3(reset, { rollback }))).toBe('ROLLBACK_UNFINISHED');
+    });
   });
 
   test('a server that has joined again, or has new CAs, is of the cluster', () => {

@@ -3,7 +3,6 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { armor, Decrypter } from 'age-encryption';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { realReleases } from '../../fleet/k3s-artifacts.ts';
 import { confirmed, serverFolder } from '../follow-advice.ts';
 import { on } from '../lab.ts';
 import { randomOf } from '../random-moments.ts';
@@ -150,10 +149,43 @@ describe('three servers and an agent', () => {
     expect((await decrypter.decrypt(armor.decode(sealed), 'text')).trim()).toBe(token);
   });
 
-  // The stand-in keeps the name of its member in a reset, and lists the members only for a token.
-  test.runIf(realReleases() !== undefined)('a reset by hand makes its server the cluster', async () => {
+  test('a reset by hand makes its server the cluster', async () => {
     await machines.onEach(machines.servers, 'systemctl stop k3s');
     await on(machines.lab, 'server-3', 'k3s server --cluster-reset --server= && systemctl start k3s');
     await operator.recover(await fails('up', 'server-1 and server-2 have stale data'));
+  });
+
+  test('after a reset by hand, the old members do not start before its server', async () => {
+    const old = ['server-1', 'server-3'];
+    await machines.onEach(machines.servers, 'systemctl stop k3s');
+    await on(machines.lab, 'server-2', 'k3s server --cluster-reset --server=');
+    for (const command of ['start', 'up', 'status']) await fails(command, 'fleet start --limit server-2');
+    for (const server of old) operator.leftBehind.add(server);
+    await succeeds('start --limit server-2');
+    expect(await machines.onEach(old, 'systemctl is-active k3s; true')).not.toContain('active');
+    await operator.write();
+    await operator.recover(await fails('up', 'server-1 and server-3 have stale data'));
+  });
+
+  test('a server that was reset by mistake joins the others again', async () => {
+    await on(machines.lab, 'server-1', 'systemctl stop k3s && k3s server --cluster-reset --server=');
+    await operator.write();
+    await fails('up', 'stop k3s on server-1, rename the directory "server"');
+    await on(machines.lab, 'server-1', `mv ${serverFolder} ${serverFolder}.mistake`);
+    await succeeds('up');
+  });
+
+  test('a start fails if it brings to light a restore by hand', async () => {
+    await on(machines.lab, 'server-1', 'k3s etcd-snapshot save --name by-hand');
+    await machines.onEach(machines.servers, 'systemctl stop k3s');
+    await on(
+      machines.lab,
+      'server-1',
+      `k3s server --cluster-reset --server= --cluster-reset-restore-path ${serverFolder}/db/snapshots/by-hand-* &&
+       systemctl start k3s && systemctl stop k3s`,
+    );
+    const outcome = await fails('start', 'server-2 and server-3 have stale data');
+    for (const server of ['server-2', 'server-3']) operator.leftBehind.add(server);
+    await operator.recover(outcome);
   });
 });

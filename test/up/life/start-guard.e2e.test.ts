@@ -60,3 +60,32 @@ test.each(realReleases() === undefined ? (['debian', 'alpine'] as const) : (['de
     expect(await server(`ls -d ${files} ${hooks} 2> /dev/null; true`)).toBe('');
   },
 );
+
+test('an old copy of the database beneath the mount point is not taken for the cluster', async () => {
+  await using machines = await Machines.start({ servers: 1 });
+  const { lab } = machines;
+  const screenOf = async (...args: string[]) => {
+    const { stdout, stderr } = await lab.cli.run(args, { expect: 1 });
+    return stdout + stderr;
+  };
+  await lab.cli.up();
+  await machines.copyBeneathMount('server-1');
+  await machines.write('server-1', 1);
+  await machines.mountAtBoot(['server-1'], false);
+
+  const screen = await screenOf('reboot', '--yes');
+  expect(await machines.objectsOn('server-1')).toEqual([]);
+  for (const args of [['status'], ['up', '--yes'], ['snapshot', 'save'], ['kubeconfig']])
+    expect(await screenOf(...args), args[0]).toContain(`nothing is mounted at ${mountPoint}`);
+  await on(lab, 'server-1', /on server-1 run `(.+?)`/.exec(screen)?.[1] ?? 'false');
+  await lab.cli.run(['start', '--yes'], { expect: 0 });
+  expect(await machines.objectsOn('server-1')).toEqual([1]);
+
+  // The same files, for a person who has given up the disk.
+  await machines.boot(['server-1']);
+  await on(lab, 'server-1', `rm ${/delete (\S+) on/.exec(screen)?.[1]}`);
+  await lab.cli.up();
+  expect(await on(lab, 'server-1', 'cat /etc/rancher/k3s/fleet-cluster.json')).not.toContain(
+    `"${mountPoint}"`,
+  );
+});
