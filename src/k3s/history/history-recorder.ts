@@ -126,10 +126,12 @@ export class HistoryRecorder implements RunRecorder {
     const warning = this.#heldWarning;
     if (warning !== undefined && (!run.isPlan || status === 'unchanged')) run.warn(warning, warning.message);
     const mayWrite = (!run.isPlan || this.#isApplyExpected) && this.refusal === undefined;
-    if (mayWrite && status === 'unchanged' && !this.#isAdmitted) await this.#updateRecords(run);
+    // With `changed` and without `begin`, only the control node has changed, as by a new kubeconfig.
+    const hasSucceeded = status === 'unchanged' || status === 'changed';
+    if (mayWrite && hasSucceeded && !this.#isAdmitted) await this.#updateRecords(run);
   }
 
-  /** A run with nothing to change still gives a cluster its records. If another run has the locks, that one does it. */
+  /** A run that changes no node still gives a cluster its records. If another run has the locks, that one does it. */
   async #updateRecords(run: RolloutRun): Promise<void> {
     const { keeper } = this.options;
     const isApplied = this.#isApplied(run);

@@ -203,6 +203,8 @@ export class Operator {
     const { text } = await askApi(await apiAccess(lab.cli.kubeconfig), '/api/v1/namespaces');
     this.ledger.observed(objectsIn(text));
     if (command !== 'up' && command !== 'rollback') return;
+    const records = await this.machines.onEach(this.#servers, 'cat /etc/rancher/k3s/fleet-cluster.json');
+    if (off.size === 0) expect(records.join(), 'no operation is open').not.toMatch(/"(?:restore|rotation)"/);
     const nodes = await clusterNodes(lab.cli);
     for (const host of hosts.filter((one) => !off.has(one)))
       expect(nodes[host], host).toMatchObject({ ready: true, version: this.version });
