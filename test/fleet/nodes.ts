@@ -360,10 +360,10 @@ export class FakeFleet implements AsyncDisposable {
   }
 
   /** Switches a node on again, and waits until it answers on port 22. */
-  async start(node: FakeNode): Promise<void> {
+  async start(node: FakeNode, deadlineMs?: number): Promise<void> {
     const container = await this.#container(node);
     await retryDocker(`start ${node.name}`, () => container.start());
-    await untilBooted(node.containerId, node.address);
+    await untilBooted(node.containerId, node.address, deadlineMs);
   }
 
   /** Cuts the power and switches it on again at once; waits until the node answers on port 22. */

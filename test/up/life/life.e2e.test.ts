@@ -28,9 +28,10 @@ test.concurrent.for(seedsOr(usualSeeds))(
     onTestFinished(({ task }) => {
       const hasPassed = task.result?.state === 'pass';
       const story = hasPassed && process.env.FLEET_TEST_HISTORY !== '1' ? [] : operator.story;
+      const errors = task.result?.errors?.map(({ message }) => message) ?? [];
       const names = drawn.map(({ name }) => name).join(', ');
       const title = `seed ${seed}: ${hasPassed ? 'ok' : 'FAILED'} | servers: ${servers} | ${names}`;
-      process.stdout.write(`${[title, ...story].join('\n  ')}\n`);
+      process.stdout.write(`${[title, ...story, ...errors].join('\n  ')}\n`);
     });
 
     expect(await operator.run('up')).toMatchObject({ code: 0 });

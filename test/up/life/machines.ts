@@ -8,6 +8,7 @@ import type { Objects } from './ledger.ts';
 
 export const mountPoint = '/var/lib/rancher';
 const badSettings = '/etc/rancher/k3s/config.yaml.d/99-bad.yaml';
+const k3sBootMs = 45_000;
 const kubectl = 'k3s kubectl --request-timeout=5s';
 
 /** The objects in any text that names them. */
@@ -54,8 +55,18 @@ export class Machines implements AsyncDisposable {
   }
 
   async powerOn(hosts: readonly string[] = [...this.off]): Promise<void> {
-    await Promise.all(hosts.map((host) => this.lab.nodes.start(this.lab.nodes.node(host))));
+    await Promise.all(hosts.map((host) => this.#start(host)));
     for (const host of hosts) this.off.delete(host);
+  }
+
+  /** systemd never finishes a boot while k3s waits for a server that is off or held. */
+  async #start(host: string): Promise<void> {
+    const { nodes } = this.lab;
+    const node = nodes.node(host);
+    await nodes.start(node, k3sBootMs).catch(async () => {
+      const waitsForK3s = "systemctl is-active ssh && systemctl list-jobs | grep 'k3s.* running'";
+      if ((await nodes.exec(node, waitsForK3s)).code !== 0) await nodes.untilReady(node);
+    });
   }
 
   /** After a power cut. */
