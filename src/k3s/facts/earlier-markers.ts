@@ -29,32 +29,31 @@ export function markerPaths(dataFolder: string): readonly [string, string, strin
   ];
 }
 
-/** k3s deletes `reset-flag` at its first start after a reset. */
 export function printMarkers(dataFolder: string): ShellScript {
   const [restore, rollback, token, ca] = markerPaths(dataFolder);
   return sh`for marker in ${[restore, rollback, token, ca]}; do [ ! -e "$marker" ] || echo 'marked yes'; done
 if [ -e ${restore} ]; then
   sed 's/^/marker /' ${restore}; stat -c 'marker-written %Y' ${restore}
-  ls -d ${dataFolder}/server/db-before-restore-* ${dataFolder}/server/db/etcd-old-* ${dataFolder}/server/db/reset-flag 2> /dev/null | sed 's/^/beside-marker /'
+  ls -d ${dataFolder}/server/db-before-restore-* ${dataFolder}/server/db/etcd-old-* 2> /dev/null | sed 's/^/beside-marker /'
 fi
 [ ! -e ${rollback} ] || { sed 's/^/rollback /' ${rollback}; echo; }
 [ ! -e ${token} ] || if grep -qx rotated ${token}; then echo 'rotation token loaded'; else echo 'rotation token begun'; fi
 [ ! -e ${ca} ] || echo 'rotation ca loaded'`;
 }
 
-/** `undefined` if there is no such file. A damaged one shows no operation. */
-export function markersIn(stdout: string): EarlierMarkers | undefined {
+/** `undefined` if there is no such file. A damaged one shows no operation. @param isJustReset see `ServerIdentity` */
+export function markersIn(stdout: string, isJustReset: boolean): EarlierMarkers | undefined {
   if (linesOf(stdout, 'marked').length === 0) return undefined;
   const rollback = parseJson<RollbackRecord | undefined>(linesOf(stdout, 'rollback').join('\n'), undefined);
   const [of, phase] = linesOf(stdout, 'rotation')[0]?.split(' ') ?? [];
   return {
-    restore: restoreIn(stdout),
+    restore: restoreIn(stdout, isJustReset),
     rollback: rollback && schemaProblem(rollbackSchema, rollback) === undefined ? rollback : undefined,
     rotation: of === undefined ? undefined : ({ of, phase } as EarlierMarkers['rotation']),
   };
 }
 
-function restoreIn(stdout: string): EarlierMarkers['restore'] {
+function restoreIn(stdout: string, isJustReset: boolean): EarlierMarkers['restore'] {
   const [stamp, snapshot, phase, empty] = linesOf(stdout, 'marker');
   if (stamp === undefined || snapshot === undefined) return undefined;
   const beside = (name: RegExp): readonly string[] =>
@@ -62,8 +61,7 @@ function restoreIn(stdout: string): EarlierMarkers['restore'] {
   // A restore on another server has superseded this one, and left its marker.
   if (beside(/\/db-before-restore-([\d-]+)$/).some((later) => later > stamp)) return undefined;
   const restore = { stamp, snapshot, generation: stamp, ...(empty === 'empty' ? { isOnEmpty: true } : {}) };
-  if (phase === 'reset')
-    return { phase: beside(/\/(reset-flag)$/).length > 0 ? 'restored' : 'started', ...restore };
+  if (phase === 'reset') return { phase: isJustReset ? 'restored' : 'started', ...restore };
   const writtenAtS = Number(linesOf(stdout, 'marker-written')[0]);
   const isHalfReset = beside(/\/etcd-old-(\d+)$/).some((atS) => Number(atS) >= writtenAtS);
   return { phase: 'begun', ...restore, ...(isHalfReset ? { isHalfReset } : {}) };

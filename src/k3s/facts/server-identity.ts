@@ -41,7 +41,7 @@ export interface ServerIdentity {
   readonly setting?: 'datastore-endpoint' | 'disable-etcd' | undefined;
   readonly member: string | undefined;
   /** k3s has not started since `--cluster-reset`, which may have failed. */
-  readonly hasResetFlag?: boolean;
+  readonly isJustReset?: boolean;
   readonly ca: string | undefined;
   /** The directory of the database, or its nearest parent that exists, without symlinks. */
   readonly realPath?: string | undefined;
@@ -67,17 +67,18 @@ const factByDirectories = cacheByString((json): Fact<ServerIdentity> => {
     parse: ({ stdout }) => {
       const first = (word: string): string | undefined => linesOf(stdout, word)[0] || undefined;
       const cluster = first('cluster');
+      const isJustReset = first('reset') !== undefined;
       return {
         directories,
         isInstalled: first('installed') !== undefined,
         hasSystemd: first('systemd') !== undefined,
         hasGuard: first('guard') !== undefined,
         ...recordIn(linesOf(stdout, 'record')),
-        markers: markersIn(stdout),
+        markers: markersIn(stdout, isJustReset),
         database: first('database') as ServerIdentity['database'],
         setting: first('setting') as ServerIdentity['setting'],
         member: first('member'),
-        hasResetFlag: first('reset') !== undefined,
+        isJustReset,
         ca: first('ca'),
         realPath: first('path'),
         mount: linesOf(stdout, 'mount').toSorted((a, b) => b.length - a.length)[0] ?? '/',
@@ -98,7 +99,10 @@ function recordIn(lines: readonly string[]): Pick<ServerIdentity, 'record' | 'un
     : { record: undefined, unreadable: 'damaged' };
 }
 
-/** A join and a reset give `etcd/name` a new value. `/db/info` is k3s' list of etcd members. Source: pkg/etcd of k3s. */
+/**
+ * A join and a reset give `etcd/name` a new value. k3s writes `etcd/config` anew at each start, but deletes `reset-flag` only later.
+ * `/db/info` is k3s' list of etcd members. Source: pkg/etcd of k3s.
+ */
 function identityScript({ k3sServerLocation, systemdDir }: ServerDirectories): ShellScript {
   const get = (path: string): ShellScript =>
     sh`if command -v curl > /dev/null; then ${apiGet(`${k3sServerLocation}/server`, path)}
@@ -113,7 +117,7 @@ has_setting() { cat ${configPath} ${configFolder}/config.yaml.d/*.y*ml "$unit" "
 if [ -e "$data/db/etcd/tombstone" ]; then :
 elif [ -n "$(ls -A "$data/db/etcd/member/wal" 2> /dev/null)" ]; then
   member=$(cat "$data/db/etcd/name" 2> /dev/null); printf 'database etcd\\nmember %s\\n' "$member"
-  [ ! -e "$data/db/reset-flag" ] || echo 'reset yes'
+  ! grep -qsx 'force-new-cluster: true' "$data/db/etcd/config" || echo 'reset yes'
 elif has_setting 'datastore[-_]endpoint'; then echo 'setting datastore-endpoint'
 elif [ -s "$data/db/state.db" ]; then echo 'database sqlite'
 elif has_setting disable-etcd; then echo 'setting disable-etcd'; fi

@@ -181,7 +181,7 @@ function isReplaced({ record, live }: Server): boolean {
 
 function pendingResetAmong(servers: readonly IdentifiedServer[]): ClusterIdentity['pendingReset'] {
   const members = servers.filter(({ standing, database }) => standing === 'current' && database === 'etcd');
-  const reset = members.find((one) => one.hasResetFlag && !matchesRecord(one));
+  const reset = members.find((one) => one.isJustReset && one.live === undefined && !matchesRecord(one));
   const oldMembers = members.filter((one) => one !== reset).map(({ host }) => host);
   return reset === undefined || oldMembers.length === 0 ? undefined : { on: reset.host, oldMembers };
 }

@@ -128,7 +128,6 @@ func (s *server) initEtcd(sqlite string) error {
 
 // resumeEtcd starts from what is on disk, if the token fits it.
 func (s *server) resumeEtcd() error {
-	os.Remove(filepath.Join(s.dir, "db", "reset-flag"))
 	infof("Managed etcd cluster bootstrap already complete and initialized")
 	infof("Reconciling bootstrap data between datastore and disk")
 	img, _, err := loadCommitted(s.etcdDir())
@@ -148,6 +147,11 @@ func (s *server) resumeEtcd() error {
 	}
 	if err := s.pki.ensureCAs(); err != nil {
 		return err
+	}
+	if config := filepath.Join(s.etcdDir(), "config"); readTrim(config) == forceNewCluster {
+		if err := writeFile(config, nil, 0o600); err != nil {
+			return err
+		}
 	}
 	return s.openRaft(img.Cluster)
 }
@@ -471,6 +475,8 @@ func (s *server) describeMember() {
 		if err != nil {
 			continue
 		}
+		// Not at the start: see pkg/etcd/metadata_controller.go.
+		os.Remove(filepath.Join(s.dir, "db", "reset-flag"))
 		if !hasFinalizer(node, etcdFinalizer) && at(node, "metadata", "deletionTimestamp") == nil || strAt(node, "metadata", "annotations", etcdNameAnnotation) != self.Name {
 			s.api.modify(nodes, "", s.node, false, func(o obj) bool {
 				if at(o, "metadata", "deletionTimestamp") == nil && !hasFinalizer(o, etcdFinalizer) {
@@ -488,10 +494,13 @@ func (s *server) describeMember() {
 // etcdFinalizer holds a server's Node until its etcd member is gone.
 const etcdFinalizer = "wrangler.cattle.io/managed-etcd-controller"
 
+// forceNewCluster is in etcd's config from a reset until the next start.
+const forceNewCluster = "force-new-cluster: true"
+
 // clusterReset makes this server the only member, from its own data or a snapshot.
 func (s *server) clusterReset() int {
 	flag := filepath.Join(s.dir, "db", "reset-flag")
-	if exists(flag) {
+	if exists(flag) && s.opt.str("cluster-reset-restore-path") == "" {
 		fatalf("Error: Managed etcd cluster membership was previously reset, please remove the cluster-reset flag and start k3s normally. If you need to perform another cluster reset, you must first manually delete the file at %s", flag)
 	}
 	infof("Starting k3s %s (%s)", version, commit)
@@ -559,6 +568,9 @@ func (s *server) clusterReset() int {
 	img.Members, img.Removed = []member{self}, nil
 	disk := &raftDisk{dir: s.etcdDir()}
 	if err := disk.replaceAll(img, hardState{Term: img.Term + 1, Commit: img.Index}, nil); err != nil {
+		fatalf("Error: %v", err)
+	}
+	if err := writeFile(filepath.Join(s.etcdDir(), "config"), []byte(forceNewCluster+"\n"), 0o600); err != nil {
 		fatalf("Error: %v", err)
 	}
 	if err := writeFile(flag, nil, 0o600); err != nil {

@@ -12,6 +12,12 @@ import { withRecordIn } from '../rules/identities-of.ts';
 const recordText = readFileSync(new URL('cluster-record-1.json', import.meta.url), 'utf8');
 const rollbackText = readFileSync(new URL('../rollback/rollback-record-1.json', import.meta.url), 'utf8');
 
+const afterStart = { 'server/db/reset-flag': '', 'server/db/etcd/config': 'election-timeout: 5000\n' };
+const afterReset = {
+  ...afterStart,
+  'server/db/etcd/config': 'election-timeout: 5000\nforce-new-cluster: true\n',
+};
+
 /** A server with these files. One directory stands for those of its data, its config and fleet. */
 function observe(files: Readonly<Record<string, string>>) {
   const root = emptyFolder();
@@ -47,8 +53,8 @@ describe('the cluster record', () => {
 
 it('reports a reset that k3s has not started on', () => {
   const etcd = { 'server/db/etcd/member/wal/0.wal': 'x' };
-  expect(observe(etcd).server.hasResetFlag).toBe(false);
-  expect(observe({ ...etcd, 'server/db/reset-flag': '' }).server.hasResetFlag).toBe(true);
+  expect(observe({ ...etcd, ...afterStart }).server.isJustReset).toBe(false);
+  expect(observe({ ...etcd, ...afterReset }).server.isJustReset).toBe(true);
 });
 
 describe('the markers of earlier releases', () => {
@@ -68,12 +74,8 @@ describe('the markers of earlier releases', () => {
       { ...restore('begun'), 'server/db/etcd-old-9999999999/name': '' },
       open({ phase: 'begun', isHalfReset: true }),
     ],
-    [
-      'a restore after its reset',
-      { ...restore('reset'), 'server/db/reset-flag': '' },
-      open({ phase: 'restored' }),
-    ],
-    ['a restore that has started', restore('reset'), open({ phase: 'started' })],
+    ['a restore after its reset', { ...restore('reset'), ...afterReset }, open({ phase: 'restored' })],
+    ['a restore that has started', { ...restore('reset'), ...afterStart }, open({ phase: 'started' })],
     [
       'a restore that another one has superseded',
       { ...restore('begun'), 'server/db-before-restore-20261122-000000/token': '' },

@@ -279,7 +279,7 @@ describe('what a person has done by the manual of k3s', () => {
   });
 
   describe('a reset whose server has not started', () => {
-    const reset = { member: 's3-7f7f7f7f', hasResetFlag: true };
+    const reset = { member: 's3-7f7f7f7f', isJustReset: true };
 
     test('lets only that server start, and calls no data stale yet', () => {
       const identity = withS3(reset);

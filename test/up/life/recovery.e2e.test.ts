@@ -9,6 +9,8 @@ import { randomOf } from '../random-moments.ts';
 import { Machines } from './machines.ts';
 import { Operator } from './operator.ts';
 
+const resetByHand = 'k3s server --cluster-reset --server=';
+
 describe('three servers and an agent', () => {
   let machines: Machines;
   let operator: Operator;
@@ -151,14 +153,14 @@ describe('three servers and an agent', () => {
 
   test('a reset by hand makes its server the cluster', async () => {
     await machines.onEach(machines.servers, 'systemctl stop k3s');
-    await on(machines.lab, 'server-3', 'k3s server --cluster-reset --server= && systemctl start k3s');
+    await on(machines.lab, 'server-3', `${resetByHand} && systemctl start k3s`);
     await operator.recover(await fails('up', 'server-1 and server-2 have stale data'));
   });
 
   test('after a reset by hand, the old members do not start before its server', async () => {
     const old = ['server-1', 'server-3'];
     await machines.onEach(machines.servers, 'systemctl stop k3s');
-    await on(machines.lab, 'server-2', 'k3s server --cluster-reset --server=');
+    await on(machines.lab, 'server-2', resetByHand);
     for (const command of ['start', 'up', 'status']) await fails(command, 'fleet start --limit server-2');
     for (const server of old) operator.leftBehind.add(server);
     await succeeds('start --limit server-2');
@@ -168,7 +170,7 @@ describe('three servers and an agent', () => {
   });
 
   test('a server that was reset by mistake joins the others again', async () => {
-    await on(machines.lab, 'server-1', 'systemctl stop k3s && k3s server --cluster-reset --server=');
+    await on(machines.lab, 'server-1', `systemctl stop k3s && ${resetByHand}`);
     await operator.write();
     await fails('up', 'stop k3s on server-1, rename the directory "server"');
     await on(machines.lab, 'server-1', `mv ${serverFolder} ${serverFolder}.mistake`);
@@ -181,7 +183,7 @@ describe('three servers and an agent', () => {
     await on(
       machines.lab,
       'server-1',
-      `k3s server --cluster-reset --server= --cluster-reset-restore-path ${serverFolder}/db/snapshots/by-hand-* &&
+      `${resetByHand} --cluster-reset-restore-path ${serverFolder}/db/snapshots/by-hand-* &&
        systemctl start k3s && systemctl stop k3s`,
     );
     const outcome = await fails('start', 'server-2 and server-3 have stale data');
