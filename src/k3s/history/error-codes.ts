@@ -241,11 +241,15 @@ export const serversStale = declareError('STALE_SERVERS', {
   example: { ...examplePlaces, current: ['server3'], generation: '3f2a9c1d7b40' },
 });
 
+function undoReset(server: string): string {
+  return `If the reset has failed or was a mistake, stop k3s on ${server}, ${renameServerFolder}, and run fleet up.`;
+}
+
 export const resetPending = serversStale.variant({
   message: ({ on, oldMembers }: { on: string; oldMembers: readonly string[] }) =>
     `etcd on ${on} was reset by hand and has not started since, and the data of ${listed(oldMembers)} is from before that`,
-  fix: ({ on }) =>
-    `Start that server alone: \`fleet start --limit ${oneLine(quote(on))}\`. If the reset has failed or was a mistake, stop k3s on ${on}, ${renameServerFolder}, and run fleet up.`,
+  fix: ({ on }) => `Start that server alone: \`fleet start --limit ${oneLine(quote(on))}\`. ${undoReset(on)}`,
+  library: { fix: ({ on }) => `Start ${on} alone, with the option limit. ${undoReset(on)}` },
   example: { on: 'server3', oldMembers: ['server1', 'server2'] },
 });
 
