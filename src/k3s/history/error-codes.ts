@@ -253,6 +253,13 @@ export const resetPending = serversStale.variant({
   example: { on: 'server3', oldMembers: ['server1', 'server2'] },
 });
 
+export const resetsCompete = twoClusters.variant({
+  message: ({ servers }: { servers: readonly string[] }) =>
+    `etcd was reset by hand on ${listed(servers)}, and each would start a cluster of its own`,
+  fix: `Choose the one whose data you want. On the other reset servers, stop k3s and ${renameServerFolder}. Then run fleet up.`,
+  example: { servers: ['server1', 'server2'] },
+});
+
 export const generationsDiverged = twoClusters.variant({
   message: ({ sides }: { sides: readonly (readonly string[])[] }) =>
     `the servers have ${sides.length} generations of the cluster, and neither descends from the other: ${sides.map((side) => listed(side)).join('; ')}`,

@@ -11,6 +11,7 @@ import {
   generationsDiverged,
   recordFormatNewer,
   resetPending,
+  resetsCompete,
   restoreNotJoined,
   restoreUnfinished,
   rollbackUnfinished,
@@ -160,15 +161,7 @@ export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
       ? []
       : [{ name: 'replaced', problem: clusterReplaced({ servers: replaced }) } as const]),
     ...lost,
-    ...(pendingReset === undefined
-      ? []
-      : [
-          {
-            name: 'pending reset',
-            problem: resetPending(pendingReset),
-            servers: pendingReset.oldMembers,
-          } as const,
-        ]),
+    ...(pendingReset === undefined ? [] : [resetCondition(pendingReset)]),
     ...operationConditions(shared.operation),
     ...ofServers('stale', 'stale', (places) =>
       serversStale({ places, current, generation: shared.generation }),
@@ -177,6 +170,14 @@ export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
       ? []
       : ofServers('missing', 'missing', (places) => databaseLost({ places }))),
   ];
+}
+
+function resetCondition({ reset, oldMembers }: NonNullable<ClusterIdentity['pendingReset']>): Condition {
+  const name = 'pending reset';
+  const [on = ''] = reset;
+  return reset.length === 1
+    ? { name, problem: resetPending({ on, oldMembers }), servers: oldMembers }
+    : { name, problem: resetsCompete({ servers: reset }), servers: [...reset, ...oldMembers] };
 }
 
 /** Two only if a restore supersedes a rollback, which can still be finished until that restore starts k3s. */

@@ -57,8 +57,10 @@ export interface ClusterIdentity {
   };
   /** The servers that run another cluster than their records name. */
   readonly replaced: readonly string[];
-  /** A server that was reset by hand, beside members from before. Only its start shows whether that has begun a generation. */
-  readonly pendingReset?: { readonly on: string; readonly oldMembers: readonly string[] } | undefined;
+  /** Servers that were reset by hand, and the members from before. Only a start shows whether that has begun a generation. */
+  readonly pendingReset?:
+    | { readonly reset: readonly string[]; readonly oldMembers: readonly string[] }
+    | undefined;
 }
 
 /** Compares the records of the servers with their disks and their APIs. A pure function. */
@@ -181,9 +183,11 @@ function isReplaced({ record, live }: Server): boolean {
 
 function pendingResetAmong(servers: readonly IdentifiedServer[]): ClusterIdentity['pendingReset'] {
   const members = servers.filter(({ standing, database }) => standing === 'current' && database === 'etcd');
-  const reset = members.find((one) => one.isJustReset && one.live === undefined && !matchesRecord(one));
-  const oldMembers = members.filter((one) => one !== reset).map(({ host }) => host);
-  return reset === undefined || oldMembers.length === 0 ? undefined : { on: reset.host, oldMembers };
+  const reset = members
+    .filter((one) => one.isJustReset && one.live === undefined && !matchesRecord(one))
+    .map(({ host }) => host);
+  const oldMembers = members.map(({ host }) => host).filter((host) => !reset.includes(host));
+  return reset.length === 0 || members.length === 1 ? undefined : { reset, oldMembers };
 }
 
 function recordedLineage({ cluster, generation, ancestors }: ClusterRecord): Lineage {

@@ -289,6 +289,14 @@ describe('what a person has done by the manual of k3s', () => {
       expect([hostsThatAre(identity, 'stale'), recordChanges(identity).size]).toEqual([[], 0]);
     });
 
+    test('on two servers prefers neither, and allows a restore', () => {
+      const s2 = { ...recordedServer('s2'), ...reset, member: 's2-8e8e8e8e' };
+      const identity = identifyCluster(new Map(withS3(reset).observed).set('s2', s2));
+      for (const host of hosts)
+        expect(admission('start', identity, [host]).refusal?.code).toBe('TWO_CLUSTERS');
+      expect(refusalOf('restore', identity)).toBeUndefined();
+    });
+
     test('refuses nothing without old members', () => {
       expect(conditionsOf(identifyCluster(new Map([['s3', { ...recordedServer('s3'), ...reset }]])))).toEqual(
         [],
