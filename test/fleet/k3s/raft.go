@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand"
+	"strings"
 	"sync"
 	"time"
 )
@@ -65,6 +66,7 @@ type raftNode struct {
 	disk    *raftDisk
 	wire    *raftWire
 	data    *replica
+	quota   int // bytes
 
 	role        raftRole
 	leaderID    string
@@ -193,7 +195,7 @@ func (n *raftNode) ticker() {
 		case time.Now().After(n.deadline):
 			me, ok := n.find(n.self.ID)
 			n.resetDeadline()
-			if ok && !me.Learner {
+			if ok && !me.Learner && me.Peer == n.self.Peer {
 				go n.campaign(false)
 			} else {
 				go n.askIfRemoved()
@@ -394,7 +396,7 @@ func (n *raftNode) replicate(m member, p *peerState, term int64) {
 			n.mu.Unlock()
 			return
 		}
-		req := n.appendRequestFor(p)
+		req := n.appendRequestFor(m.ID, p)
 		n.mu.Unlock()
 		reply, err := n.wire.append(m, req)
 		n.mu.Lock()
@@ -404,6 +406,10 @@ func (n *raftNode) replicate(m member, p *peerState, term int64) {
 		}
 		more := false
 		switch {
+		case reply.Removed:
+			n.mu.Unlock()
+			n.markRemoved()
+			return
 		case err != nil || reply.Refused:
 			p.since = time.Time{}
 		case reply.Term > n.hard.Term:
@@ -440,8 +446,8 @@ func (n *raftNode) replicate(m member, p *peerState, term int64) {
 	}
 }
 
-func (n *raftNode) appendRequestFor(p *peerState) appendRequest {
-	req := appendRequest{Cluster: n.cluster, Term: n.hard.Term, Leader: n.self.ID, Commit: n.hard.Commit, Prev: p.next - 1}
+func (n *raftNode) appendRequestFor(id string, p *peerState) appendRequest {
+	req := appendRequest{Cluster: n.cluster, Term: n.hard.Term, Leader: n.self.ID, Commit: n.hard.Commit, Prev: p.next - 1, To: id, Match: p.match}
 	term, ok := n.termAt(req.Prev)
 	if !ok {
 		// Too far behind for the log: send everything that is applied.
@@ -606,6 +612,11 @@ func (n *raftNode) sync(ctx context.Context) error {
 func (n *raftNode) write(ctx context.Context, o op) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
+	if o.Value != nil && !strings.HasPrefix(o.Key, alarmPrefix) {
+		if err := n.checkSpace(ctx); err != nil {
+			return 0, err
+		}
+	}
 	for {
 		rev, index, err := n.propose(ctx, entry{Op: &o})
 		if err == nil {

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"time"
@@ -30,7 +31,8 @@ type voteReply struct {
 type appendRequest struct {
 	Cluster        string
 	Term           int64
-	Leader         string
+	Leader, To     string
+	Match          int64 // what the leader knows that member to have
 	Prev, PrevTerm int64
 	Entries        []entry
 	Commit         int64
@@ -43,6 +45,7 @@ type appendReply struct {
 	Last int64 // the last index that matches, or where to try next
 	// Refused: another cluster's member, or one that has ended.
 	Refused bool
+	Removed bool // the sender
 }
 
 type proposeReply struct {
@@ -233,8 +236,23 @@ func (n *raftNode) onAppend(req appendRequest) appendReply {
 	if req.Cluster != n.cluster || n.gone {
 		return appendReply{Refused: true}
 	}
+	if req.To != n.self.ID {
+		for _, id := range n.removed {
+			if id == req.Leader {
+				return appendReply{Removed: true}
+			}
+		}
+		return appendReply{Refused: true}
+	}
 	if req.Term < n.hard.Term {
 		return appendReply{Term: n.hard.Term}
+	}
+	if last := n.lastIndex(); req.Match > last {
+		// Outside of the handler, whose panics net/http recovers.
+		go func() {
+			panic(fmt.Sprintf("tocommit(%d) is out of range [lastIndex(%d)]. Was the raft log corrupted, truncated, or lost?", req.Match, last))
+		}()
+		select {}
 	}
 	if req.Term > n.hard.Term || n.role != follower || n.leaderID != req.Leader {
 		n.stepDown(req.Term, req.Leader)

@@ -419,6 +419,9 @@ func (s *server) run() {
 		if err == nil && s.raft != nil && s.raft.isLearner() {
 			err = errors.New("this server has not yet been promoted from learner to voting member")
 		}
+		if err == nil && s.raft != nil {
+			err = s.checkPeerURL()
+		}
 		if err == nil {
 			break
 		}
@@ -429,6 +432,9 @@ func (s *server) run() {
 			}
 		}
 		time.Sleep(300 * time.Millisecond)
+	}
+	if s.raft != nil {
+		s.saveBootstrap()
 	}
 	if err := unknownFlag(s.opt, "kube-apiserver-arg"); err != nil {
 		requestShutdown(fmt.Errorf("apiserver exited: %v", err))

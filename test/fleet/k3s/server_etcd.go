@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -58,7 +59,19 @@ func (s *server) openRaft(cluster string) error {
 	if err != nil {
 		return err
 	}
+	n.quota = quotaOf(s.opt)
 	s.raft, s.store = n, n
+	return nil
+}
+
+// checkPeerURL fails on a server with a new address.
+func (s *server) checkPeerURL() error {
+	n := s.raft
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if known, _ := n.find(n.self.ID); known.Peer != n.self.Peer {
+		return fmt.Errorf("this server is not a member of the etcd cluster. Found %v, expect: %s=%s", memberNames(n.members), n.self.Name, n.self.Peer)
+	}
 	return nil
 }
 
@@ -148,10 +161,8 @@ func (s *server) resumeEtcd() error {
 	if err := s.pki.ensureCAs(); err != nil {
 		return err
 	}
-	if config := filepath.Join(s.etcdDir(), "config"); readTrim(config) == forceNewCluster {
-		if err := writeFile(config, nil, 0o600); err != nil {
-			return err
-		}
+	if err := s.writeEtcdConfig(""); err != nil {
+		return err
 	}
 	return s.openRaft(img.Cluster)
 }
@@ -212,9 +223,10 @@ func (s *server) joinEtcd() error {
 	return s.openRaft(info.Cluster)
 }
 
-// writeEtcdConfig writes what k3s gives to etcd at its first start, as far as anybody reads it.
+// writeEtcdConfig writes what k3s gives to etcd at each start, as far as anybody reads it. Only the first start has a state.
 func (s *server) writeEtcdConfig(state string) error {
-	return writeFile(filepath.Join(s.etcdDir(), "config"), []byte("initial-cluster-state: "+state+"\n"), 0o600)
+	text := fmt.Sprintf("initial-cluster-state: %s\nquota-backend-bytes: %d\n", state, quotaOf(s.opt))
+	return writeFile(filepath.Join(s.etcdDir(), "config"), []byte(text), 0o600)
 }
 
 // askToJoin asks the members one by one, over the etcd client port, until one takes us in.
@@ -343,6 +355,10 @@ func serveTLS(hosts []string, port string, cert, ca *keyPair, h http.Handler) {
 func (s *server) gateway() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/health", func(w http.ResponseWriter, r *http.Request) {
+		if s.raft.hasAlarm() {
+			writeJSON(w, 503, obj{"health": "false", "reason": "ALARM NOSPACE"})
+			return
+		}
 		if err := s.raft.ready(); err != nil {
 			writeJSON(w, 503, obj{"health": "false", "reason": err.Error()})
 			return
@@ -355,6 +371,16 @@ func (s *server) gateway() http.Handler {
 			has = 0
 		}
 		fmt.Fprintf(w, "# TYPE etcd_server_has_leader gauge\netcd_server_has_leader %d\n", has)
+		fmt.Fprintf(w, "etcd_debugging_mvcc_current_revision %d\n", s.raft.data.image().Rev)
+		fmt.Fprintf(w, "etcd_mvcc_db_total_size_in_bytes %g\n", float64(s.raft.sizeBytes()))
+	})
+	mux.HandleFunc("/v3/cluster/member/remove", func(w http.ResponseWriter, r *http.Request) {
+		var in struct{ ID json.Number }
+		json.NewDecoder(r.Body).Decode(&in)
+		id, _ := strconv.ParseUint(in.ID.String(), 10, 64)
+		if _, _, err := s.raft.propose(r.Context(), entry{Conf: &confChange{Remove: fmt.Sprintf("%016x", id)}}); err != nil {
+			http.Error(w, err.Error(), 503)
+		}
 	})
 	mux.HandleFunc("/v3/cluster/member/list", func(w http.ResponseWriter, r *http.Request) {
 		s.raft.mu.Lock()
@@ -560,12 +586,18 @@ func (s *server) clusterReset() int {
 	}
 	// Every reset gives the member a new name (Reset in pkg/etcd/etcd.go).
 	os.Remove(s.nameFile())
-	img.Cluster = randomHex(8) // a new cluster: old members must not speak to it
+	// A snapshot begins a new cluster, which old members cannot speak to. Without one they hear that they were removed.
+	if img.Cluster == "" {
+		img.Cluster = randomHex(8)
+	}
+	for _, m := range img.Members {
+		img.Removed = append(img.Removed, m.ID)
+	}
 	self, err := s.selfMember(img.Cluster)
 	if err != nil {
 		fatalf("Error: %v", err)
 	}
-	img.Members, img.Removed = []member{self}, nil
+	img.Members = []member{self}
 	disk := &raftDisk{dir: s.etcdDir()}
 	if err := disk.replaceAll(img, hardState{Term: img.Term + 1, Commit: img.Index}, nil); err != nil {
 		fatalf("Error: %v", err)
