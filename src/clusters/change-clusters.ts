@@ -4,7 +4,7 @@ import { type Problem, usageError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
 import { count, oneLine } from '../core/wording.ts';
 import { Approval } from '../engine/approval/approval.ts';
-import { countPlan } from '../engine/events/plan-counts.ts';
+import { countPlan, hasWork } from '../engine/events/plan-counts.ts';
 import type { RolloutPause } from '../k3s/inventory/rollout-pauses.ts';
 import { note, warn } from '../k3s/operation/context.ts';
 import type { RunOutcome } from '../k3s/operation/run.ts';
@@ -168,9 +168,8 @@ async function confirmPlans(
   const results = await inspectClusters({ ...order, kind: 'plan' }, operation, context, {
     onPlan: ({ name }, plan) => {
       approvals.set(name, new Approval(plan));
-      const { toChange, undecided } = countPlan(plan);
       hasChanges ||=
-        toChange + undecided > 0 ||
+        hasWork(countPlan(plan)) ||
         plan.some((event) => event.kind === 'warning' && openRollout.includes(event.code));
     },
   });

@@ -7,7 +7,7 @@ import type { ShownProblem } from '../engine/events/event-error.ts';
 import { createPalette } from './color.ts';
 import { asAdvice, asHtml, asText, bytesOf, fenced, folded, MOST_BYTES, table } from './markdown.ts';
 import { type PlanSummary, summarizePlan } from './plan-summary.ts';
-import { changeCounts, detailViews, valueText } from './plan-view.ts';
+import { awaitedText, changeCounts, detailViews, valueText } from './plan-view.ts';
 import { sortProblems, withoutRepeats } from './problem-view.ts';
 
 /** The plan of one cluster. */
@@ -101,7 +101,8 @@ function planOf({ name, events, fault }: PlannedCluster): Plan {
   const errors = found.length === 0 && fault !== undefined ? [fault] : sortProblems(found);
   const isQuiet = toChange + undecided + errors.length === 0;
   const counted = changeCounts(summary.counts, plain);
-  const state = isQuiet ? 'nothing to change' : toChange + undecided === 0 ? 'failed' : counted;
+  const idle = summary.counts.awaited.length === 0 ? 'nothing to change' : awaitedText(summary.counts);
+  const state = isQuiet ? idle : toChange + undecided === 0 ? 'failed' : counted;
   return { name, events, summary, errors, state };
 }
 

@@ -4,7 +4,7 @@ import { capitalized, count, indent, nameList, oneLine, taskTitle } from '../cor
 import { refused } from '../engine/error-codes.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import type { ShownProblem } from '../engine/events/event-error.ts';
-import type { PlanCounts } from '../engine/events/plan-counts.ts';
+import { hasWork, type PlanCounts } from '../engine/events/plan-counts.ts';
 import type { Palette } from './color.ts';
 import { type DiffMark, diffMark, diffView } from './diff-view.ts';
 import { problemView } from './problem-view.ts';
@@ -41,9 +41,16 @@ export function detailViews(events: readonly StampedEvent[], palette: Palette): 
 export function countsText(counts: PlanCounts, palette: Palette, followsChanges: boolean): string {
   if (counts.toChange + counts.undecided > 0)
     return `${palette.bold('Plan:')} ${changeCounts(counts, palette)}.`;
+  if (hasWork(counts))
+    return `${palette.bold('Plan:')} ${palette.yellow(awaitedText(counts))}. See fleet status.`;
   return counts.failed === 0
     ? `${palette.green(palette.bold('Nothing to change.'))} ${palette.dim(`${counts.unchanged} checked.`)}`
     : `${palette.red(palette.bold('Planning failed:'))} there is no plan, and nothing ${followsChanges ? 'more ' : ''}was changed.`;
+}
+
+/** For a plan without changes. */
+export function awaitedText({ awaited }: PlanCounts): string {
+  return `only wait for ${nameList([...new Set(awaited)])} to become ready`;
 }
 
 /** `+ disable: traefik`, indented by its depth. */

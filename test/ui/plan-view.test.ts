@@ -39,6 +39,7 @@ describe('a plan', () => {
 
   test('ends with the number of changes', () => {
     expect(countPlan(recordedPlan)).toEqual({
+      awaited: [],
       toChange: 2,
       hostsToChange: 3,
       undecided: 1,
@@ -62,6 +63,14 @@ describe('a plan', () => {
       durationMs: 0,
     };
     expect(inFull(stamp([nothing, nothing]))).toBe('Nothing to change. 2 checked.');
+  });
+
+  test('is not empty while a server must become ready', () => {
+    const waves = [
+      { number: 1, wave: 'start', hosts: ['s1'], because: 'not healthy', awaits: [], disruption: 'none' },
+    ];
+    const planned = { kind: 'waves-planned' as const, play: 'p', waves, leftOut: [], strangers: [] };
+    expect(inFull(stamp([planned]))).toMatch(/Plan: only wait for s1 to become ready. See fleet status.$/);
   });
 
   test('begins with the waves: their hosts, reasons, disruptions and conditions', () => {

@@ -10,6 +10,12 @@ export interface PlanCounts {
   readonly undecided: number;
   readonly unchanged: number;
   readonly failed: number;
+  /** Hosts that are not ready, and that the run starts or only waits for. */
+  readonly awaited: readonly string[];
+}
+
+export function hasWork({ toChange, undecided, awaited, failed }: PlanCounts): boolean {
+  return toChange + undecided > 0 || (awaited.length > 0 && failed === 0);
 }
 
 /** The number of changes by host, without those that are only known after apply. */
@@ -46,5 +52,10 @@ export function countPlan(events: readonly StampedEvent[]): PlanCounts {
             : [],
       ),
     ).size,
+    awaited: events.flatMap((event) =>
+      event.kind === 'waves-planned'
+        ? event.waves.flatMap(({ wave, hosts }) => (wave === 'start' ? hosts : []))
+        : [],
+    ),
   };
 }

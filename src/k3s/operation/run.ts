@@ -3,7 +3,7 @@ import { whyFailed } from '../../core/system-failure.ts';
 import { Approval } from '../../engine/approval/approval.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import { type Journal, openJournal } from '../../engine/events/journal.ts';
-import { countPlan } from '../../engine/events/plan-counts.ts';
+import { countPlan, hasWork } from '../../engine/events/plan-counts.ts';
 import { openRun } from '../../engine/run/run.ts';
 import type { RunOptions } from '../../engine/run/run-options.ts';
 import type { RunResult } from '../../engine/run/run-result.ts';
@@ -167,8 +167,7 @@ function applyIfConfirmed(
     const { plan, errors } = planned;
     context.emit({ kind: 'plan-ready', events: plan, purpose: 'confirm' });
     const hasFailedHosts = errors.length > 0;
-    const { toChange, undecided } = countPlan(plan);
-    if (toChange + undecided === 0) return { ...planned, status: hasFailedHosts ? 'failed' : 'unchanged' };
+    if (!hasWork(countPlan(plan))) return { ...planned, status: hasFailedHosts ? 'failed' : 'unchanged' };
     throwRefusal(prepared);
     if (!(await unlessAborted(context.signal, () => isConfirmed({ plan, hasFailedHosts }))))
       return { ...planned, status: 'declined' };
@@ -218,7 +217,11 @@ async function withRun(
   });
   try {
     return await use({
-      plan: async () => outcomeOf(await run.plan()),
+      plan: async () => {
+        const outcome = outcomeOf(await run.plan());
+        const waits = outcome.status === 'unchanged' && countPlan(plan).awaited.length > 0;
+        return waits ? { ...outcome, status: 'would-change' } : outcome;
+      },
       apply: async (approval) => {
         if (prepared.recorder !== undefined) prepared.recorder.approval = approval;
         journal = startJournal(run.id, context);
