@@ -42,20 +42,9 @@
     - name: Scheduled snapshots of SQLite
       k3s_snapshot_schedule:
 
-# Only clients use the virtual IP, so it is set up after the nodes. It is removed from hosts that are no longer servers.
+# Only clients use the virtual IP, so it is set up after the nodes.
 - name: Virtual address of the API
-  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
-  gather_facts: false
-  become: true
-  strategy: free
-  steps:
-    - name: Share the virtual address
-      k3s_api_vip:
-    - name: One server has the virtual address
-      k3s_api_vip_held:
-      run_once: true
-    - name: The virtual IP is deprecated
-      k3s_api_vip_deprecated:
+  import_playbook: api-vip.yml
 
 - name: kubectl on this machine
   import_playbook: kubeconfig.yml

@@ -38,6 +38,7 @@ import * as k3sNode from '../k3s/node/error-codes.ts';
 import * as k3sOperation from '../k3s/operation/error-codes.ts';
 import * as k3sPlanner from '../k3s/planner/error-codes.ts';
 import * as k3sPreflight from '../k3s/preflight/error-codes.ts';
+import * as k3sRecovery from '../k3s/recovery/error-codes.ts';
 import * as k3sRemoval from '../k3s/removal/error-codes.ts';
 import * as k3sRollback from '../k3s/rollback/error-codes.ts';
 import * as k3sRotation from '../k3s/rotation/error-codes.ts';
@@ -105,6 +106,7 @@ const features = [
   k3sRules,
   k3sSnapshots,
   k3sRollback,
+  k3sRecovery,
   k3sStatus,
   k3sUpgrade,
   k3sWorkloads,

@@ -21,6 +21,7 @@ export const commandLoaders: Readonly<Record<string, () => Promise<RunCommand>>>
   plan: async () => (await import('./commands/plan.ts')).plan,
   play: async () => (await import('./commands/play.ts')).play,
   reboot: async () => (await import('./commands/lifecycle.ts')).reboot,
+  recover: async () => (await import('./commands/recover.ts')).recover,
   remove: async () => (await import('./commands/remove.ts')).remove,
   repair: async () => (await import('./commands/lifecycle.ts')).repair,
   report: async () => (await import('./commands/report.ts')).report,

@@ -137,6 +137,13 @@ export interface RollbackOptions
   readonly datastoreRestored?: boolean;
 }
 
+export interface RecoverOptions extends ResetOptions {
+  /** Hosts that are off and permanently lost. */
+  readonly gone?: readonly string[];
+  /** The server whose data continues. Default: the one with the newest data. */
+  readonly from?: string;
+}
+
 export interface Result {
   readonly changed: boolean;
 }
@@ -153,6 +160,17 @@ export interface RestoreResult extends Result {
 export interface RollbackResult extends RestoreResult {
   /** The version before the rollback. A rollback to this version and `undoSnapshot` returns to that state. */
   readonly undoVersion?: string;
+}
+
+export interface RecoverResult extends Result {
+  /** The server whose data continues, and the snapshot at the end. Absent if the cluster needed no recovery. */
+  readonly source?: string;
+  readonly snapshot?: string;
+  /** Hosts without k3s, which `apply` adds again. */
+  readonly skippedHosts: readonly string[];
+  /** Take these hosts out of the inventory, and set these variables in it. */
+  readonly removeHosts: readonly string[];
+  readonly setVariables: Readonly<Record<string, string>>;
 }
 
 export interface StatusOptions extends OperationOptions {

@@ -7,6 +7,7 @@ import { loadCluster as load } from '../k3s/load/load-cluster.ts';
 import { type OperationContext, unlessAborted, warn } from '../k3s/operation/context.ts';
 import { type LoadedCluster, toleratedByExisting } from '../k3s/operation/loaded-cluster.ts';
 import type { RunOutcome } from '../k3s/operation/run.ts';
+import { recoverCluster } from '../k3s/recovery/recover.ts';
 import { removeNodes as remove } from '../k3s/removal/remove.ts';
 import { resetCluster } from '../k3s/removal/reset.ts';
 import { rollBackCluster } from '../k3s/rollback/rollback.ts';
@@ -27,6 +28,8 @@ import type {
   OperationOptions,
   Plan,
   PlanOptions,
+  RecoverOptions,
+  RecoverResult,
   RemoveOptions,
   ResetOptions,
   RestoreOptions,
@@ -236,6 +239,16 @@ export function rollback(cluster: Cluster, options: RollbackOptions): Promise<Ro
   return operate('rollback', cluster, options, types, async (loaded, context) => {
     const outcome = await rollBackCluster(loaded, { ...options, passphrase: passphraseOf(options) }, context);
     return { ...restoreResultOf(outcome), undoVersion: outcome.undoVersion };
+  });
+}
+
+/** Continues with the newest intact data on a server, after a lost quorum or new addresses, and lets the other servers join again. */
+export function recover(cluster: Cluster, options: RecoverOptions): Promise<RecoverResult> {
+  const types: OptionTypes<RecoverOptions> = { ...resetTypes, gone: 'a list of strings', from: 'a string' };
+  return operate('recover', cluster, options, types, async (loaded, context) => {
+    const outcome = await recoverCluster(loaded, options, context);
+    const { source, snapshot, skippedHosts = [] } = outcome.recovered ?? {};
+    return { ...resultOf(outcome), source, snapshot, skippedHosts, ...outcome.edits };
   });
 }
 

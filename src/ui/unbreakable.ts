@@ -22,7 +22,7 @@ const programs =
 const subcommands: Readonly<Record<string, ReadonlySet<string>>> = {
   fleet:
     words(`airgap certs check completion doc drift explain facts help history init inventory kubeconfig licenses ping
-    plan play reboot remove repair report reset restart rollback rotate run show snapshot start status stop try up upgrade validate worker`),
+    plan play reboot recover remove repair report reset restart rollback rotate run show snapshot start status stop try up upgrade validate worker`),
   k3s: words('certificate check-config crictl ctr etcd-snapshot kubectl secrets-encrypt token'),
 };
 

@@ -239,6 +239,7 @@ export class FakeFleet implements AsyncDisposable {
   readonly directory: string;
   readonly #settings: NodesWanted;
   readonly #removeAll: () => Promise<void>;
+  #changedAddresses = 0;
 
   /** Not for tests: see `startNodes`. */
   constructor(parts: {
@@ -371,6 +372,18 @@ export class FakeFleet implements AsyncDisposable {
     const container = await this.#container(node);
     await retryDocker(`restart ${node.name}`, () => container.restart({ t: 0 }));
     await untilBooted(node.containerId, node.address);
+  }
+
+  /** Gives a node that is off another address for its next boots. Call `writeKnownHosts` and `writeInventory` when it is on again. */
+  async changeAddress(node: FakeNode): Promise<void> {
+    const address = addressIn(this.network.subnet, this.nodes.length + 2 + this.#changedAddresses++);
+    const network = (await dockerClient()).container.dockerode.getNetwork(this.network.name);
+    await network.disconnect({ Container: node.containerId });
+    await network.connect({
+      Container: node.containerId,
+      EndpointConfig: { IPAMConfig: { IPv4Address: address } },
+    });
+    Object.assign(node, { address });
   }
 
   /** Names the boot that a node is in: another one after a reboot. Undefined while the node is down. */

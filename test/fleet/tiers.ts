@@ -49,6 +49,7 @@ export const variantTests: Readonly<Record<string, string>> = {
   'test/up/host-requirements.e2e.test.ts': 'test/up/families.e2e.test.ts',
   'test/up/killed-rollback.e2e.test.ts': 'test/up/life/life.e2e.test.ts',
   'test/up/known-charts.e2e.test.ts': 'test/up/charts.e2e.test.ts',
+  'test/up/life/recover.e2e.test.ts': 'test/up/life/life.e2e.test.ts',
   'test/up/life/recovery.e2e.test.ts': 'test/up/life/life.e2e.test.ts',
   'test/up/linked-paths.e2e.test.ts': 'test/up/own-disk.e2e.test.ts',
   'test/up/offline-upgrade.e2e.test.ts': 'test/up/upgrade.e2e.test.ts',
@@ -57,6 +58,7 @@ export const variantTests: Readonly<Record<string, string>> = {
   'test/up/preflight-faults.e2e.test.ts': 'test/up/faults.e2e.test.ts',
   'test/up/restore.e2e.test.ts': 'test/up/rotate.e2e.test.ts',
   'test/up/snapshots.e2e.test.ts': 'test/up/life/life.e2e.test.ts',
+  'test/up/sqlite-snapshots.e2e.test.ts': 'test/up/life/life.e2e.test.ts',
   'test/up/starts.e2e.test.ts': 'test/up/advice.e2e.test.ts',
   'test/up/status.e2e.test.ts': 'test/up/day2.e2e.test.ts',
 };

@@ -18,6 +18,7 @@ const folders = [
   'k3s/adhoc',
   'k3s/lifecycle',
   'k3s/status',
+  'k3s/recovery',
   'k3s/removal',
   'k3s/rotation',
   'k3s/rollback',

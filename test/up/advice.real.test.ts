@@ -98,13 +98,9 @@ test.skipIf(realReleases() === undefined)(
     await follow(lab, await adviceOf(lab, 'its address has changed'));
     await expectHealthyWithData(lab);
 
-    // The steps of "Most servers are lost" in docs/snapshots.md.
     for (const lost of lab.nodes.servers.slice(0, 2)) await lab.nodes.kill(lost);
     await rewrite(lab.nodes.inventoryPath, / +server-[12]:\n.*\n/g, '');
-    await lab.cli.run(['stop', '--yes'], { expect: 0 });
-    await on(lab, 'server-3', 'k3s server --cluster-reset --server=');
-    await lab.cli.up();
-    await lab.cli.run(['remove', '--yes', '--gone', 'server-1', 'server-2'], { expect: 0 });
+    await lab.cli.run(['recover', '--gone', 'server-1', '--gone', 'server-2', ...confirmed], { expect: 0 });
     expect(await clusterNodes(lab.cli)).toEqual({ 'server-3': expect.objectContaining({ ready: true }) });
     await on(lab, 'server-3', 'k3s kubectl get namespace precious');
   },

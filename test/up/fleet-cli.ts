@@ -34,6 +34,7 @@ export interface CliOptions {
 /** Commands whose `--output json` prints one event per line; the others print one document. */
 const tellsEvents: ReadonlySet<string> = new Set([
   'up',
+  'recover',
   'rollback',
   'upgrade',
   'plan',

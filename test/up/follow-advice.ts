@@ -66,7 +66,11 @@ export async function follow(lab: Lab, advice: string, name = ''): Promise<void>
     const [program, ...args] = command.split(' ');
     if (program !== 'fleet') await on(lab, host.endsWith(' server') ? 'server-1' : host, command);
     else if (args.includes('ls')) expect((await lab.cli.run(args, { expect: 0 })).stdout).toContain(name);
-    else await lab.cli.run([...args, ...(args.includes('restore') ? confirmed : ['--yes'])], { expect: 0 });
+    else
+      await lab.cli.run(
+        [...args, ...(args.includes('restore') || args.includes('recover') ? confirmed : ['--yes'])],
+        { expect: 0 },
+      );
   }
   await lab.cli.up();
 }

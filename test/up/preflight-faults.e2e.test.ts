@@ -591,9 +591,9 @@ test('they are of every kind that containers can have', () => {
   const problems = batches.flatMap(([, batch]) => batch().faults);
   const kinds = problems.flatMap(({ finds }) => finds.map(([what]) => what.split(' ').at(-1)));
   // Containers have the kernel, cgroups and firmware of this machine, and the init of their image; only a server of a running cluster can
-  // have moved. IPv6 matters only to clusters with IPv6 networks: ipv6.e2e.test.ts has one.
+  // have faults of etcd. IPv6 matters only to clusters with IPv6 networks: ipv6.e2e.test.ts has one.
   const ofKernel = ['cgroup-v1', 'cgroups', 'fapolicyd', 'kernel', 'kernel-modules', 'selinux'];
-  const others = [...ofKernel, 'init', 'ipv6', 'moved-server', 'product-uuid'];
+  const others = [...ofKernel, 'etcd-data', 'etcd-space', 'init', 'ipv6', 'moved-server', 'product-uuid'];
   // These are in host-requirements.e2e.test.ts and takes-effect.e2e.test.ts.
   const ofSettings = [
     'address',

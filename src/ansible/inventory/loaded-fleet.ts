@@ -1,5 +1,5 @@
 import { dirname, isAbsolute } from 'node:path';
-import { type FleetError, FleetErrors } from '../../core/errors.ts';
+import { type FleetError, FleetErrors, type Place } from '../../core/errors.ts';
 import { portablePath } from '../../core/local-system.ts';
 import { kept, oncePer } from '../../core/once-per.ts';
 import { type Fleet, type Group, type Host, hostNamed, type Variables } from '../../engine/fleet.ts';
@@ -42,6 +42,17 @@ export interface FleetParts extends PlaybookParts {
   /** Reads the variables of another playbook directory. Lookups also search the `earlier` one. @throws FleetErrors */
   readonly readBeside: (folder: string, earlier: string) => Promise<PlaybookParts>;
   readonly facts?: HostsFacts;
+  readonly edits?: InventoryEdits;
+}
+
+export interface InventoryEdits {
+  readonly removedHosts: readonly string[];
+  /** By host. They are no templates, and only extra variables override them. */
+  readonly hostVars?: ReadonlyMap<string, Readonly<Record<string, unknown>>>;
+}
+
+function dataLayer(vars: Readonly<Record<string, unknown>>, where?: Place): VarLayer {
+  return new Map(Object.entries(asData(vars)).map(([name, value]) => [name, { value, where }]));
 }
 
 /** Facts by host and variable (`ansible_default_ipv4` …). They are never templated. */
@@ -65,13 +76,14 @@ export class LoadedFleet implements Fleet {
   constructor(private readonly parts: FleetParts) {
     this.sources = parts.sources;
     this.warnings = parts.warnings;
-    const { draft } = parts;
-    this.groups = new Map([...draft.groups].map(([name, group]) => [name, new LoadedGroup(group)]));
+    const { draft, edits } = parts;
+    const stays = ({ name }: DraftHost): boolean => edits?.removedHosts.includes(name) !== true;
+    this.groups = new Map([...draft.groups].map(([name, group]) => [name, new LoadedGroup(group, stays)]));
     const shared = new FleetVariables(this, parts);
     this.#shared = shared;
     const all = draft.groups.get('all');
     this.hosts = new Map(
-      (all?.allHosts() ?? []).map((host) => [host.name, new LoadedHost(host, parts, shared)]),
+      (all?.allHosts() ?? []).filter(stays).map((host) => [host.name, new LoadedHost(host, parts, shared)]),
     );
     this.#hostNames = Object.freeze([...this.hosts.keys()]);
     this.vars = new HostVariables(shared, undefined, [], parts.extra);
@@ -148,13 +160,15 @@ export class LoadedFleet implements Fleet {
 
   /** The same fleet with more variables of the highest precedence, which are not templates. */
   withExtraVars(vars: Readonly<Record<string, unknown>>): LoadedFleet {
-    const more = Object.entries(asData(vars)).map(
-      ([name, value]) => [name, { value, where: { file: '-e' } }] as const,
-    );
     return new LoadedFleet({
       ...this.parts,
-      extra: new Map<string, WrittenValue>([...this.parts.extra, ...more]),
+      extra: new Map<string, WrittenValue>([...this.parts.extra, ...dataLayer(vars, { file: '-e' })]),
     });
+  }
+
+  /** Templates see the edits too. */
+  edited(edits: InventoryEdits): LoadedFleet {
+    return new LoadedFleet({ ...this.parts, edits });
   }
 
   /** The same fleet with facts of its hosts. Variables of the inventory override them. */
@@ -169,19 +183,22 @@ class LoadedGroup implements Group {
   readonly parents: readonly string[];
   #hosts: readonly string[] | undefined;
 
-  constructor(private readonly draft: DraftGroup) {
+  constructor(
+    private readonly draft: DraftGroup,
+    private readonly stays: (host: DraftHost) => boolean,
+  ) {
     this.name = draft.name;
     this.children = namesOf(draft.children);
     this.parents = namesOf(draft.parents);
   }
 
   get hosts(): readonly string[] {
-    this.#hosts ??= namesOf(this.draft.allHosts());
+    this.#hosts ??= namesOf(this.draft.allHosts().filter(this.stays));
     return this.#hosts;
   }
 
   get ownHosts(): readonly string[] {
-    return namesOf(this.draft.hosts);
+    return namesOf([...this.draft.hosts].filter(this.stays));
   }
 
   get writtenBelow(): readonly string[] {
@@ -231,7 +248,7 @@ class LoadedHost implements Host {
   }
 
   get vars(): Variables {
-    const { extra } = this.parts;
+    const { extra, edits } = this.parts;
     this.#vars ??= new HostVariables(
       this.shared,
       this.name,
@@ -239,6 +256,7 @@ class LoadedHost implements Host {
         ...this.shared.groupLayers(this.draft),
         this.draft.vars,
         ...layersOf(foldersOf(this.parts), 'hosts', [this.name]),
+        dataLayer(edits?.hostVars?.get(this.name) ?? {}, this.where),
       ].filter((layer) => layer.size > 0),
       extra,
     );

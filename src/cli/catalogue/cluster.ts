@@ -5,6 +5,7 @@ import {
   acceptUnavailable,
   changeClusterGroups,
   changeGroups,
+  confirm,
   olderCommit,
   pattern,
   readOnlyClusterGroups,
@@ -183,6 +184,32 @@ export const clusterCommands = [
     examples: [
       ['Show what would be lost', 'fleet rollback --check'],
       ['Go back to a snapshot of your own', 'fleet rollback --snapshot nightly-server1-1763682000'],
+    ],
+  },
+  {
+    name: 'recover',
+    summary: 'Bring back a cluster whose data is still on a server',
+    details:
+      'For a lost etcd quorum, new addresses of servers, and servers with stale or damaged data. Continues with the newest intact data, and ' +
+      'lets the other servers join again. Pods keep running. Prompts for the cluster name, and resumes after an interruption when run again.',
+    groups: changeGroups,
+    flags: [
+      {
+        flags: '--gone <host>',
+        description: 'A host that is off and permanently lost; its node is removed from the cluster.',
+        repeatable: true,
+      },
+      {
+        flags: '--from <host>',
+        description: 'The server whose data continues. Default: the one with the newest data.',
+      },
+      confirm,
+    ],
+    usual: ['inventory', 'gone', 'from', 'check', 'confirm'],
+    without: ['limit'],
+    examples: [
+      ['Show the source, and what would be lost', 'fleet recover --check'],
+      ['Continue without two lost servers', 'fleet recover --gone server1 --gone server2'],
     ],
   },
   {

@@ -10,7 +10,7 @@ export const topics: readonly { readonly title: string; readonly names: readonly
   },
   {
     title: 'Maintain a cluster',
-    names: ['snapshot', 'rotate', 'restart', 'reboot', 'stop', 'start', 'repair', 'worker'],
+    names: ['snapshot', 'recover', 'rotate', 'restart', 'reboot', 'stop', 'start', 'repair', 'worker'],
   },
   { title: 'Remove nodes or a cluster', names: ['remove', 'reset'] },
   { title: 'Work on hosts, as with Ansible', names: ['run', 'play', 'inventory', 'facts'] },

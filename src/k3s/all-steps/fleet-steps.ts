@@ -89,6 +89,8 @@ export { k3sReleaseStep } from '../preflight/release.ts';
 export { k3sRemovedApisStep } from '../preflight/removed-apis.ts';
 export { k3sUpgradableStep } from '../preflight/upgradable.ts';
 export { k3sUpgradePathStep } from '../preflight/upgrade-path.ts';
+export { k3sRecoveryBeginStep } from '../recovery/recovery-begin.ts';
+export { k3sRecoveryMembersStep } from '../recovery/recovery-members.ts';
 export { k3sAbsentStep } from '../removal/absent.ts';
 export { k3sLeftoversStep } from '../removal/leftovers.ts';
 export { k3sNodeAbsentStep } from '../removal/node-absent.ts';

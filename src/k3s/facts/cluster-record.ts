@@ -13,6 +13,19 @@ function oneOf<const Word extends string>(...words: readonly Word[]): TUnsafe<Wo
   return Type.Unsafe<Word>({ enum: words });
 }
 
+const recoverySchema = Type.Object({
+  /** The machines that are lost, each with its name in the inventory and that of its Node. */
+  gone: Type.Array(
+    Type.Object({ host: Type.String(), node: Type.String(), addresses: Type.Array(Type.String()) }),
+  ),
+  /** The addresses that servers had before. */
+  formerAddresses: Type.Array(Type.String()),
+  /** The servers whose moved databases can still be the source, newest first. */
+  intact: Type.Array(Type.String()),
+  /** Agents may have seen data that the cluster no longer has. */
+  restartsAgents: Type.Boolean(),
+});
+
 const restoreSchema = Type.Object({
   /**
    * - `begun`: the databases may be moved aside.
@@ -31,6 +44,11 @@ const restoreSchema = Type.Object({
   isOnEmpty: Type.Optional(Type.Boolean()),
   /** Only from an earlier marker: k3s has renamed the database of `on`, so fleet cannot put it back. */
   isHalfReset: Type.Optional(Type.Boolean()),
+  /**
+   * Set by `fleet recover`: the data comes from the server `on`, and `snapshot` is empty. With a quorum it is `started` at once, in the
+   * same generation. A fleet that ignores this field undoes or finishes it as any restore.
+   */
+  recovery: Type.Optional(recoverySchema),
 });
 
 export const rollbackSchema = Type.Object({
@@ -103,6 +121,7 @@ export type ClusterRecord = Static<typeof clusterRecordSchema>;
 export type SharedRecord = Omit<ClusterRecord, 'format' | 'server'>;
 export type Operation = Static<typeof operationSchema>;
 export type RestoreRecord = Static<typeof restoreSchema>;
+export type RecoveryRecord = Static<typeof recoverySchema>;
 export type RollbackRecord = Static<typeof rollbackSchema>;
 export type RotationRecord = Static<typeof rotationSchema>;
 

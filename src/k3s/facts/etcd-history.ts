@@ -1,4 +1,3 @@
-import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { binaryPath } from '../rules/paths.ts';
@@ -34,28 +33,6 @@ else echo empty; fi`,
       return use;
     },
   };
-}
-
-/**
- * The nodes whose members have ever voted, from the database of one member. Removed members can still be found there, because etcd
- * overwrites free pages late.
- * Source: `Member` in server/etcdserver/api/membership of etcd.
- */
-export function etcdVoters(dataFolder: string): Fact<readonly string[]> {
-  return {
-    key: `k3s:etcd-voters:${dataFolder}`,
-    sh: sh`cd ${dataFolder}/server/db/etcd/member 2> /dev/null || exit 0
-${databaseText} | grep -o '{"id":[^{}]*"peerURLs":[^{}]*}' | sort -u | sed 's/^/member /'
-true`,
-    parse: ({ stdout }) => [...new Set(linesOf(stdout, 'member').flatMap(voterIn))].sort(),
-  };
-}
-
-/** `{"id":75…,"peerURLs":["https://10.0.0.1:2380"],"name":"server-1-b2eb37ab"}`: k3s adds eight digits to the name of the node. */
-function voterIn(member: string): readonly string[] {
-  if (member.includes('"isLearner":true')) return [];
-  const name = /"name":"([^"]+)-[0-9a-f]{8}"/.exec(member)?.[1];
-  return name === undefined ? [] : [name];
 }
 
 /**

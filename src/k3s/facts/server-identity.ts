@@ -29,7 +29,6 @@ interface ServerDirectories {
 export interface ServerIdentity {
   readonly directories: ServerDirectories;
   readonly isInstalled: boolean;
-  readonly hasSystemd: boolean;
   readonly hasGuard: boolean;
   readonly record: ClusterRecord | undefined;
   /** Why the file of the record is of no use. A number is a newer format. */
@@ -71,7 +70,6 @@ const factByDirectories = cacheByString((json): Fact<ServerIdentity> => {
       return {
         directories,
         isInstalled: first('installed') !== undefined,
-        hasSystemd: first('systemd') !== undefined,
         hasGuard: first('guard') !== undefined,
         ...recordIn(linesOf(stdout, 'record')),
         markers: markersIn(stdout, isJustReset),
@@ -108,7 +106,7 @@ function identityScript({ k3sServerLocation, systemdDir }: ServerDirectories): S
     sh`if command -v curl > /dev/null; then ${apiGet(`${k3sServerLocation}/server`, path)}
   else ${kubectl} get --raw ${path} --request-timeout=${scaled(5)}s 2> /dev/null; fi`;
   return sh`data=${k3sServerLocation}/server text= member= ca=
-if [ -d /run/systemd/system ]; then echo 'systemd yes'; unit=${`${systemdDir}/k3s.service`}; else unit=/etc/init.d/k3s; fi
+if [ -d /run/systemd/system ]; then unit=${`${systemdDir}/k3s.service`}; else unit=/etc/init.d/k3s; fi
 [ ! -e "$unit" ] || echo 'installed yes'
 if [ -e ${clusterRecordPath} ]; then text=$(head -c ${maxRecordBytes} ${clusterRecordPath} | tr -d '\\000'); printf '%s\\n' "\${text:-empty}" | sed 's/^/record /'; fi
 if ${hasGuard(systemdDir)}; then echo 'guard yes'; fi

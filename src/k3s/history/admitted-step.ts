@@ -13,7 +13,9 @@ export function admittedStep({ name, operation }: { name: string; operation: Con
     look: (node) => ({ identities: askIdentities(node) }),
     plan({ identities }) {
       const identity = identifyCluster(identities);
-      const isOpen = conditionsOf(identity).some(({ name }) => name === operation);
+      const isOpen = conditionsOf(identity).some(
+        ({ name }) => (name === 'recovery' ? 'restore' : name) === operation,
+      );
       const refusal = isOpen ? admission('up', identity).refusal : undefined;
       return refusal === undefined ? unchanged(`no ${operation} is unfinished`) : refuseWith(refusal);
     },

@@ -8,7 +8,7 @@ import { clusterRecordFormat, type RestoreRecord, type RotationRecord } from '..
 import { clusterDataLost } from '../planner/error-codes.ts';
 import { twoClusters } from '../rules/error-codes.ts';
 import { clusterRecordPath, defaultDataFolder, killallPath } from '../rules/paths.ts';
-import { chooseCluster, lostQuorumPage, renameServerFolder } from '../rules/recovery-advice.ts';
+import { recoverCall, recoverCommand } from '../rules/recovery-advice.ts';
 import { appliedText, type ComparedCommits, type Divergence, timesText } from './applied-commit.ts';
 import { commitText } from './history.ts';
 import { historyFormat, historyPath } from './history-file.ts';
@@ -143,6 +143,14 @@ export const restoreNotJoined = restoreUnfinished.variant({
   example: exampleRestore,
 });
 
+export const recoveryUnfinished = declareError('RECOVERY_UNFINISHED', {
+  explanation: 'A recovery has begun, and not all nodes run with the data of its source.',
+  message: ({ on }: { on: string; gone: readonly string[] }) => `the recovery from ${on} is not finished`,
+  fix: (details) => `Finish it: ${recoverCommand(details)}.`,
+  library: { fix: (details) => `Finish it: ${recoverCall(details)}.` },
+  example: { on: 'server3', gone: ['server1', 'server2'] },
+});
+
 const newCredentials = { token: 'token', ca: 'CAs', 'encryption-keys': 'encryption key' } as const;
 
 const ifNodeIsLost =
@@ -172,13 +180,12 @@ interface Places {
     readonly host: string;
     readonly directory: string;
     readonly mount: string;
-    readonly hasSystemd: boolean;
     readonly hasOldCopy?: boolean | undefined;
   }[];
 }
 
 const examplePlaces: Places = {
-  places: [{ host: 'server1', directory: defaultDataFolder, mount: '/var/lib/rancher', hasSystemd: true }],
+  places: [{ host: 'server1', directory: defaultDataFolder, mount: '/var/lib/rancher' }],
 };
 
 function hostsIn({ places }: Places): string {
@@ -222,7 +229,7 @@ export const databaseLost = declareError('SERVER_DATA_LOST', {
   explanation: 'A server has lost its database, and other servers may still have the data of the cluster.',
   message: missingText,
   fix: (details) =>
-    `Run \`fleet up\`, which lets ${hostsIn(details)} join the other servers again. If etcd has lost its quorum, see ${lostQuorumPage}.`,
+    `Run \`fleet up\`, which lets ${hostsIn(details)} join the other servers again. If etcd has lost its quorum, run \`fleet recover\`.`,
   example: examplePlaces,
 });
 
@@ -231,39 +238,43 @@ export const serversStale = declareError('STALE_SERVERS', {
     'Servers have data from before a restore or a reset of the cluster. The restored side is the cluster, even if the others have a quorum.',
   message: (details: Places & { current: readonly string[]; generation: string }) =>
     `${hostsIn(details)} ${details.places.length === 1 ? 'has' : 'have'} stale data: the cluster has continued ${details.current.length === 0 ? '' : `on ${listed(details.current)} `}as generation ${details.generation}`,
-  fix: ({ places }) => {
-    const commands = places.map(({ host, directory, hasSystemd }) => {
-      const server = oneLine(quote(`${directory}/server`));
-      return `on ${host} run \`sudo ${hasSystemd ? 'systemctl stop k3s' : 'rc-service k3s stop'} && sudo mv ${server} ${server}.stale-$(date +%s)\``;
-    });
-    return `Move the stale data aside, which keeps it and the volumes: ${commands.join(', ')}. Then \`fleet up\` joins the cluster again. Or switch such a server off, and take it out of the inventory.`;
-  },
+  fix: 'Let them join again, which keeps their volumes and a copy of the stale data: `fleet recover`. Or switch them off, and take them out of the inventory.',
   example: { ...examplePlaces, current: ['server3'], generation: '3f2a9c1d7b40' },
 });
 
-function undoReset(server: string): string {
-  return `If the reset has failed or was a mistake, stop k3s on ${server}, ${renameServerFolder}, and run fleet up.`;
+interface PendingReset {
+  readonly on: string;
+  readonly oldMembers: readonly string[];
 }
 
+function pendingResetFix({ on, oldMembers }: PendingReset, recover: typeof recoverCommand): string {
+  return `Continue with its data: ${recover({ from: on })}. If the reset has failed or was a mistake: ${recover({ from: oldMembers[0] })}.`;
+}
+
+const chooseSource = {
+  fix: `Choose the server whose data you want: ${recoverCommand({ from: 'HOST' })}. The others keep a copy of theirs.`,
+  library: { fix: 'Choose the server whose data you want, and call recover with it in the option from.' },
+};
+
 export const resetPending = serversStale.variant({
-  message: ({ on, oldMembers }: { on: string; oldMembers: readonly string[] }) =>
+  message: ({ on, oldMembers }: PendingReset) =>
     `etcd on ${on} was reset by hand and has not started since, and the data of ${listed(oldMembers)} is from before that`,
-  fix: ({ on }) => `Start that server alone: \`fleet start --limit ${oneLine(quote(on))}\`. ${undoReset(on)}`,
-  library: { fix: ({ on }) => `Start ${on} alone, with the option limit. ${undoReset(on)}` },
+  fix: (reset) => pendingResetFix(reset, recoverCommand),
+  library: { fix: (reset) => pendingResetFix(reset, recoverCall) },
   example: { on: 'server3', oldMembers: ['server1', 'server2'] },
 });
 
 export const resetsCompete = twoClusters.variant({
   message: ({ servers }: { servers: readonly string[] }) =>
     `etcd was reset by hand on ${listed(servers)}, and each would start a cluster of its own`,
-  fix: `Choose the one whose data you want. On the other reset servers, stop k3s and ${renameServerFolder}. Then run fleet up.`,
+  ...chooseSource,
   example: { servers: ['server1', 'server2'] },
 });
 
 export const generationsDiverged = twoClusters.variant({
   message: ({ sides }: { sides: readonly (readonly string[])[] }) =>
     `the servers have ${sides.length} generations of the cluster, and neither descends from the other: ${sides.map((side) => listed(side)).join('; ')}`,
-  fix: chooseCluster,
+  ...chooseSource,
   example: { sides: [['server1', 'server2'], ['server3']] },
 });
 

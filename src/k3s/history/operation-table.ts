@@ -1,5 +1,5 @@
 import { amended, type DeclaredProblem } from '../../core/declare-error.ts';
-import { isRestoreOfRollback, type Operation, unfinishedRollback } from '../facts/cluster-record.ts';
+import { isRestoreOfRollback, unfinishedRollback } from '../facts/cluster-record.ts';
 import { type ClusterIdentity, hostsThatAre, type Standing } from '../planner/cluster-identity.ts';
 import { twoClusters } from '../rules/error-codes.ts';
 import {
@@ -10,6 +10,7 @@ import {
   dataNotMounted,
   generationsDiverged,
   recordFormatNewer,
+  recoveryUnfinished,
   resetPending,
   resetsCompete,
   restoreNotJoined,
@@ -39,6 +40,7 @@ export const activities = [
   'reset',
   'restore',
   'back',
+  'recover',
   'rollback',
   'rotate token',
   'rotate ca',
@@ -63,30 +65,40 @@ const meanwhile: Row = {
   restore: 'supersede',
   rollback: 'supersede',
 };
-const duringRotation: Row = { ...meanwhile, start: 'proceed' };
+const duringRotation: Row = { ...meanwhile, start: 'proceed', recover: 'proceed' };
 const replacingData: Row = { restore: 'supersede', rollback: 'supersede', back: 'proceed' };
 const removing: Row = { remove: 'proceed', 'remove lost': 'proceed' };
 
 export const operationTable = {
   rollback: { ...meanwhile, rollback: 'finish' },
   restore: { ...meanwhile, restore: 'finish', back: 'finish' },
-  'restore started': { ...meanwhile, up: 'finish', start: 'proceed', back: 'finish' },
+  recovery: { ...meanwhile, recover: 'finish', back: 'finish' },
+  'restore started': { ...meanwhile, up: 'finish', start: 'proceed', back: 'finish', recover: 'finish' },
   'rotate token': { ...duringRotation, 'rotate token': 'finish' },
   'rotate ca': { ...duringRotation, 'rotate ca': 'finish' },
   'rotate encryption-keys': { ...duringRotation, 'rotate encryption-keys': 'finish' },
   'newer record': always,
   'two clusters': { ...always, ...removing, start: 'proceed' },
-  diverged: always,
+  diverged: { ...always, recover: 'finish' },
   replaced: { ...always, ...replacingData },
   unmounted: { ...always, ...removing, save: 'proceed', kubeconfig: 'proceed', start: 'spare' },
   'old copy': { ...always, 'remove lost': 'proceed', start: 'spare' },
-  'pending reset': { ...always, ...replacingData, start: 'spare' },
-  lost: { ...always, ...replacingData },
-  stale: { ...always, ...replacingData, ...removing, save: 'proceed', kubeconfig: 'proceed', start: 'spare' },
+  'pending reset': { ...always, ...replacingData, start: 'spare', recover: 'finish' },
+  lost: { ...always, ...replacingData, recover: 'finish' },
+  stale: {
+    ...always,
+    ...replacingData,
+    ...removing,
+    save: 'proceed',
+    kubeconfig: 'proceed',
+    start: 'spare',
+    recover: 'finish',
+  },
   missing: {
     ...Object.fromEntries(activities.map((activity) => [activity, 'proceed'])),
     ...replacingData,
     up: 'finish',
+    recover: 'finish',
   },
 } satisfies Record<string, Row>;
 
@@ -115,11 +127,10 @@ export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
   const placesOf = (standing: Standing) =>
     servers
       .filter((server) => server.standing === standing)
-      .map(({ host, directories, record, hasSystemd, hasOldCopy }) => ({
+      .map(({ host, directories, record, hasOldCopy }) => ({
         host,
         directory: directories.k3sServerLocation,
         mount: record?.server.mount ?? '/',
-        hasSystemd,
         hasOldCopy,
       }));
   const ofServers = (
@@ -162,7 +173,7 @@ export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
       : [{ name: 'replaced', problem: clusterReplaced({ servers: replaced }) } as const]),
     ...lost,
     ...(pendingReset === undefined ? [] : [resetCondition(pendingReset)]),
-    ...operationConditions(shared.operation),
+    ...operationConditions(identity),
     ...ofServers('stale', 'stale', (places) =>
       serversStale({ places, current, generation: shared.generation }),
     ),
@@ -181,7 +192,11 @@ function resetCondition({ reset, oldMembers }: NonNullable<ClusterIdentity['pend
 }
 
 /** Two only if a restore supersedes a rollback, which can still be finished until that restore starts k3s. */
-function operationConditions(operation: Operation): readonly Condition[] {
+function operationConditions({
+  shared: { operation },
+  observed,
+  servers,
+}: ClusterIdentity): readonly Condition[] {
   const { restore, rotation } = operation;
   const rollback = unfinishedRollback(operation);
   const open: Condition[] = [];
@@ -191,7 +206,17 @@ function operationConditions(operation: Operation): readonly Condition[] {
       problem: rollbackUnfinished(rollback),
       operation: { name: 'rollback', phase: rollback.phase },
     });
-  if (restore !== undefined && !isRestoreOfRollback(operation))
+  if (restore?.recovery !== undefined) {
+    const gone = restore.recovery.gone.flatMap(({ host }) => (observed.get(host) === undefined ? host : []));
+    // `up` would delete the Node of a server that has yet to join.
+    const haveJoined =
+      restore.phase === 'started' && servers.every((one) => one.standing === 'current' || !one.isInstalled);
+    open.push({
+      name: haveJoined ? 'restore started' : 'recovery',
+      problem: recoveryUnfinished({ on: restore.on, gone }),
+      operation: { name: 'recover', phase: restore.phase },
+    });
+  } else if (restore !== undefined && !isRestoreOfRollback(operation))
     open.push({
       name: restore.phase === 'started' ? 'restore started' : 'restore',
       problem: (restore.phase === 'started' ? restoreNotJoined : restoreUnfinished)(restore),

@@ -1,6 +1,7 @@
 import type { Secret } from '../../core/secret.ts';
 import type { KnownDanger } from '../../engine/danger.ts';
 import type { Host } from '../../engine/fleet.ts';
+import type { RecoveryPlan } from '../rules/recovery-plan.ts';
 
 /**
  * The decisions that operations hand to their playbooks, which read them with `lookup('input', NAME)`. An inventory cannot set them.
@@ -85,6 +86,9 @@ export const operationInputs = {
   restore_has_data: yesOrNo(),
   /** The data of the cluster is replaced after k3s is installed, so its version and token bind nothing, and k3s must not start on it. */
   replaces_data: yesOrNo(),
+
+  /** What `fleet recover` has decided. */
+  recovery_plan: optional<RecoveryPlan>(),
 
   /** What is left of a rollback. */
   rollback_work: optional<'restore' | 'start' | 'finish' | 'nothing' | 'abandon'>(),

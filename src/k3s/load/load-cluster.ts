@@ -81,7 +81,7 @@ async function validated(
   loading: Loading,
   context: OperationContext,
 ): Promise<LoadedCluster> {
-  const { options, requirements, decrypt, limit, head } = loading;
+  const { options, requirements } = loading;
   const { needsCluster = true, playbook, tolerates = [] } = requirements;
   const validation = { needsCluster, cluster: options.cluster, asksHosts: true };
   const isTolerated = ({ code }: FleetError): boolean => tolerates.includes(code);
@@ -105,6 +105,16 @@ async function validated(
     if (remaining.length > 0)
       FleetErrors.throwIfAny(gathered.errors.length > 0 ? gathered.errors : remaining);
   }
+  return clusterFrom(fleet, { ...loading, reported: new Set(allWarnings.map(keyOf)) }, toleratedErrors);
+}
+
+function clusterFrom(
+  fleet: LoadedFleet,
+  loading: Loading,
+  toleratedErrors: readonly FleetError[],
+): LoadedCluster {
+  const { options, requirements, decrypt, limit, head } = loading;
+  const { playbook } = requirements;
   return {
     options,
     fleet,
@@ -134,8 +144,8 @@ async function validated(
       learnSecrets(other, options.redactor);
       return other;
     },
-    withVariables: (vars, later) =>
-      validated(fleet.withExtraVars(vars), { ...loading, reported: new Set(allWarnings.map(keyOf)) }, later),
+    withVariables: (vars, later) => validated(fleet.withExtraVars(vars), loading, later),
+    edited: (edits) => clusterFrom(fleet.edited(edits), loading, toleratedErrors),
     steps: async (folder) => (await import('../all-steps/project-steps.ts')).projectSteps(folder),
     waves: async (cluster, rollout) => {
       const { clusterWaves } = await import('../rollout/cluster-waves.ts');

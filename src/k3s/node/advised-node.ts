@@ -1,4 +1,4 @@
-import type { AdvisedNode, Member } from '../rules/recovery-advice.ts';
+import type { AdvisedNode } from '../rules/recovery-advice.ts';
 import type { K3sNodeView } from './node-view.ts';
 import { k3sSetting } from './written-settings.ts';
 
@@ -7,16 +7,9 @@ export function advisedNode(node: K3sNodeView, name?: string): AdvisedNode {
   return {
     host: node.host,
     name,
-    dataFolder: node.settings.k3sServerLocation,
-    otherMembers: node.servers
-      .filter((server) => server !== node.host)
-      .map(node.peer)
-      .filter((server) => k3sSetting(server, 'disable-etcd') !== 'true')
-      .map(memberOf),
+    otherMembers: node.servers.filter(
+      (server) => server !== node.host && k3sSetting(node.peer(server), 'disable-etcd') !== 'true',
+    ),
     setting: (key) => k3sSetting(node, key),
   };
-}
-
-export function memberOf({ host, extraArgs }: K3sNodeView): Member {
-  return { host, hasExtraArgs: extraArgs.length > 0 };
 }

@@ -129,8 +129,8 @@ function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): st
   const different = serversOfAnotherToken(observed.servers);
   if (different.length > 0) {
     return refuse(
-      `${different.join(' and ')} have different tokens: a rotation was interrupted`,
-      'Finish it: fleet rotate token.',
+      `${different.join(' and ')} have different tokens: a rotation was interrupted, or a disk was put back`,
+      'fleet status shows which. If it names no cure, finish the rotation: fleet rotate token.',
     );
   }
   const own = observed.servers.get(host.name);

@@ -1,4 +1,5 @@
 import type { HostView } from '../../engine/step.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { balancedEndpoint, endpointPort, virtualAddresses } from './api-address.ts';
 import { addressOf, endpointUrl, httpsUrl, type K3sNodeView, serverAddresses, serverUrl } from './node.ts';
 
@@ -11,6 +12,9 @@ export function serverJoinUrl(node: K3sNodeView, host: HostView, through: string
   const endpoint = balancedEndpoint(node.settings, node.cluster);
   const isOneServer =
     endpoint !== undefined && (serverAddresses(node).includes(endpoint) || endpoint === addressOf(host));
+  // A load balancer or a DNS name may still lead to a lost server.
+  const source = inputOf(host, 'recovery_plan')?.source;
+  if (source !== undefined) return serverUrl(node, source);
   return endpoint === undefined || isOneServer ? serverUrl(node, through) : endpointUrl(node);
 }
 

@@ -15,6 +15,7 @@ import {
 } from '../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { NodeCertificates } from '../facts/certificates.ts';
+import { type EtcdHealth, etcdHealth } from '../facts/etcd-health.ts';
 import { etcdUse } from '../facts/etcd-history.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
@@ -36,6 +37,7 @@ import { nodeListWithVotes } from './cluster-nodes.ts';
 import { installedUnit } from './effective-unit.ts';
 import { whyNotReady } from './facts/ready.ts';
 import { hasFinishedStarting } from './facts/start-probes.ts';
+import { followAddress } from './follow-address.ts';
 import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
 import { addressOf, type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { nodeStep } from './node-step.ts';
@@ -55,6 +57,7 @@ interface Observed extends ObservedNodes, ConfigFiles {
   readonly data: ServerData;
   readonly certificates: NodeCertificates;
   readonly domain?: WrongDomain | undefined;
+  readonly etcd?: EtcdHealth | undefined;
 }
 
 /**
@@ -86,6 +89,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     ...askNodes(node),
     there: askStable(askInstallation(node).fact),
     binary: askStable(installedBinary),
+    etcd: askStable(etcdHealth(node.settings.k3sServerLocation)),
     ...askConfigFiles(askStable),
   }),
   plan(observed, node, host): Plan<Observed> {
@@ -116,7 +120,8 @@ export const k3sServiceStep = nodeStep<Observed>({
     }
     const actions: Action[] = service.enabled ? [] : [enableAction(unit)];
     const starts = !runs || isOutdated || nodeDeleted;
-    if (runs && starts) {
+    // The members of a full etcd must restart together.
+    if (runs && starts && observed.etcd?.fault !== 'full') {
       const answer = nodeListWithVotes(host, observed.nodes, [host.name]);
       const refused = restartRefusal(node, name, nodesForQuorumCheck(node, certificates, answer?.nodes));
       if (refused !== undefined) return refused;
@@ -128,6 +133,7 @@ export const k3sServiceStep = nodeStep<Observed>({
       actions.push(
         ...(observed.data.left === true ? [writeTombstone(node)] : []),
         ...(continues ? [] : [startAction(node, restarts)]),
+        ...followAddress(host, name),
         startWait(node, service, continues, name),
         nodeWait(node, name),
       );

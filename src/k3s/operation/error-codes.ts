@@ -46,12 +46,12 @@ export type WholeClusterOperation =
 
 function whyNoLimit(whole: WholeClusterOperation, removal: string): string {
   if (whole.operation === 'rotate') return `this needs the whole cluster: ${whole.reason}`;
-  return whole.operation === 'restore' ? 'a restore applies to the whole cluster' : removal;
+  return whole.operation === 'restore' ? 'a restore or a recovery applies to the whole cluster' : removal;
 }
 
 export const limitMeaningless = declareError('LIMIT_MEANINGLESS', {
   explanation:
-    'A removal, a restore or a rotation of the token, the CAs or the encryption keys cannot be limited to some hosts.',
+    'A removal, a restore, a recovery or a rotation of the token, the CAs or the encryption keys cannot be limited to some hosts.',
   message: (whole: WholeClusterOperation) => whyNoLimit(whole, 'fleet remove does not take --limit'),
   fix: ({ operation }) =>
     ({

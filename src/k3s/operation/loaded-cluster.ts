@@ -1,5 +1,6 @@
 import type { SearchPaths } from '../../ansible/config/search-paths.ts';
 import type { InventoryFiles } from '../../ansible/inventory/inventory-files.ts';
+import type { InventoryEdits } from '../../ansible/inventory/loaded-fleet.ts';
 import type { InventoryObjects } from '../../ansible/inventory/object-source.ts';
 import type { AskPassword } from '../../ansible/inventory/vault-passwords.ts';
 import type { StepLibrary } from '../../ansible/playbook/step-library.ts';
@@ -117,6 +118,8 @@ export interface LoadedCluster {
   beside(folder: string): Promise<Fleet>;
   /** The inventory with more extra variables, validated again. @throws FleetErrors */
   withVariables(vars: Readonly<Record<string, unknown>>, context: OperationContext): Promise<LoadedCluster>;
+  /** The inventory as it will be once the user has made these edits. It is not validated again. */
+  edited(edits: InventoryEdits): LoadedCluster;
   /** The built-in steps, and the custom steps of a directory. They depend on every feature, so no feature can import them. */
   steps(folder: string): Promise<StepLibrary>;
   /** The planner for plays with `strategy: rolling`. */

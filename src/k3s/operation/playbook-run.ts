@@ -50,8 +50,8 @@ export interface PlaybookRun extends PreparedRun {
   readonly plays: readonly CompiledPlay[];
 }
 
-/** A restore or rollback replaces the workloads, and the other two commands only count changes. */
-const ignoreWorkloads: readonly string[] = ['snapshot', 'rollback', 'status', 'drift'];
+/** A restore or rollback replaces the workloads, a recovery cannot wait for them, and the other two commands only count changes. */
+const ignoreWorkloads: readonly string[] = ['snapshot', 'rollback', 'recover', 'status', 'drift'];
 
 /** Compiles a playbook, and reports all its errors before any change. */
 export async function preparePlaybook(

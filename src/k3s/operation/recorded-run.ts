@@ -28,6 +28,7 @@ const activities: Readonly<Record<string, Activity>> = {
   upgrade: 'up',
   start: 'start',
   stop: 'stop',
+  recover: 'recover',
   remove: 'remove',
   reset: 'reset',
   restore: 'restore',
@@ -101,8 +102,8 @@ function whatIsApplied(
   const isSite = bundled === 'site' || bundled === 'upgrade';
   if (!isSite && !appliesInventory(run)) return undefined;
   const cluster = loaded.cluster();
-  // A restore goes back on purpose, and is confirmed with the name of the cluster.
-  const isAllowed = allowOlderCommit === true || bundled === 'restore';
+  // A restore goes back on purpose. It and a recovery cannot wait, and are confirmed with the name of the cluster.
+  const isAllowed = allowOlderCommit === true || bundled === 'restore' || bundled === 'recover';
   const hasAllTasks =
     tags.length === 0 &&
     skipTags.every((tag) => tag === 'kubeconfig') &&

@@ -113,6 +113,27 @@ export function identifyCluster(observed: ObservedIdentities): ClusterIdentity {
   };
 }
 
+/** Ends a split of generations: that of this server takes the others as its ancestors, so their servers are stale. */
+export function withChosenSide(identity: ClusterIdentity, host: string): ClusterIdentity {
+  const { split, observed, servers } = identity;
+  if (split?.of !== 'generations' || !split.sides.flat().includes(host)) return identity;
+  const others = split.sides.filter((side) => !side.includes(host)).flat();
+  const chosen = identifyCluster(new Map([...observed].filter(([name]) => !others.includes(name))));
+  const { shared } = chosen;
+  const superseded = servers.flatMap((one) => (others.includes(one.host) ? one.generations : []));
+  const ancestors = [...new Set([...superseded, ...shared.ancestors])].filter(
+    (one) => one !== shared.generation,
+  );
+  return {
+    ...chosen,
+    observed,
+    servers: servers.map(
+      (one) => chosen.servers.find((own) => own.host === one.host) ?? { ...one, standing: 'stale' },
+    ),
+    shared: { ...shared, serial: shared.serial + 1, ancestors },
+  };
+}
+
 /** The servers with one of these standings, by name. */
 export function hostsThatAre(
   { servers }: ClusterIdentity,

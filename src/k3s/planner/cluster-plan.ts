@@ -61,6 +61,8 @@ export interface ObservedHost {
   readonly expired?: ExpiredCertificates | undefined;
   /** The path of an expired CA of a running server. */
   readonly expiredAuthority?: string | undefined;
+  /** Its member reports the alarm NOSPACE. Queried only with `pending: 'restart'`. */
+  readonly isEtcdFull?: boolean;
   readonly pending: PendingWork;
   /** With `pending: 'restart'`: how its steps disrupt the node. Default: `restart`. */
   readonly effect?: DisruptiveEffect | undefined;

@@ -1,4 +1,4 @@
-import { type K3sVersion, mustParseVersion, parseVersion } from '../rules/version.ts';
+import { compareVersions, type K3sVersion, mustParseVersion, parseVersion } from '../rules/version.ts';
 import type {
   DesiredCluster,
   DesiredNode,
@@ -101,6 +101,14 @@ export function needsMigration(view: ClusterView, server: NodeView): boolean {
 /** Whether a server runs with expired certificates. It may then reject fleet while its etcd member still votes. */
 export function hasExpired(server: NodeView): boolean {
   return server.observed?.expired !== undefined;
+}
+
+export function isDisrupted({ workable, observed }: NodeView): boolean {
+  return workable && observed?.pending === 'restart';
+}
+
+export function keepsVersion({ version, target }: NodeView): boolean {
+  return version === undefined || target === undefined || compareVersions(version, target) === 0;
 }
 
 export function isStopped(one: NodeView): boolean {

@@ -20,17 +20,19 @@ export function withOperation(identity: ClusterIdentity, changes: Operation): Cl
   return { ...identity, isKnown: true, shared: { ...shared, serial: shared.serial + 1, operation } };
 }
 
-/** The restored data becomes the cluster. That ends the operations on the previous data, and leaves unreachable servers behind. */
+/** The restored data becomes the cluster. That ends the operations on data that it replaces, and leaves unreachable servers behind. */
 export function withRestoreStarted(identity: ClusterIdentity, restore: RestoreRecord): ClusterIdentity {
   const { operation } = identity.shared;
   const rollback = isRestoreOfRollback(operation) ? operation.rollback : undefined;
   const { shared } = withOperation(identity, {
     restore: { ...restore, phase: 'started' },
     rollback,
-    rotation: undefined,
+    rotation: restore.recovery && operation.rotation,
   });
   const ancestors = [...new Set([shared.generation, ...shared.ancestors])];
-  const gone = [...identity.observed].flatMap(([host, server]) => (server === undefined ? host : []));
+  const unreachable = [...identity.observed].flatMap(([host, server]) => (server === undefined ? host : []));
+  const lost = restore.recovery?.gone.map(({ host }) => host);
+  const gone = lost === undefined ? unreachable : [...new Set([...shared.gone, ...lost])];
   return {
     ...identity,
     // The snapshot may be of another cluster.

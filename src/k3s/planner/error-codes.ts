@@ -1,11 +1,13 @@
 import { declareError } from '../../core/declare-error.ts';
 import { slowHostAdvice } from '../../core/timeout-factor.ts';
+import { formatBytes } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { nodeNameTwice, serverNeeded } from '../inventory/error-codes.ts';
 import { formatInstant } from '../inventory/maintenance-window.ts';
 import { clusterMayBeAway, minorDowngrade, minorSkipped } from '../rules/error-codes.ts';
+import { type EtcdSpace, higherQuota } from '../rules/etcd-quota.ts';
 import { quorumOf } from '../rules/quorum.ts';
-import { lostQuorumPage } from '../rules/recovery-advice.ts';
+import { recoverCall, recoverCommand } from '../rules/recovery-advice.ts';
 import { supportedReleases } from '../rules/supported-releases.ts';
 
 type Hosts = readonly string[];
@@ -125,20 +127,17 @@ interface LostQuorum {
   readonly missing: readonly { readonly host: string; readonly isReachable: boolean }[];
 }
 
-const bringMembersBack = `Bring the missing members back with their data, or wait if the servers have only just started. If they are gone for good, continue with the data of a remaining server: see ${lostQuorumPage}. Only if that fails, restore a snapshot, which undoes all later changes`;
+function lostQuorumFix({ missing }: LostQuorum, recover: typeof recoverCommand): string {
+  const gone = missing.flatMap(({ host, isReachable }) => (isReachable ? [] : host));
+  return `Bring the missing members back with their data, or wait if the servers have only just started. If they are lost for good, continue with the data of a remaining server: ${recover({ gone })}.`;
+}
 
 export const quorumLost = declareError('QUORUM_LOST', {
   explanation: 'Too few etcd members run with their data to form a quorum, so no API server becomes ready.',
   message: ({ running, missing }: LostQuorum) =>
     `${listed(running)} ${running.length === 1 ? 'runs' : 'run'} without becoming ready, and ${missing.map(({ host, isReachable }) => `${host} ${isReachable ? 'has no data' : 'does not answer'}`).join(', ')}: etcd seems to have lost its quorum`,
-  fix: ({ missing }) =>
-    `${bringMembersBack} (fleet snapshot ls): fleet snapshot restore NAME${missing.map(({ host, isReachable }) => (isReachable ? '' : ` --gone ${host}`)).join('')}`,
-  library: {
-    fix: ({ missing }) => {
-      const gone = missing.flatMap(({ host, isReachable }) => (isReachable ? [] : host));
-      return `${bringMembersBack} (listSnapshots): call restoreSnapshot${gone.length === 0 ? '' : ` with ${listed(gone)} in the option gone`}.`;
-    },
-  },
+  fix: (lost) => lostQuorumFix(lost, recoverCommand),
+  library: { fix: (lost) => lostQuorumFix(lost, recoverCall) },
   example: {
     running: ['server1'],
     missing: [
@@ -153,6 +152,20 @@ export const quorumNeedsAgents = quorumLost.variant({
     `etcd has no quorum without ${listed(hosts)}, which the inventory lists under agents`,
   fix: 'Keep it as a server until the cluster is running again, then change it to an agent.',
   example: { hosts: ['server2'] },
+});
+
+export const etcdFull = declareError('ETCD_FULL', {
+  explanation: 'The database of etcd has reached its quota, so the cluster accepts no writes.',
+  message: ({ quotaBytes }: EtcdSpace) =>
+    `etcd has reached its quota of ${formatBytes(quotaBytes)} and raised the alarm NOSPACE: the cluster accepts no writes`,
+  fix: (space) =>
+    `Set ${higherQuota(space)}, and run \`fleet up\`. Then delete the objects that have filled etcd.`,
+  example: { quotaBytes: 2 * 1024 ** 3 },
+});
+
+export const quotaComesFirst = etcdFull.variant({
+  message: 'etcd has raised the alarm NOSPACE, and all its members must first restart with a higher quota',
+  fix: 'Run fleet up on all servers, with a higher quota-backend-bytes and the k3s_version that they have now.',
 });
 
 export const noServerReady = declareError('API_SILENT', {

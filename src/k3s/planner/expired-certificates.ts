@@ -1,12 +1,13 @@
 import { authorityExpired, renewalComesFirst } from '../facts/error-codes.ts';
-import { compareVersions } from '../rules/version.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 import {
   type ClusterView,
   hasExpired,
   hasJoined,
   hostsOf,
+  isDisrupted,
   isStopped,
+  keepsVersion,
   type NodeView,
 } from './cluster-view.ts';
 import { type Members, whyNotStop } from './may-server-stop.ts';
@@ -54,14 +55,6 @@ export function whyNotRenew(view: ClusterView, members: Members): RefusedCluster
 
 function renewalFirst(servers: readonly NodeView[]): RefusedCluster {
   return refused(renewalComesFirst({ servers: hostsOf(servers) }));
-}
-
-function isDisrupted({ workable, observed }: NodeView): boolean {
-  return workable && observed?.pending === 'restart';
-}
-
-function keepsVersion({ version, target }: NodeView): boolean {
-  return version === undefined || target === undefined || compareVersions(version, target) === 0;
 }
 
 function onlyRestarts(one: NodeView): boolean {

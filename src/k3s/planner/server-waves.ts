@@ -18,6 +18,7 @@ import {
   sqliteServerOutsideLimit,
 } from './error-codes.ts';
 import { renewEtcdMembers, whyNotRenew } from './expired-certificates.ts';
+import { disarmAlarms, restartsFullEtcd } from './full-etcd.ts';
 import { membershipIn } from './identity.ts';
 import { serversToStart, whyNotEnough } from './lost-quorum.ts';
 import { restartInterruptsApi, restartProblem } from './may-server-stop.ts';
@@ -59,12 +60,13 @@ export function serverWaves(view: ClusterView): ServerWaves | RefusedCluster {
   return isStart ? { ...outcome, waves: builder.waves.slice(0, begun), isPartial: true } : refusal;
 }
 
-/** Bootstraps the cluster, starts stopped servers, or renews expired certificates. All other waves need a working API. */
+/** Bootstraps the cluster, starts stopped servers, or cures a full etcd or expired certificates. All other waves need a working API. */
 function begin(view: ClusterView, builder: WaveBuilder): RefusedCluster | undefined {
   const withData = view.servers.filter(({ observed }) => (observed?.data ?? 'none') !== 'none');
   if (withData.length === 0) return bootstrap(view, builder);
   const migrating = view.servers.find((server) => needsMigration(view, server));
   if (migrating !== undefined) return migrate(view, builder, migrating);
+  if (restartsFullEtcd(view)) return disarmAlarms(view, builder);
   if (view.servers.some(hasExpired)) return renew(view, builder);
   if (view.nodes === undefined) {
     const starters = serversToStart(view, builder.members);

@@ -6,13 +6,13 @@ import { chartCheck } from './chart-findings.ts';
 import { clockChecks } from './clock-findings.ts';
 import { byHost, type CheckList, checksIn, type Explanation } from './define-check.ts';
 import { lookupChecks, loopbackChecks } from './dns-findings.ts';
+import { etcdDataCheck, etcdSpaceCheck, movedServerCheck } from './etcd-findings.ts';
 import { fapolicydCheck } from './fapolicyd-findings.ts';
 import { apiAccessCheck, firewallCheck } from './firewall-findings.ts';
 import { duplicateChecks, registrationCheck } from './identity-findings.ts';
 import { ipv6Check } from './ipv6-findings.ts';
 import { kernelModulesCheck } from './kernel-findings.ts';
 import { kubeletChecks } from './kubelet-findings.ts';
-import { movedServerCheck } from './moved-findings.ts';
 import { connectivityChecks, routingChecks } from './network-findings.ts';
 import { osChecks } from './os-findings.ts';
 import { otherClusterChecks } from './other-cluster-findings.ts';
@@ -52,6 +52,8 @@ export const allChecks: CheckList = [
   chartCheck,
   byHost(releaseChecks),
   movedServerCheck,
+  etcdDataCheck,
+  etcdSpaceCheck,
   apiVipCheck,
 ];
 

@@ -1,6 +1,8 @@
+import { sh } from '../../core/shell.ts';
 import type { ControlFact, Fact } from '../../engine/fact.ts';
 import type { Fleet } from '../../engine/fleet.ts';
 import type { HostView } from '../../engine/step.ts';
+import type { NodeSettings } from '../inventory/settings.ts';
 import { type K3sNodeView, k3sNode, sharedByNodes } from '../node/node.ts';
 
 /**
@@ -31,6 +33,13 @@ export function perNode<Value>(make: (node: K3sNodeView, fleet: Fleet) => Fact<V
       return shared(host, fleet);
     },
   };
+}
+
+const skipped: Fact<undefined> = { key: 'k3s:no-server', sh: sh`true`, parse: () => undefined };
+
+/** Like `perNode`, but agents skip it. */
+export function perServer<Value>(make: (settings: NodeSettings) => Fact<Value>): PerNode<Value | undefined> {
+  return perNode<Value | undefined>(({ role, settings }) => (role === 'server' ? make(settings) : skipped));
 }
 
 /** Checks that use the same name share the query, and so must declare the very same one. */

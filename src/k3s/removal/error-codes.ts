@@ -4,7 +4,6 @@ import { hostUnknown } from '../../engine/hosts/error-codes.ts';
 import { notAK3sNode } from '../node/error-codes.ts';
 import { limitMeaningless } from '../operation/error-codes.ts';
 import { hostsUnavailable, lastServerDemoted } from '../planner/error-codes.ts';
-import { lostQuorumPage } from '../rules/recovery-advice.ts';
 import { goneHostReachable, noApiReady } from '../snapshots/error-codes.ts';
 
 export const hostOutsideCluster = notAK3sNode.variant({
@@ -36,7 +35,8 @@ export const removingAllServers = lastServerDemoted.variant({
   example: { servers: ['server1'] },
 });
 
-const startOrRestore = `Bring the servers up first: fleet start. If most of them are permanently lost, continue with the data of a remaining server: see ${lostQuorumPage}. Only if that fails, restore a snapshot:`;
+const startOrRestore =
+  'Bring the servers up first: fleet start. If most of them are permanently lost, continue with the data of a remaining server: fleet recover. Only if that fails, restore a snapshot:';
 
 export const noRemainingServerAnswers = noApiReady.variant({
   message: 'none of the remaining servers answers, so nothing can be removed from the cluster',

@@ -6,7 +6,9 @@ import type { PreviewedHost, RolloutInput } from '../../engine/waves.ts';
 import { agentCaChecksum } from '../facts/agent-ca.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { nodeCertificates } from '../facts/certificates.ts';
-import { etcdUse, etcdVoters } from '../facts/etcd-history.ts';
+import { etcdHealth } from '../facts/etcd-health.ts';
+import { etcdUse } from '../facts/etcd-history.ts';
+import { etcdVoters } from '../facts/etcd-members.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
 import { nodeIdentity } from '../facts/node-identity.ts';
@@ -165,6 +167,11 @@ async function observeHost(
   const service = there.otherRole
     ? ((await outlook.ask(host.name, inUse(other, settings.systemdDir))) ?? own)
     : own;
+  const work = pendingWork(preview, service, outlook.play);
+  const health =
+    hasMemberData(data) && work.pending === 'restart'
+      ? await outlook.ask(host.name, etcdHealth(settings.k3sServerLocation))
+      : undefined;
   const installedRole = there.otherRole ? other : own.state === 'absent' ? undefined : role;
   return {
     nodeName: name.registered ?? nodeNameOf(node, preparedHostName(host, node, name, service)),
@@ -181,7 +188,8 @@ async function observeHost(
           : undefined,
       caHash: data?.token === undefined ? undefined : caHashOf(data.token),
       ...(await expiryOf(node, own, outlook, preview)),
-      ...pendingWork(preview, service, outlook.play),
+      ...work,
+      ...(health?.fault === 'full' ? { isEtcdFull: true } : {}),
     },
   };
 }

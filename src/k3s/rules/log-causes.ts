@@ -2,10 +2,14 @@ import type { TextContext } from '../../core/declare-error.ts';
 import {
   type AdvisedNode,
   damagedEtcdAdvice,
+  memberFaults,
   newerFilesAdvice,
   restoreAdvice,
   unsetAddressVariables,
 } from './recovery-advice.ts';
+
+/** `full`: a member has raised the alarm NOSPACE. */
+export type EtcdFault = 'damaged' | 'behind' | 'full';
 
 /** The most likely cause of a line in the log of k3s. */
 export interface LogCause {
@@ -29,6 +33,7 @@ export interface LogCause {
   readonly stays?: true;
   /** Earlier lines of the log have the details. */
   readonly isInLog?: true;
+  readonly etcdFault?: EtcdFault;
 }
 
 export const logCauses: readonly LogCause[] = [
@@ -92,9 +97,26 @@ export const logCauses: readonly LogCause[] = [
   {
     // The panics of etcd omit the error, which is in an earlier line.
     line: /wal(?:pb)?: crc mismatch|snap: crc mismatch|failed to recover v3 backend from snapshot|panic: failed to open database|failed to read consistent index|failed to open database.*(?:invalid database|checksum error)/,
-    cause: 'its etcd data is damaged',
+    cause: memberFaults.damaged,
     adviceOn: damagedEtcdAdvice,
+    etcdFault: 'damaged',
     final: true,
+  },
+  {
+    line: /tocommit\(\d+\) is out of range/,
+    cause: memberFaults.behind,
+    adviceOn: damagedEtcdAdvice,
+    etcdFault: 'behind',
+    final: true,
+  },
+  {
+    // The other members disarm their alarms when they start.
+    line: /mvcc: database space exceeded/,
+    cause: 'etcd has reached its quota and raised the alarm NOSPACE',
+    advice: 'raise quota-backend-bytes in etcd-arg, and run `fleet up`',
+    etcdFault: 'full',
+    final: false,
+    passes: true,
   },
   {
     line: /exec: "k3s-(?:server|agent)": executable file not found/,
@@ -108,6 +130,13 @@ export const logCauses: readonly LogCause[] = [
     advice: 'fleet check lists the interfaces',
     setting: 'flannel-iface',
     final: true,
+  },
+  {
+    line: /failed to find interface with specified node ip/,
+    cause: 'its Node still has the former address of the host',
+    remark: 'the cloud controller of a running server updates that within a minute',
+    final: false,
+    passes: true,
   },
   {
     line: /default runtime \S+ was not found/,
@@ -181,7 +210,7 @@ export const logCauses: readonly LogCause[] = [
     line: /duplicate node name found/,
     cause: 'an old Node with this name is still an etcd member',
     adviceOn: ({ name = 'NODE' }) =>
-      `if another machine is the node ${name}, give this host another name. Otherwise on another server run \`sudo k3s kubectl delete node ${name}\`, which keeps the volumes`,
+      `if another machine is the node ${name}, give this host another name. Otherwise run \`fleet recover\`, which keeps the Node and the volumes`,
     final: true,
   },
   {

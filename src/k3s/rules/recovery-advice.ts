@@ -1,8 +1,11 @@
 /**
- * How to repair a node by hand. No advice here deletes a datastore, a key or a volume, as `fleet reset` and `fleet remove` do.
+ * How to repair a node. No advice here deletes a datastore, a key or a volume, as `fleet reset` and `fleet remove` do.
  * Tests run the commands in backticks.
  */
+
 import { quote } from '../../core/shell.ts';
+import { oneLine } from '../../core/wording.ts';
+import { listed } from '../../core/words.ts';
 import { defaultDataFolder } from './paths.ts';
 
 /** What advice must know about a node to fit it. */
@@ -10,19 +13,45 @@ export interface AdvisedNode {
   readonly host: string;
   /** The name of its Node, if it is known. */
   readonly name?: string | undefined;
-  readonly dataFolder: string;
   /** The other servers of the inventory that may run etcd. */
-  readonly otherMembers: readonly Member[];
+  readonly otherMembers: readonly string[];
   /** The value of a k3s setting in the inventory. */
   readonly setting: (name: string) => string | undefined;
 }
 
-export interface Member {
-  readonly host: string;
-  readonly hasExtraArgs: boolean;
+/** Why a server cannot take part in etcd with the data that it has. */
+export const memberFaults = {
+  stale: 'its data is from before a restore or a recovery',
+  missing: 'its etcd data is missing',
+  removed: 'it is no etcd member any more',
+  damaged: 'its etcd data is damaged',
+  behind: 'its disk was put back to an earlier state',
+  moved: 'its address has changed',
+} as const;
+
+export type MemberFault = keyof typeof memberFaults;
+
+export interface RecoverRequest {
+  readonly gone?: readonly string[] | undefined;
+  readonly from?: string | undefined;
 }
 
-export const lostQuorumPage = 'docs/snapshots.md#most-servers-are-lost';
+export function recoverCommand({ gone = [], from }: RecoverRequest): string {
+  const flags = [
+    ...gone.flatMap((host) => ['--gone', host]),
+    ...(from === undefined ? [] : ['--from', from]),
+  ];
+  return `\`${oneLine(['fleet', 'recover', ...flags].map(quote).join(' '))}\``;
+}
+
+/** `recoverCommand` for users of the library. */
+export function recoverCall({ gone = [], from }: RecoverRequest): string {
+  const options = [
+    ...(gone.length === 0 ? [] : [`${listed(gone)} in the option gone`]),
+    ...(from === undefined ? [] : [`${from} in the option from`]),
+  ];
+  return options.length === 0 ? 'call recover' : `call recover with ${options.join(', and ')}`;
+}
 
 export const restoreAdvice =
   'choose the newest snapshot in `fleet snapshot ls`, and run `fleet snapshot restore NAME`. That undoes all later changes, and keeps the volumes and a copy of the present database';
@@ -39,32 +68,10 @@ export function newerFilesAdvice({ host }: AdvisedNode, logged: string): string 
   return `move these files aside, and k3s writes them again from the datastore. On ${host} run \`${command}\`. Keep the moved files, which may hold the only copy of a key`;
 }
 
-/**
- * Gives a server a new etcd member at the next `fleet up`. With a tombstone k3s moves the data aside only if it has a server to
- * join. If the data were moved by hand, a server with `cluster-init` would bootstrap a second cluster at its next start.
- * Source: `Register` in pkg/etcd of k3s.
- */
-export function replaceMember({ host, dataFolder }: AdvisedNode): string {
-  return `on ${host} run \`sudo touch ${quote(`${dataFolder}/server/db/etcd/tombstone`)}\``;
-}
-
-/** k3s reads its config files, but not the arguments of its service. These are not printed, because they may hold secrets. */
-export function runServer({ host, hasExtraArgs }: Member, command: string): string {
-  return `on ${host} run \`${command}\`${hasExtraArgs ? ' with the flags in extra_server_args' : ''}`;
-}
-
-/** Makes a stopped server the only etcd member, with its data. k3s refuses that while `server` is set. */
-export function resetMembership(member: Member): string {
-  return runServer(member, 'sudo k3s server --cluster-reset --server=');
-}
-
-export function damagedEtcdAdvice(node: AdvisedNode): string {
-  const [other, third] = node.otherMembers;
-  if (other === undefined) return `no other server of the inventory has a copy, so ${restoreAdvice}`;
-  const outcome = `With \`fleet up\` ${node.host} then gets a new copy, and keeps its volumes. Otherwise see ${lostQuorumPage}`;
-  return third === undefined
-    ? `if ${other.host} is the only other etcd member and its data is intact, run \`fleet stop\`, ${resetMembership(other)}, and ${replaceMember(node)}. ${outcome}`
-    : `if fleet status shows another server as ready, ${replaceMember(node)}. ${outcome}`;
+export function damagedEtcdAdvice({ host, otherMembers }: AdvisedNode): string {
+  return otherMembers.length === 0
+    ? `no other server of the inventory has a copy, so ${restoreAdvice}`
+    : `\`fleet recover\` gives ${host} a copy from another server, and keeps its volumes`;
 }
 
 /** The variables that a host without a default route still needs, in words. */

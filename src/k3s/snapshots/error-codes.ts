@@ -8,7 +8,7 @@ import { refused } from '../../engine/error-codes.ts';
 import { hostUnknown } from '../../engine/hosts/error-codes.ts';
 import { serverNeeded } from '../inventory/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
-import { lostQuorumPage, renameServerFolder } from '../rules/recovery-advice.ts';
+import { renameServerFolder } from '../rules/recovery-advice.ts';
 
 const exampleSnapshot = 'nightly-server1-1763682000';
 
@@ -37,7 +37,7 @@ export const noApiReady = declareError('NO_SERVER_ANSWERS', {
   explanation: 'The command needs the Kubernetes API, and none of the servers that it can use responds.',
   message: ({ reason }: { reason: string | undefined }) =>
     `no server's API is ready${reason === undefined ? '' : ` (${reason})`}`,
-  fix: `Bring the servers up first: fleet start. If etcd has permanently lost its quorum, see ${lostQuorumPage}.`,
+  fix: 'Bring the servers up first: fleet start. If that fails, fleet status names the cure.',
   example: { reason: 'server1: connection refused' },
 });
 
@@ -308,7 +308,8 @@ function goneCallAdvice(hosts: readonly string[]): string {
 }
 
 export const serversUnreachable = declareError('SERVERS_SILENT', {
-  explanation: 'A restore must stop every server. An unreachable one must be declared permanently lost.',
+  explanation:
+    'A restore or a recovery must reach every server. An unreachable one must be declared permanently lost.',
   message: ({ servers, reason }: { servers: readonly string[]; reason: string }) =>
     `${nameList(servers)} cannot be reached (${reason}): a server that still runs would keep the old database beside the restored one`,
   fix: ({ servers }) => goneAdvice(servers),

@@ -50,7 +50,7 @@ export const k3sRestoreAsideStep = k3sStep<typeof args, Observed>({
   plan(observed, args, host): Plan<Observed> {
     const folder = k3sNode(host).settings.k3sServerLocation;
     const { state, identities } = observed;
-    if (hasRestoredData(identifyCluster(identities), host.name))
+    if (hasRestoredData(identifyCluster(identities), host))
       return unchanged('it joins the restored database');
     if (!state.hasData && state.isHalfMoved !== true)
       return unchanged(

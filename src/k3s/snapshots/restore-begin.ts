@@ -43,7 +43,7 @@ function localSnapshot(path: string): ControlFact<LocalSnapshot> {
   };
 }
 
-const newGeneration: ControlFact<string> = {
+export const newGeneration: ControlFact<string> = {
   key: 'k3s:new-generation',
   read: async () => randomBytes(6).toString('hex'),
   lasts: 'run',

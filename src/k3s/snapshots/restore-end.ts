@@ -44,9 +44,10 @@ export const k3sRestoreEndStep = k3sStep({
       (node) =>
         args.departed?.includes(node.name) || gone.some((one) => isNodeOf(viewOf(one, host.fleet), node)),
     );
-    const deletions = stale
-      .flatMap(({ name }): readonly Action[] => deleteNode(name, host.name))
-      .map((action): Action => (action.kind === 'run' ? { ...action, danger: 'none' } : action));
+    const deletions = deleteGoneNodes(
+      stale.map(({ name }) => name),
+      host.name,
+    );
     const identity = identifyCluster(observed.identities);
     const finished = withRestoreFinished(identity);
     const records = writeRecords(finished, host.name, finished === identity ? new Map() : undefined);
@@ -62,6 +63,7 @@ export const k3sRestoreEndStep = k3sStep({
       'warnings',
     );
     return change(because, [first, ...rest], {
+      does: identity.shared.operation.restore?.recovery && ['finish the recovery'],
       ...(deletions.length === 0 ? {} : { dangers: goneNodesDeleted(args.gone), impact: [volumes] }),
       after: {
         identities: records.identities,
@@ -70,6 +72,13 @@ export const k3sRestoreEndStep = k3sStep({
     });
   },
 });
+
+/** Their danger is `goneNodesDeleted`. */
+export function deleteGoneNodes(names: readonly string[], server: string): readonly Action[] {
+  return names
+    .flatMap((name): readonly Action[] => deleteNode(name, server))
+    .map((action): Action => (action.kind === 'run' ? { ...action, danger: 'none' } : action));
+}
 
 /** Uses host names, because the plan is shown before any API can list the Nodes. */
 export function goneNodesDeleted(gone: readonly string[] = []): readonly KnownDanger[] {

@@ -13,7 +13,7 @@ export const k3sRestorePendingStep = nodeStep({
   does: { does: 'mark k3s for a restart', minor: true },
   look: (node) => ({ there: askInstallation(node), service: askService(node) }),
   plan({ there: { envPath }, service }) {
-    if (service.state !== 'active') return unchanged('k3s does not run');
+    if (service.state !== 'active' && service.state !== 'activating') return unchanged('k3s does not run');
     if (service.newerThanStart.length > 0) return unchanged('k3s already needs a restart');
     return change(
       'the data of the cluster was replaced',

@@ -1,11 +1,15 @@
 import { posix } from 'node:path';
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
+import { listed } from '../../core/words.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { disarmSpaceAlarms, etcdFunctions } from '../facts/etcd-requests.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
-import { asideFolder, credentialFiles } from '../facts/restore-state.ts';
+import { asideFolder, credentialFiles, sharedBootstrapFiles } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation, askServersData, askService } from '../node/queries.ts';
@@ -14,6 +18,7 @@ import { copyCredentialsBack, emptyServer, serverDataFunctions } from '../node/s
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
 import { withOperation } from '../planner/desired-records.ts';
 import { binaryPath } from '../rules/paths.ts';
+import type { DataPlan } from '../rules/recovery-plan.ts';
 import { laterChangesLost } from './restore-begin.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
 import { snapshotFolderOf, usesObjectStore } from './snapshot-folder.ts';
@@ -21,7 +26,7 @@ import { snapshotFolderOf, usesObjectStore } from './snapshot-folder.ts';
 /** The restore path for k3s, with the setup and cleanup scripts that it needs. */
 interface SnapshotPath {
   /** An absolute path, or the name in the object store. */
-  readonly path: string;
+  readonly path?: string;
   readonly before: ShellScript;
   readonly after: ShellScript;
 }
@@ -47,8 +52,24 @@ ${stored ? sh`[ "\${keep-}" = yes ] || rm -f ${unpacked}` : sh`rm -f ${alias} ${
   };
 }
 
-const args = argumentsOf(['snapshot', 'stamp'], {
-  snapshot: text('The name of the snapshot in the snapshot directory.'),
+/**
+ * Without a snapshot k3s writes into the database in place, so hard links would be no copy. It makes an empty cluster if the write-ahead
+ * log is missing, refuses after an earlier reset, and waits for ever while etcd has an alarm. Source: `Reset` in pkg/etcd of k3s.
+ */
+function ownData(dataFolder: string): SnapshotPath {
+  return {
+    before: sh`real_copies=yes; copy_own database "$aside" "$server/db"; rm -f "$server/db/reset-flag"; sync
+[ -n "$(ls -A "$server/db/etcd/member/wal")" ] || { echo "$aside has no write-ahead log of etcd" >&2; exit 1; }
+${etcdFunctions(dataFolder)}
+while sleep 3 && kill -0 $$; do ${disarmSpaceAlarms}; done > /dev/null 2>&1 & disarming=$!`,
+    after: sh`kill "$disarming"`,
+  };
+}
+
+const args = argumentsOf(['stamp'], {
+  snapshot: text(
+    'The name of the snapshot in the snapshot directory. A recovery has none, and resets a copy of the server’s own data.',
+  ),
   stored: flag('Whether it is in the object store of the server’s config.'),
   stamp: text('Identifies this restore, `20261121-003000`.'),
 });
@@ -67,7 +88,7 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
   nodeEffect: 'restart',
   summary:
     'The etcd of this server contains the data of the snapshot, with this server as its only member. The old database is kept as server/db-before-restore-STAMP, with its CAs, credentials and token.',
-  does: ({ snapshot }) => (snapshot ? `restore etcd from ${snapshot}` : 'restore etcd'),
+  does: ({ snapshot }) => (snapshot ? `restore etcd from ${snapshot}` : 'reset etcd to one member'),
   args,
   examples: ['- k3s_restore_reset: {snapshot: nightly-server-1-1763682000, stamp: 20261121-003000}\n'],
   look(_args, host) {
@@ -85,6 +106,10 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
     if (restore?.stamp !== args.stamp || restore.on !== host.name) {
       return refuse('this restore has not begun here', 'Put the step k3s_restore_begin before this one.');
     }
+    const { snapshot } = args;
+    const recovery = inputOf(host, 'recovery_plan');
+    const loss = snapshot === undefined ? recovery && continuedFrom(recovery) : laterChangesLost(snapshot);
+    if (loss === undefined) return refuse('no snapshot is named', 'Add the argument snapshot.');
     if (restore.phase !== 'begun') return unchanged('its database is restored');
     const done = withOperation(identity, { restore: { ...restore, phase: 'restored' } });
     const running = refuseUnlessStopped(observed.service);
@@ -99,11 +124,11 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
       );
     }
     return change(
-      `etcd is reset to ${args.snapshot}`,
+      `etcd is reset to ${snapshot ?? 'a copy of its own data'}`,
       [
         {
           kind: 'run',
-          what: `reset etcd to the snapshot ${args.snapshot}`,
+          what: `reset etcd to ${snapshot === undefined ? 'a copy of its own data' : `the snapshot ${snapshot}`}`,
           danger: 'none',
           survives: true,
           deadlineMs: resetDeadlineMs,
@@ -111,7 +136,7 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
         },
       ],
       {
-        dangers: [laterChangesLost(args.snapshot)],
+        dangers: [loss],
         touches: [
           'k3s:server-data:*',
           'k3s:snapshots:*',
@@ -131,6 +156,17 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
     );
   },
 });
+
+export function continuedFrom({ source, reason, mayBeNewer }: DataPlan): KnownDanger {
+  const loss =
+    mayBeNewer.length === 0 ? 'no write is lost' : `writes that only reached ${listed(mayBeNewer)} are lost`;
+  return {
+    kind: 'removes',
+    subject: dangerSubject('recovery-source', source),
+    what: `reset etcd to the data of ${source}, because ${reason}: ${loss}`,
+    cluster: true,
+  };
+}
 
 /** For a plan: the servers after this one has got a database. */
 export function withDatabase(
@@ -153,25 +189,32 @@ function restored(data: ServerData | undefined, isOwn: boolean): ServerData | un
  */
 function resetScript(
   observed: Observed,
-  args: { readonly snapshot: string; readonly stored?: boolean; readonly stamp: string },
+  args: { readonly snapshot?: string; readonly stored?: boolean; readonly stamp: string },
   host: HostView,
   recordSuccess: ShellScript,
 ): ShellScript {
   const node = k3sNode(host);
   const folder = node.settings.k3sServerLocation;
-  const { path, before, after } = snapshotPath(args.snapshot, args.stored === true, snapshotFolderOf(node));
+  const { path, before, after } =
+    args.snapshot === undefined
+      ? ownData(folder)
+      : snapshotPath(args.snapshot, args.stored === true, snapshotFolderOf(node));
+  const otherwise =
+    path === undefined
+      ? 'correct the cause and run the same command again, add --from with another server, restore a snapshot'
+      : 'restore another snapshot';
   const words = [
     ...(observed.there.args ?? ['server']),
     // This server will be the first member, so it must not join another one, whichever setting or variable names it.
     '--server=',
     '--cluster-reset',
-    `--cluster-reset-restore-path=${path}`,
+    ...(path === undefined ? [] : [`--cluster-reset-restore-path=${path}`]),
     ...(args.stored !== true && usesObjectStore(node) ? ['--etcd-s3=false'] : []),
   ];
   return sh`${serverDataFunctions}
 set -e; umask 077; aside=${asideFolder(folder, args.stamp)}
 ${emptyServer(folder)}
-${copyCredentialsBack(folder, credentialFiles)}
+${copyCredentialsBack(folder, path === undefined ? sharedBootstrapFiles : credentialFiles)}
 sync; set +e
 log=/run/fleet/k3s-restore.log; mkdir -p /run/fleet
 ${before}
@@ -186,7 +229,7 @@ for renamed in ${folder}/server/db/etcd-old-*; do
 done
 if [ "$code" != 0 ]; then
   tail -n 8 "$log" >&2; rm -f "$log"
-  echo 'Nothing is lost: restore another snapshot, or go back with: fleet snapshot restore --back' >&2
+  echo ${`Nothing is lost: ${otherwise}, or go back with: fleet snapshot restore --back`} >&2
   exit "$code"
 fi
 rm -f "$log"; sync

@@ -1,15 +1,17 @@
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action } from '../../engine/action.ts';
-import { change, type Plan } from '../../engine/step.ts';
+import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { type StartState, startState } from '../facts/start.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
+import { followAddress } from '../node/follow-address.ts';
 import { observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askService } from '../node/queries.ts';
 import { askIdentities, writeRecords } from '../node/record-writes.ts';
-import { startAction } from '../node/service.ts';
+import { startAction, startWait } from '../node/service.ts';
 import { startFailure, withAdvice } from '../node/start-failure.ts';
 import { failsWithK3s } from '../node/start-fault.ts';
 import { stoppedService, waitUnlessBlocked } from '../node/wait-obstacles.ts';
@@ -23,6 +25,8 @@ interface Observed {
   readonly identities: ObservedIdentities;
 }
 
+const alteredByStart = ['k3s:server-data:*', 'k3s:kubeconfig', 'file:*', 'content:*'];
+
 const refused = 'Node password rejected';
 
 /**
@@ -34,18 +38,19 @@ export const k3sRestoreStartedStep = nodeStep<Observed>({
   name: 'k3s_restore_started',
   nodeEffect: 'live',
   summary:
-    'k3s starts with the restored database, which begins a new generation of the cluster. The restored node passwords are deleted, because machines that were replaced since the snapshot have new passwords.',
+    'k3s starts with the restored database, which begins a new generation of the cluster. The restored node passwords are deleted, because machines that were replaced since the snapshot have new passwords. A recovery keeps them.',
   does: 'start k3s with the restored data',
   look: (node) => ({
     hostName: askIdentity(node),
     service: askService(node),
     identities: askIdentities(node),
   }),
-  plan(observed, node): Plan<Observed> {
+  plan(observed, node, host): Plan<Observed> {
     const { role, settings } = node;
     const unit = unitName(role);
     const { state } = observed.service;
-    const secret = `${observedNodeName(node, observed.hostName)}.node-password.k3s`;
+    const name = observedNodeName(node, observed.hostName);
+    const secret = `${name}.node-password.k3s`;
     const wait = waitUnlessBlocked({
       what: `${unit} to start, or to report why its node is refused`,
       fact: startState(role),
@@ -92,6 +97,23 @@ printf '%s\n' "$names" | grep '\\.node-password\\.k3s$' | xargs -r -n 100 env ${
       restore?.phase === 'restored' ? withRestoreStarted(identity, restore) : identity,
       node.host,
     );
+    const start = state === 'activating' ? [] : [startAction(node, false)];
+    if (inputOf(host, 'recovery_plan') !== undefined) {
+      // With the old address in its Node, k3s is active for some seconds of each start.
+      const [first, ...rest] = [
+        ...records,
+        ...(state === 'active' ? [] : start),
+        ...followAddress(host, name),
+        ...(state === 'active' ? [] : [startWait(node, observed.service, start.length === 0, name)]),
+      ];
+      if (first === undefined) return unchanged(`${unit} is active`);
+      return change(`${unit} is ${state}`, [first, ...rest], {
+        does: [state === 'active' ? 'record the state of the recovery' : 'start k3s with the recovered data'],
+        imperative: true,
+        touches: state === 'active' ? [] : alteredByStart,
+        after: { service: { ...observed.service, state: 'active' }, identities },
+      });
+    }
     // An interrupted run may have ended between the start and the deletion.
     const [record = forgetOthers, ...more] = [...records, forgetOthers];
     if (state === 'active')
@@ -100,12 +122,11 @@ printf '%s\n' "$names" | grep '\\.node-password\\.k3s$' | xargs -r -n 100 env ${
         imperative: true,
         after: { identities },
       });
-    const start = state === 'activating' ? [] : [startAction(node, false)];
     const [first = wait, ...rest] = [...records, ...start, wait, forget, forgetOthers];
     return change(`${unit} is ${state}`, [first, ...rest], {
       does: start.length === 0 ? ['wait for k3s to start', 'delete the restored node passwords'] : undefined,
       imperative: true,
-      touches: ['k3s:server-data:*', 'k3s:kubeconfig', 'file:*', 'content:*'],
+      touches: alteredByStart,
       after: { service: { ...observed.service, state: 'activating' }, identities },
     });
   },

@@ -1,8 +1,9 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { change, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
+import { change, type HostView, type Plan, type Refuse, refuse, unchanged } from '../../engine/step.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
@@ -40,7 +41,7 @@ export const k3sRestoreStoppedStep = k3sStep<typeof args, Observed>({
     const unit = unitName(k3sNode(host).role);
     if (service.state === 'absent') return unchanged('k3s is not installed');
     const identity = identifyCluster(identities);
-    if (hasRestoredData(identity, host.name)) return unchanged('it has the restored database, or joins it');
+    if (hasRestoredData(identity, host)) return unchanged('it has the restored database, or joins it');
     const hold = holdServer(identity, host.name);
     const [first, ...rest] = [...hold.actions, ...(isStopped(service) ? [] : [stopAction(unit)])];
     if (first === undefined) return unchanged(`${unit} is stopped`);
@@ -53,10 +54,11 @@ export const k3sRestoreStoppedStep = k3sStep<typeof args, Observed>({
 });
 
 /** Whether the restore has started k3s, and any database of this server is the restored one. */
-export function hasRestoredData(identity: ClusterIdentity, host: string): boolean {
+export function hasRestoredData(identity: ClusterIdentity, host: HostView): boolean {
+  if (inputOf(host, 'recovery_plan')?.replaced.some((one) => one.host === host.name)) return false;
   return (
     identity.shared.operation.restore?.phase === 'started' &&
-    !hostsThatAre(identity, 'stale', 'separate').includes(host)
+    !hostsThatAre(identity, 'stale', 'separate').includes(host.name)
   );
 }
 

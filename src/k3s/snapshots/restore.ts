@@ -2,7 +2,7 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import type { Secret } from '../../core/secret.ts';
 import { oneLine } from '../../core/wording.ts';
 import { installation } from '../facts/installation.ts';
-import type { Activity } from '../history/operation-table.ts';
+import { type Activity, conditionsOf } from '../history/operation-table.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { namedRelease } from '../node/queries.ts';
 import { k3sSetting } from '../node/written-settings.ts';
@@ -276,7 +276,9 @@ export async function undoRestore(
   const { states, withoutK3s } = await participants(loaded, 'back', gone, context);
   const { restore, rotation } = states.identity.shared.operation;
   if (restore === undefined) throw new FleetError(noInterruptedRestore());
-  if (!canGoBack(restore)) throw new FleetError(snapshotAlreadyRestored(restore));
+  const unfinished =
+    restore.recovery && conditionsOf(states.identity).find(({ operation }) => operation)?.problem;
+  if (!canGoBack(restore)) throw new FleetError(unfinished ?? snapshotAlreadyRestored(restore));
   const skipped = withoutK3s.filter((name) => name !== restore.on);
   const inputs: OperationInputs = {
     restore_stamp: restore.stamp,
@@ -292,7 +294,7 @@ export async function undoRestore(
   );
   const texts = {
     summary: 'fleet snapshot restore --back starts the previous cluster again',
-    question: `This puts the databases back that were moved aside for ${oneLine(restore.snapshot)}.`,
+    question: `This puts the databases back that were moved aside for ${oneLine(restore.snapshot) || 'the recovery'}.`,
   };
   return confirmByNameAndApply(run, texts, options, context);
 }

@@ -1,10 +1,11 @@
 import { declareError } from '../../core/declare-error.ts';
 import { formatDeadline } from '../../core/duration-text.ts';
 import { flagNeedsAll } from '../../core/error-codes.ts';
-import { count } from '../../core/wording.ts';
+import { count, formatBytes } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { chartInstallFailed } from '../charts/error-codes.ts';
 import { domainFix, type SelinuxProblem } from '../host/selinux-problems.ts';
+import { type EtcdSpace, higherQuota } from '../rules/etcd-quota.ts';
 
 export const stillUnhealthy = declareError('NOT_WELL', {
   explanation:
@@ -73,6 +74,15 @@ export const etcdDegraded = declareError('ETCD_DEGRADED', {
       `Bring ${listed(down)} back before you restart another server. Replace a machine that is lost: call removeNodes with the option gone, then add a server.`,
   },
   example: { members: 3, down: ['server3'] },
+});
+
+export const etcdNearlyFull = declareError('ETCD_NEARLY_FULL', {
+  explanation:
+    'The database of etcd has reached 80 % of its quota. At the quota the cluster accepts no writes. This is a warning.',
+  message: ({ host, sizeBytes = 0, quotaBytes }: EtcdSpace & { host: string }) =>
+    `etcd on ${host} uses ${Math.floor((100 * sizeBytes) / quotaBytes)} % of its quota of ${formatBytes(quotaBytes)}`,
+  fix: (space) => `Set ${higherQuota(space)}, and run \`fleet up\`. Find out which objects fill etcd.`,
+  example: { host: 'server1', sizeBytes: 1.8e9, quotaBytes: 2 * 1024 ** 3 },
 });
 
 export const nodeUnderPressure = declareError('NODE_PRESSURE', {

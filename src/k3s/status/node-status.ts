@@ -3,6 +3,7 @@ import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type NodeCertificates, nodeCertificates } from '../facts/certificates.ts';
+import { type EtcdMembers, etcdMembers } from '../facts/etcd-members.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
@@ -18,8 +19,7 @@ import { ownNodeOf } from '../node/queries.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
-import { movedMember } from '../preflight/facts/member-address.ts';
-import { movedEvidence } from '../preflight/moved-findings.ts';
+import { movedEvidence } from '../preflight/etcd-findings.ts';
 import type { Role } from '../rules/paths.ts';
 import type { FailedSnapshot } from '../snapshots/facts/failed-snapshot.ts';
 import { scheduleFailureOf } from '../snapshots/schedule-failure.ts';
@@ -69,7 +69,7 @@ export interface StatusFacts {
   /** For a server, and for an agent whose server is managed elsewhere. */
   readonly nodes: Fact<K3sNodes> | undefined;
   readonly snapshotFailure: Fact<FailedSnapshot | undefined> | undefined;
-  readonly moved: ReturnType<typeof movedMember> | undefined;
+  readonly members: Fact<EtcdMembers> | undefined;
   readonly server: Fact<ServerIdentity> | undefined;
   readonly policy: Fact<SelinuxPolicy>;
   readonly labels: Fact<readonly WrongLabel[]>;
@@ -86,7 +86,7 @@ export function statusFacts(loaded: LoadedCluster, host: Host, role: Role): Stat
     identity: nodeIdentity(node.settings.k3sServerLocation),
     nodes: role === 'server' ? k3sNodes : node.servers.length === 0 ? ownNodeOf(node) : undefined,
     snapshotFailure: scheduleFailureOf(node),
-    moved: role === 'server' ? movedMember(node.settings.k3sServerLocation) : undefined,
+    members: role === 'server' ? etcdMembers(node.settings.k3sServerLocation) : undefined,
     server: role === 'server' ? serverIdentity(node.settings) : undefined,
     policy: selinuxPolicy,
     labels: wrongLabels(node.settings),
@@ -121,10 +121,10 @@ export function nodeStatus(input: {
   const node = found && own !== undefined && 'nodes' in own ? withConfirmedVote(found) : found;
   const service = result.of(facts.service);
   const runs = service?.state === 'active';
-  const moved = result.of(facts.moved);
+  const moved = result.of(facts.members)?.movedFrom;
   const reason =
     moved !== undefined
-      ? `${movedEvidence(moved.from)} (run fleet check for the fix)`
+      ? movedEvidence(moved)
       : service === undefined || nodes === undefined || elsewhere !== undefined
         ? elsewhere
         : role === 'agent' && runs && own !== undefined && 'unavailable' in own

@@ -5,7 +5,6 @@ import { viewOf } from '../../engine/step.ts';
 import { type HelmChart, helmCharts } from '../charts/facts/helm-charts.ts';
 import type { SharedRecord } from '../facts/cluster-record.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
-import { type Condition, conditionsOf } from '../history/operation-table.ts';
 import { selinuxProblems } from '../host/selinux-problems.ts';
 import { firstNodeOf } from '../inventory/cluster.ts';
 import {
@@ -16,10 +15,12 @@ import {
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { HostQueries, QueryResult } from '../operation/query-hosts.ts';
-import { type ClusterIdentity, hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
+import { type ClusterIdentity, hostsThatAre } from '../planner/cluster-identity.ts';
+import { observedNodes, recoveryFacts } from '../recovery/observed-nodes.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
 import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
+import { type DataAdvice, dataAdvice } from './data-advice.ts';
 import { nodeUnderPressure, selinuxMismatch } from './error-codes.ts';
 import { type ExpiryProblem, kubeconfigExpiry, nodeExpiryProblems } from './expiry-problems.ts';
 import { clusterServices } from './facts/cluster-services.ts';
@@ -29,7 +30,7 @@ import { type NodeStatus, nodeStatus, type Side, type StatusFacts, statusFacts }
 import { quorumWarning } from './quorum-warning.ts';
 
 /** The state of a cluster at one moment. */
-export interface ObservedCluster {
+export interface ObservedCluster extends Partial<DataAdvice> {
   readonly apiAnswers: boolean;
   /** Without their drift. */
   readonly nodes: readonly NodeStatus[];
@@ -37,8 +38,6 @@ export interface ObservedCluster {
   readonly unmanagedNodes: readonly string[];
   /** Absent for a cluster that has no record, and whose API does not answer. */
   readonly record?: SharedRecord | undefined;
-  /** The rows of the operation table that apply. */
-  readonly conditions?: readonly Condition[];
   readonly failures: readonly FleetError[];
   /** One error for each server whose last scheduled snapshot failed. */
   readonly snapshotErrors?: readonly FleetError[];
@@ -114,21 +113,17 @@ export class ClusterObserver {
     this.queries.refresh();
     const results = await Promise.all(
       this.#targets.map(({ host, role, facts }) => {
-        const all = [...Object.values(facts), role === 'server' ? this.#vip : undefined];
+        const all = [
+          ...Object.values(facts),
+          ...recoveryFacts(nodeViewOf(this.loaded, host)),
+          role === 'server' ? this.#vip : undefined,
+        ];
         return this.queries.host(host.name, all, { followUp, timeoutMs });
       }),
     );
     const resultOf = new Map(results.map((result) => [result.host, result]));
-    const identity = identifyCluster(
-      new Map(
-        this.loaded
-          .cluster()
-          .servers.map(({ name }) => [
-            name,
-            resultOf.get(name)?.of(this.#targets.find(({ host }) => host.name === name)?.facts.server),
-          ]),
-      ),
-    );
+    const observed = observedNodes(this.loaded, resultOf);
+    const { identity } = observed;
     const elsewhere = hostsThatAre(identity, 'stale', 'separate');
     const ofCluster = results.filter(({ host }) => !elsewhere.includes(host));
     const found = ofCluster.map(listedNodes).find((nodes) => nodes !== undefined) ?? this.#ownNodes(resultOf);
@@ -151,7 +146,7 @@ export class ClusterObserver {
       nodes,
       unmanagedNodes: this.#isLimited ? [] : unmanagedNodes(found, nodes),
       record: identity.isKnown ? identity.shared : undefined,
-      conditions: conditionsOf(identity),
+      ...dataAdvice(observed, this.#isLimited),
       failures: results.flatMap((result) => result.failed ?? []),
       snapshotErrors: this.#targets.flatMap(({ host: { name }, facts: { snapshotFailure } }) => {
         const failed = resultOf.get(name)?.of(snapshotFailure);

@@ -55,7 +55,7 @@ export interface StatusReport extends Partial<Omit<ObservedServices, 'pods'>> {
   /** Nodes that are not in the inventory. */
   readonly strangers: readonly string[];
   readonly warnings: readonly Problem[];
-  /** Missing and stale data, expired certificates, and failed manifests, charts and scheduled snapshots. */
+  /** Missing and stale data, a lost quorum, a full etcd, expired certificates, and failed manifests, charts and scheduled snapshots. */
   readonly errors: readonly Problem[];
   readonly api: ApiAddress;
   readonly pods: readonly Omit<NotRunning, 'isStarting'>[] | undefined;
@@ -129,12 +129,13 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
   } = observed;
   const isStarting = ({ service }: NodeStatus): boolean => service === 'activating';
   const isApiStarting = !apiAnswers && observed.nodes.some((one) => one.role === 'server' && isStarting(one));
-  const { expiry = [] } = observed;
+  const { expiry = [], dataErrors = [], dataWarnings = [] } = observed;
   const isWarning = ({ name, operation }: Condition): boolean =>
     operation !== undefined || name === 'two clusters';
   const open = conditions.findLast(({ operation }) => operation);
   const errors = [
     ...conditions.flatMap((condition) => (isWarning(condition) ? [] : new FleetError(condition.problem))),
+    ...dataErrors.map((problem) => new FleetError(problem)),
     ...expiry.flatMap(({ problem, breaksNode }) => (breaksNode ? new FleetError(problem) : [])),
     ...snapshotErrors,
     ...(services === undefined ? [] : serviceErrors(services)),
@@ -153,7 +154,11 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
     strangers: observed.unmanagedNodes,
     warnings: [
       ...conditions.filter(isWarning).map(({ problem }) => problem),
-      ...(quorum === undefined ? [] : [quorum]),
+      ...dataWarnings,
+      // Its advice would compete with theirs.
+      ...(quorum === undefined
+        ? []
+        : [dataErrors.length > 0 || open ? { code: quorum.code, message: quorum.message } : quorum]),
       ...(observed.pressureWarnings ?? []),
       ...expiry.flatMap(({ problem, breaksNode }) => (breaksNode ? [] : problem)),
       ...selinuxWarnings,

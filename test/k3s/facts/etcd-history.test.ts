@@ -3,7 +3,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { Fact } from '../../../src/engine/fact.ts';
-import { etcdUse, etcdVoters } from '../../../src/k3s/facts/etcd-history.ts';
+import { etcdUse } from '../../../src/k3s/facts/etcd-history.ts';
+import { etcdVoters } from '../../../src/k3s/facts/etcd-members.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 
 function asked<Value>(fact: Fact<Value>): Value {

@@ -60,6 +60,7 @@ async function planned({
     service,
     data,
     domain,
+    etcd: undefined,
     hostName,
     nodes: seen,
     there: plainInstallation,

@@ -6,11 +6,12 @@ import type { Task } from '../../../src/engine/play.ts';
 import { allEntries } from '../../../src/engine/tasks/entries.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { OperationInputs } from '../../../src/k3s/inventory/operation-inputs.ts';
+import { moved, observedOf, planOf } from '../recovery/observed-of.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
 /** The playbooks that a command runs. All others are imported by these. */
 export const operationPlaybooks = [
-  ...['reboot', 'remove', 'repair', 'reset', 'restart', 'restore', 'restore-back'],
+  ...['reboot', 'recover', 'remove', 'repair', 'reset', 'restart', 'restore', 'restore-back'],
   ...['rollback', 'rollback-finish', 'rollback-install', 'rollback-start'],
   ...['rotate-ca', 'rotate-certs', 'rotate-encryption-keys', 'rotate-token'],
   ...['site', 'start', 'stop', 'system-upgrade', 'upgrade'],
@@ -28,6 +29,7 @@ export const sampleInputs: OperationInputs = {
   restore_stamp: '20261121-003000',
   restore_snapshot: 'nightly-s1-1763682000',
   restore_token: new Secret('the-token-of-the-snapshot'),
+  recovery_plan: planOf(observedOf([moved])),
   rollback_work: 'restore',
   rollback_begun: {},
   rollback_started: {},

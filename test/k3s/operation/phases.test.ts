@@ -39,7 +39,7 @@ test('the playbooks read only declared inputs, variables of the inventory, and t
     ...Object.keys(k3sVariables),
     ...found(all, /register: (\w+)/g),
     ...['inventory_hostname', 'groups', 'item', 'omit', 'ansible_check_mode', 'ansible_failed_result'],
-    ...['lookup', 'if', 'else', 'and', 'or', 'not', 'in', 'true', 'false'],
+    ...['lookup', 'if', 'else', 'and', 'or', 'not', 'in', 'is', 'defined', 'attribute', 'true', 'false'],
   ]);
   const names = new Set(found(expressions, /\b([a-z_]\w*)/g));
   expect(names).toContain('airgap_dir');

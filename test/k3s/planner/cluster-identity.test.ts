@@ -171,7 +171,9 @@ describe('random clusters', () => {
       const has = (generation: string) =>
         servers.some(({ fate, lineage }) => fate === 'well' && lineage[0] === generation);
       if (!has('b') || !has('x')) return undefined;
-      return activities.filter((one) => refusalOf(one, identity) === undefined).join() === 'read,stop,reset';
+      // `recover` asks for a side.
+      const others = activities.filter((one) => one !== 'recover');
+      return others.filter((one) => refusalOf(one, identity) === undefined).join() === 'read,stop,reset';
     });
     expect(broken).toEqual([]);
   });
@@ -284,7 +286,7 @@ describe('what a person has done by the manual of k3s', () => {
     test('lets only that server start, and calls no data stale yet', () => {
       const identity = withS3(reset);
       for (const activity of ['up', 'start', 'save', 'kubeconfig'] as const)
-        expect(admission(activity, identity).refusal?.fix).toContain('fleet start --limit s3');
+        expect(admission(activity, identity).refusal?.fix).toContain('fleet recover --from s3');
       expect(admission('start', identity, ['s3']).refusal).toBeUndefined();
       expect([hostsThatAre(identity, 'stale'), recordChanges(identity).size]).toEqual([[], 0]);
     });

@@ -13,8 +13,8 @@ test.each([
 });
 
 test.each([
-  [false, /call restoreSnapshot with s2 in the option gone\.$/],
-  [true, /call restoreSnapshot\.$/],
+  [false, /call recover with s2 in the option gone\.$/],
+  [true, /call recover\.$/],
 ])('the option gone is only for unreachable servers: reachable %s', (isReachable, fix) => {
   const problem = quorumLost({ running: ['s1'], missing: [{ host: 's2', isReachable }] });
   expect(wordedForLibrary(problem).fix).toMatch(fix);

@@ -31,6 +31,7 @@ interface Found {
   ca?: string;
   expired?: ObservedHost['expired'];
   expiredAuthority?: string;
+  isEtcdFull?: boolean;
   /** `undefined`: the cluster has no such node. */
   node?: Partial<ObservedNode> | undefined;
   wants?: string | undefined;
@@ -118,6 +119,7 @@ function described(situation: Situation): { desired: DesiredCluster; observed: O
       everVoted: found.everVoted,
       expired: found.expired,
       expiredAuthority: found.expiredAuthority,
+      isEtcdFull: found.isEtcdFull,
       runningVersion: running,
       lastVersion: installedRole === undefined ? undefined : (found.version ?? runs),
       caHash: data === 'none' ? undefined : (found.ca ?? 'a').repeat(64),
@@ -917,7 +919,7 @@ describe('a plan', () => {
     });
     expect(lost).toMatchObject({
       message: expect.stringContaining('s2 has no data, s3 does not answer'),
-      fix: expect.stringContaining('fleet snapshot restore'),
+      fix: expect.stringContaining('fleet recover --gone s3'),
     });
   });
 
@@ -925,6 +927,19 @@ describe('a plan', () => {
     const { desired, observed } = described({ servers: { s1: well }, agents: { a1: well } });
     const twins = { ...desired, agents: desired.agents.map((one) => ({ ...one, nodeName: 's1' })) };
     expect(shown(planCluster(twins, observed, easy))).toBe('NODE_NAME_TWICE');
+  });
+});
+
+describe('a full etcd', () => {
+  const full: Found = { ...busy, isEtcdFull: true };
+  const servers = { s1: full, s2: full, s3: full };
+  it.each<Example>([
+    ['its members restart together', { servers, agents: { a1: busy } }, ['restart s1 s2 s3', 'restart a1']],
+    ['one has the new quota already', { servers: { ...servers, s1: well } }, ['restart s1 s2 s3']],
+    ['not with a limit', { servers, policy: { limit: ['s1'] } }, 'ETCD_FULL'],
+    ['not with an upgrade', { servers, runs: v33, version: v34 }, 'ETCD_FULL'],
+  ])('%s', (_what, situation, outcome) => {
+    expect(shown(planned(situation))).toEqual(outcome);
   });
 });
 

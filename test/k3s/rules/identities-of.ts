@@ -29,7 +29,6 @@ export function recordedServer(
     ...disk,
     directories,
     isInstalled: true,
-    hasSystemd: true,
     hasGuard: true,
     database: 'etcd',
     isRecordedMountPresent: true,

@@ -34,6 +34,9 @@ const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[]
     /removed it from etcd/,
     true,
   ],
+  ['panic: tocommit(1155) is out of range [lastIndex(1080)]', /put back/, true],
+  ['failed to save bootstrap data: etcdserver: mvcc: database space exceeded', /NOSPACE/, false],
+  ['error getting node subnet: failed to find interface with specified node ip', /former address/, false],
   ['/var/lib/rancher/k3s/server/tls/server-ca.crt newer than datastore', /after a restore/, true],
   [
     'failed to validate server configuration: critical configuration value mismatch between servers',

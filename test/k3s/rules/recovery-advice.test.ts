@@ -13,9 +13,8 @@ const etcdOnFirst = "{{ '' if inventory_hostname == 's1' else '--disable-etcd' }
 it.each<[string, number, Record<string, string>, RegExp]>([
   [damaged, 1, {}, /^no other server.*fleet snapshot restore/],
   [damaged, 3, { extra_server_args: etcdOnFirst }, /^no other server/],
-  [damaged, 2, {}, /on s2 run `sudo k3s server --cluster-reset --server=`, and on s1 run `sudo touch/],
-  [damaged, 2, { extra_server_args: '--token hush' }, /--server=` with the flags in extra_server_args, and/],
-  [damaged, 3, { k3s_server_location: '/srv/k3s' }, /ready, on s1 run `sudo touch \/srv\/k3s\/server\/db/],
+  [damaged, 2, {}, /^`fleet recover` gives s1 a copy/],
+  ['panic: tocommit(1155) is out of range [lastIndex(1080)]', 3, {}, /^`fleet recover`/],
   [tombstone, 1, {}, /^add the other servers/],
   [tombstone, 2, {}, /lets it join again/],
   [`${manyFiles} newer than datastore`, 1, {}, /tls\/19\.crt; do sudo mv/],

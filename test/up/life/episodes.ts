@@ -1,12 +1,14 @@
 /** What happens in the life of a cluster. Each episode begins with a healthy cluster, and ends with one. */
+
 import { expect } from 'vitest';
 import { testedReleases } from '../../fleet/k3s-artifacts.ts';
+import { smallQuotaBytes } from './machines.ts';
 import type { Operator, Outcome } from './operator.ts';
 
 type Episode = (operator: Operator) => Promise<void>;
 
 /** About how many tasks of a command change something on each server. */
-const changesPerServer: Readonly<Record<string, number>> = { snapshot: 6, rollback: 11, up: 4 };
+const changesPerServer: Readonly<Record<string, number>> = { snapshot: 6, rollback: 11, recover: 4, up: 4 };
 
 /** Runs a command, and with this chance kills it. */
 function attempt(operator: Operator, command: string, chance = 0.7): Promise<Outcome> {
@@ -22,7 +24,7 @@ function someOf(operator: Operator, hosts: readonly string[]): readonly string[]
 
 async function fault(
   operator: Operator,
-  kind: 'boot' | 'powerOff' | 'loseDatabase',
+  kind: 'boot' | 'powerOff' | 'loseDatabase' | 'changeAddresses' | 'backUpDisk' | 'putDiskBack',
   hosts: readonly string[],
 ): Promise<void> {
   operator.story.push(`${kind}: ${hosts.join(', ')}`);
@@ -38,6 +40,7 @@ function anyCommand(operator: Operator): string {
   const commands = [
     'start',
     'restart',
+    'recover',
     'status',
     'snapshot save saved',
     'rotate token',
@@ -56,6 +59,14 @@ async function aftermath(operator: Operator, outcome: Outcome): Promise<void> {
   else if (drawn < 0.55) await fault(operator, 'powerOff', [operator.pick(machines.servers)]);
   await operator.write();
   await operator.recover(random() < 0.4 ? await operator.run(anyCommand(operator)) : outcome);
+}
+
+/** Asks fleet first, or runs the command at once, which may be killed. */
+async function recovery(operator: Operator, command = 'recover'): Promise<void> {
+  if (operator.random() < 0.4) return operator.recover(await operator.run(operator.pick(['status', 'up'])));
+  const outcome = await attempt(operator, command, 0.6);
+  await operator.write();
+  await (outcome.code === null ? aftermath(operator, outcome) : operator.recover(outcome));
 }
 
 export async function save(operator: Operator): Promise<void> {
@@ -115,7 +126,7 @@ export const episodes: Readonly<Record<string, Episode>> = {
 
   async 'lost database'(operator) {
     const { servers } = operator.machines;
-    const lost = operator.random() < 0.5 ? servers : [operator.pick(servers)];
+    const lost = operator.random() < 0.5 ? servers : someOf(operator, servers);
     await fault(operator, 'loseDatabase', lost);
     if (lost.length === servers.length) operator.ledger.lostLastCopy();
     await operator.write();
@@ -141,5 +152,41 @@ export const episodes: Readonly<Record<string, Episode>> = {
     if (operator.random() < 0.5) return aftermath(operator, await attempt(operator, 'reboot', 0.5));
     await fault(operator, 'boot', someOf(operator, operator.machines.hosts));
     await operator.recover(await operator.run('up'));
+  },
+};
+
+/** For several servers. */
+export const etcdEpisodes: Readonly<Record<string, Episode>> = {
+  /** The lost servers return later. */
+  async 'lost quorum'(operator) {
+    const survivor = operator.pick(operator.machines.servers);
+    const gone = operator.machines.servers.filter((one) => one !== survivor);
+    await fault(operator, 'powerOff', gone);
+    await recovery(operator, `recover ${gone.map((one) => `--gone ${one}`).join(' ')}`);
+  },
+
+  async 'new addresses'(operator) {
+    const { hosts, servers } = operator.machines;
+    await fault(operator, 'changeAddresses', operator.random() < 0.4 ? hosts : someOf(operator, servers));
+    await recovery(operator);
+  },
+
+  async 'old disk'(operator) {
+    const server = [operator.pick(operator.machines.servers)];
+    await fault(operator, 'backUpDisk', server);
+    if (operator.random() < 0.5) expect(await operator.run('rotate token')).toMatchObject({ code: 0 });
+    await operator.write();
+    await fault(operator, 'putDiskBack', server);
+    await recovery(operator);
+  },
+
+  async 'full etcd'(operator) {
+    await operator.machines.setQuota(smallQuotaBytes);
+    expect(await operator.run('up')).toMatchObject({ code: 0 });
+    await operator.machines.fillEtcd();
+    if (operator.random() < 0.5) await fault(operator, 'boot', [operator.pick(operator.machines.servers)]);
+    const outcome = await operator.run(operator.pick(['status', 'up', 'recover']));
+    expect(outcome.screen).toContain('NOSPACE');
+    await operator.recover(outcome);
   },
 };

@@ -3,14 +3,14 @@
 import { test } from 'vitest';
 import { variants } from '../../fleet/tiers.ts';
 import { randomOf, seedsOr } from '../random-moments.ts';
-import { episodes, save } from './episodes.ts';
+import { episodes, etcdEpisodes, save } from './episodes.ts';
 import { Machines } from './machines.ts';
 import { Operator } from './operator.ts';
 
 const episodesPerLife = 2;
 
-/** Restores of etcd and of SQLite, a rollback, a lost database, a rotation, and servers that return. */
-const usualSeeds = [7, 18, 5, ...variants(4, 13, 22)];
+/** Restores of etcd and of SQLite, a rollback, a lost database, a rotation, a lost quorum, and servers that return. */
+const usualSeeds = [7, 18, 42, ...variants(4, 5, 13, 26, 33)];
 
 test.concurrent.for(seedsOr(usualSeeds))(
   'FLEET_TEST_SEEDS=%i',
@@ -19,7 +19,7 @@ test.concurrent.for(seedsOr(usualSeeds))(
     const random = randomOf(seed);
     // Drawn first, so that a seed has the same episodes however long the commands take.
     const servers = random() < 0.3 ? 1 : 3;
-    const drawn = Object.entries(episodes)
+    const drawn = Object.entries(servers === 1 ? episodes : { ...episodes, ...etcdEpisodes })
       .map(([name, episode]) => ({ name, episode, order: random() }))
       .sort((a, b) => a.order - b.order)
       .slice(0, episodesPerLife);

@@ -1,14 +1,19 @@
 /** The machines of a cluster whose servers have their data on a disk of its own, and what can happen to them without fleet. */
 import { randomUUID } from 'node:crypto';
-import { k3sArtifacts, testedReleases } from '../../fleet/k3s-artifacts.ts';
+import { k3sArtifacts, realReleases, testedReleases } from '../../fleet/k3s-artifacts.ts';
 import type { NodesWanted } from '../../fleet/nodes.ts';
 import { serverFolder, withoutAddons } from '../follow-advice.ts';
 import { type Lab, on, startLab } from '../lab.ts';
 import type { Objects } from './ledger.ts';
 
 export const mountPoint = '/var/lib/rancher';
+/** Above the size of a cluster without workloads. */
+export const smallQuotaBytes = realReleases() === undefined ? 2_000_000 : 16_000_000;
 const badSettings = '/etc/rancher/k3s/config.yaml.d/99-bad.yaml';
-const k3sBootMs = 45_000;
+const serverConfig = `${withoutAddons}\nsecrets-encryption: true`;
+/** What a hypervisor would put back, apart from the files of the agent. */
+const diskFiles = `${serverFolder} /etc/rancher/k3s /etc/systemd/system/k3s.service.env`;
+const k3sBootMs = 15_000;
 const kubectl = 'k3s kubectl --request-timeout=5s';
 
 /** The objects in any text that names them. */
@@ -20,6 +25,7 @@ export class Machines implements AsyncDisposable {
   readonly off = new Set<string>();
   readonly servers: readonly string[];
   readonly hosts: readonly string[];
+  #vars: Readonly<Record<string, unknown>> = {};
 
   private constructor(readonly lab: Lab) {
     this.servers = lab.nodes.servers.map(({ name }) => name);
@@ -29,8 +35,7 @@ export class Machines implements AsyncDisposable {
   /** Without k3s. */
   static async start(desired: NodesWanted): Promise<Machines> {
     const { directory } = await k3sArtifacts([testedReleases.first, testedReleases.minor]);
-    const server_config_yaml = `${withoutAddons}\nsecrets-encryption: true`;
-    const vars = { airgap_dir: directory, token: null, server_config_yaml, ...desired.vars };
+    const vars = { airgap_dir: directory, token: null, server_config_yaml: serverConfig, ...desired.vars };
     const machines = new Machines(await startLab({ user: 'root', ...desired, vars }));
     const fstab = `/srv/disk ${mountPoint} none bind,nofail 0 0`;
     await machines.onEach(
@@ -73,6 +78,52 @@ export class Machines implements AsyncDisposable {
   async boot(hosts: readonly string[]): Promise<void> {
     await this.powerOff(hosts);
     await this.powerOn(hosts);
+  }
+
+  /** Earlier edits stay. */
+  async editInventory(vars: Readonly<Record<string, unknown>> = {}): Promise<void> {
+    this.#vars = { ...this.#vars, ...vars };
+    await this.lab.nodes.writeInventory(this.#vars);
+  }
+
+  async setQuota(bytes: number): Promise<void> {
+    await this.editInventory({
+      server_config_yaml: `${serverConfig}\netcd-arg: [quota-backend-bytes=${bytes}]`,
+    });
+  }
+
+  /** Writes through all servers, until each has refused or etcd has this size. */
+  async fillEtcd(bytes = Number.MAX_SAFE_INTEGER): Promise<void> {
+    await this.onEach(
+      this.servers,
+      `head -c 200000 /dev/urandom > /tmp/filling
+       while curl -s 127.0.0.1:2381/metrics | awk '/^etcd_mvcc_db_total_size_in_bytes/ { exit $2 >= ${bytes} }' &&
+         ${kubectl} create configmap filling-$(date +%s%N) --from-file /tmp/filling; do :; done`,
+    );
+  }
+
+  /** As from another DHCP server after a power cut. The inventory gets the new addresses. */
+  async changeAddresses(hosts: readonly string[]): Promise<void> {
+    const { nodes } = this.lab;
+    await this.powerOff(hosts);
+    for (const host of hosts) await nodes.changeAddress(nodes.node(host));
+    await this.powerOn(hosts);
+    await nodes.writeKnownHosts();
+    await this.editInventory();
+  }
+
+  async backUpDisk(servers: readonly string[]): Promise<void> {
+    await this.onEach(
+      servers,
+      `systemctl stop k3s; tar -cPSf /root/disk.tar ${diskFiles} && systemctl start k3s`,
+    );
+  }
+
+  async putDiskBack(servers: readonly string[]): Promise<void> {
+    await this.onEach(
+      servers,
+      `systemctl stop k3s; rm -r ${diskFiles} && tar -xPf /root/disk.tar && systemctl start --no-block k3s`,
+    );
   }
 
   /** Whether the next boots mount the disks of these servers. */

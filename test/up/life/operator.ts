@@ -18,15 +18,19 @@ export interface Outcome {
 
 /** `fleet reset` and `fleet remove` are left out: their advice is for those who give up a cluster or a machine. */
 const offer =
-  /\bfleet (up|start|status|rollback|rotate (?:token|ca|encryption-keys)|snapshot restore (?:--back|NAME|[\w.-]+-\d{10}(?:\.sqlite\.tar)?))\b/g;
+  /\bfleet (up|start|status|rollback|recover(?: --(?:gone|from) [\w-]+)*|rotate (?:token|ca|encryption-keys)|snapshot restore (?:--back|NAME|[\w.-]+-\d{10}(?:\.sqlite\.tar)?))\b/g;
 
-/** Far more than a way out needs: the operator chooses at random. */
-const maxTurns = 14;
+/** From a screen that is up to date, whichever of its offers the operator chooses. */
+const maxAdvisedCommands = 3;
+
+function goneIn(command: string): readonly string[] {
+  return [...command.matchAll(/--gone (\S+)/g)].map(([, host = '']) => host);
+}
 
 export class Operator {
   readonly ledger: Ledger;
   readonly story: string[] = [];
-  /** Servers that a restore has declared gone, and that have not joined again. */
+  /** Servers that a restore or a recovery has declared gone, and that have not joined again. */
   readonly leftBehind = new Set<string>();
   /** The `k3s_version` of the inventory. */
   version = testedReleases.first;
@@ -50,7 +54,7 @@ export class Operator {
   async setVersion(version: string): Promise<void> {
     this.story.push(`k3s_version: ${version}`);
     this.version = version;
-    await this.machines.lab.nodes.writeInventory({ k3s_version: version });
+    await this.machines.editInventory({ k3s_version: version });
   }
 
   /** The snapshots of users that the version of the inventory can restore, each with its server. */
@@ -71,6 +75,7 @@ export class Operator {
     this.story.push(`fleet ${command}: ${end}, ${Math.round((Date.now() - started) / 1000)} s${shown}`);
     await this.noteSnapshots(code !== null);
     this.#noteApproval(outcome);
+    if (command.startsWith('recover') && !code) for (const host of goneIn(command)) this.leftBehind.add(host);
     if (code === 0) await this.#verify(outcome);
     return outcome;
   }
@@ -101,35 +106,50 @@ export class Operator {
 
   /** Follows the screen until `fleet up` succeeds. Machines that are off return after the first command. */
   async recover(first: Outcome): Promise<void> {
+    const { off } = this.machines;
+    const advised: string[] = [];
     let last = first;
-    for (let turn = 0; last.command !== 'up' || last.code !== 0 || this.machines.off.size > 0; turn++) {
-      if (turn === maxTurns)
-        throw new Error(`the screen has not led to a healthy cluster in ${turn} commands`);
-      if (turn > 0 || last.code === 0) await this.machines.powerOn();
+    for (let turn = 0; last.command !== 'up' || last.code !== 0 || off.size > 0; turn++) {
+      const isUpToDate = last.code !== null && off.size === 0;
+      const isCheck = last.code === 0;
+      if (turn > 0 || isCheck) await this.machines.powerOn();
       last = await this.run(await this.#next(last));
       if (last.code !== 0) await this.write();
+      if (isUpToDate && !(isCheck && last.screen.includes('Nothing to change'))) advised.push(last.command);
+      if (advised.length > maxAdvisedCommands)
+        throw new Error(
+          `the screen has not led to a healthy cluster in ${maxAdvisedCommands} commands: ${advised}`,
+        );
     }
   }
 
   async #next({ command, code, screen }: Outcome): Promise<string> {
     if (code === 0) return 'up';
     if (code === null) return this.pick([command, command, 'status', 'up']);
-    for (const [, host = '', script = ''] of screen.matchAll(/\bon (\S+) run `(sudo [^`]+)`/g)) {
-      if (this.machines.off.has(host) || this.random() < 0.15) continue;
-      const { nodes } = this.machines.lab;
-      this.story.push(`on ${host}: ${script}: exit ${(await nodes.exec(nodes.node(host), script)).code}`);
-    }
-    const offered = [...new Set([...screen.matchAll(offer)].map(([, words = '']) => words))];
-    const others = offered.filter((words) => words !== command);
-    const chosen = this.pick(others.length > 0 ? others : ['up']);
-    return chosen.endsWith('NAME') ? chosen.replace('NAME', this.pick(this.snapshots)[0]) : chosen;
+    const { lab, off } = this.machines;
+    for (const [, host = '', script = ''] of screen.matchAll(/\bon (\S+) run `(sudo [^`]+)`/g))
+      if (!off.has(host))
+        this.story.push(
+          `on ${host}: ${script}: exit ${(await lab.nodes.exec(lab.nodes.node(host), script)).code}`,
+        );
+    const quota = /quota-backend-bytes=(\d+)\] in server_config_yaml/.exec(screen)?.[1];
+    if (quota !== undefined) await this.machines.setQuota(Number(quota));
+    // The heading of a run and the last change in a status name commands too.
+    const advice = screen.replaceAll(/^(?:fleet \w+: \d|Last change).*/gm, '');
+    const offered = [...new Set([...advice.matchAll(offer)].map(([, words = '']) => words))];
+    const others = offered.filter(
+      (words) => words !== command && goneIn(words).every((host) => off.has(host)),
+    );
+    return this.pick(others.length > 0 ? others : ['up'])
+      .replace(/NAME$/, () => this.pick(this.snapshots)[0])
+      .replace(/HOST$/, () => this.pick(this.#servers));
   }
 
   async #start(command: string, changes: number | undefined): Promise<Ended> {
     const { cli } = this.machines.lab;
     const approval = /^(?:status|snapshot save|kubeconfig)/.test(command)
       ? []
-      : /^(?:snapshot restore|rollback|rotate ca)/.test(command)
+      : /^(?:snapshot restore|rollback|recover|rotate ca)/.test(command)
         ? confirmed
         : ['--yes'];
     const args = [...command.split(' '), ...approval];
@@ -182,7 +202,7 @@ export class Operator {
       expect(Object.keys(await clusterNodes(lab.cli))).not.toContain(command.split(' ')[1]);
       return;
     }
-    if (command === 'up' && off.size === 0) this.leftBehind.clear();
+    if (/^(?:up|recover)/.test(command) && off.size === 0) this.leftBehind.clear();
     if (command === 'status') expect([...this.leftBehind].filter((one) => !off.has(one))).toEqual([]);
     const installed = await Promise.all(
       this.#servers.map(async (one) =>
@@ -199,7 +219,7 @@ export class Operator {
         installed.flat(),
       );
     }
-    if (!/^(?:up|rollback|kubeconfig|snapshot restore [^-])/.test(command)) return;
+    if (!/^(?:up|rollback|recover|kubeconfig|snapshot restore [^-])/.test(command)) return;
     const { text } = await askApi(await apiAccess(lab.cli.kubeconfig), '/api/v1/namespaces');
     this.ledger.observed(objectsIn(text));
     if (command !== 'up' && command !== 'rollback') return;

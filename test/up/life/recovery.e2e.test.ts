@@ -161,19 +161,17 @@ describe('three servers and an agent', () => {
     const old = ['server-1', 'server-3'];
     await machines.onEach(machines.servers, 'systemctl stop k3s');
     await on(machines.lab, 'server-2', resetByHand);
-    for (const command of ['start', 'up', 'status']) await fails(command, 'fleet start --limit server-2');
-    for (const server of old) operator.leftBehind.add(server);
-    await succeeds('start --limit server-2');
+    for (const command of ['start', 'up', 'status', 'recover'])
+      await fails(command, 'fleet recover --from server-2');
     expect(await machines.onEach(old, 'systemctl is-active k3s; true')).not.toContain('active');
-    await operator.write();
-    await operator.recover(await fails('up', 'server-1 and server-3 have stale data'));
+    await succeeds('recover --from server-2');
   });
 
   test('a server that was reset by mistake joins the others again', async () => {
     await on(machines.lab, 'server-1', `systemctl stop k3s && ${resetByHand}`);
     await operator.write();
-    await fails('up', 'stop k3s on server-1, rename the directory "server"');
-    await on(machines.lab, 'server-1', `mv ${serverFolder} ${serverFolder}.mistake`);
+    await fails('up', 'was a mistake: `fleet recover --from server-2`');
+    await succeeds('recover --from server-2');
     await succeeds('up');
   });
 

@@ -91,31 +91,8 @@ const factsByRing = oncePer((_addresses: readonly string[]) => new Map<string, F
 /** Resolvers wait 5 s for a DNS server before they ask the next, for each family of addresses. */
 export const lookupS = 12;
 
-function reachFact(targets: ReachTargets): Fact<Reached> {
-  const ways = [
-    ...targets.tcp.map(({ address, port }) => `tcp ${address} ${port}`),
-    ...targets.udp.map(({ address, port }) => `udp ${address} ${port}`),
-  ];
-  const { circle } = targets;
-  return {
-    key: `port:reach ${[...ways, ...targets.paths, ...targets.names, ...circle.addresses, ...circle.ports].join(',')}`,
-    volatile: true,
-    sh: sh`LC_ALL=C; export LC_ALL
-# musl has no modules for names, and its getent no option for them.
-if [ ${targets.names.length} -gt 0 ] && getent -s files passwd root >/dev/null 2>&1; then own='-s hosts:files\\ dns'; else own=; fi
-# /etc/hosts alone comes first: getent asks DNS for IPv6 before it looks there for IPv4, and a name server may be silent.
-for name in ${targets.names}; do
-  ( if ! command -v getent >/dev/null 2>&1; then echo "name $name unknown"
-    elif { [ -n "$own" ] && heard=$(getent -s hosts:files hosts "$name"); } ||
-      heard=$(eval "timeout ${scaled(lookupS)} getent $own hosts \\"\\$name\\"" 2>/dev/null); then
-      if printf '%s\\n' "$heard" | grep -Eqv '^(127\\.|::1[[:space:]])'; then echo "name $name open"
-      else echo "name $name loopback"; echo "heard $name \${heard%%[[:space:]]*}"; fi
-    elif [ -n "$own" ] && heard=$(timeout ${scaled(2)} getent ahostsv4 "$name" 2>/dev/null) && [ -n "$heard" ]; then
-      echo "name $name elsewhere"; echo "heard $name \${heard%% *}"
-    else echo "name $name refused"; fi ) &
-done
-if [ -x /usr/local/bin/k3s ]; then wait; echo installed; exit 0; fi
-if command -v bash >/dev/null 2>&1 && command -v timeout >/dev/null 2>&1; then bash=yes; else bash=; fi
+/** Defines `try PROTOCOL ADDRESS PORT`, which prints its arguments and a `Reach`. */
+const tryFunction = sh`if command -v bash >/dev/null 2>&1 && command -v timeout >/dev/null 2>&1; then bash=yes; else bash=; fi
 ended() {
   case $1:$2 in
     0:*) echo "$3" ;;
@@ -143,7 +120,47 @@ try() {
     said=$(timeout $((${scaled(3)} + lookup)) nc $z -w ${scaled(2)} "$2" "$3" 2>&1 </dev/null); end=$(ended $? "$said" open)
   else end=unknown; fi
   echo "$1 $2 $3 $end"
+}`;
+
+/** Only TCP connections, and also from a host that has k3s. */
+export function tcpReachOf(targets: readonly ReachTarget[]): Fact<Reached> {
+  const ways = targets.map(({ address, port }) => `tcp ${address} ${port}`);
+  return {
+    key: `port:reach-tcp ${ways.join(',')}`,
+    volatile: true,
+    sh: sh`LC_ALL=C; export LC_ALL
+${tryFunction}
+for way in ${ways}; do try $way & done
+wait`,
+    parse: ({ stdout }) => parseReached(stdout),
+  };
 }
+
+function reachFact(targets: ReachTargets): Fact<Reached> {
+  const ways = [
+    ...targets.tcp.map(({ address, port }) => `tcp ${address} ${port}`),
+    ...targets.udp.map(({ address, port }) => `udp ${address} ${port}`),
+  ];
+  const { circle } = targets;
+  return {
+    key: `port:reach ${[...ways, ...targets.paths, ...targets.names, ...circle.addresses, ...circle.ports].join(',')}`,
+    volatile: true,
+    sh: sh`LC_ALL=C; export LC_ALL
+# musl has no modules for names, and its getent no option for them.
+if [ ${targets.names.length} -gt 0 ] && getent -s files passwd root >/dev/null 2>&1; then own='-s hosts:files\\ dns'; else own=; fi
+# /etc/hosts alone comes first: getent asks DNS for IPv6 before it looks there for IPv4, and a name server may be silent.
+for name in ${targets.names}; do
+  ( if ! command -v getent >/dev/null 2>&1; then echo "name $name unknown"
+    elif { [ -n "$own" ] && heard=$(getent -s hosts:files hosts "$name"); } ||
+      heard=$(eval "timeout ${scaled(lookupS)} getent $own hosts \\"\\$name\\"" 2>/dev/null); then
+      if printf '%s\\n' "$heard" | grep -Eqv '^(127\\.|::1[[:space:]])'; then echo "name $name open"
+      else echo "name $name loopback"; echo "heard $name \${heard%%[[:space:]]*}"; fi
+    elif [ -n "$own" ] && heard=$(timeout ${scaled(2)} getent ahostsv4 "$name" 2>/dev/null) && [ -n "$heard" ]; then
+      echo "name $name elsewhere"; echo "heard $name \${heard%% *}"
+    else echo "name $name refused"; fi ) &
+done
+if [ -x /usr/local/bin/k3s ]; then wait; echo installed; exit 0; fi
+${tryFunction}
 serves() {
   if [ -n "$bash" ]; then
     said=$(timeout ${scaled(6)} bash -c 'exec 3<>"/dev/udp/$0/53" || exit 1

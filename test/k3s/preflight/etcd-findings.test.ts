@@ -2,10 +2,12 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { Secret } from '../../../src/core/secret.ts';
 import { raw } from '../../../src/core/shell.ts';
-import { movedMember } from '../../../src/k3s/preflight/facts/member-address.ts';
-import { movedServerCheck } from '../../../src/k3s/preflight/moved-findings.ts';
+import { movedMember } from '../../../src/k3s/facts/etcd-members.ts';
+import { etcdDataCheck, etcdSpaceCheck, movedServerCheck } from '../../../src/k3s/preflight/etcd-findings.ts';
 import { runIn } from '../../ansible/steps/here.ts';
+import { member, running } from '../rules/seen-of.ts';
 import { findingsOf } from './checked-host.ts';
 
 const record = (name: string, address: string): string =>
@@ -25,7 +27,9 @@ function askedOf(database: string, { name = 'server-3-b2eb37ab', files = [] as s
   return fact.parse(
     runIn(
       'dash',
-      raw(`ip() { echo "1: lo inet 127.0.0.1/8 scope"; echo "2: eth0 inet6 fd00::7/64 scope"; }\n${script}`),
+      raw(
+        `curl() { return 7; }; ip() { echo "1: lo inet 127.0.0.1/8 scope"; echo "2: eth0 inet6 fd00::7/64 scope"; }\n${script}`,
+      ),
     ),
   );
 }
@@ -42,6 +46,12 @@ describe('an etcd member', () => {
       undefined,
     ],
     ['that is another one', record('server-1', '10.0.0.2'), undefined],
+    [
+      'whose address another member has, without a byte between their records',
+      `${record('server-3', '10.0.0.4')}${record('server-1', '127.0.0.1')}`.replaceAll(/[^ -~]/g, ''),
+      { from: '10.0.0.4' },
+    ],
+    ['that was removed', `${record('server-3', '10.0.0.4')}0000004bremoved`, undefined],
     ['of an empty database', '', undefined],
   ])('%s', (_what, database, moved) => {
     expect(askedOf(database)).toEqual(moved);
@@ -52,29 +62,30 @@ describe('an etcd member', () => {
   });
 });
 
-describe('the way out', () => {
-  const fixes = async (serverCount: number, moved: number) => {
-    const servers = Array.from({ length: serverCount }, (_, index) => ({
-      name: `server-${index + 1}`,
-      vars: { ansible_host: `10.0.9.${index + 1}` },
-      answers: { moved: index < moved ? { from: `10.0.0.${index + 1}` } : undefined },
-    }));
-    return (await findingsOf(movedServerCheck, servers)).map(({ fix }) => fix);
-  };
+const full = { fault: 'full', quotaBytes: 1000, sizeBytes: 1100 };
+const quota = (bytes: number) => ({ server_config_yaml: `etcd-arg: [quota-backend-bytes=${bytes}]` });
 
-  it.each<[number, number, RegExp]>([
-    [3, 1, /on server-1 run `sudo touch \S+tombstone`, then run `fleet up`/],
-    [5, 2, /on server-1 run `sudo touch \S+tombstone`, then run `fleet up`/],
-    [3, 2, /^Without 2 of 3 servers etcd has no quorum.*10\.0\.0\.1 again/],
-    [2, 1, /^Without 1 of 2 servers etcd has no quorum/],
-    [
-      1,
-      1,
-      /10\.0\.0\.1 again.*k3s server --cluster-reset --server=.*timeout 120 k3s server --disable-network-policy/,
-    ],
-  ])('of %i servers with %i that moved works in that state', async (servers, moved, fix) => {
-    const all = await fixes(servers, moved);
-    expect(all).toHaveLength(moved);
-    expect(all[0]).toMatch(fix);
-  });
+it.each<[string, object, Record<string, unknown>, RegExp]>([
+  ['a healthy member', {}, {}, /^$/],
+  ['a new address', { moved: { from: '10.0.9.1' } }, {}, /^error .*10\.0\.9\.1.*`fleet recover`/],
+  ['forgotten writes', { etcd: { fault: 'behind' } }, {}, /^error its disk was put back.*`fleet recover`/],
+  [
+    'an old token',
+    { memberData: { ...member, token: new Secret('old') } },
+    {},
+    /^error its disk was put back/,
+  ],
+  ['an alarm', { etcd: full }, quota(1000), /^error .*NOSPACE.*quota-backend-bytes=2200/],
+  ['a quota that is still too low', { etcd: full }, quota(1100), /^error /],
+  ['a higher quota', { etcd: full }, quota(2200), /^warning .*NOSPACE.*fleet up will fix/],
+])('the finding for %s', async (_what, answers, vars, expected) => {
+  const healthy = { service: running, memberData: member, oldTokens: [{ token: new Secret('old') }] };
+  const hosts = [
+    { name: 's1', answers: { memberData: member, ...answers } },
+    { name: 's2', answers: healthy },
+  ];
+  const found = await findingsOf([movedServerCheck, etcdDataCheck, etcdSpaceCheck], hosts, vars);
+  expect(found.map(({ severity, evidence, fix }) => `${severity} ${evidence} ${fix}`).join()).toMatch(
+    expected,
+  );
 });

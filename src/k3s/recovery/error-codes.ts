@@ -1,0 +1,224 @@
+import { declareError } from '../../core/declare-error.ts';
+import { formatBytes, nameList } from '../../core/wording.ts';
+import { listed } from '../../core/words.ts';
+import { clusterDataLost, etcdFull, noServerReady, quorumLost } from '../planner/error-codes.ts';
+import { type EtcdSpace, higherQuota } from '../rules/etcd-quota.ts';
+import { type RecoverRequest, recoverCall, recoverCommand } from '../rules/recovery-advice.ts';
+import { goneHostReachable, serversUnreachable } from '../snapshots/error-codes.ts';
+
+type Names = readonly string[];
+
+/** The fix for the command line and for the library. */
+function advising<Details>(fix: (details: Details, recover: typeof recoverCommand) => string) {
+  return {
+    fix: (details: Details): string => fix(details, recoverCommand),
+    library: { fix: (details: Details): string => fix(details, recoverCall) },
+  };
+}
+
+function ifLost(gone: Names, command: string): string {
+  return `Bring ${listed(gone)} back, or correct the inventory. Only for machines that are off and lost for good: ${command}.`;
+}
+
+interface NeededRecovery {
+  readonly gone: Names;
+  readonly faults: readonly { readonly host: string; readonly reason: string }[];
+}
+
+function faultsText({ gone, faults }: NeededRecovery): string {
+  return [
+    ...gone.map((host) => `${host} does not answer`),
+    ...faults.map(({ host, reason }) => `${host}: ${reason}`),
+  ].join('; ');
+}
+
+const recoveryAdvice = advising(({ gone }: NeededRecovery, recover) =>
+  gone.length === 0
+    ? `Continue with the newest intact data: ${recover({})}. Pods keep running, and no data is deleted.`
+    : ifLost(gone, recover({ gone })),
+);
+
+export const resetNeeded = quorumLost.variant({
+  message: (needed: NeededRecovery) => `too few etcd members can run: ${faultsText(needed)}`,
+  ...recoveryAdvice,
+  example: { gone: ['server1', 'server2'], faults: [] },
+});
+
+export const rejoinNeeded = declareError('REJOIN_NEEDED', {
+  explanation:
+    'etcd can work, but some servers cannot take part with the data or the address that they have.',
+  message: (needed: NeededRecovery) => `servers must join etcd again: ${faultsText(needed)}`,
+  ...recoveryAdvice,
+  example: { gone: [], faults: [{ host: 'server2', reason: 'its address has changed' }] },
+});
+
+export const startNeeded = declareError('RECOVERY_NOT_NEEDED', {
+  explanation: 'Nodes are down, but their data shows no fault, so `fleet start` or `fleet up` is the cure.',
+  message: ({ hosts }: { hosts: Names }) => `k3s is stopped on ${nameList(hosts)}`,
+  fix: 'Run `fleet start`.',
+  example: { hosts: ['server1'] },
+});
+
+export const upNeeded = startNeeded.variant({
+  message: ({ hosts }: { hosts: Names }) =>
+    `k3s is not ready on ${nameList(hosts)}, and no data needs to be replaced`,
+  fix: 'Run `fleet up`, which installs or starts k3s, waits for it, and says why it fails.',
+  example: { hosts: ['node1'] },
+});
+
+export const removalNeeded = startNeeded.variant({
+  message: ({ hosts }: { hosts: Names }) =>
+    `the cluster has no embedded etcd, and needs no recovery to continue without ${nameList(hosts)}`,
+  fix: 'Run fleet remove with these hosts.',
+  example: { hosts: ['node1'] },
+});
+
+export const noQuorumYet = noServerReady.variant({
+  message: ({ servers }: { servers: Names }) =>
+    `${listed(servers)} run with their data, and no API server is ready`,
+  fix: 'Run `fleet up`, which waits for k3s, and says why it fails. The servers must reach each other on port 2380.',
+  example: { servers: ['server1', 'server2'] },
+});
+
+interface NoIntactData extends NeededRecovery {
+  /** A server whose data is older, but can be read. */
+  readonly older: string | undefined;
+}
+
+function restoreAdvice(
+  { gone, older }: NoIntactData,
+  restore: string,
+  recover: typeof recoverCommand,
+): string {
+  const fallback =
+    older === undefined
+      ? ''
+      : ` Or continue with the older data of ${older}: ${recover({ gone, from: older })}.`;
+  return `${gone.length === 0 ? `Choose a snapshot in fleet snapshot ls: ${restore}.` : ifLost(gone, restore)}${fallback}`;
+}
+
+export const noIntactData = clusterDataLost.variant({
+  message: (lost: NoIntactData) =>
+    `no reachable server has the present data of the cluster: ${faultsText(lost)}`,
+  fix: (lost) =>
+    restoreAdvice(
+      lost,
+      `\`fleet snapshot restore NAME${lost.gone.map((host) => ` --gone ${host}`).join('')}\``,
+      recoverCommand,
+    ),
+  library: { fix: (lost) => restoreAdvice(lost, 'call restoreSnapshot', recoverCall) },
+  example: { gone: [], faults: [{ host: 'server1', reason: 'its etcd data is damaged' }], older: undefined },
+});
+
+interface Candidates {
+  readonly gone: Names;
+  readonly candidates: readonly { readonly host: string; readonly revision: number | undefined }[];
+  /** Servers whose etcd the others do not know, as after a reset by hand. */
+  readonly apart: Names;
+}
+
+export const sourceUnknown = declareError('RECOVERY_SOURCE', {
+  explanation:
+    'fleet cannot tell which server has the newest data, or the chosen one cannot be the source of a recovery.',
+  message: ({ candidates, apart }: Candidates) =>
+    `fleet cannot tell which server has the newest data: ${
+      apart.length > 0
+        ? `the etcd of ${listed(apart)} is not that of the others, as after a reset`
+        : candidates
+            .map(({ host, revision }) =>
+              revision === undefined ? `etcd does not run on ${host}` : `${host} has revision ${revision}`,
+            )
+            .join(', ')
+    }`,
+  ...advising(({ gone }: Candidates, recover) => {
+    const command = `${recover({ gone, from: 'HOST' })}, with the server that was in use last`;
+    return gone.length === 0 ? `Name the source: ${command}.` : ifLost(gone, command);
+  }),
+  example: {
+    gone: [],
+    apart: [],
+    candidates: [
+      { host: 'server1', revision: 1472 },
+      { host: 'server2', revision: undefined },
+    ],
+  },
+});
+
+export const sourceUnusable = sourceUnknown.variant({
+  message: ({ host, reason }: { host: string; reason: string; gone: Names }) =>
+    `${host} cannot be the source: ${reason}`,
+  ...advising(({ gone }: { gone: Names }, recover) => `Let fleet choose: ${recover({ gone })}.`),
+  example: { host: 'server1', reason: 'its etcd data is damaged', gone: [] },
+});
+
+export const membersUnreachable = serversUnreachable.variant({
+  message: ({ servers, reason }: RecoverRequest & { servers: Names; reason: string }) =>
+    `${nameList(servers)} cannot be reached (${reason}), and may still run with newer data`,
+  ...advising(({ servers, gone = [], from }: RecoverRequest & { servers: Names }, recover) =>
+    ifLost(servers, recover({ gone: [...gone, ...servers], from })),
+  ),
+  example: { servers: ['server2'], reason: 'connection timed out' },
+});
+
+export const goneHostsAnswer = goneHostReachable.variant({
+  message: ({ hosts }: RecoverRequest & { hosts: Names }) =>
+    `fleet reaches ${listed(hosts)}, and a machine that answers is not gone`,
+  ...advising((request: RecoverRequest, recover) => `Include the machines that answer: ${recover(request)}.`),
+  example: { hosts: ['server2'], gone: ['server1'] },
+});
+
+const partitionFix =
+  'Repair the network or the login, or switch the machine off. If another machine has its address now, take the lost one out of the inventory, and run the same command.';
+
+export const goneMachineAnswers = goneHostReachable.variant({
+  message: ({ machine, witness, place }: { machine: string; witness: string; place: string }) =>
+    `${witness} still reaches ${machine} at ${place}, so it is not gone`,
+  fix: partitionFix,
+  example: { machine: 'server1', witness: 'node1', place: '192.0.2.11:2380' },
+});
+
+export const goneMembersVote = goneHostReachable.variant({
+  message: ({ gone }: { gone: Names }) =>
+    `etcd has a quorum, which it could not have without one of ${listed(gone)}`,
+  fix: 'Repair the network or the login, or switch the machines off.',
+  example: { gone: ['server1', 'server2'] },
+});
+
+export const quotaBlocksRecovery = etcdFull.variant({
+  message: (space: EtcdSpace) => etcdFull(space).message,
+  fix: (space) => `Set ${higherQuota(space)}, and run the same command again.`,
+  example: { quotaBytes: 2 * 1024 ** 3 },
+});
+
+export const lostAddressInSetting = declareError('ADDRESS_LOST', {
+  explanation:
+    'A setting of k3s in the inventory has the former address of a server, so k3s could not start after a recovery.',
+  message: ({ host, setting, address }: { host: string; setting: string; address: string }) =>
+    `${setting} of ${host} has ${address}, which no server has any more`,
+  fix: 'Correct or remove that setting in the inventory, and run the same command again.',
+  example: { host: 'server1', setting: 'node-ip', address: '192.0.2.11' },
+});
+
+export const noRoomForCopy = declareError('RECOVERY_NO_ROOM', {
+  explanation:
+    'A recovery resets a copy of the database, and ends with a snapshot. Its source has no room for them.',
+  message: ({
+    directory,
+    neededBytes,
+    freeBytes,
+  }: {
+    directory: string;
+    neededBytes: number;
+    freeBytes: number;
+  }) =>
+    `a copy of the database and a snapshot need ${formatBytes(neededBytes)} in ${directory}, which has ${formatBytes(freeBytes)} free`,
+  fix: 'Free space on that disk, but keep server/db. Then run the same command again.',
+  example: { directory: '/var/lib/rancher/k3s/server', neededBytes: 400e6, freeBytes: 90e6 },
+});
+
+export const agentsLeftOut = declareError('AGENTS_LEFT_OUT', {
+  explanation: 'A recovery does not wait for unreachable agents. This is a warning.',
+  message: ({ agents }: { agents: Names }) => `the recovery cannot reach ${nameList(agents)}`,
+  fix: 'Check the addresses in the inventory. When the agents are back, run `fleet up`.',
+  example: { agents: ['node1'] },
+});

@@ -1,0 +1,31 @@
+import { linesOf } from '../../../ansible/facts/answer-lines.ts';
+import { sh } from '../../../core/shell.ts';
+import type { Fact } from '../../../engine/fact.ts';
+import { asideFolder } from '../../facts/restore-state.ts';
+
+export interface CopyRoom {
+  /** For a copy of the etcd data, and a snapshot. */
+  readonly neededBytes: number;
+  readonly freeBytes: number;
+}
+
+/** `undefined` without a database and a write-ahead log, from which a reset would make an empty cluster. */
+export function copyRoom(dataFolder: string, stamp: string): Fact<CopyRoom | undefined> {
+  return {
+    key: `k3s:copy-room:${dataFolder}:${stamp}`,
+    volatile: true,
+    sh: sh`cd ${asideFolder(dataFolder, stamp)}/etcd/member 2> /dev/null || cd ${dataFolder}/server/db/etcd/member 2> /dev/null || exit 0
+[ -s snap/db ] && [ -n "$(ls -A wal)" ] || exit 0
+for part in . snap/db; do du -skL "$part" | awk '{ print "needed " $1 }'; done
+stat -f -c 'free %f %S' ${dataFolder}/server/.`,
+    parse: ({ stdout }) => {
+      const sizes = linesOf(stdout, 'needed').map(Number);
+      // Includes the blocks that are reserved for root.
+      const [blocks = Number.POSITIVE_INFINITY, blockBytes = 1] =
+        linesOf(stdout, 'free')[0]?.split(' ').map(Number) ?? [];
+      return sizes.length === 0
+        ? undefined
+        : { neededBytes: 1024 * sizes.reduce((sum, size) => sum + size), freeBytes: blocks * blockBytes };
+    },
+  };
+}

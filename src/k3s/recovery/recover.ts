@@ -1,0 +1,193 @@
+import { FleetError, usageError } from '../../core/errors.ts';
+import { listed } from '../../core/words.ts';
+import { installedBinary } from '../facts/binary.ts';
+import { firstNodeOf, requireServer } from '../inventory/cluster.ts';
+import type { OperationInputs } from '../inventory/operation-inputs.ts';
+import { addressOf, balancedEndpoint, loadBalancerOf, serverAt } from '../node/api-address.ts';
+import { prepareClusterRun } from '../operation/cluster-run.ts';
+import { note, type OperationContext, warn } from '../operation/context.ts';
+import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
+import type { PlaybookOptions } from '../operation/playbook-run.ts';
+import { confirmByNameAndApply, type RunOutcome, succeeded } from '../operation/run.ts';
+import { withChosenSide } from '../planner/cluster-identity.ts';
+import type { RecoverRequest } from '../rules/recovery-advice.ts';
+import type { DataPlan, RecoveryPlan } from '../rules/recovery-plan.ts';
+import { goneHostUnknown } from '../snapshots/error-codes.ts';
+import { keptState, withoutHosts } from '../snapshots/restore.ts';
+import { nextStamp } from '../snapshots/restore-target.ts';
+import { agentsLeftOut, membersUnreachable } from './error-codes.ts';
+import { editsText, type NeededEdits, neededEdits, withEdits } from './inventory-edits.ts';
+import { requireSilentFromHere, silentPorts } from './lost-machines.ts';
+import { neededSettings } from './needed-settings.ts';
+import { type Diagnosis, diagnose } from './observe.ts';
+
+export interface RecoverOptions extends PlaybookOptions, RecoverRequest {}
+
+export interface RecoverOutcome extends RunOutcome {
+  readonly edits: NeededEdits;
+  /** Set after a successful recovery. */
+  readonly recovered?: {
+    readonly source: string;
+    readonly snapshot: string | undefined;
+    readonly keptDatabases: readonly { readonly host: string; readonly path: string }[];
+    /** Hosts without k3s, which took no part. */
+    readonly skippedHosts: readonly string[];
+    /** `api_endpoint`, if it is no server's address and may still lead to a lost one. */
+    readonly loadBalancer: string | undefined;
+  };
+}
+
+/** Continues with the newest intact data on a server, and lets the other servers join it. Requires the name of the cluster. */
+export async function recoverCluster(
+  loaded: LoadedCluster,
+  options: RecoverOptions,
+  context: OperationContext,
+): Promise<RecoverOutcome> {
+  requireServer(loaded.cluster(), 'fleet recover');
+  refuseLimit(loaded, { operation: 'restore' });
+  const { gone = [] } = options;
+  const diagnosis = await diagnose(loaded, options, context);
+  const { cure, observed, results } = diagnosis;
+  if (cure.next === 'refuse') throw new FleetError(cure.problem);
+  const data = cure.next === 'recover' ? cure.plan : undefined;
+  requireKnown(loaded, diagnosis, data, options);
+  const away = observed.silent.flatMap(({ host }) => (gone.includes(host) ? [] : host));
+  if (away.length > 0) warn(context, agentsLeftOut({ agents: away }));
+
+  const skippedHosts = [...observed.servers, ...observed.agents].flatMap(({ host, isInstalled }) =>
+    isInstalled ? [] : host,
+  );
+  const remaining = withoutHosts(loaded, [...gone, ...away, ...skippedHosts]).cluster();
+  const source = remaining.servers.find(({ name }) => name === data?.source) ?? firstNodeOf(remaining);
+  const ofServers = [
+    ...observed.servers.flatMap(({ etcd }) => etcd.addresses),
+    ...remaining.servers.map(addressOf),
+  ];
+  const held = [...ofServers, ...remaining.agents.map(addressOf)];
+  const machines = data?.gone ?? observed.silent.filter(({ host }) => gone.includes(host));
+  const former = [
+    ...machines.flatMap(({ host, addresses }) => [host, ...addresses]),
+    ...(data?.formerAddresses ?? []),
+  ];
+  const edits = neededEdits(
+    loaded,
+    gone,
+    former.filter((one) => !ofServers.includes(one)),
+    source,
+  );
+  if (data === undefined) {
+    note(context, 'Nothing to recover: the servers are healthy.');
+    return { status: 'unchanged', errors: [], plan: [], edits };
+  }
+
+  const silent = silentPorts(loaded, data, held);
+  await requireSilentFromHere(
+    loaded,
+    silent,
+    new Map(gone.map((host) => [host, results.get(host)?.failed])),
+    context,
+  );
+  const overrides = {
+    // A recovery upgrades nothing, whatever the inventory says.
+    k3s_version: results.get(data.source)?.of(installedBinary)?.version?.text,
+    // Until `up` has installed k3s there.
+    api_endpoint:
+      data.resets && skippedHosts.includes(endpointServer(withEdits(loaded, edits, {})) ?? '')
+        ? addressOf(source)
+        : edits.setVariables.api_endpoint,
+  };
+  const edited = withoutHosts(withEdits(loaded, edits, overrides), [...away, ...skippedHosts]);
+  const nodes = edited.cluster().nodes.map((host) => nodeViewOf(edited, host));
+  const { health } = observed.servers.find(({ host }) => host === data.source) ?? {};
+  const plan: RecoveryPlan = {
+    ...data,
+    ...neededSettings(nodes, data, {
+      results,
+      lost: former.filter((one) => !held.includes(one)),
+      fullEtcd: health?.fault === 'full' ? health : undefined,
+    }),
+    stamp: data.stamp ?? nextStamp(undefined, new Date()),
+    generation: withChosenSide(observed.identity, data.source).shared.generation,
+    answering: observed.servers.flatMap(({ host, isReady }) => (isReady ? host : [])),
+    silent,
+    nodes: nodes.map(({ host }) => host),
+  };
+  const playbook = {
+    command: 'recover',
+    playbook: 'recover',
+    inputs: inputsOf(plan, diagnosis),
+    written: loaded.fleet,
+  };
+  const run = await prepareClusterRun(edited, playbook, options, context);
+  // Also now, because a later run cannot know the former addresses.
+  if (editsText(edits) !== '')
+    note(context, `After the recovery, the inventory needs these edits:\n${editsText(edits)}`);
+  const texts = { summary: 'fleet recover replaces the data of servers', question: questionOf(plan) };
+  const outcome = await confirmByNameAndApply({ ...run, mayBeDown: away }, texts, options, context);
+  if (options.dryRun || !succeeded(outcome)) return { ...outcome, edits };
+  const { keptDatabases, undoSnapshot: snapshot } = await keptState(edited, 'after-recovery', context);
+  const loadBalancer = former.length === 0 ? undefined : nodes.map(loadBalancerOf)[0];
+  return {
+    ...outcome,
+    edits,
+    recovered: { source: plan.source, snapshot, keptDatabases, skippedHosts, loadBalancer },
+  };
+}
+
+/** The server through which agents join, unless they use a load balancer. */
+function endpointServer(loaded: LoadedCluster): string | undefined {
+  const { settings, cluster, host } = nodeViewOf(loaded, firstNodeOf(loaded.cluster()));
+  const endpoint = balancedEndpoint(settings, cluster);
+  return endpoint === undefined ? host : serverAt(endpoint, cluster)?.name;
+}
+
+/** A lost server may have been taken out of the inventory already. It is then named by its Node. */
+function requireKnown(
+  loaded: LoadedCluster,
+  { observed }: Diagnosis,
+  plan: DataPlan | undefined,
+  { gone = [], from }: RecoverRequest,
+): void {
+  const needed = plan?.gone.map(({ host }) => host) ?? [];
+  const known = [
+    ...loaded.cluster().nodes.map(({ name }) => name),
+    ...needed,
+    ...observed.identity.shared.gone,
+  ];
+  const unknown = gone.find((host) => !known.includes(host));
+  if (unknown !== undefined) throw usageError(goneHostUnknown({ host: unknown }));
+  const servers = needed.filter((host) => !gone.includes(host));
+  if (servers.length > 0)
+    throw new FleetError(
+      membersUnreachable({ servers, reason: 'the inventory has no such server', gone, from }),
+    );
+}
+
+function inputsOf(plan: RecoveryPlan, { observed: { identity, servers } }: Diagnosis): OperationInputs {
+  const { rotation, restore } = identity.shared.operation;
+  // In an unfinished rotation, only its server knows the token that opens the data.
+  const holder = rotation?.of === 'token' && restore === undefined ? rotation.on : undefined;
+  return {
+    recovery_plan: plan,
+    restore_target: plan.source,
+    restore_stamp: plan.stamp,
+    restore_token: servers.find(({ host }) => host === holder)?.token,
+    replaces_data: true,
+  };
+}
+
+function questionOf({ resets, source, joining, gone }: RecoveryPlan): string {
+  const joins = joining.length === 0 ? '' : `, and lets ${listed(joining)} join again`;
+  const lost = listed(gone.map(({ host }) => host));
+  return [
+    resets
+      ? `This stops the servers, resets etcd to the data of ${source}${joins}.`
+      : `This continues with the data of ${source}${joins}.`,
+    'Pods keep running, and the present databases are kept aside.',
+    ...(gone.length === 0
+      ? []
+      : [
+          `${lost} must be off, and stay off: a machine that is only cut off from the network continues with its own data.`,
+        ]),
+  ].join(' ');
+}

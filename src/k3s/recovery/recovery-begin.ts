@@ -1,0 +1,171 @@
+import { listed } from '../../core/words.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
+import { ask, askControl, askEach } from '../../engine/fact.ts';
+import { change, type Plan, type Refuse, refuse, refuseWith } from '../../engine/step.ts';
+import type { RestoreRecord } from '../facts/cluster-record.ts';
+import { type K3sNodes, k3sNodes } from '../facts/nodes.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
+import { answeringServer } from '../node/cluster-nodes.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { askIdentities, recordOf, writeRecords } from '../node/record-writes.ts';
+import { stopAction } from '../node/start-stop-restart.ts';
+import {
+  type ClusterIdentity,
+  identifyCluster,
+  type ObservedIdentities,
+  withChosenSide,
+} from '../planner/cluster-identity.ts';
+import { recordChanges, withOperation } from '../planner/desired-records.ts';
+import { type Reached, tcpReachOf } from '../preflight/facts/reach.ts';
+import { unitName } from '../rules/paths.ts';
+import { memberFaults } from '../rules/recovery-advice.ts';
+import type { RecoveryPlan } from '../rules/recovery-plan.ts';
+import { newGeneration } from '../snapshots/restore-begin.ts';
+import { goneNodesDeleted } from '../snapshots/restore-end.ts';
+import { continuedFrom } from '../snapshots/restore-reset.ts';
+import { goneMachineAnswers, noIntactData, noRoomForCopy } from './error-codes.ts';
+import { type CopyRoom, copyRoom } from './facts/copy-room.ts';
+import { placeOf } from './lost-machines.ts';
+
+interface Observed {
+  readonly identities: ObservedIdentities;
+  readonly generation: string;
+  readonly room: CopyRoom | undefined;
+  readonly apis: ReadonlyMap<string, K3sNodes | undefined>;
+  readonly reached: ReadonlyMap<string, Reached | undefined>;
+}
+
+export const withoutRecovery: Refuse = refuse('no recovery was decided', 'Run fleet recover.');
+
+/** Its checks are part of the run, because a lost server may return while the user reads the plan. */
+export const k3sRecoveryBeginStep = nodeStep<Observed>({
+  name: 'k3s_recovery_begin',
+  nodeEffect: 'live',
+  module: { isReplaceable: true },
+  summary:
+    'No node reaches a lost machine, this server has its database and room for a copy, and the cluster record has the open recovery, until `k3s_restore_end`.',
+  does: 'begin the recovery',
+  look(node, host) {
+    const { stamp = '', silent = [], nodes = [], resets = false } = inputOf(host, 'recovery_plan') ?? {};
+    return {
+      identities: askIdentities(node),
+      generation: askControl(newGeneration),
+      room: ask(copyRoom(node.settings.k3sServerLocation, resets ? stamp : '')),
+      apis: askEach(resets ? node.servers : [], k3sNodes),
+      reached: askEach(silent.length === 0 ? [] : nodes, tcpReachOf(silent)),
+    };
+  },
+  plan(observed, node, host): Plan<Observed> {
+    const plan = inputOf(host, 'recovery_plan');
+    if (plan === undefined) return withoutRecovery;
+    const identity = withChosenSide(identifyCluster(observed.identities), host.name);
+    const open = identity.shared.operation.restore;
+    const { stamp, resets, gone, formerAddresses, intact, restartsAgents } = plan;
+    const isReset = open?.phase === 'restored' && open.stamp === stamp && open.on === host.name;
+    const refusal =
+      whyNotGone(plan, observed) ??
+      whyOutdated(plan, identity, observed) ??
+      (resets && !isReset ? whyNoCopy(plan, observed, node.settings.k3sServerLocation) : undefined);
+    if (refusal !== undefined) return refusal;
+    const restore: RestoreRecord = {
+      phase: resets ? (isReset ? 'restored' : 'begun') : 'started',
+      stamp,
+      snapshot: '',
+      on: host.name,
+      generation: resets ? (isReset ? open.generation : observed.generation) : identity.shared.generation,
+      recovery: { gone, formerAddresses, intact, restartsAgents },
+    };
+    const begun = withOperation(identity, { restore });
+    // Without a guard, a stale server that boots after its data was moved would create a cluster.
+    const unguarded = begun.servers.filter(
+      ({ standing, record }) => standing === 'stale' && record === undefined,
+    );
+    const changes = new Map([
+      // Also when it is resumed, so that the plan names the dangers of the later steps.
+      [host.name, recordOf(begun, host.name)] as const,
+      ...recordChanges(begun),
+      ...unguarded.map(({ host }) => [host, recordOf(begun, host)] as const),
+    ]);
+    const { actions, identities } = writeRecords(begun, host.name, changes);
+    // The records end the hold of an abandoned reset, whose member would tell the others that they were removed.
+    const stops = identity.servers
+      .filter(({ host, record }) => !resets && record?.server.isHeld && plan.joining.includes(host))
+      .map(({ host }) => ({ ...stopAction(unitName('server')), danger: 'none' as const, host }));
+    const [first, ...rest] = [...stops, ...actions];
+    if (first === undefined) return withoutRecovery;
+    return change(`${host.name} is the source: ${plan.reason}`, [first, ...rest], {
+      does: [
+        plan.joining.length === 0
+          ? 'begin the recovery'
+          : `begin the recovery (the databases of ${listed(plan.joining)} are kept aside)`,
+      ],
+      dangers: [
+        ...(resets ? [continuedFrom(plan)] : replacedData(plan)),
+        ...goneNodesDeleted(gone.map((one) => one.host)),
+      ],
+      imperative: true,
+      after: { identities },
+    });
+  },
+});
+
+function replacedData({ replaced, source, reason: why, mayBeNewer }: RecoveryPlan): readonly KnownDanger[] {
+  return replaced.map(({ host, reason }) => ({
+    kind: 'removes',
+    subject: dangerSubject('member-rejoin', host),
+    what: `give ${host} the data of ${source} (${why}), because ${reason}: ${mayBeNewer.includes(host) ? 'writes that only it has accepted are lost' : 'no write is lost'}`,
+    cluster: true,
+  }));
+}
+
+function whyNotGone({ silent }: RecoveryPlan, { reached }: Observed): Refuse | undefined {
+  for (const [witness, result] of reached)
+    for (const one of silent) {
+      const end = result?.ways?.get(`tcp ${one.address} ${one.port}`);
+      if (end === 'open' || (end === 'refused' && one.isListed))
+        return refuseWith(goneMachineAnswers({ ...one, witness, place: placeOf(one) }));
+    }
+  return undefined;
+}
+
+function whyOutdated(plan: RecoveryPlan, identity: ClusterIdentity, { apis }: Observed): Refuse | undefined {
+  const hasChanged = (host: string): boolean => {
+    const now = identity.servers.find((one) => one.host === host);
+    if (now === undefined) return true;
+    if (plan.resets)
+      return (
+        now.standing === 'current' &&
+        answeringServer(apis, [host]) !== undefined &&
+        !plan.answering.includes(host)
+      );
+    return plan.replaced.some((one) => one.host === host && one.member !== (now.member ?? one.member));
+  };
+  const changed =
+    identity.shared.generation === plan.generation
+      ? [...identity.observed.keys()].filter(hasChanged)
+      : [plan.source];
+  return changed.length === 0
+    ? undefined
+    : refuse(
+        `the state of ${listed(changed)} has changed since the recovery was decided`,
+        'Run the same command again, which decides anew.',
+      );
+}
+
+function whyNoCopy(
+  { source, gone }: RecoveryPlan,
+  { room }: Observed,
+  dataFolder: string,
+): Refuse | undefined {
+  if (room === undefined)
+    return refuseWith(
+      noIntactData({
+        gone: gone.map(({ host }) => host),
+        faults: [{ host: source, reason: memberFaults.damaged }],
+        older: undefined,
+      }),
+    );
+  return room.freeBytes < room.neededBytes
+    ? refuseWith(noRoomForCopy({ ...room, directory: `${dataFolder}/server` }))
+    : undefined;
+}

@@ -1,0 +1,26 @@
+import { componentFlags } from './component-settings.ts';
+import type { SettingSources } from './effective-setting.ts';
+
+/** @see https://etcd.io/docs/v3.6/op-guide/maintenance/#space-quota */
+export const defaultQuotaBytes = 2 * 1024 ** 3;
+
+/** As in etcd, 0 is the default and a negative value is no limit. */
+export function quotaOf(settings: SettingSources): number {
+  const written = Number(componentFlags('etcd-arg', settings).get('quota-backend-bytes'));
+  return written < 0 ? Number.POSITIVE_INFINITY : written || defaultQuotaBytes;
+}
+
+export interface EtcdSpace {
+  readonly quotaBytes: number;
+  readonly sizeBytes?: number | undefined;
+}
+
+/** A new quota must be above this. */
+export function exhaustedBytes({ quotaBytes, sizeBytes = 0 }: EtcdSpace): number {
+  return Math.max(quotaBytes, sizeBytes);
+}
+
+/** The setting that doubles the quota, for advice. */
+export function higherQuota(space: EtcdSpace): string {
+  return `etcd-arg: [quota-backend-bytes=${2 * exhaustedBytes(space)}] in server_config_yaml`;
+}

@@ -1,0 +1,61 @@
+import type { Problem } from '../../core/errors.ts';
+import { type Condition, type ConditionName, conditionsOf } from '../history/operation-table.ts';
+import { hostsThatAre } from '../planner/cluster-identity.ts';
+import { etcdFull } from '../planner/error-codes.ts';
+import { type Cure, findCure } from '../recovery/decide.ts';
+import type { ObservedNodes } from '../recovery/observed-nodes.ts';
+import { etcdNearlyFull } from './error-codes.ts';
+
+/** What is wrong with the data of a cluster, and the one command that helps. */
+export interface DataAdvice {
+  /** The rows of the operation table that apply. */
+  readonly conditions: readonly Condition[];
+  readonly dataErrors: readonly Problem[];
+  readonly dataWarnings: readonly Problem[];
+}
+
+const warnsFromShare = 0.8;
+
+/** Their own advice does not know the quorum, or the unreachable servers. */
+const curedByRecovery: readonly ConditionName[] = ['stale', 'missing'];
+
+/** @param isLimited some servers may not have been queried */
+export function dataAdvice(observed: ObservedNodes, isLimited: boolean): DataAdvice {
+  const conditions = conditionsOf(observed.identity);
+  const current = hostsThatAre(observed.identity, 'current');
+  const members = observed.servers.flatMap(({ host, health }) =>
+    health && current.includes(host) ? { ...health, host } : [],
+  );
+  const full = members.find(({ fault }) => fault === 'full');
+  const nearlyFull = members.find(
+    ({ sizeBytes = 0, quotaBytes }) => sizeBytes >= warnsFromShare * quotaBytes,
+  );
+  const hasCluster = observed.servers.some(({ isInstalled }) => isInstalled);
+  const hasOwnAdvice = conditions.some(
+    ({ name }) => !curedByRecovery.includes(name) && !name.startsWith('rotate'),
+  );
+  const cure = isLimited || !hasCluster || hasOwnAdvice ? undefined : adviceOf(findCure(observed), observed);
+  const isWarning = cure?.code === 'RECOVERY_NOT_NEEDED' || cure?.code === 'API_SILENT';
+  const errors = cure === undefined || isWarning ? [] : [cure];
+  const isReplaced = ({ name }: Condition): boolean => errors.length > 0 && curedByRecovery.includes(name);
+  return {
+    conditions: conditions.map((one) =>
+      isReplaced(one) ? { ...one, problem: { code: one.problem.code, message: one.problem.message } } : one,
+    ),
+    dataErrors: [...(full === undefined ? [] : [etcdFull(full)]), ...errors],
+    dataWarnings: [
+      ...(nearlyFull && !full ? [etcdNearlyFull(nearlyFull)] : []),
+      ...(isWarning ? [cure] : []),
+    ],
+  };
+}
+
+/** While the API works, the lines of the nodes say enough about those that are only down. */
+function adviceOf(cure: Cure, { nodes }: ObservedNodes): Problem | undefined {
+  if (cure.next === 'nothing') return undefined;
+  if (cure.next === 'recover')
+    return cure.plan.resets || cure.plan.joining.length > 0 || nodes === undefined ? cure.problem : undefined;
+  const { code } = cure.problem;
+  const isReported = code === 'ETCD_FULL' || code === 'ROTATION_UNDER_WAY';
+  return code === 'RECOVERY_SOURCE' || (nodes === undefined && !isReported) ? cure.problem : undefined;
+}

@@ -1,0 +1,215 @@
+/** Fixed stories of `fleet recover` and of a full etcd. On a real k3s a Service must answer after each. */
+import { readFile, writeFile } from 'node:fs/promises';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { loadCluster, recover } from '../../../src/index.ts';
+import { realReleases } from '../../fleet/k3s-artifacts.ts';
+import type { NodesWanted } from '../../fleet/nodes.ts';
+import { confirmed, serverFolder } from '../follow-advice.ts';
+import { clusterNodes, on } from '../lab.ts';
+import { randomOf } from '../random-moments.ts';
+import { deployWebService } from '../web-service.ts';
+import { Machines, smallQuotaBytes } from './machines.ts';
+import { Operator } from './operator.ts';
+
+const isReal = realReleases() !== undefined;
+const withoutTwo = 'recover --gone server-1 --gone server-2';
+let machines: Machines;
+let operator: Operator;
+
+async function ends(code: number, command: string, text = ''): Promise<string> {
+  const outcome = await operator.run(command);
+  expect([outcome.code, outcome.screen]).toEqual([code, expect.stringContaining(text)]);
+  return outcome.screen;
+}
+
+async function screenOf(command: string): Promise<string> {
+  const { stdout, stderr } = await machines.lab.cli.run(command.split(' '));
+  return stdout + stderr;
+}
+
+const untilStatusSays = (text: string) =>
+  expect.poll(() => screenOf('status'), { timeout: 120_000 }).toContain(text);
+const starts = (...hosts: string[]) => machines.onEach(hosts, 'systemctl show -p InvocationID k3s k3s-agent');
+const uidsOf = (objects: string) =>
+  on(machines.lab, 'server-3', `k3s kubectl get -n kube-system ${objects} -o jsonpath={..uid}`);
+
+/** Approves the plan, so the run stops at any danger that the plan has not named. */
+async function recoverWithPlan(gone: string[] = []) {
+  const { nodes, cli } = machines.lab;
+  const cluster = await loadCluster(nodes.inventoryPath, {
+    extraVars: { kubeconfig: cli.kubeconfig },
+  });
+  return recover(cluster, { gone, clusterName: 'k3s-ansible', confirm: () => true });
+}
+
+function useCluster(desired: NodesWanted): void {
+  beforeAll(async () => {
+    machines = await Machines.start(desired);
+    operator = new Operator(machines, randomOf(1));
+    if (desired.servers === 1) await machines.editInventory({ extra_server_args: '--cluster-init' });
+    await machines.setQuota(smallQuotaBytes);
+    await ends(0, 'up');
+    if (isReal) await deployWebService(machines.lab.nodes, 0);
+  });
+  beforeEach(async ({ onTestFailed }) => {
+    operator.story.length = 0;
+    onTestFailed(() => void process.stdout.write(`${operator.story.join('\n')}\n`));
+    await operator.write();
+  });
+  afterEach(async () => {
+    await operator.write();
+    expect(await screenOf('plan')).toContain('Nothing to change');
+    const request =
+      'curl -sf -m 3 --retry 40 --retry-all-errors --retry-delay 1 http://127.0.0.1:30080/index.html';
+    if (isReal) await machines.onEach(machines.hosts, request);
+  });
+  afterAll(() => machines?.lab.stop());
+}
+
+async function curesFullEtcd(): Promise<void> {
+  await machines.fillEtcd();
+  await machines.onEach(['server-1'], 'systemctl restart --no-block k3s');
+  await expect
+    .poll(
+      () =>
+        on(machines.lab, 'server-1', 'journalctl -u k3s -o cat | grep -c "database space exceeded"; true'),
+      { timeout: 60_000 },
+    )
+    .not.toBe('0');
+  await untilStatusSays('ETCD_FULL');
+  for (const command of ['check', 'plan'])
+    expect(await screenOf(command)).toMatch(/NOSPACE.*quota-backend-bytes=\d+/s);
+  await machines.setQuota(8 * smallQuotaBytes);
+  await ends(0, 'up');
+  expect(await ends(0, 'status')).not.toContain('quota');
+}
+
+describe('three servers and an agent', () => {
+  useCluster({ servers: 3, agents: 1 });
+
+  test('a higher quota cures a full etcd', curesFullEtcd);
+
+  test('a healthy cluster needs nothing, and a stopped node a start', async () => {
+    await ends(0, 'recover', 'Nothing to recover');
+    await machines.onEach(['server-2'], 'systemctl stop k3s');
+    await ends(1, 'recover', 'Run `fleet start`');
+    await ends(0, 'start');
+  });
+
+  test('a server that only the control node cannot reach is not gone', async () => {
+    const rule = `INPUT -s ${machines.lab.nodes.network.gateway} -j DROP`;
+    await on(machines.lab, 'server-2', `iptables -I ${rule}`);
+    await ends(1, 'recover', 'SERVERS_SILENT');
+    await ends(1, 'recover --gone server-2', 'server-1 still reaches server-2');
+    await on(machines.lab, 'server-2', `iptables -D ${rule}`);
+    await ends(64, 'recover --gone server-2', 'HOST_ALIVE');
+  });
+
+  test('a disk from before a token rotation gets the data and the token of the others', async () => {
+    await machines.backUpDisk(['server-1']);
+    await ends(0, 'rotate token');
+    await operator.write();
+    const state = async () => [await starts('server-2', 'server-3', 'agent-1'), await uidsOf('nodes')];
+    const before = await state();
+    await machines.putDiskBack(['server-1']);
+    expect(await ends(1, 'up', 'fleet recover')).not.toContain('rotate token');
+    await ends(1, 'status', 'server-1: its disk was put back');
+    expect(await recoverWithPlan()).toMatchObject({ changed: true, source: 'server-2' });
+    expect(await state()).toEqual(before);
+  });
+
+  test('one of three servers continues alone, also after a kill', async () => {
+    const { nodes, cli } = machines.lab;
+    await machines.editInventory({ api_endpoint: nodes.node('server-1').address });
+    const state = async () => [
+      await uidsOf('node/server-3 node/agent-1 secret/agent-1.node-password.k3s'),
+      await on(machines.lab, 'agent-1', 'pidof httpd; true'),
+    ];
+    const before = await state();
+    await machines.powerOff(['server-1', 'server-2']);
+    await untilStatusSays(`fleet ${withoutTwo}`);
+    const running = cli.start([...withoutTwo.split(' '), ...confirmed, '--output', 'json']);
+    await running.until(
+      (event) => event.kind === 'task-started' && event.task === 'Reset etcd to this member',
+    );
+    running.kill('SIGKILL');
+    await running.ended;
+    await ends(1, 'status', `Finish it: \`fleet ${withoutTwo}\``);
+    const result = await recoverWithPlan(['server-1', 'server-2']);
+    expect(result).toMatchObject({
+      source: 'server-3',
+      snapshot: expect.stringMatching(/^after-recovery-/),
+      removeHosts: ['server-1', 'server-2'],
+      setVariables: { api_endpoint: nodes.node('server-3').address },
+    });
+    await ends(
+      0,
+      withoutTwo,
+      `remove the host server-2\n  set api_endpoint: ${nodes.node('server-3').address}`,
+    );
+    expect(await state()).toEqual(before);
+    expect(Object.keys(await clusterNodes(cli))).toEqual(['agent-1', 'server-3']);
+    const links = `stat -c %h ${serverFolder}/db-before-restore-*/etcd/member/wal/* | sort -u`;
+    expect(await on(machines.lab, 'server-3', links)).toBe('1');
+    await machines.editInventory(result.setVariables);
+    await writeFile(
+      nodes.inventoryPath,
+      (await readFile(nodes.inventoryPath, 'utf8')).replaceAll(/ +server-[12]:\n.*\n/g, ''),
+    );
+  });
+
+  test('the lost servers return, and join again', async () => {
+    await machines.editInventory();
+    await machines.powerOn();
+    const before = await starts('server-3');
+    await ends(1, 'status', '`fleet recover`');
+    await ends(0, 'recover');
+    expect(await starts('server-3')).toEqual(before);
+  });
+
+  test('two servers get new addresses', async () => {
+    await machines.changeAddresses(['server-1', 'server-2']);
+    await ends(0, 'recover');
+  });
+
+  test('all nodes get new addresses', async () => {
+    const before = await uidsOf('nodes');
+    await machines.changeAddresses(machines.hosts);
+    await untilStatusSays('`fleet recover`');
+    const screen = await ends(0, 'recover', 'no server has a higher revision');
+    await machines.editInventory({ api_endpoint: /set api_endpoint: (\S+)/.exec(screen)?.[1] });
+    expect(await uidsOf('nodes')).toBe(before);
+  });
+
+  test('the old members boot after a reset by hand', async () => {
+    await machines.powerOff(['server-1', 'server-2']);
+    await on(
+      machines.lab,
+      'server-3',
+      'systemctl stop k3s; k3s server --cluster-reset --server= && systemctl start k3s',
+    );
+    await operator.write();
+    await machines.powerOn();
+    await ends(1, 'up', '`fleet recover`');
+    await ends(0, 'recover');
+  });
+});
+
+describe('a single server with etcd', () => {
+  useCluster({ servers: 1, agents: 1 });
+
+  test('status warns before etcd is full, and a higher quota cures it', async () => {
+    await machines.fillEtcd(0.8 * smallQuotaBytes);
+    await ends(0, 'status', 'ETCD_NEARLY_FULL');
+    await curesFullEtcd();
+  });
+
+  test('it takes a new address, after a reset that has failed', async () => {
+    await machines.changeAddresses(['server-1']);
+    const mistake = '/etc/rancher/k3s/config.yaml.d/mistake.yaml';
+    await on(machines.lab, 'server-1', `echo 'node-external-ip: bad' > ${mistake}`);
+    await ends(1, 'recover', 'Nothing is lost');
+    await on(machines.lab, 'server-1', `rm ${mistake}`);
+    await ends(0, 'recover');
+  });
+});
