@@ -16,7 +16,7 @@ less bc uuidgen xxd hexdump`.split(/\s+/);
 /** The files that may run such a program, because they do without it or report that it is missing. */
 const handled: Readonly<Record<string, string>> = {
   bash: 'reach api-vip find-filters test-copy',
-  curl: 'api-get binary download-source file-server-script',
+  curl: 'api-get binary download-source etcd-requests file-server-script',
   flock: 'lock-scripts',
   getent: 'reach requirements leftovers user-kubectl find-filters resolve-paths',
   gzip: 'helm-charts installed-charts save-sqlite restore-sqlite snapshot-content',

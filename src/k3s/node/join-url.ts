@@ -14,7 +14,7 @@ export function serverJoinUrl(node: K3sNodeView, host: HostView, through: string
     endpoint !== undefined && (serverAddresses(node).includes(endpoint) || endpoint === addressOf(host));
   // A load balancer or a DNS name may still lead to a lost server.
   const source = inputOf(host, 'recovery_plan')?.source;
-  if (source !== undefined) return serverUrl(node, source);
+  if (source !== undefined && source !== host.name) return serverUrl(node, source);
   return endpoint === undefined || isOneServer ? serverUrl(node, through) : endpointUrl(node);
 }
 

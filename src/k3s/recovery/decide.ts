@@ -247,8 +247,10 @@ function reset(
   stamp?: string,
 ): Cure {
   const others = at.servers.filter(({ host }) => host !== source.host);
-  const isOlder = ({ health }: Server): boolean =>
-    at.apart.length === 0 && (health?.revision ?? Number.POSITIVE_INFINITY) <= (source.health?.revision ?? 0);
+  const isOlder = ({ health, standing }: Server): boolean =>
+    at.apart.length === 0 &&
+    standing === source.standing &&
+    (health?.revision ?? Number.POSITIVE_INFINITY) <= (source.health?.revision ?? 0);
   const silentAgents = hostsOf(at.silent.filter(({ isServer }) => !isServer));
   const plan: DataPlan = {
     ...sharedPlan(at, others, others),
@@ -280,7 +282,7 @@ function rejoin(at: Situation, source: Server): Cure {
   const joining = servers.filter(
     (one) => replaced.includes(one) || (isOnItsWay(one) && !one.isReady && one !== source),
   );
-  const voting = replaced.filter(({ fault }) => fault === 'moved');
+  const voting = replaced.filter(({ fault, health }) => fault === 'moved' && health?.hasLeader);
   const down = [
     ...observed.servers.filter(({ isInstalled }) => !isInstalled),
     ...replaced.filter((one) => !voting.includes(one)),

@@ -21,18 +21,18 @@ export function neededEdits(
   loaded: LoadedCluster,
   gone: readonly string[],
   lost: readonly string[],
-  source: Host,
+  successor: Host,
 ): NeededEdits {
   const removeHosts = loaded.cluster().nodes.flatMap(({ name }) => (gone.includes(name) ? name : []));
-  const after = loaded.edited({ removedHosts: removeHosts }).fleet.hosts.get(source.name) ?? source;
+  const after = loaded.edited({ removedHosts: removeHosts }).fleet.hosts.get(successor.name) ?? successor;
   const replacements = {
-    api_endpoint: (): string => addressOf(source),
+    api_endpoint: (): string => addressOf(successor),
     kubeconfig_server: (url: string): string =>
-      url.replace(/(?<=\/\/)(?:\[.*\]|[^:/]+)/, urlHost(addressOf(source))),
+      url.replace(/(?<=\/\/)(?:\[.*\]|[^:/]+)/, urlHost(addressOf(successor))),
   };
   const variables = Object.entries(replacements).flatMap(([name, replace]) => {
     // A template may follow the first server, or fail without a removed host.
-    const [before, value] = [source, after].map(({ vars }) => ifReadable(() => vars.get(name)));
+    const [before, value] = [successor, after].map(({ vars }) => ifReadable(() => vars.get(name)));
     const isLost = typeof value !== 'string' || lost.some((address) => mentions(value, address));
     return typeof before === 'string' && isLost ? [[name, replace(before)] as const] : [];
   });

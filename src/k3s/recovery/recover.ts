@@ -58,7 +58,7 @@ export async function recoverCluster(
     isInstalled ? [] : host,
   );
   const remaining = withoutHosts(loaded, [...gone, ...away, ...skippedHosts]).cluster();
-  const source = remaining.servers.find(({ name }) => name === data?.source) ?? firstNodeOf(remaining);
+  const first = firstNodeOf(remaining);
   const ofServers = [
     ...observed.servers.flatMap(({ etcd }) => etcd.addresses),
     ...remaining.servers.map(addressOf),
@@ -73,7 +73,7 @@ export async function recoverCluster(
     loaded,
     gone,
     former.filter((one) => !ofServers.includes(one)),
-    source,
+    first,
   );
   if (data === undefined) {
     note(context, 'Nothing to recover: the servers are healthy.');
@@ -93,7 +93,7 @@ export async function recoverCluster(
     // Until `up` has installed k3s there.
     api_endpoint:
       data.resets && skippedHosts.includes(endpointServer(withEdits(loaded, edits, {})) ?? '')
-        ? addressOf(source)
+        ? addressOf(first)
         : edits.setVariables.api_endpoint,
   };
   const edited = withoutHosts(withEdits(loaded, edits, overrides), [...away, ...skippedHosts]);

@@ -2,17 +2,24 @@ import { componentFlags } from './component-settings.ts';
 import type { SettingSources } from './effective-setting.ts';
 
 /** @see https://etcd.io/docs/v3.6/op-guide/maintenance/#space-quota */
-export const defaultQuotaBytes = 2 * 1024 ** 3;
+const defaultQuotaBytes = 2 * 1024 ** 3;
 
 /** As in etcd, 0 is the default and a negative value is no limit. */
-export function quotaOf(settings: SettingSources): number {
-  const written = Number(componentFlags('etcd-arg', settings).get('quota-backend-bytes'));
+export function effectiveQuota(written = 0): number {
   return written < 0 ? Number.POSITIVE_INFINITY : written || defaultQuotaBytes;
+}
+
+export function quotaOf(settings: SettingSources): number {
+  return effectiveQuota(Number(componentFlags('etcd-arg', settings).get('quota-backend-bytes')));
 }
 
 export interface EtcdSpace {
   readonly quotaBytes: number;
   readonly sizeBytes?: number | undefined;
+}
+
+export function isNearlyFull({ quotaBytes, sizeBytes = 0 }: EtcdSpace): boolean {
+  return sizeBytes >= 0.8 * quotaBytes;
 }
 
 /** A new quota must be above this. */

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
+import { scaled } from '../../core/timeout-factor.ts';
 import { listed } from '../../core/words.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
@@ -81,7 +82,10 @@ interface Observed {
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
 }
 
-const resetDeadlineMs = 900_000;
+/** With some wrong settings k3s waits for ever, and only its log says why. It would exit with 0 after SIGTERM. */
+const resetLimitS = 900;
+/** Includes the copy of the database. */
+const resetDeadlineMs = 2 * resetLimitS * 1000;
 
 export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
   name: 'k3s_restore_reset',
@@ -201,8 +205,8 @@ function resetScript(
       : snapshotPath(args.snapshot, args.stored === true, snapshotFolderOf(node));
   const otherwise =
     path === undefined
-      ? 'correct the cause and run the same command again, add --from with another server, restore a snapshot'
-      : 'restore another snapshot';
+      ? 'correct the cause and run the same command again, name another source with --from, or restore a snapshot'
+      : 'restore another snapshot, or go back with: fleet snapshot restore --back';
   const words = [
     ...(observed.there.args ?? ['server']),
     // This server will be the first member, so it must not join another one, whichever setting or variable names it.
@@ -220,7 +224,7 @@ log=/run/fleet/k3s-restore.log; mkdir -p /run/fleet
 ${before}
 (
   if [ -r ${observed.there.envPath} ]; then set -a; . ${observed.there.envPath}; set +a; fi
-  exec ${binaryPath} ${words}
+  exec timeout -s KILL ${scaled(resetLimitS)} ${binaryPath} ${words}
 ) > "$log" 2>&1; code=$?
 ${after}
 # k3s renames the directory in which it has just put the name of the new member.
@@ -229,7 +233,7 @@ for renamed in ${folder}/server/db/etcd-old-*; do
 done
 if [ "$code" != 0 ]; then
   tail -n 8 "$log" >&2; rm -f "$log"
-  echo ${`Nothing is lost: ${otherwise}, or go back with: fleet snapshot restore --back`} >&2
+  echo ${`Nothing is lost: ${otherwise}`} >&2
   exit "$code"
 fi
 rm -f "$log"; sync

@@ -4,6 +4,7 @@ import { hostsThatAre } from '../planner/cluster-identity.ts';
 import { etcdFull } from '../planner/error-codes.ts';
 import { type Cure, findCure } from '../recovery/decide.ts';
 import type { ObservedNodes } from '../recovery/observed-nodes.ts';
+import { isNearlyFull } from '../rules/etcd-quota.ts';
 import { etcdNearlyFull } from './error-codes.ts';
 
 /** What is wrong with the data of a cluster, and the one command that helps. */
@@ -13,8 +14,6 @@ export interface DataAdvice {
   readonly dataErrors: readonly Problem[];
   readonly dataWarnings: readonly Problem[];
 }
-
-const warnsFromShare = 0.8;
 
 /** Their own advice does not know the quorum, or the unreachable servers. */
 const curedByRecovery: readonly ConditionName[] = ['stale', 'missing'];
@@ -27,9 +26,7 @@ export function dataAdvice(observed: ObservedNodes, isLimited: boolean): DataAdv
     health && current.includes(host) ? { ...health, host } : [],
   );
   const full = members.find(({ fault }) => fault === 'full');
-  const nearlyFull = members.find(
-    ({ sizeBytes = 0, quotaBytes }) => sizeBytes >= warnsFromShare * quotaBytes,
-  );
+  const nearlyFull = members.find(isNearlyFull);
   const hasCluster = observed.servers.some(({ isInstalled }) => isInstalled);
   const hasOwnAdvice = conditions.some(
     ({ name }) => !curedByRecovery.includes(name) && !name.startsWith('rotate'),

@@ -111,6 +111,7 @@ it('waits for a server that may still fail, and not for a stopped one', () => {
 it('names the servers whose writes may be lost', () => {
   const servers = [moved, { ...moved, revision: 101 }, { ...moved, revision: 99 }, away];
   expect(planOf(observedOf(servers), 's1').mayBeNewer).toEqual(['s4', 's2']);
+  expect(planOf(observedOf([{ ...alone, ...moved }, { revision: 1 }])).mayBeNewer).toEqual(['s2']);
 });
 
 describe('after an interruption', () => {

@@ -54,7 +54,7 @@ describe('k3s_recovery_begin', () => {
 });
 
 it('k3s_recovery_members removes voters last, and deletes only the Nodes of lost machines', async () => {
-  const observed = observedOf([ready, ready, moved, missing, away]);
+  const observed = observedOf([ready, ready, { hasMoved: true }, moved, away]);
   const plan = planOf(observed);
   const host = (await nodesOf({ servers: plan.nodes, inputs: { recovery_plan: plan } }))('s1');
   const nodes = ['s1', 's3', 's4', 'fifth'].map((name) => ({ ...serverNode(name), addresses: ['10.0.0.5'] }));

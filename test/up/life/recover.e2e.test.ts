@@ -2,7 +2,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { loadCluster, recover } from '../../../src/index.ts';
-import { realReleases } from '../../fleet/k3s-artifacts.ts';
+import { realReleases, testedReleases } from '../../fleet/k3s-artifacts.ts';
 import type { NodesWanted } from '../../fleet/nodes.ts';
 import { confirmed, serverFolder } from '../follow-advice.ts';
 import { clusterNodes, on } from '../lab.ts';
@@ -46,7 +46,6 @@ function useCluster(desired: NodesWanted): void {
   beforeAll(async () => {
     machines = await Machines.start(desired);
     operator = new Operator(machines, randomOf(1));
-    if (desired.servers === 1) await machines.editInventory({ extra_server_args: '--cluster-init' });
     await machines.setQuota(smallQuotaBytes);
     await ends(0, 'up');
     if (isReal) await deployWebService(machines.lab.nodes, 0);
@@ -190,13 +189,39 @@ describe('three servers and an agent', () => {
     );
     await operator.write();
     await machines.powerOn();
-    await ends(1, 'up', '`fleet recover`');
+    await ends(1, 'status', '`fleet recover`');
     await ends(0, 'recover');
   });
 });
 
+describe.skipIf(isReal)('a recovery that is killed again and again', () => {
+  useCluster({ servers: 3, agents: 1 });
+
+  /** Each run repeats up to three changes, so the kills come later and later. */
+  async function completes(): Promise<void> {
+    const before = await operator.run('recover', 1);
+    let last = before;
+    for (let turn = 3; last.code === null; turn++) {
+      await operator.write();
+      last = await operator.run('recover', 1 + Math.floor(turn / 3));
+    }
+    expect([before.code, last.code]).toEqual([null, 0]);
+  }
+
+  test('resets etcd', async () => {
+    await machines.changeAddresses(machines.hosts);
+    await completes();
+  });
+
+  test('lets stale servers join', async () => {
+    await machines.onEach(machines.servers, 'systemctl stop k3s');
+    await on(machines.lab, 'server-3', 'k3s server --cluster-reset --server= && systemctl start k3s');
+    await completes();
+  });
+});
+
 describe('a single server with etcd', () => {
-  useCluster({ servers: 1, agents: 1 });
+  useCluster({ servers: 1, agents: 1, vars: { extra_server_args: '--cluster-init' } });
 
   test('status warns before etcd is full, and a higher quota cures it', async () => {
     await machines.fillEtcd(0.8 * smallQuotaBytes);
@@ -206,10 +231,62 @@ describe('a single server with etcd', () => {
 
   test('it takes a new address, after a reset that has failed', async () => {
     await machines.changeAddresses(['server-1']);
-    const mistake = '/etc/rancher/k3s/config.yaml.d/mistake.yaml';
-    await on(machines.lab, 'server-1', `echo 'node-external-ip: bad' > ${mistake}`);
-    await ends(1, 'recover', 'Nothing is lost');
-    await on(machines.lab, 'server-1', `rm ${mistake}`);
+    await machines.whileBroken('server-1', () => ends(1, 'recover', 'Nothing is lost'));
     await ends(0, 'recover');
+  });
+});
+
+describe('a single server with SQLite', () => {
+  useCluster({ servers: 1, agents: 1 });
+
+  test('up is the cure for its new address', async () => {
+    await machines.changeAddresses(machines.hosts);
+    await ends(1, 'recover', 'Run `fleet up`');
+    await ends(0, 'up');
+  });
+});
+
+describe.skipIf(isReal)('two servers with a virtual address', () => {
+  useCluster({ servers: 2, agents: 0, keepalived: true });
+
+  test('the address follows the survivor', async () => {
+    const { nodes } = machines.lab;
+    const api_vip = nodes.node('server-1').address.replace(/\d+$/, '250');
+    await machines.editInventory({ api_vip });
+    await ends(0, 'up');
+    await machines.powerOff(['server-1']);
+    await writeFile(
+      nodes.inventoryPath,
+      (await readFile(nodes.inventoryPath, 'utf8')).replace(/ +server-1:\n.*\n/, ''),
+    );
+    await ends(1, 'recover', 'fleet recover --gone server-1');
+    await ends(0, 'recover --gone server-1');
+    expect(await on(machines.lab, 'server-2', 'ip -o address')).toContain(api_vip);
+  });
+});
+
+describe.skipIf(isReal)('two servers and an agent with firewalls', () => {
+  useCluster({ servers: 2, agents: 1, family: 'ubuntu', vars: { manage_firewall: true } });
+
+  test('the rules follow new addresses, and an upgrade in the inventory waits', async () => {
+    await machines.onEach(machines.hosts, 'ufw allow ssh && ufw --force enable && systemctl enable ufw');
+    await ends(0, 'up');
+    await machines.changeAddresses(machines.hosts);
+    await machines.editInventory({ k3s_version: testedReleases.minor });
+    await ends(0, 'recover');
+    await machines.editInventory({ k3s_version: testedReleases.first });
+    expect(await on(machines.lab, 'server-1', 'ufw status')).toContain(
+      machines.lab.nodes.node('server-2').address,
+    );
+  });
+
+  test('a server that has missed an upgrade gets the version of the others', async () => {
+    await machines.powerOff(['server-2']);
+    await ends(0, 'recover --gone server-2');
+    await operator.setVersion(testedReleases.minor);
+    await ends(0, 'up --tolerate-down');
+    await machines.powerOn();
+    await ends(0, 'recover');
+    expect(await on(machines.lab, 'server-2', 'k3s --version')).toContain(testedReleases.minor);
   });
 });
