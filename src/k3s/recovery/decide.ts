@@ -71,7 +71,7 @@ function goneMachines(
   const all = [
     ...silent.filter(({ host, isServer }) => isServer || declared.includes(host)),
     ...unlisted.filter((machine) => declared.includes(machine.host) || isDown(machine)),
-    // The reset has removed the members that gave their Node names.
+    // After a reset, only the record still knows their Node names.
     ...(open?.recovery?.gone.filter(({ host }) => !reachable.includes(host)) ?? []),
   ];
   return [...new Map(all.map(({ host, node, addresses }) => [host, { host, node, addresses }])).values()];
@@ -92,18 +92,21 @@ function withoutEtcd(at: Situation): Cure {
   return isAway ? withoutIntactData(at) : otherCommand(at);
 }
 
-/** A recovery that has not started k3s continues, unless a server that it had left out is back. */
+/**
+ * A recovery that has not started k3s continues, unless a server that it had left out is back. One that has started, and then lost all
+ * its data, begins again with a database that it had moved aside.
+ */
 function resumedReset(at: Situation): Cure | undefined {
   const { open, servers, from, working } = at;
   if (open?.recovery === undefined) return undefined;
   const { intact, gone } = open.recovery;
+  const hasStarted = open.phase === 'started';
   const sources = intact.flatMap((host) =>
-    servers.filter((one) => one.host === host && (one.isEmptied || one.database === 'etcd')),
+    servers.filter((one) => one.host === host && (one.isEmptied || (one.database === 'etcd' && !hasStarted))),
   );
-  if (open.phase === 'started' ? at.intact.length > 0 : working !== undefined && from !== open.on)
-    return undefined;
+  if (hasStarted ? at.intact.length > 0 : working !== undefined && from !== open.on) return undefined;
   const returned = at.servers.filter(
-    ({ host, database }) => database === 'etcd' && hostsOf(gone).includes(host) && open.phase !== 'started',
+    ({ host, database }) => database === 'etcd' && hostsOf(gone).includes(host) && !hasStarted,
   );
   if (returned.length > 0 && working !== undefined) return undefined;
   if (returned.length > 0 && from === undefined)
@@ -114,9 +117,9 @@ function resumedReset(at: Situation): Cure | undefined {
   const source = [...sources, ...returned].find(({ host }) => host === (from ?? host));
   if (source === undefined) return undefined;
   const reason =
-    source.host === open.on
+    source.host === open.on && !hasStarted
       ? 'it is the source of the interrupted recovery'
-      : 'its data is from before the interrupted recovery';
+      : 'it has a copy from before the interrupted recovery';
   return reset(at, source, reason, [...sources, ...returned], open.stamp);
 }
 
@@ -238,7 +241,10 @@ function otherCommand({ observed: { servers, agents, identity } }: Situation): C
   return unready.length === 0 ? { next: 'nothing' } : refuse(upNeeded({ hosts: hostsOf(unready) }));
 }
 
-/** @param candidates newest first */
+/**
+ * @param candidates newest first
+ * @param stamp that of the moved database with which the source continues
+ */
 function reset(
   at: Situation,
   source: Server,
@@ -262,6 +268,7 @@ function reset(
     leaving: [],
     mayBeNewer: hostsOf([
       ...at.gone,
+      ...(stamp !== undefined && at.open?.phase === 'started' ? [source] : []),
       ...others.filter((one) => !isOlder(one) && one.fault !== 'behind' && !one.setting),
     ]).filter((host) => !silentAgents.includes(host)),
     intact: [...new Set(hostsOf([source, ...candidates]))],
@@ -302,7 +309,7 @@ function rejoin(at: Situation, source: Server): Cure {
         ...etcd.addresses,
       ]),
     ],
-    mayBeNewer: hostsOf(stale),
+    mayBeNewer: hostsOf(replaced.filter((one) => stale.includes(one) || one.fault === 'removed')),
     intact: open?.recovery?.intact ?? hostsOf(intact),
     restartsAgents: stale.length > 0 || open?.recovery?.restartsAgents === true,
   };

@@ -169,6 +169,11 @@ describe('after an interruption', () => {
     expect(cure).toMatchObject({ plan: { resets: true, source: 's1', stamp: undefined } });
   });
 
+  it('the plan names the loss if the recovered data is damaged', () => {
+    expect(planOf(observedOf([{ ...source, ...damaged }], open('started'))).mayBeNewer).toEqual(['s1']);
+    expect(shown(findCure(observedOf([damaged], open('started'))))).toMatch(/^CLUSTER_DATA_LOST/);
+  });
+
   it('up is refused while it would delete the Node of a server', () => {
     const refusal = (last: Found) =>
       admission('up', observedOf([ready, ready, last], open('started')).identity).refusal?.code;

@@ -206,6 +206,8 @@ describe.skipIf(isReal)('a recovery that is killed again and again', () => {
       last = await operator.run('recover', 1 + Math.floor(turn / 3));
     }
     expect([before.code, last.code]).toEqual([null, 0]);
+    // A kill after the last task leaves only locks.
+    if (last.screen.includes('Nothing to recover')) await ends(0, 'repair');
   }
 
   test('resets etcd', async () => {

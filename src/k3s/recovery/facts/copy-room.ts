@@ -16,7 +16,7 @@ export function copyRoom(dataFolder: string, stamp: string): Fact<CopyRoom | und
     volatile: true,
     sh: sh`cd ${asideFolder(dataFolder, stamp)}/etcd/member 2> /dev/null || cd ${dataFolder}/server/db/etcd/member 2> /dev/null || exit 0
 [ -s snap/db ] && [ -n "$(ls -A wal)" ] || exit 0
-for part in . snap/db; do du -skL "$part" | awk '{ print "needed " $1 }'; done
+stat -L -c 'needed %s' wal/* snap/* snap/db
 stat -f -c 'free %f %S' ${dataFolder}/server/.`,
     parse: ({ stdout }) => {
       const sizes = linesOf(stdout, 'needed').map(Number);
@@ -25,7 +25,7 @@ stat -f -c 'free %f %S' ${dataFolder}/server/.`,
         linesOf(stdout, 'free')[0]?.split(' ').map(Number) ?? [];
       return sizes.length === 0
         ? undefined
-        : { neededBytes: 1024 * sizes.reduce((sum, size) => sum + size), freeBytes: blocks * blockBytes };
+        : { neededBytes: sizes.reduce((sum, size) => sum + size), freeBytes: blocks * blockBytes };
     },
   };
 }
