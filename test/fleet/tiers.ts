@@ -58,7 +58,6 @@ export const variantTests: Readonly<Record<string, string>> = {
   'test/up/preflight-faults.e2e.test.ts': 'test/up/faults.e2e.test.ts',
   'test/up/restore.e2e.test.ts': 'test/up/rotate.e2e.test.ts',
   'test/up/snapshots.e2e.test.ts': 'test/up/life/life.e2e.test.ts',
-  'test/up/sqlite-snapshots.e2e.test.ts': 'test/up/life/life.e2e.test.ts',
   'test/up/starts.e2e.test.ts': 'test/up/advice.e2e.test.ts',
   'test/up/status.e2e.test.ts': 'test/up/day2.e2e.test.ts',
 };

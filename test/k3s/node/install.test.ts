@@ -440,7 +440,10 @@ describe('the token', () => {
       there: nothing('agent'),
       servers: servers(live, other),
     });
-    expect(plan).toMatchObject({ verdict: 'refuse', fix: 'Finish it: fleet rotate token.' });
+    expect(plan).toMatchObject({
+      verdict: 'refuse',
+      fix: expect.stringMatching(/fleet status.*fleet rotate token/),
+    });
   });
 });
 

@@ -104,6 +104,7 @@ function answerOf(
     };
   if (question === 'nodes') return nodes === undefined || host.silent ? { unavailable: 'no' } : { nodes };
   if (question === 'binary') return { machine: 'x86_64', version: mustParseVersion(runs) };
+  if (question.startsWith('etcd-health')) return undefined;
   if (question.startsWith('etcd-use')) return host.etcdUse ?? 'used';
   if (question.startsWith('certificates')) return { leaves: [], authorities: [] };
   if (question.startsWith('etcd-voters')) return ['s1', 's2', 's3'];
