@@ -19,11 +19,13 @@ export interface EtcdHealth {
   readonly fault: EtcdFault | undefined;
 }
 
-/** `undefined` without etcd data. The metric of alarms misses those from before the start, so `/health` is asked. */
+/**
+ * `undefined` without etcd data. Not volatile, because a rollout needs it only before its first wave. The metric of alarms misses those
+ * from before the start, so `/health` is asked.
+ */
 export const etcdHealth = cacheByString(
   (dataFolder): Fact<EtcdHealth | undefined> => ({
     key: `k3s:etcd-health:${dataFolder}`,
-    volatile: 'cluster',
     sh: sh`[ -d ${dataFolder}/server/db/etcd/member/wal ] || exit 0
 ${etcdFunctions(dataFolder)}
 echo "quota $(etcd_setting quota-backend-bytes)"

@@ -46,7 +46,9 @@ function anyCommand(operator: Operator): string {
     'rotate token',
     'snapshot restore --back',
   ];
-  return operator.pick([...commands, anyRestore(operator), anyRestore(operator)]);
+  // The servers with the snapshots may be off.
+  const restores = operator.snapshots.length === 0 ? [] : [anyRestore(operator), anyRestore(operator)];
+  return operator.pick([...commands, ...restores]);
 }
 
 /** After a command that has not succeeded, more may go wrong before anybody reads the screen. */
@@ -56,7 +58,8 @@ async function aftermath(operator: Operator, outcome: Outcome): Promise<void> {
   await operator.write();
   const drawn = random();
   if (drawn < 0.45) await fault(operator, 'boot', someOf(operator, machines.hosts));
-  else if (drawn < 0.55) await fault(operator, 'powerOff', [operator.pick(machines.servers)]);
+  else if (drawn < 0.55 && machines.off.size === 0)
+    await fault(operator, 'powerOff', [operator.pick(machines.servers)]);
   await operator.write();
   await operator.recover(random() < 0.4 ? await operator.run(anyCommand(operator)) : outcome);
 }

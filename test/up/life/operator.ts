@@ -149,7 +149,7 @@ export class Operator {
     const { cli } = this.machines.lab;
     const approval = /^(?:status|snapshot save|kubeconfig)/.test(command)
       ? []
-      : /^(?:snapshot restore|rollback|recover|rotate ca)/.test(command)
+      : /^(?:snapshot restore|rollback|recover)/.test(command)
         ? confirmed
         : ['--yes'];
     const args = [...command.split(' '), ...approval];
