@@ -1,5 +1,6 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { listed } from '../../core/words.ts';
+import { rotationUnfinished } from '../history/error-codes.ts';
 import { admission, conditionsOf } from '../history/operation-table.ts';
 import { withChosenSide } from '../planner/cluster-identity.ts';
 import { etcdFull } from '../planner/error-codes.ts';
@@ -279,6 +280,9 @@ function reset(
 
 function rejoin(at: Situation, source: Server): Cure {
   const { servers, open, observed, gone, members, intact } = at;
+  const { rotation } = observed.identity.shared.operation;
+  // The servers that stay may differ in their CAs and tokens. After a reset all have those of the source.
+  if (rotation !== undefined && open === undefined) return refuse(rotationUnfinished(rotation));
   const isResumed = open?.phase === 'started';
   // Its old member is removed, and it may become a voter at any moment.
   const isOnItsWay = (one: Server): boolean =>

@@ -103,6 +103,13 @@ it.each<[string, Found[], string, string?]>([
   expect(shown(findCure(observedOf(servers), { from }))).toBe(expected);
 });
 
+it('an unfinished rotation comes first, unless the quorum is lost', () => {
+  const cure = (servers: Found[]) =>
+    shown(findCure(observedOf(servers, { rotation: { of: 'ca', phase: 'loaded', on: 's1' } })));
+  expect(cure([ready, ready, away])).toBe('ROTATION_UNDER_WAY: rotate ca');
+  expect(cure([starting, away, away])).toBe('reset s1 -s2 -s3');
+});
+
 it('waits for a server that may still fail, and not for a stopped one', () => {
   expect(findCure(observedOf([starting, ready, ready])).awaits).toContain('s1');
   expect(findCure(observedOf([stopped, ready, ready])).awaits).toBeUndefined();
