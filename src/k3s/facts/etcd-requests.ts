@@ -12,6 +12,7 @@ import { kubectl } from '../rules/paths.ts';
 export function etcdFunctions(dataFolder: string): ShellScript {
   return sh`etcd=${dataFolder}/server/db/etcd etcd_tls=${dataFolder}/server/tls/etcd
 etcd_setting() { sed -n "s/^$1: \\([^,]*\\).*/\\1/p" "$etcd/config" 2> /dev/null; }
+# shellcheck disable=SC2317
 etcd_get() {
   url=$(etcd_setting listen-metrics-urls); url=\${url:-http://127.0.0.1:2381}
   if command -v curl > /dev/null; then curl -q -s --noproxy '*' -m ${scaled(3)} "$url$1"

@@ -32,14 +32,14 @@ export function followAddress(host: HostView, name: string): readonly Action[] {
       deadlineMs: 2 * patienceS * 1000,
       script: sh`own=$(ip -o addr show) || exit 0
 as_kubelet() { ${kubectl} --kubeconfig ${kubeletKubeconfig(node.settings.k3sServerLocation)} --request-timeout=${scaled(5)}s "$@" 2> /dev/null; }
-are_own() { for address; do case $own in *" $address"[/\\ ]*) ;; *) return 1 ;; esac; done; }
+are_own() { for address in $1; do case $own in *" $address"[/\\ ]*) ;; *) return 1 ;; esac; done; }
 end=$(($(date +%s) + ${scaled(patienceS)}))
 while [ "$(date +%s)" -lt "$end" ]; do
   if found=$(as_kubelet get node ${name} -o ${template}); then
-    if are_own \${found#*|}; then exit 0; fi
+    if are_own "\${found#*|}"; then exit 0; fi
     new=$(echo "\${found%|*}" | tr , ' ')
-    if [ -n "$new" ] && are_own $new; then
-      list=$(printf '{"type":"InternalIP","address":"%s"},' $new)
+    if [ -n "$new" ] && are_own "$new"; then
+      list=$(for address in $new; do printf '{"type":"InternalIP","address":"%s"},' "$address"; done)
       # kubectl patch would read the subresource, which a kubelet may not. The next turn shows that k3s has outlived the change.
       as_kubelet get --raw ${path} | sed 's/{"type":"InternalIP","address":"[^"]*"},//g; s/"addresses":\\[/&'"$list/" |
         as_kubelet replace --raw ${path}/status --validate=false -f - > /dev/null && sleep 2
