@@ -29,7 +29,7 @@
   steps:
     - name: Stop a server that does not vote
       when:
-        - not lookup('input', 'recovery_plan').resets and inventory_hostname in (lookup('input', 'recovery_plan').replaced | map(attribute='host'))
+        - not lookup('input', 'recovery_plan').resets and inventory_hostname in lookup('input', 'restore_replaced')
         - inventory_hostname not in lookup('input', 'recovery_plan').moved
       k3s_restore_stopped:
         target: "{{ lookup('input', 'restore_target') }}"
@@ -48,7 +48,7 @@
   any_errors_fatal: true
   steps:
     - name: Start k3s with the recovered data
-      k3s_restore_started:
+      k3s_recovery_started:
     - name: Node is ready
       k3s_ready:
     - name: Remove old members and lost Nodes
@@ -62,11 +62,11 @@
   any_errors_fatal: true
   steps:
     - name: Stop k3s
-      when: not lookup('input', 'recovery_plan').resets and inventory_hostname in (lookup('input', 'recovery_plan').replaced | map(attribute='host'))
+      when: not lookup('input', 'recovery_plan').resets and inventory_hostname in lookup('input', 'restore_replaced')
       k3s_restore_stopped:
         target: "{{ lookup('input', 'restore_target') }}"
     - name: Database moved aside
-      when: not lookup('input', 'recovery_plan').resets and inventory_hostname in (lookup('input', 'recovery_plan').replaced | map(attribute='host'))
+      when: not lookup('input', 'recovery_plan').resets and inventory_hostname in lookup('input', 'restore_replaced')
       k3s_restore_aside:
         stamp: "{{ lookup('input', 'restore_stamp') }}"
 
@@ -78,4 +78,4 @@
   any_errors_fatal: true
   steps:
     - name: Record the generation on the emptied servers
-      k3s_restore_started:
+      k3s_recovery_started:

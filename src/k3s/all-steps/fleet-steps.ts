@@ -91,6 +91,7 @@ export { k3sUpgradableStep } from '../preflight/upgradable.ts';
 export { k3sUpgradePathStep } from '../preflight/upgrade-path.ts';
 export { k3sRecoveryBeginStep } from '../recovery/recovery-begin.ts';
 export { k3sRecoveryMembersStep } from '../recovery/recovery-members.ts';
+export { k3sRecoveryStartedStep } from '../recovery/recovery-started.ts';
 export { k3sAbsentStep } from '../removal/absent.ts';
 export { k3sLeftoversStep } from '../removal/leftovers.ts';
 export { k3sNodeAbsentStep } from '../removal/node-absent.ts';

@@ -4,7 +4,7 @@ import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { effectiveQuota, isNearlyFull } from '../rules/etcd-quota.ts';
 import { causeOf, type EtcdFault } from '../rules/log-causes.ts';
-import { etcdFunctions } from './etcd-requests.ts';
+import { etcdFunctions, etcdGetFunction } from './etcd-requests.ts';
 import { kubeletListens } from './late-agent.ts';
 import { startQueries, startStateIn } from './start.ts';
 
@@ -28,6 +28,7 @@ export const etcdHealth = cacheByString(
     key: `k3s:etcd-health:${dataFolder}`,
     sh: sh`[ -d ${dataFolder}/server/db/etcd/member/wal ] || exit 0
 ${etcdFunctions(dataFolder)}
+${etcdGetFunction}
 echo "quota $(etcd_setting quota-backend-bytes)"
 etcd_get /metrics | grep -E '^etcd_(debugging_mvcc_current_revision|server_has_leader|mvcc_db_total_size_in_bytes) '
 case $(etcd_get '/health?serializable=true') in

@@ -5,19 +5,12 @@ import { kubectl } from '../rules/paths.ts';
 /**
  * Shell functions that ask the etcd member of this server, at the addresses in the config that k3s has given it. They fail silently.
  * - `etcd_setting KEY` prints the first value of a setting.
- * - `etcd_get PATH` asks the port for metrics, which answers without a quorum. Without curl, an error prints only its status.
  * - `etcd_post PATH JSON` asks etcd's JSON gateway, which opens once the member has found a quorum.
  * @see https://etcd.io/docs/v3.6/dev-guide/api_grpc_gateway/
  */
 export function etcdFunctions(dataFolder: string): ShellScript {
   return sh`etcd=${dataFolder}/server/db/etcd etcd_tls=${dataFolder}/server/tls/etcd
 etcd_setting() { sed -n "s/^$1: \\([^,]*\\).*/\\1/p" "$etcd/config" 2> /dev/null; }
-# shellcheck disable=SC2317
-etcd_get() {
-  url=$(etcd_setting listen-metrics-urls); url=\${url:-http://127.0.0.1:2381}
-  if command -v curl > /dev/null; then curl -q -s --noproxy '*' -m ${scaled(3)} "$url$1"
-  else ${kubectl} get --raw "$1" --kubeconfig /dev/null --server "$url" --request-timeout=${scaled(3)}s 2>&1; fi
-}
 etcd_post() {
   url=$(etcd_setting listen-client-http-urls); url=\${url:-https://127.0.0.1:2382}
   if command -v curl > /dev/null; then
@@ -28,6 +21,16 @@ etcd_post() {
   fi
 }`;
 }
+
+/**
+ * Needs `etcdFunctions`. `etcd_get PATH` asks the port for metrics, which answers without a quorum. Without curl, an error prints only its
+ * status.
+ */
+export const etcdGetFunction: ShellScript = sh`etcd_get() {
+  url=$(etcd_setting listen-metrics-urls); url=\${url:-http://127.0.0.1:2381}
+  if command -v curl > /dev/null; then curl -q -s --noproxy '*' -m ${scaled(3)} "$url$1"
+  else ${kubectl} get --raw "$1" --kubeconfig /dev/null --server "$url" --request-timeout=${scaled(3)}s 2>&1; fi
+}`;
 
 /**
  * Needs `etcdFunctions`. k3s disarms only the alarm of its own member, and etcd keeps that of a removed member for ever. A member

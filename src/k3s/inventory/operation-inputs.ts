@@ -84,10 +84,19 @@ export const operationInputs = {
   restore_goes_on: yesOrNo(),
   /** The target has the data and the token of the snapshot already. Servers that have joined it may be stopped. */
   restore_has_data: yesOrNo(),
+  /** Servers whose data is replaced, although it may be of the present generation. */
+  restore_replaced: listOf(),
+  /** What is lost if etcd is reset without a snapshot. */
+  restore_loss: optional<KnownDanger>(),
   /** The data of the cluster is replaced after k3s is installed, so its version and token bind nothing, and k3s must not start on it. */
   replaces_data: yesOrNo(),
 
-  /** What `fleet recover` has decided. */
+  /** The server through which other servers join, because `api_endpoint` may lead to a lost one. */
+  join_through: optional(),
+  /** Nodes may still have addresses that their hosts have lost. */
+  has_new_addresses: yesOrNo(),
+
+  /** What `fleet recover` has decided. Only its own steps and playbooks read it. */
   recovery_plan: optional<RecoveryPlan>(),
 
   /** What is left of a rollback. */

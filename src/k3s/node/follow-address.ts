@@ -14,15 +14,14 @@ const patienceS = 120;
 const template = String.raw`jsonpath={.metadata.annotations.k3s\.io/internal-ip}|{.status.addresses[?(@.type=="InternalIP")].address}`;
 
 /**
- * For a start in a recovery after addresses have changed. The network policy controller ends k3s while its Node has an address that
+ * For a start after addresses have changed. The network policy controller ends k3s while its Node has an address that
  * the host has lost, and mostly before the cloud controller has copied the new one from the annotation. This copies it at once.
  * Source: pkg/agent/netpol and pkg/cloudprovider of k3s.
  * @param name the name of its Node
  */
 export function followAddress(host: HostView, name: string): readonly Action[] {
   const node = k3sNode(host);
-  const hasMoved = (inputOf(host, 'recovery_plan')?.formerAddresses.length ?? 0) > 0;
-  if (!hasMoved || k3sSetting(node, 'disable-agent') === 'true') return [];
+  if (!inputOf(host, 'has_new_addresses') || k3sSetting(node, 'disable-agent') === 'true') return [];
   const path = `/api/v1/nodes/${name}`;
   return [
     {

@@ -12,9 +12,8 @@ export function serverJoinUrl(node: K3sNodeView, host: HostView, through: string
   const endpoint = balancedEndpoint(node.settings, node.cluster);
   const isOneServer =
     endpoint !== undefined && (serverAddresses(node).includes(endpoint) || endpoint === addressOf(host));
-  // A load balancer or a DNS name may still lead to a lost server.
-  const source = inputOf(host, 'recovery_plan')?.source;
-  if (source !== undefined && source !== host.name) return serverUrl(node, source);
+  const chosen = inputOf(host, 'join_through');
+  if (chosen !== undefined && chosen !== host.name) return serverUrl(node, chosen);
   return endpoint === undefined || isOneServer ? serverUrl(node, through) : endpointUrl(node);
 }
 

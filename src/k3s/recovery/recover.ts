@@ -20,6 +20,7 @@ import { editsText, type NeededEdits, neededEdits, withEdits } from './inventory
 import { requireSilentFromHere, silentPorts } from './lost-machines.ts';
 import { neededSettings } from './needed-settings.ts';
 import { type Diagnosis, diagnose } from './observe.ts';
+import { continuedFrom } from './recovery-begin.ts';
 
 export interface RecoverOptions extends PlaybookOptions, RecoverRequest {}
 
@@ -172,7 +173,11 @@ function inputsOf(plan: RecoveryPlan, { observed: { identity, servers } }: Diagn
     restore_target: plan.source,
     restore_stamp: plan.stamp,
     restore_token: servers.find(({ host }) => host === holder)?.token,
+    restore_replaced: plan.replaced.map(({ host }) => host),
+    restore_loss: continuedFrom(plan),
     replaces_data: true,
+    join_through: plan.source,
+    has_new_addresses: plan.formerAddresses.length > 0,
   };
 }
 

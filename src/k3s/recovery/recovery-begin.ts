@@ -22,7 +22,6 @@ import { memberFaults } from '../rules/recovery-advice.ts';
 import type { RecoveryPlan } from '../rules/recovery-plan.ts';
 import { newGeneration } from '../snapshots/restore-begin.ts';
 import { goneNodesDeleted } from '../snapshots/restore-end.ts';
-import { continuedFrom } from '../snapshots/restore-reset.ts';
 import { goneMachineAnswers, noIntactData, noRoomForCopy } from './error-codes.ts';
 import { type CopyRoom, copyRoom } from './facts/copy-room.ts';
 import { placeOf } from './lost-machines.ts';
@@ -108,6 +107,17 @@ export const k3sRecoveryBeginStep = nodeStep<Observed>({
     });
   },
 });
+
+export function continuedFrom({ source, reason, mayBeNewer }: RecoveryPlan): KnownDanger {
+  const loss =
+    mayBeNewer.length === 0 ? 'no write is lost' : `writes that only reached ${listed(mayBeNewer)} are lost`;
+  return {
+    kind: 'removes',
+    subject: dangerSubject('recovery-source', source),
+    what: `reset etcd to the data of ${source}, because ${reason}: ${loss}`,
+    cluster: true,
+  };
+}
 
 function replacedData({ replaced, source, reason: why, mayBeNewer }: RecoveryPlan): readonly KnownDanger[] {
   return replaced.map(({ host, reason }) => ({

@@ -2,8 +2,6 @@ import { posix } from 'node:path';
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { listed } from '../../core/words.ts';
-import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { disarmSpaceAlarms, etcdFunctions } from '../facts/etcd-requests.ts';
 import type { InUse } from '../facts/in-use.ts';
@@ -19,7 +17,6 @@ import { copyCredentialsBack, emptyServer, serverDataFunctions } from '../node/s
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
 import { withOperation } from '../planner/desired-records.ts';
 import { binaryPath } from '../rules/paths.ts';
-import type { DataPlan } from '../rules/recovery-plan.ts';
 import { laterChangesLost } from './restore-begin.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
 import { snapshotFolderOf, usesObjectStore } from './snapshot-folder.ts';
@@ -111,8 +108,7 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
       return refuse('this restore has not begun here', 'Put the step k3s_restore_begin before this one.');
     }
     const { snapshot } = args;
-    const recovery = inputOf(host, 'recovery_plan');
-    const loss = snapshot === undefined ? recovery && continuedFrom(recovery) : laterChangesLost(snapshot);
+    const loss = snapshot === undefined ? inputOf(host, 'restore_loss') : laterChangesLost(snapshot);
     if (loss === undefined) return refuse('no snapshot is named', 'Add the argument snapshot.');
     if (restore.phase !== 'begun') return unchanged('its database is restored');
     const done = withOperation(identity, { restore: { ...restore, phase: 'restored' } });
@@ -160,17 +156,6 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
     );
   },
 });
-
-export function continuedFrom({ source, reason, mayBeNewer }: DataPlan): KnownDanger {
-  const loss =
-    mayBeNewer.length === 0 ? 'no write is lost' : `writes that only reached ${listed(mayBeNewer)} are lost`;
-  return {
-    kind: 'removes',
-    subject: dangerSubject('recovery-source', source),
-    what: `reset etcd to the data of ${source}, because ${reason}: ${loss}`,
-    cluster: true,
-  };
-}
 
 /** For a plan: the servers after this one has got a database. */
 export function withDatabase(

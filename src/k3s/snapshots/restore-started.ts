@@ -1,17 +1,16 @@
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action } from '../../engine/action.ts';
-import { change, type Plan, unchanged } from '../../engine/step.ts';
+import type { Queries } from '../../engine/fact.ts';
+import { change, type Plan } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { type StartState, startState } from '../facts/start.ts';
-import { inputOf } from '../inventory/operation-inputs.ts';
-import { followAddress } from '../node/follow-address.ts';
-import { observedNodeName } from '../node/node.ts';
+import { type K3sNodeView, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askService } from '../node/queries.ts';
-import { askIdentities, writeRecords } from '../node/record-writes.ts';
-import { startAction, startWait } from '../node/service.ts';
+import { askIdentities, type RecordWrites, writeRecords } from '../node/record-writes.ts';
+import { startAction } from '../node/service.ts';
 import { startFailure, withAdvice } from '../node/start-failure.ts';
 import { failsWithK3s } from '../node/start-fault.ts';
 import { stoppedService, waitUnlessBlocked } from '../node/wait-obstacles.ts';
@@ -19,13 +18,24 @@ import { identifyCluster, type ObservedIdentities } from '../planner/cluster-ide
 import { withRestoreStarted } from '../planner/desired-records.ts';
 import { kubectl, unitName } from '../rules/paths.ts';
 
-interface Observed {
+export interface BeforeStart {
   readonly hostName: NodeIdentity;
   readonly service: InUse;
   readonly identities: ObservedIdentities;
 }
 
-const alteredByStart = ['k3s:server-data:*', 'k3s:kubeconfig', 'file:*', 'content:*'];
+export function queriesBeforeStart(node: K3sNodeView): Queries<BeforeStart> {
+  return { hostName: askIdentity(node), service: askService(node), identities: askIdentities(node) };
+}
+
+/** Begins the generation of restored data. This also ends the hold of the start guards. */
+export function recordStart(identities: ObservedIdentities, host: string): RecordWrites {
+  const identity = identifyCluster(identities);
+  const { restore } = identity.shared.operation;
+  return writeRecords(restore?.phase === 'restored' ? withRestoreStarted(identity, restore) : identity, host);
+}
+
+export const alteredByStart = ['k3s:server-data:*', 'k3s:kubeconfig', 'file:*', 'content:*'];
 
 const refused = 'Node password rejected';
 
@@ -34,23 +44,18 @@ const refused = 'Node password rejected';
  * is deleted and k3s retries. Then all other passwords are deleted: k3s stores each node's current password when the node reconnects.
  * @see https://docs.k3s.io/architecture#how-agent-node-registration-works
  */
-export const k3sRestoreStartedStep = nodeStep<Observed>({
+export const k3sRestoreStartedStep = nodeStep<BeforeStart>({
   name: 'k3s_restore_started',
   nodeEffect: 'live',
   summary:
-    'k3s starts with the restored database, which begins a new generation of the cluster. The restored node passwords are deleted, because machines that were replaced since the snapshot have new passwords. A recovery keeps them.',
+    'k3s starts with the restored database, which begins a new generation of the cluster. The restored node passwords are deleted, because machines that were replaced since the snapshot have new passwords.',
   does: 'start k3s with the restored data',
-  look: (node) => ({
-    hostName: askIdentity(node),
-    service: askService(node),
-    identities: askIdentities(node),
-  }),
-  plan(observed, node, host): Plan<Observed> {
+  look: queriesBeforeStart,
+  plan(observed, node): Plan<BeforeStart> {
     const { role, settings } = node;
     const unit = unitName(role);
     const { state } = observed.service;
-    const name = observedNodeName(node, observed.hostName);
-    const secret = `${name}.node-password.k3s`;
+    const secret = `${observedNodeName(node, observed.hostName)}.node-password.k3s`;
     const wait = waitUnlessBlocked({
       what: `${unit} to start, or to report why its node is refused`,
       fact: startState(role),
@@ -90,30 +95,7 @@ until names=$(${kubectl} get secrets -n kube-system --request-timeout=${scaled(1
 done
 printf '%s\n' "$names" | grep '\\.node-password\\.k3s$' | xargs -r -n 100 env ${kubectl} delete -n kube-system --ignore-not-found --wait=false`,
     };
-    const identity = identifyCluster(observed.identities);
-    const { restore } = identity.shared.operation;
-    // This also ends the hold of the start guards.
-    const { actions: records, identities } = writeRecords(
-      restore?.phase === 'restored' ? withRestoreStarted(identity, restore) : identity,
-      node.host,
-    );
-    const start = state === 'activating' ? [] : [startAction(node, false)];
-    if (inputOf(host, 'recovery_plan') !== undefined) {
-      // With the old address in its Node, k3s is active for some seconds of each start.
-      const [first, ...rest] = [
-        ...records,
-        ...(state === 'active' ? [] : start),
-        ...followAddress(host, name),
-        ...(state === 'active' ? [] : [startWait(node, observed.service, start.length === 0, name)]),
-      ];
-      if (first === undefined) return unchanged(`${unit} is active`);
-      return change(`${unit} is ${state}`, [first, ...rest], {
-        does: [state === 'active' ? 'record the state of the recovery' : 'start k3s with the recovered data'],
-        imperative: true,
-        touches: state === 'active' ? [] : alteredByStart,
-        after: { service: { ...observed.service, state: 'active' }, identities },
-      });
-    }
+    const { actions: records, identities } = recordStart(observed.identities, node.host);
     // An interrupted run may have ended between the start and the deletion.
     const [record = forgetOthers, ...more] = [...records, forgetOthers];
     if (state === 'active')
@@ -122,6 +104,7 @@ printf '%s\n' "$names" | grep '\\.node-password\\.k3s$' | xargs -r -n 100 env ${
         imperative: true,
         after: { identities },
       });
+    const start = state === 'activating' ? [] : [startAction(node, false)];
     const [first = wait, ...rest] = [...records, ...start, wait, forget, forgetOthers];
     return change(`${unit} is ${state}`, [first, ...rest], {
       does: start.length === 0 ? ['wait for k3s to start', 'delete the restored node passwords'] : undefined,

@@ -9,7 +9,6 @@ import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
 import { type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
 import { type WrongLabel, wrongLabels } from '../facts/selinux-labels.ts';
-import { type ServerIdentity, serverIdentity } from '../facts/server-identity.ts';
 import { type SelinuxPolicy, selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { serverKubeconfig } from '../kubeconfig/facts/kubeconfig.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
@@ -70,7 +69,6 @@ export interface StatusFacts {
   readonly nodes: Fact<K3sNodes> | undefined;
   readonly snapshotFailure: Fact<FailedSnapshot | undefined> | undefined;
   readonly members: Fact<EtcdMembers> | undefined;
-  readonly server: Fact<ServerIdentity> | undefined;
   readonly policy: Fact<SelinuxPolicy>;
   readonly labels: Fact<readonly WrongLabel[]>;
   readonly domain: Fact<WrongDomain | undefined>;
@@ -87,7 +85,6 @@ export function statusFacts(loaded: LoadedCluster, host: Host, role: Role): Stat
     nodes: role === 'server' ? k3sNodes : node.servers.length === 0 ? ownNodeOf(node) : undefined,
     snapshotFailure: scheduleFailureOf(node),
     members: role === 'server' ? etcdMembers(node.settings.k3sServerLocation) : undefined,
-    server: role === 'server' ? serverIdentity(node.settings) : undefined,
     policy: selinuxPolicy,
     labels: wrongLabels(node.settings),
     domain: wrongDomain(role),
