@@ -228,7 +228,10 @@ export class Rolling {
   async #plan({ waves }: Rollout, previews: readonly Preview[]): Promise<boolean> {
     for (const { held } of waves)
       if (held !== undefined) this.context.emit({ kind: 'warning', ...held.toFault() });
-    for (const wave of waves) await this.#runHosts(this.#takeHosts(wave));
+    for (const wave of waves) {
+      if (wave.kind === 'start') for (const host of wave.hosts) this.context.stateOf(host).needsStart = true;
+      await this.#runHosts(this.#takeHosts(wave));
+    }
     return this.#finishRemaining(previews);
   }
 

@@ -22,7 +22,8 @@ export function resultOf(
     changed += state.counts.changed;
   }
   const done = mode === 'plan' ? 'would-change' : 'changed';
-  const status = failed.size > 0 ? 'failed' : changed > 0 ? done : 'unchanged';
+  const hasWork = changed > 0 || [...states.values()].some(({ needsStart }) => needsStart);
+  const status = failed.size > 0 ? 'failed' : hasWork ? done : 'unchanged';
   return { status: signal.aborted ? 'interrupted' : status, changed, failed };
 }
 

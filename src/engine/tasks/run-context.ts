@@ -34,6 +34,8 @@ export interface HostState extends GatheredVariables {
     readonly variables: Readonly<Record<string, unknown>>;
     readonly playName: ChangingValue;
   };
+  /** In check mode: it is not ready, and a run would at least wait for it. */
+  needsStart?: true;
   failed?: FleetError;
   /** The error in `ansible_failed_result`. */
   rescued?: FleetError;

@@ -217,11 +217,7 @@ async function withRun(
   });
   try {
     return await use({
-      plan: async () => {
-        const outcome = outcomeOf(await run.plan());
-        const waits = outcome.status === 'unchanged' && countPlan(plan).awaited.length > 0;
-        return waits ? { ...outcome, status: 'would-change' } : outcome;
-      },
+      plan: async () => outcomeOf(await run.plan()),
       apply: async (approval) => {
         if (prepared.recorder !== undefined) prepared.recorder.approval = approval;
         journal = startJournal(run.id, context);

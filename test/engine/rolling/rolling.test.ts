@@ -554,6 +554,18 @@ describe('the plan of a rolling play', () => {
     expect(result.status).toBe('unchanged');
     expect(only(events, 'waves-planned')).toEqual([]);
   });
+
+  it('has work in a plan that only waits for the start of a host', async () => {
+    const where = await here();
+    await applied(where, rolling(once), { hosts, waves: new InOrder(hosts) });
+    const waves: WaveSource = {
+      look: () => new Map(),
+      next: async () => rollout([{ ...wave('a'), kind: 'start' }]),
+    };
+    const { result, events } = await planned(where, rolling(once), { hosts, waves });
+    expect(result).toMatchObject({ status: 'would-change', changed: 0 });
+    expect(only(events, 'run-finished')).toMatchObject([{ status: 'would-change' }]);
+  });
 });
 
 describe('hosts that may be down', () => {
