@@ -137,7 +137,9 @@ export interface RollbackOptions
   readonly datastoreRestored?: boolean;
 }
 
-export interface RecoverOptions extends ResetOptions {
+export interface RecoverOptions
+  extends ResetOptions,
+    Pick<ApplyOptions, 'allowOlderCommit' | 'refuseOlderCommit'> {
   /** Hosts that are off and permanently lost. */
   readonly gone?: readonly string[];
   /** The server whose data continues. Default: the one with the newest data. */

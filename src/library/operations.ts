@@ -244,7 +244,13 @@ export function rollback(cluster: Cluster, options: RollbackOptions): Promise<Ro
 
 /** Continues with the newest intact data on a server, after a lost quorum or new addresses, and lets the other servers join again. */
 export function recover(cluster: Cluster, options: RecoverOptions): Promise<RecoverResult> {
-  const types: OptionTypes<RecoverOptions> = { ...resetTypes, gone: 'a list of strings', from: 'a string' };
+  const types: OptionTypes<RecoverOptions> = {
+    ...resetTypes,
+    gone: 'a list of strings',
+    from: 'a string',
+    allowOlderCommit: 'a boolean',
+    refuseOlderCommit: 'a boolean',
+  };
   return operate('recover', cluster, options, types, async (loaded, context) => {
     const outcome = await recoverCluster(loaded, options, context);
     const { source, snapshot, skippedHosts = [] } = outcome.recovered ?? {};

@@ -204,6 +204,7 @@ export const clusterCommands = [
         description: 'The server whose data continues. Default: the one with the newest data.',
       },
       confirm,
+      ...olderCommit,
     ],
     usual: ['inventory', 'gone', 'from', 'check', 'confirm'],
     without: ['limit'],

@@ -229,7 +229,7 @@ export const databaseLost = declareError('SERVER_DATA_LOST', {
   explanation: 'A server has lost its database, and other servers may still have the data of the cluster.',
   message: missingText,
   fix: (details) =>
-    `Run \`fleet up\`, which lets ${hostsIn(details)} join the other servers again. If etcd has lost its quorum, run \`fleet recover\`.`,
+    `Run \`fleet recover\`, which lets ${hostsIn(details)} join the other servers again, and keeps the labels of the Nodes.`,
   example: examplePlaces,
 });
 

@@ -102,8 +102,8 @@ function whatIsApplied(
   const isSite = bundled === 'site' || bundled === 'upgrade';
   if (!isSite && !appliesInventory(run)) return undefined;
   const cluster = loaded.cluster();
-  // A restore goes back on purpose. It and a recovery cannot wait, and are confirmed with the name of the cluster.
-  const isAllowed = allowOlderCommit === true || bundled === 'restore' || bundled === 'recover';
+  // A restore goes back on purpose. It cannot wait, and is confirmed with the name of the cluster.
+  const isAllowed = allowOlderCommit === true || bundled === 'restore';
   const hasAllTasks =
     tags.length === 0 &&
     skipTags.every((tag) => tag === 'kubeconfig') &&

@@ -119,7 +119,9 @@ export async function recoverCluster(
     inputs: inputsOf(plan, diagnosis),
     written: loaded.fleet,
   };
-  const run = await prepareClusterRun(edited, playbook, options, context);
+  // An outage cannot wait for git. But k3s would delete the objects that the older manifests of an outdated server lack.
+  const allowOlderCommit = options.allowOlderCommit === true || plan.outdated.length === 0;
+  const run = await prepareClusterRun(edited, playbook, { ...options, allowOlderCommit }, context);
   // Also now, because a later run cannot know the former addresses.
   if (editsText(edits) !== '')
     note(context, `After the recovery, the inventory needs these edits:\n${editsText(edits)}`);

@@ -29,5 +29,5 @@ export function exhaustedBytes({ quotaBytes, sizeBytes = 0 }: EtcdSpace): number
 
 /** The setting that doubles the quota, for advice. */
 export function higherQuota(space: EtcdSpace): string {
-  return `etcd-arg: [quota-backend-bytes=${2 * exhaustedBytes(space)}] in server_config_yaml`;
+  return `quota-backend-bytes=${2 * exhaustedBytes(space)} as one item of the list etcd-arg in server_config_yaml`;
 }

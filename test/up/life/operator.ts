@@ -132,7 +132,7 @@ export class Operator {
         this.story.push(
           `on ${host}: ${script}: exit ${(await lab.nodes.exec(lab.nodes.node(host), script)).code}`,
         );
-    const quota = /quota-backend-bytes=(\d+)\] in server_config_yaml/.exec(screen)?.[1];
+    const quota = /quota-backend-bytes=(\d+) as one item/.exec(screen)?.[1];
     if (quota !== undefined) await this.machines.setQuota(Number(quota));
     // The heading of a run and the last change in a status name commands too.
     const advice = screen.replaceAll(/^(?:fleet \w+: \d|Last change).*/gm, '');

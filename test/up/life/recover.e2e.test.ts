@@ -1,5 +1,7 @@
 /** Fixed stories of `fleet recover` and of a full etcd. On a real k3s a Service must answer after each. */
+import { execFileSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { loadCluster, recover } from '../../../src/index.ts';
 import { realReleases, testedReleases } from '../../fleet/k3s-artifacts.ts';
@@ -219,6 +221,31 @@ describe.skipIf(isReal)('a recovery that is killed again and again', () => {
     await machines.onEach(machines.servers, 'systemctl stop k3s');
     await on(machines.lab, 'server-3', 'k3s server --cluster-reset --server= && systemctl start k3s');
     await completes();
+  });
+});
+
+describe.skipIf(isReal)('an inventory in git', () => {
+  useCluster({ servers: 2, agents: 0 });
+
+  test('an old checkout ends an outage, but gives no server its manifests', async () => {
+    const { inventoryPath } = machines.lab.nodes;
+    const author = ['-c', 'user.name=ops', '-c', 'user.email=ops@example.com'];
+    const git = (...args: string[]) =>
+      execFileSync('git', ['-C', dirname(inventoryPath), ...author, ...args]);
+    git('init', '-q');
+    git('add', inventoryPath);
+    git('commit', '-m', 'First');
+    await machines.setQuota(2 * smallQuotaBytes);
+    git('commit', '-am', 'Second');
+    await ends(0, 'up');
+    git('reset', '--hard', 'HEAD~');
+    await machines.powerOff(['server-2']);
+    await ends(0, 'recover --gone server-2');
+    await machines.powerOn();
+    await ends(1, 'recover', 'CHECKOUT_BEHIND');
+    await ends(2, 'recover --check --allow-older-commit');
+    git('reset', '--hard', 'ORIG_HEAD');
+    await ends(0, 'recover');
   });
 });
 
