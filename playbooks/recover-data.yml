@@ -11,11 +11,6 @@
       when: lookup('input', 'recovery_plan').resets
       block:
         - import: recover-settings.yml
-        - name: Use the token of an unfinished rotation
-          when: lookup('input', 'restore_token') is defined
-          k3s_token_held:
-            from: "{{ lookup('input', 'restore_target') }}"
-            token: "{{ lookup('input', 'restore_token') }}"
         - name: Reset etcd to this member
           k3s_restore_reset:
             stamp: "{{ lookup('input', 'restore_stamp') }}"
@@ -79,3 +74,25 @@
   steps:
     - name: Record the generation on the emptied servers
       k3s_recovery_started:
+
+# Together, because the quorum may need each of them.
+- name: Unfinished rotation
+  hosts: "{{ lookup('setting', 'server_group') }}"
+  gather_facts: false
+  become: true
+  strategy: linear
+  any_errors_fatal: true
+  steps:
+    - name: Load the new credentials
+      when: inventory_hostname in lookup('input', 'recovery_plan').reloaded
+      block:
+        - name: Stop k3s
+          k3s_running:
+            state: stopped
+        - name: Start stopped servers together
+          k3s_running:
+            state: started
+        - name: Wait for k3s to start
+          k3s_recovery_started:
+        - name: Node is ready
+          k3s_ready:

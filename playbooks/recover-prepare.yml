@@ -28,6 +28,11 @@
   strategy: linear
   any_errors_fatal: true
   steps:
+    - name: Use the token of an unfinished rotation
+      when: lookup('input', 'restore_token') is defined
+      k3s_token_held:
+        from: "{{ lookup('input', 'restore_target') }}"
+        token: "{{ lookup('input', 'restore_token') }}"
     - import: recover-network.yml
     - import: stage-release.yml
       when: inventory_hostname in lookup('input', 'recovery_plan').upgraded

@@ -153,8 +153,7 @@ export const recoveryUnfinished = declareError('RECOVERY_UNFINISHED', {
 
 const newCredentials = { token: 'token', ca: 'CAs', 'encryption-keys': 'encryption key' } as const;
 
-const ifNodeIsLost =
-  'If a node is lost or cannot start, first run fleet remove HOST and take it out of the inventory.';
+const ifNodeIsLost = 'If a node is lost or cannot start, see docs/recovery.md#during-a-rotation.';
 
 export const rotationUnfinished = declareError('ROTATION_UNDER_WAY', {
   explanation:

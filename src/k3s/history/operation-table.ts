@@ -49,8 +49,11 @@ export const activities = [
 
 export type Activity = (typeof activities)[number];
 
-/** `spare`: proceed unless the run includes one of the servers concerned. */
-type Verdict = 'proceed' | 'spare' | 'finish' | 'supersede' | 'refuse';
+/**
+ * - `precede`: proceed, because the operation may need it first.
+ * - `spare`: proceed unless the run includes one of the servers concerned.
+ */
+type Verdict = 'proceed' | 'precede' | 'spare' | 'finish' | 'supersede' | 'refuse';
 
 /** An activity that a row does not list is refused. */
 type Row = Readonly<Partial<Record<Activity, Verdict>>>;
@@ -65,7 +68,7 @@ const meanwhile: Row = {
   restore: 'supersede',
   rollback: 'supersede',
 };
-const duringRotation: Row = { ...meanwhile, start: 'proceed', recover: 'proceed' };
+const duringRotation: Row = { ...meanwhile, start: 'proceed', recover: 'precede' };
 const replacingData: Row = { restore: 'supersede', rollback: 'supersede', back: 'proceed' };
 const removing: Row = { remove: 'proceed', 'remove lost': 'proceed' };
 
@@ -249,6 +252,10 @@ export function admission(
     if (verdict === 'refuse')
       return { refusal: inEarlierWords(name, activity, identity) ?? problem, warnings: [] };
     if (verdict === 'proceed') warnings.push(problem);
+    else if (verdict === 'precede')
+      warnings.push(
+        amended(problem, ({ message }) => ({ message, fix: `Afterwards run \`fleet ${operation?.name}\`.` })),
+      );
     // A plan of `up` may have nothing else to say.
     else if (operation !== undefined && (verdict === 'supersede' || activity === 'up'))
       warnings.push(

@@ -8,6 +8,7 @@ import { ask, askEach, askStable } from '../../engine/fact.ts';
 import { type HostView, problemOf, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { configOf } from '../rules/config-text.ts';
 import { caHashOf, type Membership, membershipOf, type ObservedServer } from '../rules/membership.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
@@ -61,7 +62,7 @@ export const k3sMembershipStep = nodeStep<Observed>({
         ? { kind: 'single' }
         : membershipOf(
             host.name,
-            observedServers(observed.servers),
+            observedServers(observed.servers, !inputOf(host, 'replaces_data')),
             node.externalDatastore,
             node.settings.forceBootstrap,
           );
@@ -98,8 +99,10 @@ export const k3sMembershipStep = nodeStep<Observed>({
   },
 });
 
+/** @param comparesCas not in a recovery, whose servers may have the CAs from before and after a rotation */
 export function observedServers(
   servers: ReadonlyMap<string, ServerData | undefined>,
+  comparesCas = true,
 ): Map<string, ObservedServer | undefined> {
   return new Map(
     [...servers].map(([name, data]) => [
@@ -107,7 +110,7 @@ export function observedServers(
       data && {
         ...data,
         datastore: data.isUninitialized === true ? 'none' : data.datastore,
-        caHash: data.token === undefined ? undefined : caHashOf(data.token),
+        caHash: data.token === undefined || !comparesCas ? undefined : caHashOf(data.token),
       },
     ]),
   );

@@ -1,6 +1,5 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { listed } from '../../core/words.ts';
-import { rotationUnfinished } from '../history/error-codes.ts';
 import { admission, conditionsOf } from '../history/operation-table.ts';
 import { withChosenSide } from '../planner/cluster-identity.ts';
 import { etcdFull } from '../planner/error-codes.ts';
@@ -281,8 +280,6 @@ function reset(
 function rejoin(at: Situation, source: Server): Cure {
   const { servers, open, observed, gone, members, intact } = at;
   const { rotation } = observed.identity.shared.operation;
-  // The servers that stay may differ in their CAs and tokens. After a reset all have those of the source.
-  if (rotation !== undefined && open === undefined) return refuse(rotationUnfinished(rotation));
   const isResumed = open?.phase === 'started';
   // Its old member is removed, and it may become a voter at any moment.
   const isOnItsWay = (one: Server): boolean =>
@@ -315,7 +312,7 @@ function rejoin(at: Situation, source: Server): Cure {
     ],
     mayBeNewer: hostsOf(replaced.filter((one) => stale.includes(one) || one.fault === 'removed')),
     intact: open?.recovery?.intact ?? hostsOf(intact),
-    restartsAgents: stale.length > 0 || open?.recovery?.restartsAgents === true,
+    restartsAgents: stale.length > 0 || rotation !== undefined || open?.recovery?.restartsAgents === true,
   };
   return { next: 'recover', plan, problem: rejoinNeeded(faultsOf(at)) };
 }

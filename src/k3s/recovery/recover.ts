@@ -1,6 +1,7 @@
 import { FleetError, usageError } from '../../core/errors.ts';
 import { listed } from '../../core/words.ts';
 import { installedBinary } from '../facts/binary.ts';
+import { installation } from '../facts/installation.ts';
 import { firstNodeOf, requireServer } from '../inventory/cluster.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { addressOf, balancedEndpoint, loadBalancerOf, serverAt } from '../node/api-address.ts';
@@ -20,6 +21,7 @@ import { editsText, type NeededEdits, neededEdits, withEdits } from './inventory
 import { requireSilentFromHere, silentPorts } from './lost-machines.ts';
 import { neededSettings } from './needed-settings.ts';
 import { type Diagnosis, diagnose } from './observe.ts';
+import { rotationWork } from './open-rotation.ts';
 import { continuedFrom } from './recovery-begin.ts';
 
 export interface RecoverOptions extends PlaybookOptions, RecoverRequest {}
@@ -100,8 +102,15 @@ export async function recoverCluster(
   const edited = withoutHosts(withEdits(loaded, edits, overrides), [...away, ...skippedHosts]);
   const nodes = edited.cluster().nodes.map((host) => nodeViewOf(edited, host));
   const { health } = observed.servers.find(({ host }) => host === data.source) ?? {};
+  const [startToken] = nodes
+    .filter(({ host }) => host === data.source)
+    .map(({ host, role, settings }) =>
+      results.get(host)?.of(installation(role, settings.systemdDir))?.env.get('K3S_TOKEN'),
+    );
+  const { token, reloaded } = rotationWork(observed, data, startToken);
   const plan: RecoveryPlan = {
     ...data,
+    reloaded,
     ...neededSettings(nodes, data, {
       results,
       lost: former.filter((one) => !held.includes(one)),
@@ -116,7 +125,7 @@ export async function recoverCluster(
   const playbook = {
     command: 'recover',
     playbook: 'recover',
-    inputs: inputsOf(plan, diagnosis),
+    inputs: { ...inputsOf(plan), restore_token: token },
     written: loaded.fleet,
   };
   // An outage cannot wait for git. But k3s would delete the objects that the older manifests of an outdated server lack.
@@ -166,15 +175,11 @@ function requireKnown(
     );
 }
 
-function inputsOf(plan: RecoveryPlan, { observed: { identity, servers } }: Diagnosis): OperationInputs {
-  const { rotation, restore } = identity.shared.operation;
-  // In an unfinished rotation, only its server knows the token that opens the data.
-  const holder = rotation?.of === 'token' && restore === undefined ? rotation.on : undefined;
+function inputsOf(plan: RecoveryPlan): OperationInputs {
   return {
     recovery_plan: plan,
     restore_target: plan.source,
     restore_stamp: plan.stamp,
-    restore_token: servers.find(({ host }) => host === holder)?.token,
     restore_replaced: plan.replaced.map(({ host }) => host),
     restore_loss: continuedFrom(plan),
     replaces_data: true,

@@ -59,4 +59,6 @@ export interface RecoveryPlan extends DataPlan {
   readonly reconfigured: Names;
   /** Joining servers with an older k3s than the source. */
   readonly upgraded: Names;
+  /** The servers that restart with the credentials of an unfinished rotation. */
+  readonly reloaded: Names;
 }

@@ -16,7 +16,13 @@ export interface DataAdvice {
 }
 
 /** Their own advice does not know the quorum, or the unreachable servers. */
-const curedByRecovery: readonly ConditionName[] = ['stale', 'missing'];
+const waitForRecovery: readonly ConditionName[] = [
+  'stale',
+  'missing',
+  'rotate token',
+  'rotate ca',
+  'rotate encryption-keys',
+];
 
 /** @param isLimited some servers may not have been queried */
 export function dataAdvice(observed: ObservedNodes, isLimited: boolean): DataAdvice {
@@ -28,13 +34,11 @@ export function dataAdvice(observed: ObservedNodes, isLimited: boolean): DataAdv
   const full = members.find(({ fault }) => fault === 'full');
   const nearlyFull = members.find(isNearlyFull);
   const hasCluster = observed.servers.some(({ isInstalled }) => isInstalled);
-  const hasOwnAdvice = conditions.some(
-    ({ name }) => !curedByRecovery.includes(name) && !name.startsWith('rotate'),
-  );
+  const hasOwnAdvice = conditions.some(({ name }) => !waitForRecovery.includes(name));
   const cure = isLimited || !hasCluster || hasOwnAdvice ? undefined : adviceOf(findCure(observed), observed);
   const isWarning = cure?.code === 'RECOVERY_NOT_NEEDED' || cure?.code === 'API_SILENT';
   const errors = cure === undefined || isWarning ? [] : [cure];
-  const isReplaced = ({ name }: Condition): boolean => errors.length > 0 && curedByRecovery.includes(name);
+  const isReplaced = ({ name }: Condition): boolean => errors.length > 0 && waitForRecovery.includes(name);
   return {
     conditions: conditions.map((one) =>
       isReplaced(one) ? { ...one, problem: { code: one.problem.code, message: one.problem.message } } : one,

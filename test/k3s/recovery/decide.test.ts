@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { Secret } from '../../../src/core/secret.ts';
 import type { Operation, RestoreRecord } from '../../../src/k3s/facts/cluster-record.ts';
 import { admission } from '../../../src/k3s/history/operation-table.ts';
 import { type Cure, findCure } from '../../../src/k3s/recovery/decide.ts';
+import { rotationWork } from '../../../src/k3s/recovery/open-rotation.ts';
 import { dataAdvice } from '../../../src/k3s/status/data-advice.ts';
 import { restoreOnS1 } from '../rules/identities-of.ts';
 import {
@@ -103,11 +105,41 @@ it.each<[string, Found[], string, string?]>([
   expect(shown(findCure(observedOf(servers), { from }))).toBe(expected);
 });
 
-it('an unfinished rotation comes first, unless the quorum is lost', () => {
-  const cure = (servers: Found[]) =>
-    shown(findCure(observedOf(servers, { rotation: { of: 'ca', phase: 'loaded', on: 's1' } })));
-  expect(cure([ready, ready, away])).toBe('ROTATION_UNDER_WAY: rotate ca');
-  expect(cure([starting, away, away])).toBe('reset s1 -s2 -s3');
+describe('during a rotation', () => {
+  const during = (servers: Found[], of: 'ca' | 'token' = 'token') =>
+    observedOf(servers, { rotation: { of, phase: 'loaded', on: 's1' } });
+  const old: Found = { tokens: ['first', 'first'] };
+
+  it('a recovery comes first, if one is needed', () => {
+    const observed = during([alone, starting, starting]);
+    const { conditions, dataErrors } = dataAdvice(observed, false);
+    expect(shown(findCure(observed))).toBe('keep s1 +s2 +s3');
+    expect(conditions.flatMap(({ problem }) => problem.fix ?? [])).toEqual([]);
+    expect(dataErrors).toMatchObject([{ code: 'REJOIN_NEEDED' }]);
+    expect(admission('recover', observed.identity).warnings).toMatchObject([
+      { fix: 'Afterwards run `fleet rotate token`.' },
+    ]);
+    expect(shown(findCure(during([ready, ready, ready])))).toBe('ROTATION_UNDER_WAY: rotate token');
+  });
+
+  it.each<[string, ReturnType<typeof during>, string, string]>([
+    ['new CAs', during([ready, ready, away], 'ca'), 'first', '- s1,s2'],
+    ['its server has the token', during([{ ...missing, ...rotated }, old, old]), 'first', 'second s2,s3'],
+    ['its lost server has passed it on', during([away, old, old]), 'second', 'second s2,s3'],
+    ['its stale server returns with it', during([rotated, { ...old, ...other }]), 'first', 'second s2'],
+    ['no server knows the old one', during([away, ready, ready]), 'first', '- '],
+    ['only its lost server has it', during([away, old, old]), 'first', '- '],
+    [
+      'its server has an old disk',
+      during([{ ...behind, tokens: ['oldest'] }, old, old]),
+      'second',
+      'second s2,s3',
+    ],
+    ['a reset', during([away, away, { ...starting, ...old }]), 'second', 'second '],
+  ])('the token and the restarts: %s', (_what, observed, startToken, expected) => {
+    const { token, reloaded } = rotationWork(observed, planOf(observed), new Secret(startToken));
+    expect(`${token?.reveal() ?? '-'} ${reloaded}`).toBe(expected);
+  });
 });
 
 it('waits for a server that may still fail, and not for a stopped one', () => {

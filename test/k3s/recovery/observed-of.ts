@@ -102,7 +102,17 @@ export function planOf(observed: ObservedNodes, from?: string): RecoveryPlan {
   const { plan } = cure;
   const generation = observed.identity.observed.get(plan.source)?.record?.generation ?? '';
   const nodes = observed.servers.map(({ host }) => host);
-  return { ...plan, stamp, generation, nodes, answering: [], silent: [], reconfigured: [], upgraded: [] };
+  return {
+    ...plan,
+    stamp,
+    generation,
+    nodes,
+    answering: [],
+    silent: [],
+    reconfigured: [],
+    upgraded: [],
+    reloaded: [],
+  };
 }
 
 export const ready: Found = {};

@@ -44,6 +44,20 @@ async function recoverWithPlan(gone: string[] = []) {
   return recover(cluster, { gone, clusterName: 'k3s-ansible', confirm: () => true });
 }
 
+async function killAt(task: string, args: string[]): Promise<void> {
+  const running = machines.lab.cli.start([...args, '--output', 'json']);
+  await running.until((event) => event.kind === 'task-started' && event.task === task);
+  running.kill('SIGKILL');
+  await running.ended;
+}
+
+async function startsWithoutFleet(): Promise<void> {
+  await machines.boot(machines.hosts);
+  await expect
+    .poll(async () => (await machines.lab.cli.run(['status'])).code, { timeout: 240_000, interval: 2000 })
+    .toBe(0);
+}
+
 function useCluster(desired: NodesWanted): void {
   beforeAll(async () => {
     machines = await Machines.start(desired);
@@ -129,12 +143,7 @@ describe('three servers and an agent', () => {
     const before = await state();
     await machines.powerOff(['server-1', 'server-2']);
     await untilStatusSays(`fleet ${withoutTwo}`);
-    const running = cli.start([...withoutTwo.split(' '), ...confirmed, '--output', 'json']);
-    await running.until(
-      (event) => event.kind === 'task-started' && event.task === 'Reset etcd to this member',
-    );
-    running.kill('SIGKILL');
-    await running.ended;
+    await killAt('Reset etcd to this member', [...withoutTwo.split(' '), ...confirmed]);
     await ends(1, 'status', `Finish it: \`fleet ${withoutTwo}\``);
     const result = await recoverWithPlan(['server-1', 'server-2']);
     expect(result).toMatchObject({
@@ -193,6 +202,36 @@ describe('three servers and an agent', () => {
     await machines.powerOn();
     await ends(1, 'status', '`fleet recover`');
     await ends(0, 'recover');
+  });
+
+  test('all nodes start after a power cut', startsWithoutFleet);
+});
+
+/** With the first task after the datastore has the new credentials. */
+describe.each([
+  ['token', "Use the cluster's token"],
+  ['ca', "Use the cluster's token"],
+  ['encryption-keys', 'Restart k3s'],
+])('an unfinished rotate %s', (what, task) => {
+  useCluster({ servers: 3, agents: 1 });
+
+  test('a server joins the quorum again', async () => {
+    await killAt(task, ['rotate', what, '--yes']);
+    await machines.loseDatabase(['server-2']);
+    await untilStatusSays('`fleet recover`');
+    await recoverWithPlan();
+    await ends(1, 'status', `\`fleet rotate ${what}\``);
+    await ends(0, `rotate ${what}`);
+  });
+
+  test('its server is lost with the quorum, and returns', async () => {
+    await killAt('Restart k3s', ['rotate', what, '--yes']);
+    await machines.powerOff(['server-1', 'server-2']);
+    await ends(0, withoutTwo, `Afterwards run \`fleet rotate ${what}\``);
+    await machines.powerOn();
+    await ends(0, 'recover');
+    await ends(0, `rotate ${what}`);
+    await startsWithoutFleet();
   });
 });
 

@@ -1,0 +1,32 @@
+import type { Secret } from '../../core/secret.ts';
+import { passwordOf } from '../rules/membership.ts';
+import type { DataPlan } from '../rules/recovery-plan.ts';
+import type { ObservedNodes } from './observed-nodes.ts';
+
+/** What an unfinished rotation adds to a recovery. k3s loads new credentials only at its start, and nobody can join it with them before. */
+export interface RotationWork {
+  /** The new token, without which the servers that keep their data could not start again. */
+  readonly token: Secret | undefined;
+  /** The servers that restart before the others join. */
+  readonly reloaded: readonly string[];
+}
+
+/** @param startToken the token with which the source would start */
+export function rotationWork(
+  { identity, servers }: ObservedNodes,
+  { source, resets, voters }: DataPlan,
+  startToken: Secret | undefined,
+): RotationWork {
+  const { rotation } = identity.shared.operation;
+  const reloaded = rotation === undefined || resets ? [] : voters;
+  if (rotation?.of !== 'token') return { token: undefined, reloaded };
+  const [own, maker] = [source, rotation.on].map((name) => servers.find(({ host }) => host === name));
+  // Every server keeps its token before k3s makes a new one.
+  const [replaced, replacedByMaker] = [own, maker].map((one) => one?.oldTokens.at(-1)?.token);
+  const token =
+    replacedByMaker && own?.token && passwordOf(replacedByMaker) === passwordOf(own.token)
+      ? maker?.token
+      : [startToken, own?.token].find((one) => one && replaced && passwordOf(one) !== passwordOf(replaced));
+  // The only copy may be on a lost server, and a restart would then end the cluster.
+  return { token, reloaded: token === undefined ? [] : reloaded };
+}
