@@ -95,6 +95,8 @@ export const operationInputs = {
   join_through: optional(),
   /** Nodes may still have addresses that their hosts have lost. */
   has_new_addresses: yesOrNo(),
+  /** The names and addresses of lost and moved servers, which kubeconfigs may still have. */
+  former_addresses: listOf(),
 
   /** What `fleet recover` has decided. Only its own steps and playbooks read it. */
   recovery_plan: optional<RecoveryPlan>(),

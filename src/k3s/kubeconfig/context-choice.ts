@@ -1,5 +1,6 @@
 import type { HostView } from '../../engine/step.ts';
 import { clusterName, defaultClusterName } from '../inventory/cluster.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { contextNames } from '../inventory/unique-names.ts';
 import {
   clientUrl,
@@ -29,7 +30,9 @@ export interface Identity {
 export function identityOf(node: K3sNodeView, host: HostView, authorities: readonly string[]): Identity {
   const { cluster, peer, settings, servers } = node;
   const ports = new Set([endpointPort(node), ...servers.map((server) => listenPortOf(peer(server)))]);
-  const own = serverAddresses(node).flatMap((address) => [...ports].map((port) => httpsUrl(address, port)));
+  const own = [...serverAddresses(node), ...inputOf(host, 'former_addresses')].flatMap((address) =>
+    [...ports].map((port) => httpsUrl(address, port)),
+  );
   const fallbacks = contextNames(host.fleet, cluster, settings.clusterContext).slice(1);
   const names = [...new Set([clusterName(host.fleet, cluster), ...fallbacks])];
   return {

@@ -125,7 +125,7 @@ export async function recoverCluster(
   const playbook = {
     command: 'recover',
     playbook: 'recover',
-    inputs: { ...inputsOf(plan), restore_token: token },
+    inputs: { ...inputsOf(plan), restore_token: token, former_addresses: former },
     written: loaded.fleet,
   };
   // An outage cannot wait for git. But k3s would delete the objects that the older manifests of an outdated server lack.

@@ -68,6 +68,14 @@ const identities = identitiesOf(['s1']);
 describe('a cluster without a cluster_context', () => {
   const theirs = kubeconfigOf(['k3s-ansible', '10.9.9.9', 'VEhFSVJT']);
 
+  it('takes over its context at a lost server, also with a CA from before a rotation', async () => {
+    const host = (await nodesOf({ vars: { kubeconfig: path }, inputs: { former_addresses: ['10.9.9.9'] } }))(
+      's1',
+    );
+    const plan = decided(k3sKubeconfigStep, { identities, remote: ours, local: localOf(theirs) }, host);
+    expect(leadsTo(saved(plan, theirs))).toEqual({ 'k3s-ansible': 'T1VSUw==' });
+  });
+
   it('is called after its inventory if another one has the usual name, and is found again', async () => {
     const host = await hostWith();
     const own = ownNameOf(host);
