@@ -53,6 +53,20 @@ export function diagnose(
   });
 }
 
+/** For an operation that would wait in vain for such a server. @throws FleetError if a server must join etcd again */
+export function requireIntactMembers(loaded: LoadedCluster, context: OperationContext): Promise<void> {
+  return withHostQueries(loaded, context, { asRoot: true }, async (queries) => {
+    const results = loaded
+      .cluster()
+      .servers.map(
+        async (host) =>
+          [host.name, await queries.host(host.name, recoveryFacts(nodeViewOf(loaded, host)))] as const,
+      );
+    const cure = findCure(observedNodes(loaded, new Map(await Promise.all(results))));
+    if (cure.next === 'recover' && cure.plan.joining.length > 0) throw new FleetError(cure.problem);
+  });
+}
+
 function requireDeclared(
   { silent }: ObservedNodes,
   results: Diagnosis['results'],

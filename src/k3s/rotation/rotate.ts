@@ -9,6 +9,7 @@ import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import type { RunOutcome } from '../operation/run.ts';
+import { requireIntactMembers } from '../recovery/observe.ts';
 import { queryServers, readyServer, type ServerState } from '../snapshots/server-states.ts';
 import { tokenFileOf } from '../snapshots/token-file.ts';
 import { encryptionStatus } from './facts/encryption.ts';
@@ -112,6 +113,7 @@ async function rotatingServer(
   const { servers, identity } = await queryServers(loaded, context);
   admit(`rotate ${of}`, identity);
   const { rotation } = identity.shared.operation;
+  if (rotation !== undefined) await requireIntactMembers(loaded, context);
   const begun = servers.find(({ host, standing }) => host.name === rotation?.on && standing === 'current');
   return {
     server: begun ?? readyServer(servers),

@@ -124,7 +124,7 @@ export class Operator {
   }
 
   async #next({ command, code, screen }: Outcome): Promise<string> {
-    if (code === 0) return 'up';
+    if (code === 0) return /Afterwards run `fleet (.*?)`/.exec(screen)?.[1] ?? 'up';
     if (code === null) return this.pick([command, command, 'status', 'up']);
     const { lab, off } = this.machines;
     for (const [, host = '', script = ''] of screen.matchAll(/\bon (\S+) run `(sudo [^`]+)`/g))

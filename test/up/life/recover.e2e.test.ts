@@ -219,6 +219,7 @@ describe.each([
     await killAt(task, ['rotate', what, '--yes']);
     await machines.loseDatabase(['server-2']);
     await untilStatusSays('`fleet recover`');
+    await ends(1, `rotate ${what}`, 'REJOIN_NEEDED');
     await recoverWithPlan();
     await ends(1, 'status', `\`fleet rotate ${what}\``);
     await ends(0, `rotate ${what}`);
