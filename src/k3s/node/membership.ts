@@ -62,7 +62,7 @@ export const k3sMembershipStep = nodeStep<Observed>({
         ? { kind: 'single' }
         : membershipOf(
             host.name,
-            observedServers(observed.servers, !inputOf(host, 'replaces_data')),
+            observedServers(observed.servers, inputOf(host, 'join_through') === undefined),
             node.externalDatastore,
             node.settings.forceBootstrap,
           );
@@ -99,7 +99,7 @@ export const k3sMembershipStep = nodeStep<Observed>({
   },
 });
 
-/** @param comparesCas not in a recovery, whose servers may have the CAs from before and after a rotation */
+/** @param comparesCas not if the server to join is chosen: its peers may have the CAs from before a rotation */
 export function observedServers(
   servers: ReadonlyMap<string, ServerData | undefined>,
   comparesCas = true,
