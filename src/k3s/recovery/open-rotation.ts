@@ -23,10 +23,13 @@ export function rotationWork(
   const [own, maker] = [source, rotation.on].map((name) => servers.find(({ host }) => host === name));
   // Every server keeps its token before k3s makes a new one.
   const [replaced, replacedByMaker] = [own, maker].map((one) => one?.oldTokens.at(-1)?.token);
+  const hasReplacedOwn =
+    replacedByMaker && own?.token && passwordOf(replacedByMaker) === passwordOf(own.token);
+  const otherThan = (old: Secret | undefined, tokens: readonly (Secret | undefined)[]): Secret | undefined =>
+    old && tokens.find((one) => one && passwordOf(one) !== passwordOf(old));
   const token =
-    replacedByMaker && own?.token && passwordOf(replacedByMaker) === passwordOf(own.token)
-      ? maker?.token
-      : [startToken, own?.token].find((one) => one && replaced && passwordOf(one) !== passwordOf(replaced));
+    (hasReplacedOwn ? otherThan(replacedByMaker, [maker?.token]) : undefined) ??
+    otherThan(replaced, [startToken, own?.token]);
   // The only copy may be on a lost server, and a restart would then end the cluster.
   return { token, reloaded: token === undefined ? [] : reloaded };
 }

@@ -135,6 +135,7 @@ describe('during a rotation', () => {
       'second',
       'second s2,s3',
     ],
+    ['that disk has kept the old token', during([{ ...behind, ...old }, old, old]), 'second', 'second s2,s3'],
     ['a reset', during([away, away, { ...starting, ...old }]), 'second', 'second '],
   ])('the token and the restarts: %s', (_what, observed, startToken, expected) => {
     const { token, reloaded } = rotationWork(observed, planOf(observed), new Secret(startToken));
