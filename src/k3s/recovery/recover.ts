@@ -122,10 +122,12 @@ export async function recoverCluster(
     silent,
     nodes: nodes.map(({ host }) => host),
   };
+  // Otherwise the CA identifies the cluster in a kubeconfig, and another cluster may have a former address by now.
+  const hasNewCas = observed.identity.shared.operation.rotation?.of === 'ca';
   const playbook = {
     command: 'recover',
     playbook: 'recover',
-    inputs: { ...inputsOf(plan), restore_token: token, former_addresses: former },
+    inputs: { ...inputsOf(plan), restore_token: token, former_addresses: hasNewCas ? former : [] },
     written: loaded.fleet,
   };
   // An outage cannot wait for git. But k3s would delete the objects that the older manifests of an outdated server lack.
