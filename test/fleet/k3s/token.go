@@ -55,9 +55,6 @@ func formatToken(hash, user, password string) string {
 
 // readTokenOption takes a token from a flag, or from the file another flag names.
 func readTokenOption(o *options, name string) (string, error) {
-	if v := o.str(name); v != "" {
-		return strings.TrimSpace(v), nil
-	}
 	if file := o.str(name + "-file"); file != "" {
 		data, err := os.ReadFile(file)
 		if err != nil {
@@ -65,7 +62,7 @@ func readTokenOption(o *options, name string) (string, error) {
 		}
 		return strings.TrimSpace(string(data)), nil
 	}
-	return "", nil
+	return strings.TrimSpace(o.str(name)), nil
 }
 
 func randomHex(n int) string {
