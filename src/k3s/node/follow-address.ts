@@ -1,17 +1,26 @@
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
+import { commaParts } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
 import type { HostView } from '../../engine/step.ts';
 import { kubeletKubeconfig } from '../facts/api-get.ts';
-import { inputOf } from '../inventory/operation-inputs.ts';
+import type { K3sNode } from '../facts/nodes.ts';
+import type { ServerData } from '../facts/server-data.ts';
 import { kubectl } from '../rules/paths.ts';
-import { k3sNode } from './node.ts';
+import { addressOf, k3sNode } from './node.ts';
 import { k3sSetting } from './written-settings.ts';
 
 /** A start takes less. After that, the wait for the start explains the failure. */
 const patienceS = 120;
 
 const template = String.raw`jsonpath={.metadata.annotations.k3s\.io/internal-ip}|{.status.addresses[?(@.type=="InternalIP")].address}`;
+
+/** Whether its Node may have a former address of the host. A server with etcd does not start at all after a move. */
+export function mayHaveMoved(host: HostView, own: K3sNode | undefined, { datastore }: ServerData): boolean {
+  if (own === undefined) return datastore !== 'none' && datastore !== 'etcd';
+  const expected = commaParts(k3sSetting(k3sNode(host), 'node-ip') ?? addressOf(host));
+  return own.addresses.length > 0 && !expected.every((address) => own.addresses.includes(address));
+}
 
 /**
  * For a start after addresses have changed. The network policy controller ends k3s while its Node has an address that
@@ -21,7 +30,7 @@ const template = String.raw`jsonpath={.metadata.annotations.k3s\.io/internal-ip}
  */
 export function followAddress(host: HostView, name: string): readonly Action[] {
   const node = k3sNode(host);
-  if (!inputOf(host, 'has_new_addresses') || k3sSetting(node, 'disable-agent') === 'true') return [];
+  if (k3sSetting(node, 'disable-agent') === 'true') return [];
   const path = `/api/v1/nodes/${name}`;
   return [
     {

@@ -23,6 +23,7 @@ import type { K3sNode } from '../facts/nodes.ts';
 import { k3sDomain, type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
 import { loggedRemoval, type ServerData } from '../facts/server-data.ts';
 import { type StartState, startState } from '../facts/start.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { membersAmong, restartProblem } from '../planner/may-server-stop.ts';
 import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
 import { inputsChange } from '../rules/startup-inputs.ts';
@@ -37,7 +38,7 @@ import { nodeListWithVotes } from './cluster-nodes.ts';
 import { installedUnit } from './effective-unit.ts';
 import { whyNotReady } from './facts/ready.ts';
 import { hasFinishedStarting } from './facts/start-probes.ts';
-import { followAddress } from './follow-address.ts';
+import { followAddress, mayHaveMoved } from './follow-address.ts';
 import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
 import { addressOf, type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { nodeStep } from './node-step.ts';
@@ -129,11 +130,15 @@ export const k3sServiceStep = nodeStep<Observed>({
     const needsRestart = isOutdated || observed.data.left === true;
     const restarts = runs || (isActivating(service) && needsRestart);
     const continues = isActivating(service) && !needsRestart;
+    const hasMoved = inputOf(host, 'has_new_addresses');
+    const isMoveSuspected = !hasMoved && mayHaveMoved(host, own, observed.data);
     if (starts)
       actions.push(
         ...(observed.data.left === true ? [writeTombstone(node)] : []),
         ...(continues ? [] : [startAction(node, restarts)]),
-        ...followAddress(host, name),
+        // Other causes of a failed start are reported without waiting for the Node.
+        ...(isMoveSuspected ? [startWait(node, service, continues, name)] : []),
+        ...(hasMoved || isMoveSuspected ? followAddress(host, name) : []),
         startWait(node, service, continues, name),
         nodeWait(node, name),
       );

@@ -1,4 +1,5 @@
 import { change, type Plan, unchanged } from '../../engine/step.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { followAddress } from '../node/follow-address.ts';
 import { observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -29,7 +30,7 @@ export const k3sRecoveryStartedStep = nodeStep<BeforeStart>({
       ...records.actions,
       ...(isActive || isStarting ? [] : [startAction(node, false)]),
       // With the old address in its Node, k3s is active for some seconds of each start.
-      ...followAddress(host, name),
+      ...(inputOf(host, 'has_new_addresses') ? followAddress(host, name) : []),
       ...(isActive ? [] : [startWait(node, service, isStarting, name)]),
     ];
     const because = `${unitName(node.role)} is ${state}`;

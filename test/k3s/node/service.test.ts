@@ -85,6 +85,25 @@ describe('the service', () => {
     expect(plan).toMatchObject({ changesNothing: true, actions: [{ kind: 'wait' }, { kind: 'wait' }] });
   });
 
+  const at = (address: string) => api({ ...node('s1'), addresses: [address] });
+  it.each<[string, K3sNodes, ServerData['datastore'], boolean]>([
+    ['its Node has another address', at('10.9.9.9'), 'sqlite', true],
+    ['its Node has its address', at('10.0.0.1'), 'sqlite', false],
+    ['no API can say', down, 'sqlite', true],
+    ['it is new', down, 'none', false],
+    ['its etcd member could not move', down, 'etcd', false],
+  ])('corrects a former address after its start: %s', async (_what, answer, datastore, corrects) => {
+    const { plan } = await planned({
+      nodes: { vars: { extra_server_args: '--node-ip 10.0.0.1' } },
+      service: stopped,
+      data: { ...member, datastore },
+      seen: new Map([['s1', answer]]),
+    });
+    expect(actionsIn(plan).indexOf('give the Node s1 the present address of its host')).toBe(
+      corrects ? 2 : -1,
+    );
+  });
+
   it('is left alone if it runs with the files on disk', async () => {
     const { plan } = await planned({ service: running });
     expect(plan).toMatchObject({ verdict: 'unchanged', because: 'k3s runs with the files on disk' });
