@@ -11,12 +11,6 @@
       when: lookup('input', 'recovery_plan').resets
       block:
         - import: recover-settings.yml
-        # Again, because the settings may have rewritten the environment file.
-        - name: Use the token of an unfinished rotation
-          when: lookup('input', 'restore_token') is defined
-          k3s_token_held:
-            from: "{{ lookup('input', 'restore_target') }}"
-            token: "{{ lookup('input', 'restore_token') }}"
         - name: Reset etcd to this member
           k3s_restore_reset:
             stamp: "{{ lookup('input', 'restore_stamp') }}"

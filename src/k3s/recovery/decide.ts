@@ -7,6 +7,7 @@ import { twoClusters } from '../rules/error-codes.ts';
 import { memberFaults, type RecoverRequest } from '../rules/recovery-advice.ts';
 import type { DataPlan, GoneMachine } from '../rules/recovery-plan.ts';
 import {
+  fullEtcdNeedsReset,
   goneMembersVote,
   noIntactData,
   noQuorumYet,
@@ -151,8 +152,9 @@ function byQuorum(at: Situation): Cure {
   const isNeeded =
     open !== undefined || gone.some((machine) => isInCluster(at, machine)) || servers.some(needsJoin);
   const full = fullMember(at);
-  // Nobody can join a full etcd, and nobody writes to it meanwhile.
-  if (full !== undefined) return isNeeded ? withoutQuorum(at) : refuse(etcdFull(full));
+  const isRotating = at.observed.identity.shared.operation.rotation !== undefined;
+  // Nobody can join a full etcd, and nobody writes to it meanwhile. A rotation keeps `up` from raising the quota.
+  if (full !== undefined) return isNeeded || isRotating ? withoutQuorum(at) : refuse(etcdFull(full));
   if (working === undefined && open === undefined && !inPlace.some(({ isStopped }) => isStopped)) {
     const hasLeader = inPlace.some(({ health }) => health?.hasLeader);
     const problem =
@@ -274,7 +276,9 @@ function reset(
     intact: [...new Set(hostsOf([source, ...candidates]))],
     restartsAgents: true,
   };
-  return { next: 'recover', plan, problem: resetNeeded(faultsOf(at)) };
+  const full = fullMember(at);
+  const problem = full && at.gone.length === 0 ? fullEtcdNeedsReset(full) : resetNeeded(faultsOf(at));
+  return { next: 'recover', plan, problem };
 }
 
 function rejoin(at: Situation, source: Server): Cure {

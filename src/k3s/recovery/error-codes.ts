@@ -184,6 +184,15 @@ export const goneMembersVote = goneHostReachable.variant({
   example: { gone: ['server1', 'server2'] },
 });
 
+export const fullEtcdNeedsReset = etcdFull.variant({
+  message: (space: EtcdSpace) => etcdFull(space).message,
+  ...advising(
+    (space: EtcdSpace, recover) =>
+      `Set ${higherQuota(space)}, and run ${recover({})}. Then delete the objects that have filled etcd.`,
+  ),
+  example: { quotaBytes: 2 * 1024 ** 3 },
+});
+
 export const quotaBlocksRecovery = etcdFull.variant({
   message: (space: EtcdSpace) => etcdFull(space).message,
   fix: (space) => `Set ${higherQuota(space)}, and run the same command again.`,

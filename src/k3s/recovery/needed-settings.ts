@@ -1,11 +1,13 @@
 import { contentOf } from '../../ansible/facts/file.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
+import type { Secret } from '../../core/secret.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { installation } from '../facts/installation.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { isSetByUser, k3sSetting, writtenSettings } from '../node/written-settings.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
+import { tokenFile } from '../rotation/token-held.ts';
 import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { type EtcdSpace, exhaustedBytes, quotaOf } from '../rules/etcd-quota.ts';
@@ -19,8 +21,21 @@ import { mentions } from './inventory-edits.ts';
 
 const addressSettings = ['node-ip', 'advertise-address', 'bind-address', 'server'];
 
-export function settingsFacts({ role, settings }: K3sNodeView): readonly Fact<unknown>[] {
-  return [installedBinary, installation(role, settings.systemdDir), contentOf(configPath)];
+export function settingsFacts(node: K3sNodeView): readonly Fact<unknown>[] {
+  return [
+    installedBinary,
+    installation(node.role, node.settings.systemdDir),
+    contentOf(configPath),
+    tokenFile(node),
+  ];
+}
+
+/** The token with which k3s would start. @param result with `settingsFacts` */
+export function startTokenOf(node: K3sNodeView, result: QueryResult | undefined): Secret | undefined {
+  return (
+    result?.of(tokenFile(node)) ??
+    result?.of(installation(node.role, node.settings.systemdDir))?.env.get('K3S_TOKEN')
+  );
 }
 
 interface Circumstances {

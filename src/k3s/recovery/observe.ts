@@ -53,7 +53,7 @@ export function diagnose(
   });
 }
 
-/** For an operation that would wait in vain for such a server. @throws FleetError if a server must join etcd again */
+/** For a rotation. @throws FleetError if etcd is full, or a server must join it again before the rotation can resume */
 export function requireIntactMembers(loaded: LoadedCluster, context: OperationContext): Promise<void> {
   return withHostQueries(loaded, context, { asRoot: true }, async (queries) => {
     const results = loaded
@@ -62,8 +62,12 @@ export function requireIntactMembers(loaded: LoadedCluster, context: OperationCo
         async (host) =>
           [host.name, await queries.host(host.name, recoveryFacts(nodeViewOf(loaded, host)))] as const,
       );
-    const cure = findCure(observedNodes(loaded, new Map(await Promise.all(results))));
-    if (cure.next === 'recover' && cure.plan.joining.length > 0) throw new FleetError(cure.problem);
+    const observed = observedNodes(loaded, new Map(await Promise.all(results)));
+    const cure = findCure(observed);
+    if (cure.next === 'nothing') return;
+    const isResumed = observed.identity.shared.operation.rotation !== undefined;
+    const mustJoin = cure.next === 'recover' && cure.plan.joining.length > 0;
+    if (cure.problem.code === 'ETCD_FULL' || (isResumed && mustJoin)) throw new FleetError(cure.problem);
   });
 }
 

@@ -1,7 +1,6 @@
 import { FleetError, usageError } from '../../core/errors.ts';
 import { listed } from '../../core/words.ts';
 import { installedBinary } from '../facts/binary.ts';
-import { installation } from '../facts/installation.ts';
 import { firstNodeOf, requireServer } from '../inventory/cluster.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { addressOf, balancedEndpoint, loadBalancerOf, serverAt } from '../node/api-address.ts';
@@ -19,7 +18,7 @@ import { nextStamp } from '../snapshots/restore-target.ts';
 import { agentsLeftOut, membersUnreachable } from './error-codes.ts';
 import { editsText, type NeededEdits, neededEdits, withEdits } from './inventory-edits.ts';
 import { requireSilentFromHere, silentPorts } from './lost-machines.ts';
-import { neededSettings } from './needed-settings.ts';
+import { neededSettings, startTokenOf } from './needed-settings.ts';
 import { type Diagnosis, diagnose } from './observe.ts';
 import { rotationWork } from './open-rotation.ts';
 import { continuedFrom } from './recovery-begin.ts';
@@ -104,9 +103,7 @@ export async function recoverCluster(
   const { health } = observed.servers.find(({ host }) => host === data.source) ?? {};
   const [startToken] = nodes
     .filter(({ host }) => host === data.source)
-    .map(({ host, role, settings }) =>
-      results.get(host)?.of(installation(role, settings.systemdDir))?.env.get('K3S_TOKEN'),
-    );
+    .map((node) => startTokenOf(node, results.get(node.host)));
   const { token, reloaded } = rotationWork(observed, data, startToken);
   const plan: RecoveryPlan = {
     ...data,

@@ -113,7 +113,7 @@ async function rotatingServer(
   const { servers, identity } = await queryServers(loaded, context);
   admit(`rotate ${of}`, identity);
   const { rotation } = identity.shared.operation;
-  if (rotation !== undefined) await requireIntactMembers(loaded, context);
+  await requireIntactMembers(loaded, context);
   const begun = servers.find(({ host, standing }) => host.name === rotation?.on && standing === 'current');
   return {
     server: begun ?? readyServer(servers),

@@ -50,12 +50,11 @@ export const k3sTokenHeldStep = k3sStep<typeof args, Observed>({
   examples: ['- k3s_token_held: {from: server-1}\n'],
   look(args, host) {
     const node = k3sNode(host);
-    const place = placeOf(node);
     return {
       there: askInstallation(node),
       inUse: askService(node),
       source: askOn(args.from, inDataFolder(node, serverData)(args.from)),
-      file: ask(tokenFile(place.kind === 'file' ? place.path : nowhere)),
+      file: ask(tokenFile(node)),
       config: ask(contentOf(configPath)),
     };
   },
@@ -135,7 +134,8 @@ function isEquivalent(has: Secret, desired: Secret): boolean {
 }
 
 /** The token in the file of the setting `token-file`; `undefined` if there is no such file. */
-function tokenFile(path: string): Fact<Secret | undefined> {
+export function tokenFile(node: K3sNodeView): Fact<Secret | undefined> {
+  const path = k3sSetting(node, 'token-file') ?? nowhere;
   return {
     key: `k3s:token-file:${path}`,
     sh: sh`cat ${path} 2> /dev/null; true`,

@@ -43,7 +43,7 @@ export function dataAdvice(observed: ObservedNodes, isLimited: boolean): DataAdv
     conditions: conditions.map((one) =>
       isReplaced(one) ? { ...one, problem: { code: one.problem.code, message: one.problem.message } } : one,
     ),
-    dataErrors: [...(full === undefined ? [] : [etcdFull(full)]), ...errors],
+    dataErrors: [...(full === undefined || cure?.code === 'ETCD_FULL' ? [] : [etcdFull(full)]), ...errors],
     dataWarnings: [
       ...(nearlyFull && !full ? [etcdNearlyFull(nearlyFull)] : []),
       ...(isWarning ? [cure] : []),

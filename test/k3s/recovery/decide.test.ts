@@ -122,6 +122,19 @@ describe('during a rotation', () => {
     expect(shown(findCure(during([ready, ready, ready])))).toBe('ROTATION_UNDER_WAY: rotate token');
   });
 
+  it.each([[[full]], [[full, full, full]]])(
+    'a full etcd needs a reset, because up is refused: %j',
+    (servers) => {
+      const observed = during(servers);
+      const { conditions, dataErrors } = dataAdvice(observed, false);
+      expect(planOf(observed).resets).toBe(true);
+      expect(conditions.flatMap(({ problem }) => problem.fix ?? [])).toEqual([]);
+      expect(dataErrors).toMatchObject([
+        { code: 'ETCD_FULL', fix: expect.stringContaining('`fleet recover`') },
+      ]);
+    },
+  );
+
   it.each<[string, ReturnType<typeof during>, string, string]>([
     ['new CAs', during([ready, ready, away], 'ca'), 'first', '- s1,s2'],
     ['its server has the token', during([{ ...missing, ...rotated }, old, old]), 'first', 'second s2,s3'],

@@ -58,11 +58,13 @@ async function startsWithoutFleet(): Promise<void> {
     .toBe(0);
 }
 
-function useCluster(desired: NodesWanted): void {
+/** @param script runs on each server before the installation */
+function useCluster(desired: NodesWanted, script = 'true'): void {
   beforeAll(async () => {
     machines = await Machines.start(desired);
     operator = new Operator(machines, randomOf(1));
     await machines.setQuota(smallQuotaBytes);
+    await machines.onEach(machines.servers, script);
     await ends(0, 'up');
     if (isReal) await deployWebService(machines.lab.nodes, 0);
   });
@@ -94,6 +96,7 @@ async function curesFullEtcd(): Promise<void> {
   await untilStatusSays('ETCD_FULL');
   for (const command of ['check', 'plan'])
     expect(await screenOf(command)).toMatch(/NOSPACE.*quota-backend-bytes=\d+/s);
+  await ends(1, 'rotate token', 'ETCD_FULL');
   await machines.setQuota(8 * smallQuotaBytes);
   await ends(0, 'up');
   expect(await ends(0, 'status')).not.toContain('quota');
@@ -236,6 +239,56 @@ describe.each([
   });
 });
 
+describe('a second fault during a rotation', () => {
+  useCluster({ servers: 3, agents: 1 });
+
+  // The stand-in runs no etcd during a reset, so its alarms cannot be disarmed then.
+  test.runIf(isReal)('etcd gets full', async () => {
+    await killAt("Use the cluster's token", ['rotate', 'token', '--yes']);
+    await machines.fillEtcd();
+    await untilStatusSays('ETCD_FULL');
+    for (const command of ['status', 'rotate token']) await ends(1, command, '`fleet recover`');
+    await ends(1, 'recover', 'quota-backend-bytes=');
+    await machines.setQuota(8 * smallQuotaBytes);
+    await ends(0, 'recover');
+    await ends(0, 'rotate token');
+  });
+
+  test('the recovery is killed while the remaining servers are stopped', async () => {
+    await killAt("Use the cluster's token", ['rotate', 'token', '--yes']);
+    await machines.loseDatabase(['server-2']);
+    await killAt('Wait for k3s to start', ['recover', ...confirmed]);
+    await machines.onEach(machines.servers, 'systemctl stop k3s');
+    await ends(0, 'recover');
+    await ends(0, 'rotate token');
+  });
+
+  test('all addresses change, with the old token in the inventory', async () => {
+    await machines.editInventory({ token: await on(machines.lab, 'server-1', `cat ${serverFolder}/token`) });
+    await killAt('Restart k3s', ['rotate', 'token', '--yes']);
+    await machines.changeAddresses(machines.hosts);
+    await ends(0, 'recover');
+    await ends(0, 'rotate token');
+    await machines.editInventory({ token: null });
+    await startsWithoutFleet();
+  });
+});
+
+describe('servers with a token-file', () => {
+  useCluster(
+    { servers: 3, agents: 0, vars: { extra_server_args: '--token-file /root/token' } },
+    'echo first-token-of-the-test > /root/token',
+  );
+
+  test('a server joins with the new token after the rotating server has lost its files', async () => {
+    await killAt('Restart k3s', ['rotate', 'token', '--yes']);
+    await on(machines.lab, 'server-1', `systemctl stop k3s; rm -r ${serverFolder}`);
+    await ends(0, 'recover');
+    await ends(0, 'rotate token');
+    await startsWithoutFleet();
+  });
+});
+
 describe.skipIf(isReal)('a recovery that is killed again and again', () => {
   useCluster({ servers: 3, agents: 1 });
 
@@ -312,6 +365,8 @@ describe('a single server with SQLite', () => {
     await machines.changeAddresses(machines.hosts);
     await ends(1, 'recover', 'Run `fleet up`');
     await ends(0, 'up');
+    const listed = await on(machines.lab, 'server-1', 'k3s kubectl get nodes -o jsonpath={..address}');
+    for (const { address } of machines.lab.nodes.nodes) expect(listed.split(' ')).toContain(address);
   });
 });
 
