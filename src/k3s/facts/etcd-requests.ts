@@ -34,8 +34,11 @@ export const etcdGetFunction: ShellScript = sh`etcd_get() {
 
 /**
  * Needs `etcdFunctions`. k3s disarms only the alarm of its own member, and etcd keeps that of a removed member for ever. A member
- * that is still full raises its alarm again. Source: `clearAlarms` in pkg/etcd of k3s.
+ * that is still full raises its alarm again. Fails if etcd does not answer. Source: `clearAlarms` in pkg/etcd of k3s.
  */
-export const disarmSpaceAlarms: ShellScript = sh`for alarm in $(etcd_post /v3/maintenance/alarm '{}' | tr -d ' ' | grep -o '"memberID":"[0-9]*","alarm":"NOSPACE"'); do
-  etcd_post /v3/maintenance/alarm '{"action":"DEACTIVATE",'"$alarm}" > /dev/null
-done`;
+export const disarmSpaceAlarms: ShellScript = sh`(
+  alarms=$(etcd_post /v3/maintenance/alarm '{}') || exit 1
+  for alarm in $(printf %s "$alarms" | tr -d ' ' | grep -o '"memberID":"[0-9]*","alarm":"NOSPACE"'); do
+    etcd_post /v3/maintenance/alarm '{"action":"DEACTIVATE",'"$alarm}" > /dev/null || exit 1
+  done
+)`;

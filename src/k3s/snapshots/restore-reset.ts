@@ -52,16 +52,30 @@ ${stored ? sh`[ "\${keep-}" = yes ] || rm -f ${unpacked}` : sh`rm -f ${alias} ${
 
 /**
  * Without a snapshot k3s writes into the database in place, so hard links would be no copy. It makes an empty cluster if the write-ahead
- * log is missing, refuses after an earlier reset, and waits for ever while etcd has an alarm. Source: `Reset` in pkg/etcd of k3s.
+ * log is missing, and refuses after an earlier reset. Source: `Reset` in pkg/etcd of k3s.
  */
-function ownData(dataFolder: string): SnapshotPath {
-  return {
-    before: sh`real_copies=yes; copy_own database "$aside" "$server/db"; rm -f "$server/db/reset-flag"; sync
-[ -n "$(ls -A "$server/db/etcd/member/wal")" ] || { echo "$aside has no write-ahead log of etcd" >&2; exit 1; }
-${etcdFunctions(dataFolder)}
-while sleep 3 && kill -0 $$; do ${disarmSpaceAlarms}; done > /dev/null 2>&1 & disarming=$!`,
-    after: sh`kill "$disarming"`,
-  };
+const ownData: SnapshotPath = {
+  before: sh`real_copies=yes; copy_own database "$aside" "$server/db"; rm -f "$server/db/reset-flag"; sync
+[ -n "$(ls -A "$server/db/etcd/member/wal")" ] || { echo "$aside has no write-ahead log of etcd" >&2; exit 1; }`,
+  after: sh`:`,
+};
+
+/**
+ * The alarm NOSPACE of a former member fails the first write of k3s, which then stops etcd within 0.1 s, and may exit with 0. So etcd
+ * runs once at an address where k3s does not find it, for as long as it takes to disarm the alarms.
+ */
+function repeatWithoutAlarms(dataFolder: string): ShellScript {
+  return sh`is_full() { grep -qi 'failed to save bootstrap data.*database space exceeded' "$log"; }
+if is_full; then
+  ${etcdFunctions(dataFolder)}
+  rm -f "$server/db/reset-flag"
+  exec_reset --etcd-arg=listen-client-urls=https://127.0.0.2:2379 & waiting=$!
+  until ${disarmSpaceAlarms}; do sleep 1; kill -0 "$waiting" 2> /dev/null || break; done
+  kill "$waiting" 2> /dev/null; wait "$waiting"
+  rm -f "$server/db/reset-flag"
+  (exec_reset); code=$?
+  if is_full; then code=1; fi
+fi`;
 }
 
 const args = argumentsOf(['stamp'], {
@@ -81,8 +95,8 @@ interface Observed {
 
 /** With some wrong settings k3s waits for ever, and only its log says why. It would exit with 0 after SIGTERM. */
 const resetLimitS = 900;
-/** Includes the copy of the database. */
-const resetDeadlineMs = 2 * resetLimitS * 1000;
+/** Includes the copy of the database, and three runs of k3s. */
+const resetDeadlineMs = 4 * resetLimitS * 1000;
 
 export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
   name: 'k3s_restore_reset',
@@ -186,7 +200,7 @@ function resetScript(
   const folder = node.settings.k3sServerLocation;
   const { path, before, after } =
     args.snapshot === undefined
-      ? ownData(folder)
+      ? ownData
       : snapshotPath(args.snapshot, args.stored === true, snapshotFolderOf(node));
   const otherwise =
     path === undefined
@@ -197,7 +211,6 @@ function resetScript(
     // This server will be the first member, so it must not join another one, whichever setting or variable names it.
     '--server=',
     '--cluster-reset',
-    ...(path === undefined ? [] : [`--cluster-reset-restore-path=${path}`]),
     ...(args.stored !== true && usesObjectStore(node) ? ['--etcd-s3=false'] : []),
   ];
   return sh`${serverDataFunctions}
@@ -207,11 +220,14 @@ ${copyCredentialsBack(folder, path === undefined ? sharedBootstrapFiles : creden
 sync; set +e
 log=/run/fleet/k3s-restore.log; mkdir -p /run/fleet
 ${before}
-(
+exec_reset() {
+  exec > "$log" 2>&1
   if [ -r ${observed.there.envPath} ]; then set -a; . ${observed.there.envPath}; set +a; fi
-  exec timeout -s KILL ${scaled(resetLimitS)} ${binaryPath} ${words}
-) > "$log" 2>&1; code=$?
+  exec timeout -s KILL ${scaled(resetLimitS)} ${binaryPath} ${words} "$@"
+}
+(exec_reset ${path === undefined ? [] : [`--cluster-reset-restore-path=${path}`]}); code=$?
 ${after}
+${repeatWithoutAlarms(folder)}
 # k3s renames the directory in which it has just put the name of the new member.
 for renamed in ${folder}/server/db/etcd-old-*; do
   if [ ! -L "$renamed" ] && [ "$(ls -A "$renamed" 2> /dev/null)" = name ]; then rm -r "$renamed"; fi

@@ -217,7 +217,7 @@ describe('resetting etcd', () => {
   it('runs k3s once with the arguments of its unit, without a token in the command line', async () => {
     const script = scriptsIn(await reset());
     expect(script).toContain(
-      `k3s server --server= --cluster-reset --cluster-reset-restore-path=${data}/server/db/snapshots/${snapshot}\n`,
+      `k3s server --server= --cluster-reset "$@"\n}\n(exec_reset --cluster-reset-restore-path=${data}/server/db/snapshots/${snapshot})`,
     );
     expect(script).toContain('set -a; . /etc/systemd/system/k3s.service.env; set +a');
   });
@@ -232,15 +232,18 @@ describe('resetting etcd', () => {
   it('reads the file, or the object store if the snapshot is there', async () => {
     const vars = { server_config_yaml: 'etcd-s3: true\netcd-snapshot-dir: /backup\n' };
     expect(scriptsIn(await reset({}, { ...three, vars }))).toContain(
-      `--cluster-reset-restore-path=/backup/${snapshot} --etcd-s3=false`,
+      `--etcd-s3=false "$@"\n}\n(exec_reset --cluster-reset-restore-path=/backup/${snapshot})`,
     );
     expect(scriptsIn(await reset({}, { ...three, vars }, { stored: true }))).toContain(
-      `--cluster-reset-restore-path=${snapshot}\n`,
+      `--cluster-reset "$@"\n}\n(exec_reset --cluster-reset-restore-path=${snapshot})`,
     );
   });
 
   /** Runs the script of the step with a k3s that looks for the snapshot as the real one does. */
-  const onDisk = async (name: string, more: { env?: string; fails?: boolean; stored?: boolean } = {}) => {
+  const onDisk = async (
+    name: string,
+    more: { env?: string; fails?: boolean; stored?: boolean; alarm?: 'goes' | 'stays' } = {},
+  ) => {
     const root = mkdtempSync(join(tmpdir(), 'fleet-restore-'));
     onTestFinished(() => rmSync(root, { recursive: true, force: true }));
     const server = join(root, 'data', 'server');
@@ -251,11 +254,22 @@ describe('resetting etcd', () => {
     writeFileSync(join(snapshots, 'nightly'), 'another file of the user');
     writeFileSync(join(snapshots, 'nightly.zip'), 'packed');
     writeFileSync(join(root, 'env'), more.env ?? 'K3S_TOKEN=new\n');
+    if (more.alarm) writeFileSync(join(root, 'alarm'), '{"memberID":"77","alarm":"NOSPACE"}');
+    writeFileSync(
+      join(root, 'curl'),
+      `#!/bin/sh
+[ -e ${root}/etcd-runs ] || exit 7
+case $* in *DEACTIVATE*'"77"'*) [ ${more.alarm} = stays ] || rm ${root}/alarm ;; *) cat ${root}/alarm ;; esac`,
+      { mode: 0o755 },
+    );
     const k3s = join(root, 'k3s');
     writeFileSync(
       k3s,
       `#!/bin/sh
 for arg; do case $arg in --cluster-reset-restore-path=*) path=\${arg#*=} ;; esac; done
+case $* in *listen-client-urls*) : > ${root}/etcd-runs; exec sleep 60 ;; esac
+[ ! -e ${root}/alarm ] || echo 'failed to save bootstrap data: etcdserver: mvcc: database space exceeded'
+[ -n "$path" ] || exit 0
 case $path in /*) ;; *) cp ${snapshots}/nightly.zip ${snapshots}/stored.zip; path=${snapshots}/$path ;; esac
 [ -e "$path" ] || exit 1
 case $path in *.zip) cp "${snapshots}$path" "${snapshots}\${path%.zip}" || exit 1; path=\${path%.zip} ;; esac
@@ -273,7 +287,7 @@ ${more.fails === true ? 'exit 1' : ''}`,
     const script = withRecordIn(root, scriptsIn(plan))
       .replaceAll('/usr/local/bin/k3s', k3s)
       .replaceAll('/run/fleet', root);
-    const { status } = spawnSync('sh', ['-c', script], { encoding: 'utf8' });
+    const { status } = spawnSync('sh', ['-c', script], { env: { PATH: `${root}:${process.env.PATH}` } });
     const old = join(server, 'fleet-old-tokens');
     return {
       status,
@@ -297,6 +311,11 @@ ${more.fails === true ? 'exit 1' : ''}`,
       restored: 'packed',
       snapshots: ['nightly', 'nightly.zip', 'stored.zip'],
     });
+  });
+
+  it('disarms the alarm of a former member, and fails if an alarm stays although k3s exits with 0', async () => {
+    expect(await onDisk('nightly', { alarm: 'goes' })).toMatchObject({ status: 0, isRecorded: true });
+    expect(await onDisk('nightly', { alarm: 'stays' })).toMatchObject({ status: 1, isRecorded: false });
   });
 
   it('keeps the token from before the restore, because later snapshots need it', async () => {

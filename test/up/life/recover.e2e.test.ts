@@ -102,6 +102,16 @@ async function curesFullEtcd(): Promise<void> {
   expect(await ends(0, 'status')).not.toContain('quota');
 }
 
+/** Which members of a full etcd raise the alarm is a matter of chance. */
+async function raiseAlarmOfFormerMember(): Promise<void> {
+  const alarm = JSON.stringify({ action: 'ACTIVATE', memberID: '77', alarm: 'NOSPACE' });
+  await on(
+    machines.lab,
+    'server-1',
+    `cd ${serverFolder}/tls/etcd; curl -sf --cacert server-ca.crt --cert client.crt --key client.key -d '${alarm}' https://127.0.0.1:2382/v3/maintenance/alarm`,
+  );
+}
+
 describe('three servers and an agent', () => {
   useCluster({ servers: 3, agents: 1 });
 
@@ -246,6 +256,7 @@ describe('a second fault during a rotation', () => {
   test.runIf(isReal)('etcd gets full', async () => {
     await killAt("Use the cluster's token", ['rotate', 'token', '--yes']);
     await machines.fillEtcd();
+    await raiseAlarmOfFormerMember();
     await untilStatusSays('ETCD_FULL');
     for (const command of ['status', 'rotate token']) await ends(1, command, '`fleet recover`');
     await ends(1, 'recover', 'quota-backend-bytes=');
@@ -276,7 +287,7 @@ describe('a second fault during a rotation', () => {
 
 describe('servers with a token-file', () => {
   useCluster(
-    { servers: 3, agents: 0, vars: { extra_server_args: '--token-file /root/token' } },
+    { servers: 3, agents: 1, vars: { extra_server_args: '--token-file /root/token' } },
     'echo first-token-of-the-test > /root/token',
   );
 
@@ -349,6 +360,15 @@ describe('a single server with etcd', () => {
     await machines.fillEtcd(0.8 * smallQuotaBytes);
     await ends(0, 'status', 'ETCD_NEARLY_FULL');
     await curesFullEtcd();
+  });
+
+  test.runIf(isReal)('a snapshot with an alarm is restored', async () => {
+    await raiseAlarmOfFormerMember();
+    await on(machines.lab, 'server-1', 'k3s etcd-snapshot save --name alarmed; true');
+    const name = [...(await machines.snapshots()).keys()].find((one) => one.startsWith('alarmed-'));
+    expect(await machines.lab.cli.run(['snapshot', 'restore', `${name}`, ...confirmed])).toMatchObject({
+      code: 0,
+    });
   });
 
   test('it takes a new address, after a reset that has failed', async () => {
