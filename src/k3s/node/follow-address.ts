@@ -46,7 +46,9 @@ while [ "$(date +%s)" -lt "$end" ]; do
   if found=$(as_kubelet get node ${name} -o ${template}); then
     if are_own "\${found#*|}"; then exit 0; fi
     new=$(echo "\${found%|*}" | tr , ' ')
-    if [ -n "$new" ] && are_own "$new"; then
+    # Without the annotation, another cloud controller owns the addresses.
+    [ -n "$new" ] || exit 0
+    if are_own "$new"; then
       list=$(for address in $new; do printf '{"type":"InternalIP","address":"%s"},' "$address"; done)
       # kubectl patch would read the subresource, which a kubelet may not. The next turn shows that k3s has outlived the change.
       as_kubelet get --raw ${path} | sed 's/{"type":"InternalIP","address":"[^"]*"},//g; s/"addresses":\\[/&'"$list/" |
