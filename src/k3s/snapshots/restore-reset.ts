@@ -74,7 +74,7 @@ if is_full; then
   kill "$waiting" 2> /dev/null; wait "$waiting"
   rm -f "$server/db/reset-flag"
   (exec_reset); code=$?
-  if is_full; then code=1; fi
+  if is_full; then code=1; echo 'This data exceeds the quota of etcd: raise quota-backend-bytes in etcd-arg.' >> "$log"; fi
 fi`;
 }
 
