@@ -1,12 +1,12 @@
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { argumentsOf, secretText, text } from '../../ansible/steps/arguments.ts';
 import { reveal, Secret } from '../../core/secret.ts';
-import { sh } from '../../core/shell.ts';
-import { ask, askOn, type Fact } from '../../engine/fact.ts';
+import { ask, askOn } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type InUse, withPlannedInputs } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
+import { tokenFile } from '../node/facts/token-file.ts';
 import { setVariable } from '../node/install-environment.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
@@ -36,8 +36,6 @@ type Place =
   | { readonly kind: 'file'; readonly path: string }
   /** Written by the user, so that fleet does not change it. */
   | ({ readonly kind: 'written' } & WrittenToken);
-
-const nowhere = '/nonexistent/fleet-token-file';
 
 /** Does not change the token of the cluster, but gives the node the current one. */
 export const k3sTokenHeldStep = k3sStep<typeof args, Observed>({
@@ -131,14 +129,4 @@ function isEquivalent(has: Secret, desired: Secret): boolean {
   return (
     passwordOf(has) === passwordOf(desired) && (mine === undefined || theirs === undefined || mine === theirs)
   );
-}
-
-/** The token in the file of the setting `token-file`; `undefined` if there is no such file. */
-export function tokenFile(node: K3sNodeView): Fact<Secret | undefined> {
-  const path = k3sSetting(node, 'token-file') ?? nowhere;
-  return {
-    key: `k3s:token-file:${path}`,
-    sh: sh`cat ${path} 2> /dev/null; true`,
-    parse: ({ stdout }) => (stdout.trim() === '' ? undefined : new Secret(stdout.trim())),
-  };
 }
