@@ -64,7 +64,7 @@ func agentCommand(args []string) int {
 	k := &kubelet{opt: o, node: nodeName(o), ip: nodeIP(o), dataDir: dataDir(o)}
 	k.lb = newBalancer(o, k.dataDir)
 	k.base = fmt.Sprintf("https://127.0.0.1:%d", k.lb.port)
-	k.sup = &supervisorClient{base: k.base, token: t, dial: k.lb.dial}
+	k.sup = &supervisorClient{base: k.base, token: t, dial: k.lb.dial, pair: filepath.Join(k.dataDir, "agent", "client-kubelet")}
 	go k.run()
 	ch := make(chan os.Signal, 1)
 	signal.Notify(ch, syscall.SIGTERM, syscall.SIGINT)
@@ -97,6 +97,11 @@ func (k *kubelet) run() {
 	for {
 		var err error
 		pair, err = k.sup.get("/v1-k3s/client-kubelet.crt", map[string]string{"k3s-Node-Name": k.node, "k3s-Node-Password": password, "k3s-Node-Version": version})
+		if err == errNotAuthorized && readTrim(k.sup.pair+".crt") != "" {
+			// The second request of k3s has lost its body.
+			infof("Node authorization rejected, retrying without client certificate authentication")
+			err = fmt.Errorf("%s/agent/serving-kubelet.crt: Post %q: http: ContentLength=190 with Body length 0", k.dataDir, k.base+"/v1-k3s/serving-kubelet.crt")
+		}
 		if err == nil {
 			err = k.sup.getJSON("/v1-k3s/config", &k.config)
 		}

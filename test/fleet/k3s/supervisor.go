@@ -58,19 +58,9 @@ func (s *server) ownKubelet(r *http.Request) bool {
 	return false
 }
 
-// role says who asks at the supervisor: "server", "agent" or nobody.
+// role says who asks at the supervisor: "server", "agent", "node" (by the certificate of its kubelet) or nobody. As in k3s,
+// a password counts before a certificate, and a bootstrap token only where an API server runs.
 func (s *server) role(r *http.Request) string {
-	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
-		orgs := r.TLS.PeerCertificates[0].Subject.Organization
-		for _, o := range orgs {
-			if o == "system:masters" {
-				return "server"
-			}
-			if o == "system:nodes" {
-				return "agent"
-			}
-		}
-	}
 	same := func(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
 	if user, password, ok := r.BasicAuth(); ok {
 		switch {
@@ -80,7 +70,18 @@ func (s *server) role(r *http.Request) string {
 			return "agent"
 		}
 	}
-	if bearer := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "); bootstrapToken.MatchString(bearer) && s.up.Load() {
+	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
+		orgs := r.TLS.PeerCertificates[0].Subject.Organization
+		for _, o := range orgs {
+			if o == "system:masters" {
+				return "server"
+			}
+			if o == "system:nodes" {
+				return "node"
+			}
+		}
+	}
+	if bearer := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "); bootstrapToken.MatchString(bearer) && s.up.Load() && !s.opt.bool("disable-apiserver") {
 		id, secret, _ := strings.Cut(bearer, ".")
 		o, err := s.api.get(builtin("secrets"), "kube-system", "bootstrap-token-"+id)
 		if err == nil && same(secretText(o, "token-secret"), secret) && !bootstrapExpired(o) {
@@ -239,6 +240,16 @@ func (s *server) issueKubelet(w http.ResponseWriter, r *http.Request) {
 	if !s.up.Load() {
 		writeError(w, &apiError{503, "ServiceUnavailable", "runtime core not ready", nil})
 		return
+	}
+	if s.role(r) == "node" {
+		if r.TLS.PeerCertificates[0].Subject.CommonName != "system:node:"+name {
+			writeError(w, &apiError{400, "BadRequest", "header node name does not match auth node name", nil})
+			return
+		}
+		if _, err := s.api.get(builtin("nodes"), "", name); err != nil {
+			writeError(w, &apiError{401, "Unauthorized", "unable to verify node identity", nil})
+			return
+		}
 	}
 	if err := skew(r.Header.Get("k3s-Node-Version")); err != nil {
 		writeError(w, &apiError{403, "Forbidden", err.Error(), nil})

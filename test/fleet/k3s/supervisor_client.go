@@ -14,7 +14,9 @@ import (
 	"time"
 )
 
-// supervisorClient speaks with a server before there is a client certificate.
+var errNotAuthorized = errors.New("not authorized")
+
+// supervisorClient speaks with the supervisor of a server.
 type supervisorClient struct {
 	base   string // https://host:6443
 	token  token
@@ -22,6 +24,7 @@ type supervisorClient struct {
 	dial   func(ctx context.Context, network, addr string) (net.Conn, error) // nil: directly
 	client *http.Client
 	warned bool
+	pair   string // the files of a client certificate, without .crt and .key; they need not exist
 }
 
 // trust fetches the CA and checks it against the token; then checks the token.
@@ -52,10 +55,22 @@ func (c *supervisorClient) trust() error {
 		return errors.New("failed to get CA certs: no certificates in the answer")
 	}
 	c.caPEM = ca
-	c.client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DialContext: c.dial, IdleConnTimeout: 10 * time.Second,
-		TLSClientConfig: &tls.Config{InsecureSkipVerify: true, VerifyConnection: verifyChain(pool)}}}
+	c.client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DialContext: c.dial, IdleConnTimeout: 10 * time.Second, DisableKeepAlives: c.pair != "",
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true, VerifyConnection: verifyChain(pool), GetClientCertificate: c.certificate}}}
 	_, err = c.get("/v1-k3s/config", nil)
 	return err
+}
+
+// certificate leaves out one that would end the handshake here. k3s ignores it, and tries the token.
+func (c *supervisorClient) certificate(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+	cert, err := tls.LoadX509KeyPair(c.pair+".crt", c.pair+".key")
+	if err != nil || request.SupportsCertificate(&cert) != nil {
+		return &tls.Certificate{}, nil
+	}
+	if leaf, err := x509.ParseCertificate(cert.Certificate[0]); err != nil || time.Now().After(leaf.NotAfter) {
+		return &tls.Certificate{}, nil
+	}
+	return &cert, nil
 }
 
 // verifyChain checks who signed a certificate and not its name: agents reach
@@ -98,7 +113,7 @@ func (c *supervisorClient) do(method, path string, header map[string]string, bod
 	case err != nil:
 		return nil, err
 	case resp.StatusCode == 401:
-		return nil, errors.New("not authorized")
+		return nil, errNotAuthorized
 	case resp.StatusCode >= 300:
 		var status struct{ Message string }
 		if json.Unmarshal(data, &status) == nil && status.Message != "" && resp.StatusCode != 400 {
