@@ -9,6 +9,8 @@
   steps:
     - name: Labels and taints
       k3s_node_labels:
+    - name: Bootstrap token of an agent
+      k3s_agent_token:
     # Unmanaged nodes are reported, or removed with `fleet up --prune`.
     - name: Nodes that are missing from the inventory
       k3s_strangers:

@@ -63,3 +63,5 @@
       k3s_token_held:
         from: "{{ lookup('input', 'restore_target') }}"
     - import: start-node.yml
+    - name: Bootstrap token of an agent
+      k3s_agent_token:

@@ -12,6 +12,9 @@
     - name: Keep the node name
       k3s_host_name:
         before: restart
+    # Without its certificate an agent needs its token.
+    - name: Bootstrap token of an agent
+      k3s_agent_token:
     - name: New certificates
       k3s_certificates:
     - name: kubectl for the login user

@@ -1,5 +1,5 @@
 # `fleet rotate token`: generates a new token on the server `rotate_on` and gives it to all servers, then restarts them one at a
-# time. Each agent gets it before its restart. After an interruption the next run uses the same token.
+# time. Each agent gets a new bootstrap token before its restart. After an interruption the next run uses the same server token.
 
 - name: Checks
   hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
@@ -59,6 +59,9 @@
   strategy: rolling
   vars:
     rollout_in_place: restart k3s
+    # A stolen agent must not keep the old token valid. An unreachable server has ended the run before.
+    rollout_tolerates_down: true
+    renews_agent_tokens: true
   steps:
     - import: rotated-node.yml
 

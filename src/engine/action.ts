@@ -52,6 +52,8 @@ export interface Write {
   readonly path: string;
   /** The content, or a fact of the control node that is read only if the file is written (an install script to fetch). */
   readonly content: string | Secret | Uint8Array | { readonly fact: ControlFact<string> };
+  /** For content with a random part: the rest of it, by which plans are compared. */
+  readonly comparedAs?: Secret | undefined;
   /** Octal text, `0644`. */
   readonly mode: string;
   readonly owner: string;

@@ -1,4 +1,5 @@
 import { usageError } from '../../core/errors.ts';
+import { nameList, oneLine } from '../../core/wording.ts';
 import {
   rotateCa,
   rotateCertificates,
@@ -32,7 +33,11 @@ function token(invocation: Invocation): Promise<ExitCode> {
   const { console } = invocation;
   return runChange(invocation, {
     operation: rotateToken,
-    onSuccess: ({ tokenFile }) => {
+    onSuccess: ({ tokenFile, leftOut }) => {
+      if (leftOut.length > 0)
+        console.note(
+          `${nameList(leftOut.map(oneLine), 12)} got no new token. Run fleet up when an agent is back. A lost agent can still join: remove it with fleet remove --gone HOST.`,
+        );
       if (tokenFile !== '')
         console.note(
           `The inventory still has the old token. Put the one in ${tokenFile} (only you can read it) in its place, then delete that file. Until then fleet up refuses.`,

@@ -36,7 +36,9 @@ export function changeDigests(
       : action.kind !== 'save' && action.kind !== 'collect',
   );
   if (onHost.length === 0) return undefined;
-  const contents = onHost.flatMap((action) => (action.kind === 'write' ? [action.content] : []));
+  const contents = onHost.flatMap((action) =>
+    action.kind === 'write' ? [action.comparedAs ?? action.content] : [],
+  );
   const isHidden = task.noLog || task.diff === false;
   const digestWith = (nameOf: (action: Action) => unknown): string => {
     const text = JSON.stringify([
@@ -74,7 +76,7 @@ function fieldsOf(action: Action): unknown {
 }
 
 function withContent(action: Action, name: unknown): unknown {
-  if (action.kind === 'write') return [name, contentOf(action.content)];
+  if (action.kind === 'write') return [name, contentOf(action.comparedAs ?? action.content)];
   if (action.kind !== 'upload') return name;
   const { source } = action;
   return [name, source.from === 'file' ? source.sha256 : source.url];

@@ -69,6 +69,7 @@ export { k3sAppliedManifestsStep } from '../manifests/applied-manifests.ts';
 export { k8sInfoStep, kubectlStep } from '../manifests/kubectl.ts';
 export { k3sManifestsStep } from '../manifests/manifests.ts';
 export { k3sRemovedManifestsStep } from '../manifests/removed-manifests.ts';
+export { k3sAgentTokenStep } from '../node/agent-admission.ts';
 export { k3sBinaryStep } from '../node/binary.ts';
 export { k3sConfigStep } from '../node/config.ts';
 export { k3sEmptyEtcdStep } from '../node/empty-etcd.ts';

@@ -157,7 +157,7 @@ function nodesIn(answer: Answer): K3sNodes {
 /**
  * k3s writes its kubeconfig at its first start. Before that the first call of kubectl would unpack all of k3s, only to find no API.
  */
-const requireStarted = sh`[ -e ${kubeconfigPath} ] || [ -n "\${KUBECONFIG-}" ] || { echo 'k3s has not started yet' >&2; exit 1; }`;
+export const requireStarted = sh`[ -e ${kubeconfigPath} ] || [ -n "\${KUBECONFIG-}" ] || { echo 'k3s has not started yet' >&2; exit 1; }`;
 
 /** Whole Nodes have up to 50 kB. With more of them it pays to start kubectl, which prints only the fields in use. */
 const mostWholeNodes = 10;

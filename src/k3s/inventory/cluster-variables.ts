@@ -35,8 +35,14 @@ export const clusterVariables = {
     read: (values, name) => values.secret(name),
     secret: true,
     description:
-      'The secret that nodes use to join the cluster. If it is not set, the first server generates one.',
+      'The server token: servers join the cluster with it, and a restore needs it. If it is not set, the first server generates one.',
     example: "{{ lookup('env', 'K3S_TOKEN') }}",
+  }),
+  agent_bootstrap_token: flag({
+    scope: 'node',
+    default: true,
+    description:
+      'Whether an agent joins with a bootstrap token of its own. With false it gets the server token, which is full administrator access.',
   }),
   api_endpoint: text({
     scope: 'node',

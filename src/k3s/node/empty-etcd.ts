@@ -10,7 +10,7 @@ import { unitName } from '../rules/paths.ts';
 import { nodeStep } from './node-step.ts';
 import { askServerData, askService } from './queries.ts';
 import { serverDataFunctions, setAsideFromServer } from './set-aside.ts';
-import { stopAction } from './start-stop-restart.ts';
+import { stopAction } from './stop-action.ts';
 
 interface Observed {
   readonly use: EtcdUse;

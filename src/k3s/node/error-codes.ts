@@ -6,6 +6,7 @@ import {
   wordedFor,
 } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
+import { nameList } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { refused, waitHopeless, waitTimedOut } from '../../engine/error-codes.ts';
 import { argsQuoteUnclosed } from '../inventory/error-codes.ts';
@@ -183,6 +184,24 @@ export const volumesUnknown = declareError('VOLUMES_UNKNOWN', {
 export const extraArgsUnclosedQuote = argsQuoteUnclosed.variant({
   message: 'the extra flags of k3s contain a quote that is not closed',
   fix: 'Close the quote in extra_server_args or extra_agent_args.',
+});
+
+export const agentsHaveServerToken = declareError('AGENT_HAS_SERVER_TOKEN', {
+  explanation:
+    'Agents have joined with the server token, with which anyone can fetch the CA keys. fleet does not restart them for that. This is a warning, which `agent_bootstrap_token: false` turns off.',
+  message: ({ hosts }: { hosts: readonly string[] }) =>
+    `${nameList(hosts, 12)} ${hosts.length === 1 ? 'has' : 'have'} the server token, which is full administrator access`,
+  fix: 'Give each agent its own token: fleet rotate token.',
+  example: { hosts: ['node2', 'node3'] },
+});
+
+export const agentTokenShared = declareError('AGENT_TOKEN_SHARED', {
+  explanation:
+    'An agent has the bootstrap token of another one, as after its disk was cloned. Removing it would not delete that token. This is a warning.',
+  message: ({ host, other }: { host: string; other: string }) =>
+    `${host} has the bootstrap token of ${other}`,
+  fix: 'Give each agent its own token: fleet rotate token.',
+  example: { host: 'node3', other: 'node2' },
 });
 
 export const noTokenYet = refused.variant({

@@ -1,15 +1,18 @@
 import { Secret } from '../../core/secret.ts';
+import type { Write } from '../../engine/action.ts';
 import type { HostView } from '../../engine/step.ts';
 import { type Change, change, type Refuse, refuse, refuseWith } from '../../engine/step.ts';
 import { type InUse, withNewer } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import { ownTokenIn } from '../rules/bootstrap-token.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/env-file.ts';
 import { inventoryTokenDiffers } from '../rules/error-codes.ts';
-import { caHashOf, passwordOf } from '../rules/membership.ts';
+import { passwordOf } from '../rules/membership.ts';
 import { noProxyNames, proxyVariables } from '../rules/no-proxy.ts';
 import { agentNoProxy } from './agent-no-proxy.ts';
+import { type NewTokenFacts, tokenForAgent } from './agent-token.ts';
 import { replacesData } from './coming-releases.ts';
 import { installedUnit } from './effective-unit.ts';
 import { noTokenYet } from './error-codes.ts';
@@ -17,7 +20,7 @@ import { agentJoinUrl } from './join-url.ts';
 import type { K3sNodeView } from './node.ts';
 import { rootFile } from './root-files.ts';
 
-interface Observed {
+interface Observed extends NewTokenFacts {
   readonly there: Installation;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
 }
@@ -144,15 +147,8 @@ function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): st
   const forAgents = [...observed.servers.values()].find(
     (server) => server?.agentToken !== undefined,
   )?.agentToken;
-  // If there is a separate agent token, new agents get that one. An agent that already has the server token keeps it.
-  if (live !== undefined && forAgents !== undefined) {
-    const isAccepted =
-      has !== undefined && [live, forAgents].some((token) => passwordOf(token) === passwordOf(has));
-    return isAccepted ? has.reveal() : forAgents.reveal();
-  }
-  // With the hash of another CA, as after an interrupted restore, the agent would refuse the cluster.
   if (live !== undefined)
-    return has && ![undefined, caHashOf(live)].includes(caHashOf(has)) ? live.reveal() : keepForm(has, live);
+    return tokenForAgent(node, has, { token: live, agentToken: forAgents }, observed).reveal();
   if (node.servers.length === 0) return keepForm(has, given);
   return refuseWith(noTokenYet());
 }
@@ -180,6 +176,14 @@ export function joinedBy({ env, args = [] }: Installation): string | undefined {
   return effectiveSetting('server', { args: args.slice(1), env: variables, configs: [] });
 }
 
+export function writeEnvFile({ envPath }: Installation, variables: ReadonlyMap<string, string>): Write {
+  const write = rootFile(envPath, new Secret(renderEnvFile(variables)));
+  // Each plan draws another token for a new agent.
+  return ownTokenIn(new Secret(variables.get('K3S_TOKEN') ?? ''))
+    ? { ...write, comparedAs: new Secret(renderEnvFile(new Map(variables).set('K3S_TOKEN', ''))) }
+    : write;
+}
+
 interface InstalledService {
   readonly there: Installation;
   readonly inUse: InUse;
@@ -193,8 +197,8 @@ export function setVariable(
   because: string,
 ): Change<InstalledService> {
   const env = new Map([...there.env, [name, value]]);
-  const content = renderEnvFile(new Map([...env].map(([key, secret]) => [key, secret.reveal()])));
-  return change(because, [rootFile(there.envPath, new Secret(content))], {
+  const variables = new Map([...env].map(([key, secret]) => [key, secret.reveal()]));
+  return change(because, [writeEnvFile(there, variables)], {
     touches: ['file:*', 'content:*'],
     after: {
       there: { ...there, env, envMode: '0600' },

@@ -23,12 +23,18 @@ import { installScript } from '../facts/install-script.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { argsWithoutSecrets, escapedForUnit } from '../rules/command-line.ts';
-import { renderEnvFile } from '../rules/env-file.ts';
 import { binaryPath, configPath, formerAgentUnit, officialInstallUrl, unitName } from '../rules/paths.ts';
 import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
 import type { StartupInput } from '../rules/startup-inputs.ts';
+import { askNewTokenFacts, type NewTokenFacts } from './agent-token.ts';
 import { replacesData } from './coming-releases.ts';
-import { completeEnv, desiredEnv, differingVariables, joinedBy } from './install-environment.ts';
+import {
+  completeEnv,
+  desiredEnv,
+  differingVariables,
+  joinedBy,
+  writeEnvFile,
+} from './install-environment.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { overrideNotice, overridesOf } from './overrides.ts';
@@ -36,7 +42,7 @@ import { askAirgapFolder, askInstallation, askServersData, askService } from './
 import { rootFile } from './root-files.ts';
 import { environmentDiff, flagsDiff, newServiceDiff } from './service-diff.ts';
 
-interface Observed {
+interface Observed extends NewTokenFacts {
   readonly there: Installation;
   readonly inUse: InUse;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
@@ -72,6 +78,7 @@ export const k3sInstallStep = nodeStep<Observed>({
     servers: askServersData(node),
     airgap: askAirgapFolder(node),
     parts: askStable(configParts),
+    ...askNewTokenFacts,
   }),
   plan(observed, node, host): Plan<Observed> {
     const { there } = observed;
@@ -193,7 +200,7 @@ function planInstallation(
   ];
   // Its binary may not be able to read its data yet.
   const staysDisabled = replacesData(host) && !observed.inUse.enabled;
-  const writeEnv = rootFile(there.envPath, new Secret(renderEnvFile(complete)));
+  const writeEnv = writeEnvFile(there, complete);
   return change(
     [...reasons, ...envReasons].join('; '),
     reasons.length > 0

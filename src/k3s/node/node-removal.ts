@@ -1,6 +1,7 @@
-import { sh } from '../../core/shell.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
+import { tokensOfNode } from '../facts/agent-tokens.ts';
 import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { type K3sNodes, k3sNodes, nodeNamed, type ObservedObject } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
@@ -10,8 +11,8 @@ import { waitOnApi } from './wait-obstacles.ts';
 const removalDeadlineMs = 180_000;
 
 /**
- * Deletes a Node through a server, with the password that would prevent another machine of that name from joining. A finalizer of
- * k3s keeps the Node until its etcd member is removed. A node that has rejoined since it was observed has a new uid, and is not
+ * Deletes a Node through a server, with its bootstrap token, and the password that would keep another machine of that name out.
+ * A finalizer of k3s keeps the Node until its etcd member is removed. A node that has rejoined since it was observed has a new uid, and is not
  * deleted.
  * @param observed with a `version`, the Node must not have changed at all
  * @see https://docs.k3s.io/architecture#how-agent-node-registration-works
@@ -41,6 +42,7 @@ export function deleteNode(
   esac
 }
 password=$(${kubectl} get secret ${secret} -n kube-system --ignore-not-found ${onlyField(stringAt('.metadata.uid'))}) || exit 1
+${deleteTokensOf(name)} || exit 1
 delete ${`/api/v1/nodes/${name}`} ${preconditions(observed)}
 [ -z "$password" ] || delete ${`/api/v1/namespaces/kube-system/secrets/${secret}`} '{"uid":"'"$password"'"}'`,
     },
@@ -52,6 +54,23 @@ delete ${`/api/v1/nodes/${name}`} ${preconditions(observed)}
       deadlineMs: removalDeadlineMs,
     }),
   ];
+}
+
+function deleteTokensOf(name: string): ShellScript {
+  return sh`${kubectl} delete secret -n kube-system --ignore-not-found --wait=false -l ${tokensOfNode(name)} > /dev/null`;
+}
+
+/** For an agent whose Node was deleted without fleet. */
+export function deleteLeftToken(name: string, server: string): Action {
+  return {
+    kind: 'run',
+    what: `delete the bootstrap token of ${name}`,
+    plural: `delete the bootstrap tokens of ${name}`,
+    subject: dangerSubject('bootstrap-token', name),
+    host: server,
+    deadlineMs: removalDeadlineMs,
+    script: deleteTokensOf(name),
+  };
 }
 
 /** The uid precondition for `deleteNode`. Updates to the Node since then are allowed. */

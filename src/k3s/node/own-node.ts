@@ -28,3 +28,12 @@ export function ownNode(node: K3sNodeView, host: HostView, { hostName, nodes }: 
   const answer = nodes.get(server);
   return { name, server, answer, own: nodeNamed(answer, name) };
 }
+
+/** Whether the API has listed all Nodes, without that of the host. */
+export function isNodeMissing(node: K3sNodeView, host: HostView, observed: ObservedNodes): boolean {
+  const { answer, own } = ownNode(node, host, observed);
+  if (answer === undefined || 'unavailable' in answer || own !== undefined) return false;
+  // In check mode with the API down, the list has only predicted nodes and is incomplete. An empty list comes from the API
+  // itself.
+  return answer.nodes.length === 0 || answer.nodes.some(({ marks }) => marks !== undefined);
+}

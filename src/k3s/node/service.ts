@@ -18,7 +18,6 @@ import type { NodeCertificates } from '../facts/certificates.ts';
 import { type EtcdHealth, etcdHealth } from '../facts/etcd-health.ts';
 import { etcdUse } from '../facts/etcd-history.ts';
 import type { InUse } from '../facts/in-use.ts';
-import type { Installation } from '../facts/installation.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { k3sDomain, type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
 import { loggedRemoval, type ServerData } from '../facts/server-data.ts';
@@ -27,6 +26,7 @@ import { inputOf } from '../inventory/operation-inputs.ts';
 import { membersAmong, restartProblem } from '../planner/may-server-stop.ts';
 import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
 import { inputsChange } from '../rules/startup-inputs.ts';
+import { type AdmissionFacts, admission, askAdmission, dropRejectedCertificate } from './agent-admission.ts';
 import {
   afterRenewal,
   kubeconfigTouches,
@@ -34,7 +34,7 @@ import {
   renewalReason,
   touchesOfRenewal,
 } from './certificate-renewal.ts';
-import { nodeListWithVotes } from './cluster-nodes.ts';
+import { answeringServer, nodeListWithVotes } from './cluster-nodes.ts';
 import { installedUnit } from './effective-unit.ts';
 import { whyNotReady } from './facts/ready.ts';
 import { hasFinishedStarting } from './facts/start-probes.ts';
@@ -42,17 +42,16 @@ import { followAddress, mayHaveMoved } from './follow-address.ts';
 import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
 import { addressOf, type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { nodeStep } from './node-step.ts';
-import { type ObservedNodes, ownNode } from './own-node.ts';
-import { askCertificates, askInstallation, askNodes, askServerData, askService } from './queries.ts';
-import { holdsEtcd, nodeWait, serverToAsk, withReadyNode } from './readiness.ts';
+import { isNodeMissing, type ObservedNodes, ownNode } from './own-node.ts';
+import { askCertificates, askNodes, askServerData, askService } from './queries.ts';
+import { holdsEtcd, nodeWait, withReadyNode } from './readiness.ts';
 import { runsOtherVersion, staleFlagsNotice } from './running-process.ts';
 import { restoreLabels } from './selinux-labels.ts';
 import { startFailure, startProgress, withAdvice } from './start-failure.ts';
 import { failsWithK3s } from './start-fault.ts';
 import { stoppedService, waitUnlessBlocked } from './wait-obstacles.ts';
 
-interface Observed extends ObservedNodes, ConfigFiles {
-  readonly there: Installation;
+interface Observed extends ObservedNodes, ConfigFiles, AdmissionFacts {
   readonly binary: InstalledBinary;
   readonly service: InUse;
   readonly data: ServerData;
@@ -88,7 +87,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     certificates: askCertificates(node),
     domain: ask(wrongDomain(node.role)),
     ...askNodes(node),
-    there: askStable(askInstallation(node).fact),
+    ...askAdmission(node),
     binary: askStable(installedBinary),
     etcd: askStable(etcdHealth(node.settings.k3sServerLocation)),
     ...askConfigFiles(askStable),
@@ -106,7 +105,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     const isReplaced = reported !== undefined && runsOtherVersion(reported, observed.binary, observed.there);
     const stale = service.newerThanStart.length === 0 && isReplaced ? [binaryPath] : service.newerThanStart;
     const runs = service.state === 'active';
-    const nodeDeleted = runs && (observed.data.left === true || isNodeDeleted(node, host, name, observed));
+    const nodeDeleted = runs && (observed.data.left === true || isNodeDeleted(node, host, observed));
     const domain = observed.domain?.needsRestart === true ? observed.domain.domain : undefined;
     const renewal = runs ? renewalReason(node, certificates) : undefined;
     const isOutdated = stale.length > 0 || domain !== undefined || renewal !== undefined;
@@ -127,7 +126,8 @@ export const k3sServiceStep = nodeStep<Observed>({
       const refused = restartRefusal(node, name, nodesForQuorumCheck(node, certificates, answer?.nodes));
       if (refused !== undefined) return refused;
     }
-    const needsRestart = isOutdated || observed.data.left === true;
+    const admitted = admission(node, host, observed);
+    const needsRestart = isOutdated || observed.data.left === true || admitted.isRefused;
     const restarts = runs || (isActivating(service) && needsRestart);
     const continues = isActivating(service) && !needsRestart;
     const hasMoved = inputOf(host, 'has_new_addresses');
@@ -135,7 +135,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     if (starts)
       actions.push(
         ...(observed.data.left === true ? [writeTombstone(node)] : []),
-        ...(continues ? [] : [startAction(node, restarts)]),
+        ...(continues ? [] : [...admitted.actions, startAction(node, restarts)]),
         // Other causes of a failed start are reported without waiting for the Node.
         ...(isMoveSuspected ? [startWait(node, service, continues, name)] : []),
         ...(hasMoved || isMoveSuspected ? followAddress(host, name) : []),
@@ -156,6 +156,7 @@ export const k3sServiceStep = nodeStep<Observed>({
         : {}),
       ...(continues && service.enabled ? { changesNothing: true } : {}),
       after: {
+        ...(starts && !continues ? admitted.after : {}),
         service: {
           ...service,
           state: 'active',
@@ -205,16 +206,12 @@ function alteredByServer(
  * Whether its Node was deleted while k3s ran: a kubelet registers only when it starts. This also holds for a server whose etcd member
  * still votes, or has joined again by itself while the Node was being deleted.
  */
-function isNodeDeleted(node: K3sNodeView, host: HostView, name: string, { data, nodes }: Observed): boolean {
-  const result = nodes.get(serverToAsk(node, host.name, nodes));
-  if (result === undefined || 'unavailable' in result) return false;
+function isNodeDeleted(node: K3sNodeView, host: HostView, observed: Observed): boolean {
+  const listed = answeringServer(observed.nodes, [host.name])?.nodes ?? [];
   // The host was renamed. A restart would give its etcd member a second Node, and deleting either would remove the member.
-  if (data.datastore === 'etcd' && result.nodes.some((one) => one.addresses.includes(addressOf(host))))
-    return false;
-  // In check mode with the API down, the list has only predicted nodes and is incomplete. An empty list comes from the API
-  // itself.
-  const isWhole = result.nodes.length === 0 || result.nodes.some(({ marks }) => marks !== undefined);
-  return isWhole && !result.nodes.some((one) => one.name === name);
+  const isRenamed =
+    observed.data.datastore === 'etcd' && listed.some((one) => one.addresses.includes(addressOf(host)));
+  return !isRenamed && isNodeMissing(node, host, observed);
 }
 
 function becauseOf(
@@ -295,6 +292,8 @@ export function startWait(node: K3sNodeView, before: InUse, continues = false, n
       (now.state === 'active' && now.ending === undefined && (continues || !isOld(now))) ||
       startProgress(now),
     obstacle: stoppedService,
+    ...(node.role === 'agent' &&
+      node.servers.length > 0 && { retry: (now: StartState) => dropRejectedCertificate(node, now) }),
     glance: hasFinishedStarting(node.role),
     deadlineMs: node.settings.k3sStartTimeoutS * 1000,
     ...failsWithK3s<StartState>(node.role, 'started', (now, first) => {

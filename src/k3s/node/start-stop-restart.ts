@@ -1,16 +1,13 @@
 import type { Static } from '@sinclair/typebox';
 import { argumentsOf, choice, flag } from '../../ansible/steps/arguments.ts';
 import type { DeclaredProblem } from '../../core/declare-error.ts';
-import { sh } from '../../core/shell.ts';
-import { type Run, waitUntil } from '../../engine/action.ts';
+import { waitUntil } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { askStable } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import type { NodeCertificates } from '../facts/certificates.ts';
 import { authorityExpired } from '../facts/error-codes.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
-import type { Installation } from '../facts/installation.ts';
-import type { NodeIdentity } from '../facts/node-identity.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { startState } from '../facts/start.ts';
 import {
@@ -19,7 +16,8 @@ import {
   restartInterruptsApi,
   whyNotStop,
 } from '../planner/may-server-stop.ts';
-import { killallPath, runningUnit, unitName } from '../rules/paths.ts';
+import { killallPath, unitName } from '../rules/paths.ts';
+import { type AdmissionFacts, admission, askAdmission } from './agent-admission.ts';
 import {
   afterRenewal,
   expiredAuthority,
@@ -32,7 +30,7 @@ import { placesOf, uninstallExclusionsOf } from './k3s-places.ts';
 import { k3sStep } from './k3s-step.ts';
 import { createsSecondCluster } from './member-data.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
-import { askCertificates, askIdentity, askInstallation, askServerData, askService } from './queries.ts';
+import { askCertificates, askServerData, askService } from './queries.ts';
 import {
   askServers,
   currentNodes,
@@ -42,6 +40,7 @@ import {
   withReadyNode,
 } from './readiness.ts';
 import { restartRefusal, startAction, startWait } from './service.ts';
+import { stopAction, stopDeadlineMs } from './stop-action.ts';
 import { killPods } from './uninstall.ts';
 
 const args = argumentsOf(['state'], {
@@ -54,15 +53,11 @@ const args = argumentsOf(['state'], {
   ),
 });
 
-interface Observed extends ObservedServers, ConfigFiles {
-  readonly there: Installation;
+interface Observed extends ObservedServers, ConfigFiles, AdmissionFacts {
   readonly data: ServerData;
-  readonly hostName: NodeIdentity;
   readonly service: InUse;
   readonly certificates: NodeCertificates;
 }
-
-const stopDeadlineMs = 180_000;
 
 /** Ansible's `service` would wait forever for an agent that is refused, and does not check the quorum. */
 export const k3sRunningStep = k3sStep<typeof args, Observed>({
@@ -77,12 +72,11 @@ export const k3sRunningStep = k3sStep<typeof args, Observed>({
   look(_args, host) {
     const node = k3sNode(host);
     return {
-      hostName: askIdentity(node),
       service: askService(node),
       certificates: askCertificates(node),
       ...askServers(node),
       data: askStable(askServerData(node).fact),
-      there: askStable(askInstallation(node).fact),
+      ...askAdmission(node),
       ...askConfigFiles(askStable),
     };
   },
@@ -103,7 +97,7 @@ export const k3sRunningStep = k3sStep<typeof args, Observed>({
     }
     switch (args.state) {
       case 'started':
-        return started(observed, node, unit);
+        return started(observed, host, unit);
       case 'stopped':
         return stopped(observed, args, host, unit);
       case 'restarted':
@@ -112,13 +106,21 @@ export const k3sRunningStep = k3sStep<typeof args, Observed>({
   },
 });
 
-function started({ service, certificates }: Observed, node: K3sNodeView, unit: string): Plan<Observed> {
+function started(observed: Observed, host: HostView, unit: string): Plan<Observed> {
+  const node = k3sNode(host);
+  const { service, certificates } = observed;
   if (service.state === 'active' || service.state === 'activating') {
     return unchanged(`${unit} is ${service.state}`);
   }
-  return change(`${unit} is ${service.state}`, [startAction(node, false)], {
+  const admitted = admission(node, host, observed);
+  const [first, ...rest] = [...admitted.actions, startAction(node, false)];
+  return change(`${unit} is ${service.state}`, [first, ...rest], {
     touches: touchesOfRenewal(node, certificates),
-    after: { service: { ...service, state: 'activating' }, certificates: afterRenewal(node, certificates) },
+    after: {
+      ...admitted.after,
+      service: { ...service, state: 'activating' },
+      certificates: afterRenewal(node, certificates),
+    },
   });
 }
 
@@ -189,9 +191,11 @@ function restarted(observed: Observed, host: HostView, unit: string): Plan<Obser
   if (refused !== undefined) return refused;
   // No refusal, because the restart may load a new CA from the datastore.
   const path = expiredAuthority(node, certificates);
+  const admitted = admission(node, host, observed);
+  const [first, ...rest] = [...admitted.actions, startAction(node, runs)];
   return change(
     runs ? 'a restart was requested' : `${unit} is ${service.state}`,
-    [startAction(node, runs), startWait(node, service, false, name), nodeWait(node, name)],
+    [first, ...rest, startWait(node, service, false, name), nodeWait(node, name)],
     {
       does: runs ? undefined : ['start k3s'],
       imperative: true,
@@ -199,6 +203,7 @@ function restarted(observed: Observed, host: HostView, unit: string): Plan<Obser
       ...(path === undefined ? {} : { warning: authorityExpired({ host: host.name, path }) }),
       touches: node.role === 'server' ? kubeconfigTouches : [],
       after: {
+        ...admitted.after,
         service: { ...service, state: 'active', newerThanStart: [] },
         certificates: afterRenewal(node, certificates),
         nodes: withReadyNode(node, name, observed.nodes),
@@ -212,18 +217,4 @@ function isOnlyApi({ role, servers, externalDatastore }: K3sNodeView): boolean {
   return (
     role === 'server' && restartInterruptsApi(servers.length - 1, externalDatastore ? 0 : servers.length)
   );
-}
-
-/** Without `--no-block` it waits until the service has stopped, which systemd limits in time. */
-export function stopAction(unit: string, ...flags: readonly '--no-block'[]): Run {
-  const { found, name } = runningUnit(unit);
-  return {
-    kind: 'run',
-    what: `stop ${unit}`,
-    subject: dangerSubject('k3s-stop', unit),
-    danger: 'interrupts',
-    deadlineMs: stopDeadlineMs,
-    script: sh`${found}
-if [ -d /run/systemd/system ]; then systemctl stop ${[...flags, name]}; else rc-service ${unit} stop; fi`,
-  };
 }

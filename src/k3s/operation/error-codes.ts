@@ -121,3 +121,13 @@ export const queryFailed = hostUnreachable.variant({
   message: ({ reason }: { reason: string }) => reason,
   example: { reason: 'read ECONNRESET' },
 });
+
+export const tokenOnlyOnServers = declareError('TOKEN_ONLY_ON_SERVERS', {
+  explanation:
+    'k3s encrypts the CA keys in its datastore with the server token, which new agents do not get. If all servers are lost, a snapshot in an object store or an external database is useless without a copy of it. This is a warning.',
+  message: ({ isDatabase }: { isDatabase: boolean; server: string; path: string }) =>
+    `only the servers keep the token, without which ${isDatabase ? 'the external database is' : 'the snapshots in the object store are'} useless`,
+  fix: ({ server, path }) =>
+    `After this run, copy ${path} from ${server} to a safe place, and keep earlier copies. As an encrypted \`token\` in the inventory, its part after the last colon ends this warning.`,
+  example: { isDatabase: false, server: 'node1', path: '/var/lib/rancher/k3s/server/token' },
+});

@@ -22,6 +22,7 @@ import { releaseChecks } from './release-findings.ts';
 import { requirementChecks } from './requirement-findings.ts';
 import { resourceChecks } from './resource-findings.ts';
 import { selinuxCheck } from './selinux-findings.ts';
+import { serverTokenCheck } from './server-token-findings.ts';
 import { serviceChecks } from './service-findings.ts';
 import { serviceRouteCheck } from './service-route-findings.ts';
 
@@ -55,6 +56,7 @@ export const allChecks: CheckList = [
   etcdDataCheck,
   etcdSpaceCheck,
   apiVipCheck,
+  serverTokenCheck,
 ];
 
 /** By the name of the check. */

@@ -38,6 +38,8 @@ export function movedEvidence(from: string): string {
   return `${memberFaults.moved}: etcd knows it at ${from}, which the host no longer has, so k3s cannot start`;
 }
 
+export const memberData = perServer(({ k3sServerLocation }) => serverData(k3sServerLocation));
+
 export const etcdDataCheck = defineCheck({
   name: 'etcd-data',
   seen: 'The etcd data of a server is damaged, or its disk was put back to an earlier state, for example by a hypervisor.',
@@ -46,7 +48,7 @@ export const etcdDataCheck = defineCheck({
   onRunningNode: 'error',
   queries: {
     etcd,
-    memberData: perServer(({ k3sServerLocation }) => serverData(k3sServerLocation)),
+    memberData,
     oldTokens: perServer(({ k3sServerLocation }) => oldTokens(k3sServerLocation)),
     serverIdentity: perServer(serverIdentity),
   },

@@ -15,6 +15,7 @@ import { checkedHost, excludedNodes } from './checked-host.ts';
 import { overrideBlocksChange, preflightWarnings } from './error-codes.ts';
 import { evidenceOf, type Finding, fixesOf } from './finding.ts';
 import { queriesOf, runChecks } from './run-checks.ts';
+import { serverTokenCheck } from './server-token-findings.ts';
 import { overrideCheck } from './service-findings.ts';
 
 /** By query name: a map from node name to result, or the result of the control node. */
@@ -49,7 +50,8 @@ export const k3sPreflightStep = nodeStep<Observed>({
     const isReportedLater = ({ check, severity }: Finding): boolean =>
       check === overrideCheck.name && (severity === 'warning' || inputOf(host, 'reports_drift'));
     const all = findingsOf(observed, host).filter(
-      (finding) => finding.host === host.name && !isReportedLater(finding),
+      (finding) =>
+        finding.host === host.name && !isReportedLater(finding) && finding.check !== serverTokenCheck.name,
     );
     const own = all.filter(({ isMended }) => isMended !== true);
     const errors = own.filter(({ severity }) => severity === 'error');

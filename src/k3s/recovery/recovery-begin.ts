@@ -8,7 +8,7 @@ import { inputOf } from '../inventory/operation-inputs.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentities, recordOf, writeRecords } from '../node/record-writes.ts';
-import { stopAction } from '../node/start-stop-restart.ts';
+import { stopAction } from '../node/stop-action.ts';
 import {
   type ClusterIdentity,
   identifyCluster,

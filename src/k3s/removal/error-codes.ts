@@ -94,6 +94,32 @@ export const nodesNotInInventory = declareError('NODE_NOT_IN_INVENTORY', {
   example: { nodes: ['node1'] },
 });
 
+export const tokensNotInInventory = nodesNotInInventory.variant({
+  message: ({ nodes }: { nodes: readonly string[] }) =>
+    `${nodes.join(', ')} can still join with a bootstrap token, although neither the cluster nor the inventory has such a node`,
+  fix: 'Delete the token: fleet up --prune, or fleet remove --gone NODE.',
+  library: {
+    fix: 'Delete the token: call apply with the option prune, or removeNodes with the option gone.',
+  },
+  example: { nodes: ['node1'] },
+});
+
+interface RemovedNodes {
+  readonly nodes: readonly string[];
+  /** Those without a bootstrap token of their own. */
+  readonly sharing: readonly string[];
+}
+
+export const credentialsLeft = declareError('CREDENTIALS_LEFT', {
+  explanation:
+    'A node is removed, but k3s stays on its disk. Kubernetes cannot revoke a certificate. This is a warning.',
+  message: ({ nodes, sharing }: RemovedNodes) =>
+    `the certificates on ${nodes.join(', ')} stay valid: with them one can list all pods, register the Node again, and read the Secrets of the pods that it then gets${sharing.length === 0 ? '' : `; ${sharing.join(', ')} can also join at the next boot, with a token of the whole cluster`}`,
+  fix: ({ sharing }) =>
+    `Wipe the disk. If you cannot, ${sharing.length === 0 ? '' : 'run fleet rotate token, and '}see docs/trust.md#a-device-is-gone.`,
+  example: { nodes: ['node3'], sharing: [] },
+});
+
 export const pruneLimited = limitMeaningless.variant({
   message: 'only part of the cluster is selected',
   fix: 'Leave out --limit.',

@@ -12,6 +12,7 @@ import {
   unchanged,
   viewOf,
 } from '../../engine/step.ts';
+import { agentTokens, type TokensByServer } from '../facts/agent-tokens.ts';
 import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
@@ -19,9 +20,9 @@ import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { isNodeOf, type NodesByServer, nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node/node.ts';
-import { deleteNode, sameNode } from '../node/node-removal.ts';
+import { deleteLeftToken, deleteNode, sameNode } from '../node/node-removal.ts';
 import { askIdentity, askService } from '../node/queries.ts';
-import { stopAction } from '../node/start-stop-restart.ts';
+import { stopAction } from '../node/stop-action.ts';
 import { strandedVolumes } from '../node/stranded-volumes.ts';
 import { lastServerRemoved } from '../planner/error-codes.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
@@ -45,6 +46,7 @@ interface Observed {
   readonly hostName: NodeIdentity;
   readonly service: InUse;
   readonly nodes: NodesByServer;
+  readonly tokens: TokensByServer;
   readonly barePods: ReadonlyMap<string, readonly BarePod[] | undefined>;
 }
 
@@ -57,7 +59,7 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
   nodeEffect: ['drain', 'restart'],
   k3s: { isDocumented: true },
   summary:
-    'The cluster has no Node, etcd member or node password of this host. Refused if the cluster would lose its last server or its quorum.',
+    'The cluster has no Node, etcd member, node password or bootstrap token of this host. Refused if the cluster would lose its last server or its quorum.',
   does: ({ node }) =>
     node === undefined
       ? toTheNode('remove', 'from the cluster')
@@ -70,6 +72,7 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
       hostName: askIdentity(node),
       service: askService(node),
       nodes: askEach(args.through ?? node.servers, k3sNodes),
+      tokens: askEach(args.through ?? node.servers, agentTokens),
       barePods: askEach(args.through ?? node.servers, barePods),
     };
   },
@@ -83,7 +86,11 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
     const answering = nodeListWithVotes(host, observed.nodes, staying);
     if (answering === undefined) return refuseWith(noRemainingServerAnswers({ unreachable: [] }));
     if (!answering.nodes.some((known) => known.name === name)) {
-      return unchanged(`the cluster has no node ${name}`);
+      return observed.tokens.get(answering.server)?.some((token) => token.node === name)
+        ? change(`${name} has no Node, but can still join`, [deleteLeftToken(name, answering.server)], {
+            after: {},
+          })
+        : unchanged(`the cluster has no node ${name}`);
     }
     const obstacle = whyNotRemoveNode(answering.nodes, name);
     if (obstacle !== undefined) return refuseWith(obstacle);

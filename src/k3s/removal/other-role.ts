@@ -17,7 +17,7 @@ import { deleteNode, sameNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
 import type { ObservedNodes } from '../node/own-node.ts';
 import { askIdentity, askInstallation, askServerData } from '../node/queries.ts';
-import { stopAction } from '../node/start-stop-restart.ts';
+import { stopAction } from '../node/stop-action.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { configPath, unitName } from '../rules/paths.ts';
 import { drainBeforeDeletion } from '../workloads/drain.ts';

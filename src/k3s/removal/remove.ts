@@ -6,6 +6,7 @@ import { type K3sNode, k3sNodes } from '../../k3s/facts/nodes.ts';
 import { type Cluster, clusterName, requireServer } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { addressOf, k3sNode } from '../../k3s/node/node.ts';
+import { type AgentToken, agentTokens } from '../facts/agent-tokens.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
@@ -17,7 +18,7 @@ import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
-import type { RunOutcome } from '../operation/run.ts';
+import { type RunOutcome, succeeded } from '../operation/run.ts';
 import { type ClusterIdentity, hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
 import {
   endpointLeaves,
@@ -28,6 +29,7 @@ import {
   removingAllServers,
   unreachableNodeReady,
 } from './error-codes.ts';
+import { credentialsWarning, tokensWithoutNode } from './left-credentials.ts';
 
 export interface RemoveOptions extends PlaybookOptions {
   /** Hosts or groups of the inventory; with `gone` also names of Nodes that are not in it. */
@@ -80,6 +82,7 @@ export async function removeNodes(
     question: 'Remove them?',
   } as const;
   const outcome = await confirmPlaybook(loaded, playbook, options, context);
+  if (gone.length > 0 && succeeded(outcome)) warn(context, credentialsWarning(gone, observed.tokens));
   return { ...outcome, hosts: [...leaving, ...unreachable].map(({ name }) => name) };
 }
 
@@ -110,6 +113,7 @@ interface Observed {
   /** Servers that stay and whose API answers. */
   readonly staying: readonly string[];
   readonly nodes: readonly K3sNode[];
+  readonly tokens: readonly AgentToken[];
   /** Set for an unreachable host. */
   readonly errorOf: (host: Host) => FleetError | undefined;
   readonly nodeNameOf: (host: Host) => string | undefined;
@@ -127,6 +131,7 @@ async function observe(
   const hosts = await queryHosts(loaded, context, [...new Set([...servers, ...leaving])], (host) => ({
     hostName: nodeIdentity(k3sNode(viewOf(host, loaded.fleet)).settings.k3sServerLocation),
     api: servers.includes(host) ? k3sNodes : undefined,
+    tokens: servers.includes(host) ? agentTokens : undefined,
     identity: servers.includes(host) ? serverIdentity(nodeViewOf(loaded, host).settings) : undefined,
   }));
   const byHost = new Map(hosts.map((queried) => [queried.host, queried]));
@@ -134,9 +139,9 @@ async function observe(
     new Map(servers.map((host) => [host.name, byHost.get(host)?.facts.identity])),
   );
   const stale = hostsThatAre(identity, 'stale');
-  const staying = hosts.flatMap(({ host, facts: { api } }) =>
+  const staying = hosts.flatMap(({ host, facts: { api, tokens } }) =>
     api !== undefined && 'nodes' in api && !leaving.includes(host) && !stale.includes(host.name)
-      ? [{ name: host.name, nodes: api.nodes }]
+      ? [{ name: host.name, nodes: api.nodes, tokens }]
       : [],
   );
   const nodes = staying[0]?.nodes ?? [];
@@ -146,6 +151,7 @@ async function observe(
   return {
     staying: staying.map(({ name }) => name),
     nodes,
+    tokens: staying[0]?.tokens ?? [],
     errorOf: (host) => byHost.get(host)?.result.failed,
     nodeNameOf,
     identity,
@@ -196,7 +202,15 @@ function removalOf(named: Named, cluster: Cluster, observed: Observed, isGone: b
   }
   const leaving = named.hosts.filter((host) => observed.errorOf(host) === undefined);
   const unreachable = named.hosts.filter((host) => !leaving.includes(host));
-  const gone = named.others.map((word) => unmanagedNode(word, observed.nodes, isGone));
+  const left = tokensWithoutNode(observed.tokens, observed.nodes);
+  const gone = [
+    ...named.others.map((word) =>
+      left.some(({ node }) => node === word) ? word : unmanagedNode(word, observed.nodes, isGone),
+    ),
+    ...left
+      .filter(({ host, node }) => unreachable.some(({ name }) => name === host || name === node))
+      .map(({ node }) => node),
+  ];
   for (const host of unreachable) {
     const name = observed.nodeNameOf(host);
     if (name === undefined) continue;

@@ -4,6 +4,7 @@ import { askEach } from '../../engine/fact.ts';
 import type { ImpactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
+import { agentTokens, type TokensByServer } from '../facts/agent-tokens.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { companions } from '../host/companions.ts';
@@ -15,12 +16,18 @@ import {
 } from '../node/cluster-nodes.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
-import { deleteNode, sameNode } from '../node/node-removal.ts';
+import { deleteLeftToken, deleteNode, sameNode } from '../node/node-removal.ts';
 import { inDataFolder } from '../node/queries.ts';
 import { strandedVolumes } from '../node/stranded-volumes.ts';
 import { whyNotRemoveNode } from '../planner/may-server-stop.ts';
 import { drainBeforeDeletion, drainImpact } from '../workloads/drain.ts';
-import { nodesNotInInventory, pruneLimited, pruneWithUnreachableHosts } from './error-codes.ts';
+import {
+  nodesNotInInventory,
+  pruneLimited,
+  pruneWithUnreachableHosts,
+  tokensNotInInventory,
+} from './error-codes.ts';
+import { credentialsWarning, tokensWithoutNode } from './left-credentials.ts';
 
 const args = argumentsOf([], {
   prune: flag(
@@ -30,6 +37,7 @@ const args = argumentsOf([], {
 
 interface Observed {
   readonly nodes: NodesByServer;
+  readonly tokens: TokensByServer;
   readonly hostNames: ReadonlyMap<string, NodeIdentity | undefined>;
 }
 
@@ -39,7 +47,7 @@ export const k3sUnmanagedNodesStep = k3sStep<typeof args, Observed>({
   nodeEffect: ['drain', 'restart'],
   k3s: { isDocumented: true },
   summary:
-    'Reports cluster nodes that are missing from the inventory, or removes them with their etcd members.',
+    'Reports cluster nodes that are missing from the inventory, or removes them with their etcd members and bootstrap tokens.',
   does: hostless('remove the nodes that are not in the inventory'),
   args,
   examples: ['- k3s_strangers:\n  run_once: true\n', '- k3s_strangers: {prune: true}\n  run_once: true\n'],
@@ -49,6 +57,7 @@ export const k3sUnmanagedNodesStep = k3sStep<typeof args, Observed>({
     const isWhole = isWholeClusterInPlay(host);
     return {
       nodes: askEach(servers, k3sNodes),
+      tokens: askEach(servers, agentTokens),
       // With --limit, fleet connects to no other hosts.
       hostNames: askEach(
         isWhole ? cluster.nodes.map(({ name }) => name) : [],
@@ -76,21 +85,26 @@ export const k3sUnmanagedNodesStep = k3sStep<typeof args, Observed>({
       ),
     );
     const unmanaged = answering.nodes.map(({ name }) => name).filter((name) => !known.has(name));
-    if (unmanaged.length === 0) return unchanged('all nodes are in the inventory');
-    const shown = unmanaged.join(', ');
+    const left = tokensWithoutNode(observed.tokens.get(answering.server) ?? [], answering.nodes);
+    const deleted = [...new Set(left.map(({ node }) => node))].filter((name) => !known.has(name));
+    if (unmanaged.length + deleted.length === 0) return unchanged('all nodes are in the inventory');
+    const shown = [...unmanaged, ...deleted].join(', ');
     if (!isPruning) {
       return unchangedBut(
         `${shown} are missing from the inventory`,
-        nodesNotInInventory({ nodes: unmanaged }),
+        unmanaged.length > 0
+          ? nodesNotInInventory({ nodes: unmanaged })
+          : tokensNotInInventory({ nodes: deleted }),
       );
     }
-    return removed(unmanaged, observed, answering, view);
+    return removed(unmanaged, deleted, observed, answering, view);
   },
 });
 
 /** Nodes that are not Ready are removed first, which is safer for etcd. Each removal must leave a quorum. */
 function removed(
   unmanaged: readonly string[],
+  withOnlyToken: readonly string[],
   observed: Observed,
   answering: ServerAnswer,
   view: K3sNodeView,
@@ -99,7 +113,7 @@ function removed(
   let { nodes } = answering;
   let remaining = observed.nodes;
   const isReady = (name: string): boolean => nodes.some((node) => node.name === name && node.ready);
-  const actions: Action[] = [];
+  const actions: Action[] = withOnlyToken.map((name) => deleteLeftToken(name, server));
   const impact: ImpactCheck[] = [];
   for (const name of unmanaged.toSorted((a, b) => Number(isReady(a)) - Number(isReady(b)))) {
     const obstacle = whyNotRemoveNode(nodes, name);
@@ -112,7 +126,9 @@ function removed(
   }
   const [first, ...rest] = actions;
   if (first === undefined) return unchanged('all nodes are in the inventory');
-  return change(`missing from the inventory: ${unmanaged.join(', ')}`, [first, ...rest], {
+  const names = [...unmanaged, ...withOnlyToken];
+  return change(`missing from the inventory: ${names.join(', ')}`, [first, ...rest], {
+    warning: credentialsWarning(names, observed.tokens.get(server) ?? []),
     impact: [...impact, strandedVolumes(unmanaged, answering)],
     after: { nodes: remaining },
   });

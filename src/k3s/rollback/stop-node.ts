@@ -4,7 +4,7 @@ import { placesOf, uninstallExclusionsOf } from '../node/k3s-places.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askService } from '../node/queries.ts';
 import { askIdentities, holdServer } from '../node/record-writes.ts';
-import { stopAction } from '../node/start-stop-restart.ts';
+import { stopAction } from '../node/stop-action.ts';
 import { killPods, stopWithKillall } from '../node/uninstall.ts';
 import { identifyCluster } from '../planner/cluster-identity.ts';
 import { unitName } from '../rules/paths.ts';

@@ -167,7 +167,7 @@ async function observeHost(
   const service = there.otherRole
     ? ((await outlook.ask(host.name, inUse(other, settings.systemdDir))) ?? own)
     : own;
-  const work = pendingWork(preview, service, outlook.play);
+  const work = pendingWork(preview, service, outlook.play, node.role);
   const health =
     hasMemberData(data) && work.pending === 'restart'
       ? await outlook.ask(host.name, etcdHealth(settings.k3sServerLocation))
@@ -212,7 +212,11 @@ async function expiryOf(
     expired:
       expired.length === 0
         ? undefined
-        : { includesEtcd, hasNewSettings, effect: preview && pendingEffect(preview, service, outlook.play) },
+        : {
+            includesEtcd,
+            hasNewSettings,
+            effect: preview && pendingEffect(preview, service, outlook.play, node.role),
+          },
     expiredAuthority: expiredAuthority(node, certificates),
   };
 }

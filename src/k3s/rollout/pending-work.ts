@@ -6,6 +6,7 @@ import { stepsOf } from '../../engine/tasks/entries.ts';
 import type { Intent, PreviewedHost, RolloutInput } from '../../engine/waves.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { DisruptiveEffect, ObservedHost } from '../planner/cluster-plan.ts';
+import type { Role } from '../rules/paths.ts';
 
 /** Derives from the declarations of its steps what a rolling play is about to do to its nodes. */
 
@@ -21,11 +22,16 @@ export function pendingEffect(
   preview: PreviewedHost,
   service: InUse,
   play: Play,
+  role: Role,
 ): DisruptiveEffect | undefined {
   // A k3s that is starting with the files that are on disk now needs no restart.
   const isStarting = service.state === 'activating' && service.newerThanStart.length === 0;
+  // The step only waits for an enabled one, unless it is an agent that the servers refuse.
+  const mayBeRefused = role === 'agent' && service.enabled;
   const counts = ({ step, changes, isUndecided }: Intent): boolean =>
-    changes && !(isStarting && step?.k3s?.rollout?.converges) && !(isUndecided && step?.k3s?.prepares);
+    changes &&
+    !(isStarting && (isUndecided || !mayBeRefused) && step?.k3s?.rollout?.converges) &&
+    !(isUndecided && step?.k3s?.prepares);
   return preview.error === undefined
     ? mostSevere(preview.intents.filter(counts).flatMap(({ effects }) => effects))
     : (mostSevere(stepsOf(play).flatMap((step) => effectsOf(step))) ?? 'undeclared');
@@ -35,10 +41,11 @@ export function pendingWork(
   preview: PreviewedHost | undefined,
   service: InUse,
   play: Play,
+  role: Role,
 ): Pick<ObservedHost, 'pending' | 'effect' | 'onlyPrepares' | 'restartReason'> {
   if (preview === undefined) return { pending: 'nothing' };
   const changing = preview.intents.filter(({ changes }) => changes);
-  const effect = pendingEffect(preview, service, play);
+  const effect = pendingEffect(preview, service, play, role);
   return {
     pending: effect !== undefined ? 'restart' : changing.length > 0 ? 'live' : 'nothing',
     effect: inPlaceWork(play) === undefined ? effect : undefined,

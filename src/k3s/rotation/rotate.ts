@@ -3,12 +3,13 @@ import type { RotationRecord } from '../facts/cluster-record.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { ownServerOf } from '../node/own-server.ts';
 import { admit } from '../operation/admit.ts';
-import { confirmPlaybook } from '../operation/cluster-run.ts';
+import { confirmPlaybook, prepareClusterRun } from '../operation/cluster-run.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
-import type { RunOutcome } from '../operation/run.ts';
+import { confirmAndApply, type RunOutcome } from '../operation/run.ts';
+import { warnIfTokenHasNoCopy } from '../operation/token-copy.ts';
 import { requireIntactMembers } from '../recovery/observe.ts';
 import { queryServers, readyServer, type ServerState } from '../snapshots/server-states.ts';
 import { tokenFileOf } from '../snapshots/token-file.ts';
@@ -24,12 +25,15 @@ export function rotateCertificates(
   return confirmPlaybook(loaded, { command: 'rotate', playbook: 'rotate-certs', question }, options, context);
 }
 
-/** A new token for the cluster. @returns also the local file with the new token; empty if the inventory has no token to replace */
+/**
+ * A new server token, and new bootstrap tokens for the agents.
+ * @returns also the unreachable agents, and the local file with the new token, which is empty if the inventory has no token to replace
+ */
 export async function rotateToken(
   loaded: LoadedCluster,
   options: PlaybookOptions,
   context: OperationContext,
-): Promise<RunOutcome & { readonly tokenFile: string }> {
+): Promise<RunOutcome & { readonly tokenFile: string; readonly leftOut: readonly string[] }> {
   requireWholeCluster(loaded, 'a node without the new token could not start again');
   const { server, isLoaded } = await rotatingServer(loaded, 'token', context);
   const tokenFile = tokenFileOf(server, loaded);
@@ -39,8 +43,22 @@ export async function rotateToken(
     rotate_note: tokenFile,
   };
   const question = 'Give the cluster a new token, and restart every node with it?';
-  const playbook = { command: 'rotate', playbook: 'rotate-token', inputs, question };
-  return { ...(await confirmPlaybook(loaded, playbook, options, context)), tokenFile };
+  warnIfTokenHasNoCopy(loaded, context);
+  const run = await prepareClusterRun(
+    loaded,
+    { command: 'rotate', playbook: 'rotate-token', inputs },
+    options,
+    context,
+  );
+  const mayBeDown = loaded.cluster().agents.map(({ name }) => name);
+  const leftOut = new Set<string>();
+  const emit: OperationContext['emit'] = (event) => {
+    if (event.kind === 'run-started') leftOut.clear();
+    if (event.kind === 'warning' && event.leftOut && event.host !== undefined) leftOut.add(event.host);
+    context.emit(event);
+  };
+  const outcome = await confirmAndApply({ ...run, mayBeDown }, question, options, { ...context, emit });
+  return { ...outcome, tokenFile, leftOut: [...leftOut] };
 }
 
 /** Encrypts all Secrets with a new key, or for the first time. */

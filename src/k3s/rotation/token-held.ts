@@ -1,11 +1,12 @@
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
-import { argumentsOf, secretText, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, flag, secretText, text } from '../../ansible/steps/arguments.ts';
 import { reveal, Secret } from '../../core/secret.ts';
 import { ask, askOn } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { type InUse, withPlannedInputs } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
+import { askNewTokenFacts, isEquivalent, type NewTokenFacts, tokenForAgent } from '../node/agent-token.ts';
 import { tokenFile } from '../node/facts/token-file.ts';
 import { setVariable } from '../node/install-environment.ts';
 import { k3sStep } from '../node/k3s-step.ts';
@@ -14,15 +15,16 @@ import { askInstallation, askService, inDataFolder } from '../node/queries.ts';
 import { rootFile } from '../node/root-files.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type WrittenToken, writtenTokens } from '../node/written-token.ts';
-import { caHashOf, passwordOf } from '../rules/membership.ts';
+import { ownTokenIn } from '../rules/bootstrap-token.ts';
 import { configPath, unitName } from '../rules/paths.ts';
 
 const args = argumentsOf(['from'], {
   from: text('The server whose cluster this node joins, with the current token.'),
   token: secretText('The token itself, if no server has it yet, as during a snapshot restore.'),
+  renew: flag('Whether an agent that has a bootstrap token gets a new one. Default: false.'),
 });
 
-interface Observed {
+interface Observed extends NewTokenFacts {
   readonly there: Installation;
   readonly inUse: InUse;
   readonly source: ServerData;
@@ -42,7 +44,7 @@ export const k3sTokenHeldStep = k3sStep<typeof args, Observed>({
   name: 'k3s_token_held',
   nodeEffect: 'live',
   summary:
-    'The node will start with the current token of the cluster, from its environment file or from the file in `token-file`. An agent may have the cluster’s agent-token instead.',
+    'The node will start with the current token of the cluster, from its environment file or from the file in `token-file`. An agent may have its own bootstrap token or the cluster’s agent-token instead.',
   does: 'update the token',
   args,
   examples: ['- k3s_token_held: {from: server-1}\n'],
@@ -54,6 +56,7 @@ export const k3sTokenHeldStep = k3sStep<typeof args, Observed>({
       source: askOn(args.from, inDataFolder(node, serverData)(args.from)),
       file: ask(tokenFile(node)),
       config: ask(contentOf(configPath)),
+      ...askNewTokenFacts,
     };
   },
   plan(observed, args, host): Plan<Observed> {
@@ -63,14 +66,14 @@ export const k3sTokenHeldStep = k3sStep<typeof args, Observed>({
     if (server === undefined) {
       return refuse(`${args.from} has no token`, 'Start that server first: fleet start.');
     }
-    const agentTokens =
-      node.role === 'agent' && observed.source.agentToken !== undefined ? [observed.source.agentToken] : [];
-    const desired = agentTokens[0] ?? server;
     const place = placeOf(node, observed.config.text);
     const has = held(place, observed);
-    if (has !== undefined && [server, ...agentTokens].some((token) => isEquivalent(has, token))) {
-      return unchanged('it has the current token');
-    }
+    const kept = args.renew === true && ownTokenIn(has) ? undefined : has;
+    const desired =
+      node.role === 'agent'
+        ? tokenForAgent(node, kept, { token: server, agentToken: observed.source.agentToken }, observed)
+        : server;
+    if (has !== undefined && isEquivalent(has, desired)) return unchanged('it has the current token');
     if (place.kind === 'written') {
       return refuse(
         `its token is in ${place.where}, which fleet does not change`,
@@ -121,12 +124,4 @@ function held(place: Place, observed: Observed): Secret | undefined {
     case 'written':
       return place.token;
   }
-}
-
-/** Two tokens are equivalent if their passwords match, and their CA hashes too if both have one. */
-function isEquivalent(has: Secret, desired: Secret): boolean {
-  const [mine, theirs] = [caHashOf(has), caHashOf(desired)];
-  return (
-    passwordOf(has) === passwordOf(desired) && (mine === undefined || theirs === undefined || mine === theirs)
-  );
 }

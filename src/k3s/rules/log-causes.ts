@@ -11,6 +11,9 @@ import {
 /** `full`: a member has raised the alarm NOSPACE. */
 export type EtcdFault = 'damaged' | 'behind' | 'full';
 
+/** What an agent logs after the servers have rejected the certificate of its missing Node. */
+export const nodeRejected = /kubelet\.crt.*ContentLength=\d+ with Body length 0/;
+
 /** The most likely cause of a line in the log of k3s. */
 export interface LogCause {
   readonly line: RegExp;
@@ -263,6 +266,12 @@ export const logCauses: readonly LogCause[] = [
     remark: 'the token or the address belongs to another cluster',
     final: false,
     stays: true,
+  },
+  {
+    line: nodeRejected,
+    cause: 'its Node is missing, so the servers reject its certificate',
+    advice: 'fleet up, with the servers in the inventory, lets it join again',
+    final: false,
   },
   {
     line: /(not authorized|401 Unauthorized|invalid token)/i,

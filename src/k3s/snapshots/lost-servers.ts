@@ -1,10 +1,12 @@
 import { Secret } from '../../core/secret.ts';
 import { installation } from '../facts/installation.ts';
+import { tokenFile } from '../node/facts/token-file.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import type { ClusterIdentity } from '../planner/cluster-identity.ts';
+import { bootstrapTokenIn } from '../rules/bootstrap-token.ts';
 import type { ServerState } from './server-states.ts';
 
 /** Whether no server has data of the cluster, or had none when the unfinished restore began. */
@@ -14,20 +16,23 @@ export function areAllLost({ servers, shared }: ClusterIdentity): boolean {
   return servers.every(({ database }) => database === undefined);
 }
 
-/** The token of a cluster that has lost its servers: from the inventory, else from an agent that joined with it. */
-export async function survivingToken(
+/** The possible tokens of a cluster that has lost its servers. An agent that was off during a rotation has an earlier one. */
+export async function survivingTokens(
   loaded: LoadedCluster,
   { node }: ServerState,
   context: OperationContext,
-): Promise<Secret | undefined> {
+): Promise<readonly Secret[]> {
   const { token, isTokenForNew } = node.settings;
-  if (token !== undefined && !isTokenForNew) return token;
   const written = k3sSetting(node, 'token');
-  if (written !== undefined) return new Secret(written);
   const agents = await queryHosts(loaded, context, loaded.cluster().agents, (host) => ({
     installed: installation('agent', nodeViewOf(loaded, host).settings.systemdDir),
+    inFile: tokenFile(nodeViewOf(loaded, host)),
   }));
-  const held = agents.flatMap(({ facts }) => facts.installed?.env.get('K3S_TOKEN') ?? []);
-  // An agent token has the user `node`, and cannot decrypt a snapshot.
-  return held.find((one) => !/^K10[0-9a-f]{64}::(?!server:)/.test(one.reveal())) ?? token;
+  const held = agents.flatMap(({ facts }) => facts.inFile ?? facts.installed?.env.get('K3S_TOKEN') ?? []);
+  // Neither an agent token, which has the user `node`, nor a bootstrap token can decrypt a snapshot.
+  const ofAgents = held.filter(
+    (one) => !/^K10[0-9a-f]{64}::(?!server:)/.test(one.reveal()) && !bootstrapTokenIn(one),
+  );
+  const others = [...(written === undefined ? [] : [new Secret(written)]), ...ofAgents];
+  return token === undefined ? others : isTokenForNew ? [...others, token] : [token, ...others];
 }

@@ -18,7 +18,7 @@ import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
 import { askIdentities, recordOf, writeRecords } from '../node/record-writes.ts';
 import { copyCredentialsBack, emptyServer, endMove, serverDataFunctions } from '../node/set-aside.ts';
-import { stopAction } from '../node/start-stop-restart.ts';
+import { stopAction } from '../node/stop-action.ts';
 import {
   type ClusterIdentity,
   generationWithout,

@@ -8,7 +8,7 @@ import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
 import { askIdentities, holdServer } from '../node/record-writes.ts';
-import { stopAction } from '../node/start-stop-restart.ts';
+import { stopAction } from '../node/stop-action.ts';
 import {
   type ClusterIdentity,
   hostsThatAre,

@@ -5,7 +5,7 @@ import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { passwordOf } from '../rules/membership.ts';
 import type { Inspection } from './inspect.ts';
-import { survivingToken } from './lost-servers.ts';
+import { survivingTokens } from './lost-servers.ts';
 import type { RestoreTarget } from './restore-target.ts';
 import { bootstrapKey } from './rules/snapshot-content.ts';
 import { openToken, type TokenKeys, tokenSuffix } from './sealed-token.ts';
@@ -81,7 +81,7 @@ export async function tokensForLostCluster(
   options: TokenOptions,
   context: OperationContext,
 ): Promise<{ readonly named: Secret | undefined; readonly more: readonly Secret[] }> {
-  const more = [(await survivingToken(loaded, request.target, context)) ?? []].flat();
+  const more = await survivingTokens(loaded, request.target, context);
   try {
     return { named: await namedToken(request, options), more };
   } catch (thrown) {

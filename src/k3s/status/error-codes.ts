@@ -1,7 +1,7 @@
 import { declareError } from '../../core/declare-error.ts';
 import { formatDeadline } from '../../core/duration-text.ts';
 import { flagNeedsAll } from '../../core/error-codes.ts';
-import { count, formatBytes } from '../../core/wording.ts';
+import { count, formatBytes, nameList } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { chartInstallFailed } from '../charts/error-codes.ts';
 import { domainFix, type SelinuxProblem } from '../host/selinux-problems.ts';
@@ -92,6 +92,14 @@ export const nodeUnderPressure = declareError('NODE_PRESSURE', {
     `${name} has ${pressure.join(' and ')}: its kubelet evicts pods`,
   fix: 'Free that resource on the node, or correct the eviction thresholds in kubelet-arg.',
   example: { name: 'node1', pressure: ['MemoryPressure'] },
+});
+
+export const agentNodesMissing = declareError('AGENT_NODE_MISSING', {
+  explanation:
+    'k3s is installed on an agent, but its Node was deleted, or is newer than a restored snapshot. With a bootstrap token the agent does not join again by itself. This is a warning.',
+  message: ({ hosts }: { hosts: readonly string[] }) => `the cluster has no Node of ${nameList(hosts, 12)}`,
+  fix: 'Run fleet up, which joins such agents again. Take a host that was removed on purpose out of the inventory first.',
+  example: { hosts: ['node2'] },
 });
 
 export const selinuxMismatch = declareError('SELINUX_MISMATCH', {

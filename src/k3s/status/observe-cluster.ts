@@ -19,6 +19,7 @@ import { type ClusterIdentity, hostsThatAre } from '../planner/cluster-identity.
 import { observedNodes, recoveryFacts } from '../recovery/observed-nodes.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
+import { agentFacts, missingNodeWarnings, serverTokenWarnings } from './agent-warnings.ts';
 import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
 import { type DataAdvice, dataAdvice } from './data-advice.ts';
 import { nodeUnderPressure, selinuxMismatch } from './error-codes.ts';
@@ -43,6 +44,7 @@ export interface ObservedCluster extends Partial<DataAdvice> {
   readonly snapshotErrors?: readonly FleetError[];
   readonly selinuxWarnings?: readonly Problem[];
   readonly pressureWarnings?: readonly Problem[] | undefined;
+  readonly agentWarnings?: readonly Problem[];
   readonly expiry?: readonly ExpiryProblem[];
   readonly quorum?: Problem | undefined;
   readonly api: ApiAddress;
@@ -116,6 +118,7 @@ export class ClusterObserver {
         const all = [
           ...Object.values(facts),
           ...recoveryFacts(nodeViewOf(this.loaded, host)),
+          ...agentFacts(nodeViewOf(this.loaded, host)),
           role === 'server' ? this.#vip : undefined,
         ];
         return this.queries.host(host.name, all, { followUp, timeoutMs });
@@ -158,6 +161,13 @@ export class ClusterObserver {
       pressureWarnings: found?.flatMap(({ name, pressure }) =>
         pressure === undefined ? [] : nodeUnderPressure({ name, pressure }),
       ),
+      agentWarnings: [
+        ...missingNodeWarnings(observed),
+        ...serverTokenWarnings(
+          this.#targets.map(({ host }) => nodeViewOf(this.loaded, host)),
+          resultOf,
+        ),
+      ],
       expiry: await this.#expiryProblems(resultOf),
       quorum: found && quorumWarning(found, nodes),
       api: apiAddress(this.loaded, this.#vip, ofCluster, this.#isLimited),

@@ -159,6 +159,8 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
       ...(quorum === undefined
         ? []
         : [dataErrors.length > 0 || open ? { code: quorum.code, message: quorum.message } : quorum]),
+      // Their cures are refused while the data has a problem or an operation is open.
+      ...(dataErrors.length + conditions.length > 0 ? [] : (observed.agentWarnings ?? [])),
       ...(observed.pressureWarnings ?? []),
       ...expiry.flatMap(({ problem, breaksNode }) => (breaksNode ? [] : problem)),
       ...selinuxWarnings,

@@ -5,6 +5,7 @@ import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { confirmAndApply, planRun, type RunOutcome } from '../operation/run.ts';
+import { warnIfTokenHasNoCopy } from '../operation/token-copy.ts';
 import { applyUntilUsable, type UpOutcome } from './usable-cluster.ts';
 
 export interface UpOptions extends PlaybookOptions {
@@ -41,6 +42,7 @@ export async function prepareUp(
   context: OperationContext,
 ): Promise<ClusterRun> {
   FleetErrors.throwIfAny(loaded.toleratedErrors);
+  if (command === 'up') warnIfTokenHasNoCopy(loaded, context);
   return prepareClusterRun(
     loaded,
     { command, playbook: 'site', inputs: siteInputs(options) },

@@ -61,6 +61,7 @@ describe('removing a node', () => {
     hostName: hostName(on),
     service,
     nodes: told(servers, nodes),
+    tokens: new Map(),
     barePods: new Map(servers.map((server) => [server, [{ node: 'a1', name: 'default/once' }]])),
   });
   const all = [node('s1'), node('s2'), node('s3'), node('a1')];
@@ -207,7 +208,11 @@ describe('cluster nodes that are missing from the inventory', () => {
   const servers = [node('s1'), node('s2'), node('s3')];
 
   it('are named', async () => {
-    const observed = { nodes: told(nodes.servers, [...servers, node('a1'), node('old')]), hostNames: names };
+    const observed = {
+      nodes: told(nodes.servers, [...servers, node('a1'), node('old')]),
+      hostNames: names,
+      tokens: new Map(),
+    };
     const plan = decided(k3sUnmanagedNodesStep, observed, (await nodesOf(nodes))('s1'));
     expect(plan).toMatchObject({
       verdict: 'unchanged',
@@ -217,7 +222,11 @@ describe('cluster nodes that are missing from the inventory', () => {
 
   it('are removed, those that are not Ready first', async () => {
     const strangers = [node('b-alive'), node('c-dead', { ready: false })];
-    const observed = { nodes: told(nodes.servers, [...servers, node('a1'), ...strangers]), hostNames: names };
+    const observed = {
+      nodes: told(nodes.servers, [...servers, node('a1'), ...strangers]),
+      hostNames: names,
+      tokens: new Map(),
+    };
     const host = (await nodesOf(nodes))('s1');
     const plan = planned(k3sUnmanagedNodesStep, observed, { prune: true }, host);
     expect(actionsIn(plan).filter((action) => /^(drain|delete)/.test(action))).toEqual([
@@ -233,7 +242,11 @@ describe('cluster nodes that are missing from the inventory', () => {
 
   it('are neither reported nor removed if a host does not answer, since it may be any of them', async () => {
     const hostNames = new Map([...names, ['a1', undefined] as const]);
-    const observed = { nodes: told(nodes.servers, [...servers, node('renamed')]), hostNames };
+    const observed = {
+      nodes: told(nodes.servers, [...servers, node('renamed')]),
+      hostNames,
+      tokens: new Map(),
+    };
     const host = (await nodesOf(nodes))('s1');
     const named = decided(k3sUnmanagedNodesStep, observed, host);
     expect(named.verdict === 'unchanged' && named.warning).toBeUndefined();

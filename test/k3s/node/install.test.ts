@@ -19,7 +19,7 @@ import {
   shownOf,
   writtenBy,
 } from '../rules/inventory-of.ts';
-import { noData as empty, member as live, running, stopped } from '../rules/seen-of.ts';
+import { noData as empty, member as live, newTokenFacts, running, stopped } from '../rules/seen-of.ts';
 import { planLines } from './plan-lines.ts';
 
 const serverEnv = '/etc/systemd/system/k3s.service.env';
@@ -61,7 +61,14 @@ interface Case {
 
 async function planned({ host = 's1', nodes = {}, ...observed }: Case) {
   const view = (await nodesOf(nodes))(host);
-  const all = { inUse: running, servers: servers(empty), airgap: [], parts: [], ...observed };
+  const all = {
+    inUse: running,
+    servers: servers(empty),
+    airgap: [],
+    parts: [],
+    ...newTokenFacts,
+    ...observed,
+  };
   return { plan: decided(k3sInstallStep, all, view), all, view };
 }
 
@@ -370,7 +377,7 @@ describe('an existing installation', () => {
 });
 
 describe('the token', () => {
-  it('of an agent includes the CA hash, even if the inventory has the short form', async () => {
+  it('of an agent is a bootstrap token with the CA hash, even if the inventory has the short form', async () => {
     const { plan } = await planned({
       host: 'a1',
       nodes: { ...withAgent, vars: { token: password } },
@@ -379,7 +386,7 @@ describe('the token', () => {
       servers: servers(live),
     });
     expect(Object.fromEntries(parseEnvFile(writtenBy(plan, agentEnv).text))).toEqual({
-      K3S_TOKEN: clusterToken,
+      K3S_TOKEN: expect.stringMatching(/^K10a{64}::[a-z0-9]{6}\.[a-z0-9]{16}$/),
       K3S_URL: 'https://10.0.0.1:6443',
     });
   });

@@ -22,7 +22,7 @@ function deletedWith(said: string): { readonly asked: string; readonly code: num
     `#!/bin/sh
 case "$*" in
   *'get secret'*) printf secret-uid ;;
-  *delete*) { printf '%s ' "$4"; cat; echo; } >> ${folder}/asked; [ -z '${said}' ] || { echo '${said}' >&2; exit 1; } ;;
+  *'delete --raw'*) { printf '%s ' "$4"; cat; echo; } >> ${folder}/asked; [ -z '${said}' ] || { echo '${said}' >&2; exit 1; } ;;
 esac
 `,
   );

@@ -65,6 +65,8 @@ async function planned({
     nodes: seen,
     there: plainInstallation,
     binary: {},
+    fileToken: undefined,
+    tokens: new Map(),
     ...noConfigFiles,
   };
   return { plan: decided(k3sServiceStep, all, view), all, view };

@@ -15,7 +15,7 @@ import {
   settled,
   writtenBy,
 } from '../rules/inventory-of.ts';
-import { member, running } from '../rules/seen-of.ts';
+import { member, newTokenFacts, running } from '../rules/seen-of.ts';
 
 /** An agent of an old version of k3s-ansible, or of techno-tim's, whose unit is called k3s-node. */
 const there: Installation = {
@@ -30,9 +30,16 @@ const there: Installation = {
 };
 
 it('an agent with the former unit gets the usual one, which replaces it last', async () => {
-  const vars = { apiserver_endpoint: '10.0.0.222', k3s_token: password };
+  const vars = { apiserver_endpoint: '10.0.0.222', k3s_token: password, agent_bootstrap_token: false };
   const view = (await nodesOf({ servers: ['s1'], agents: ['a1'], vars }))('a1');
-  const all = { there, inUse: running, servers: new Map([['s1', member]]), airgap: [], parts: [] };
+  const all = {
+    there,
+    inUse: running,
+    servers: new Map([['s1', member]]),
+    airgap: [],
+    parts: [],
+    ...newTokenFacts,
+  };
   const plan = decided(k3sInstallStep, all, view);
   expect(plan).toMatchObject({ because: expect.stringContaining(formerAgentUnit) });
   const env = parseEnvFile(writtenBy(plan, there.envPath).text);

@@ -30,7 +30,7 @@ import {
   shownOf,
   writtenBy,
 } from '../rules/inventory-of.ts';
-import { plainInstallation } from '../rules/seen-of.ts';
+import { newTokenFacts, plainInstallation } from '../rules/seen-of.ts';
 
 const env = '/etc/systemd/system/k3s.service.env';
 const running: InUse = {
@@ -89,7 +89,14 @@ describe('the token of a node', () => {
     planned(
       k3sTokenHeldStep,
       { from: 's1', ...args },
-      { there: installed(variables), inUse: running, source: from, file, config: { text: config } },
+      {
+        there: installed(variables),
+        inUse: running,
+        source: from,
+        file,
+        config: { text: config },
+        ...newTokenFacts,
+      },
       on,
       nodes,
     );

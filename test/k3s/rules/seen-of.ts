@@ -72,3 +72,5 @@ export const noConfigFiles: ConfigFiles = {
 
 /** A stopped server whose `db` has files, but no etcd database. */
 export const uninitialized: ServerData = { ...member, running: false, isUninitialized: true };
+
+export const newTokenFacts = { seed: new Secret('seed'), binary: {} };

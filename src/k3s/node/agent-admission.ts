@@ -1,0 +1,218 @@
+import type { Secret } from '../../core/secret.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
+import type { Run } from '../../engine/action.ts';
+import { askEach, askStable, type Queries } from '../../engine/fact.ts';
+import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import {
+  type AgentToken,
+  agentTokens,
+  type TokensByServer,
+  tokenMetadata,
+  tokenSecretName,
+} from '../facts/agent-tokens.ts';
+import type { Installation } from '../facts/installation.ts';
+import { kubeletCertificatePath, type NodeIdentity } from '../facts/node-identity.ts';
+import type { StartState } from '../facts/start.ts';
+import { type BootstrapToken, ownTokenIn } from '../rules/bootstrap-token.ts';
+import { nodeRejected } from '../rules/log-causes.ts';
+import { kubectl, unitName } from '../rules/paths.ts';
+import { answeringServer } from './cluster-nodes.ts';
+import { agentTokenShared } from './error-codes.ts';
+import { tokenFile } from './facts/token-file.ts';
+import { type K3sNodeView, observedNodeName } from './node.ts';
+import { nodeStep } from './node-step.ts';
+import { isNodeMissing, type ObservedNodes } from './own-node.ts';
+import { askIdentity, askInstallation } from './queries.ts';
+import { stopAction } from './stop-action.ts';
+
+/** Makes the cluster accept the bootstrap token of an agent. The token on the agent counts, so the control node keeps no state. */
+
+export interface AdmissionFacts {
+  readonly hostName: NodeIdentity;
+  readonly there: Installation;
+  readonly fileToken: Secret | undefined;
+  /** Only for an agent. */
+  readonly tokens: TokensByServer;
+}
+
+export function askAdmission(node: K3sNodeView): Queries<AdmissionFacts> {
+  return {
+    hostName: askIdentity(node),
+    there: askStable(askInstallation(node).fact),
+    fileToken: askStable(tokenFile(node)),
+    tokens: askEach(node.role === 'agent' ? node.servers : [], agentTokens),
+  };
+}
+
+const requestDeadlineMs = 120_000;
+
+export const k3sAgentTokenStep = nodeStep<AdmissionFacts>({
+  name: 'k3s_agent_token',
+  module: { isReplaceable: true },
+  nodeEffect: 'live',
+  k3s: { report: { partOf: 'installation' } },
+  summary:
+    'The cluster accepts the bootstrap token that fleet has given this agent, and none of its earlier ones.',
+  does: 'register the bootstrap token',
+  alters: [],
+  look: askAdmission,
+  plan(observed, node, host): Plan<AdmissionFacts> {
+    const listing = listingOf(observed);
+    if (listing === undefined)
+      return unchanged(node.role === 'agent' ? 'no server answers' : 'it is a server');
+    const { actions, tokens, sharedWith } = tokenWork(node, host, observed, listing);
+    const [first, ...rest] = actions;
+    if (first !== undefined)
+      return change('its tokens in the cluster differ from the one that it has', [first, ...rest], {
+        after: { tokens },
+      });
+    return sharedWith === undefined
+      ? unchanged('the cluster has no other token for it')
+      : unchangedBut(
+          'the cluster accepts its token',
+          agentTokenShared({ host: host.name, other: sharedWith }),
+        );
+  },
+});
+
+interface Admission {
+  readonly actions: readonly Run[];
+  /** Whether a start that is in progress has been refused. Its log would end a wait for it. */
+  readonly isRefused: boolean;
+  readonly after: Partial<AdmissionFacts>;
+}
+
+/** What must happen before k3s starts on a node. */
+export function admission(
+  node: K3sNodeView,
+  host: HostView,
+  observed: AdmissionFacts & ObservedNodes,
+): Admission {
+  const [first] = node.role === 'agent' ? node.servers : [];
+  if (first === undefined || heldToken(observed) === undefined)
+    return { actions: [], isRefused: false, after: {} };
+  const server = answeringServer(observed.nodes)?.server ?? first;
+  const hasCertificate = observed.hostName.registered !== undefined;
+  const lacksNode = isNodeMissing(node, host, observed);
+  const needsToken = lacksNode || !hasCertificate;
+  const listing = listingOf(observed) ?? (needsToken ? { server, listed: [] } : undefined);
+  const { actions = [], tokens = observed.tokens } = listing ? tokenWork(node, host, observed, listing) : {};
+  return {
+    actions: [...actions, ...(lacksNode ? [dropCertificate(node)] : [])],
+    isRefused: hasCertificate ? lacksNode : actions.length > 0,
+    after: { tokens },
+  };
+}
+
+interface Listing {
+  readonly server: string;
+  readonly listed: readonly AgentToken[];
+}
+
+function listingOf({ tokens }: AdmissionFacts): Listing | undefined {
+  for (const [server, listed] of tokens) if (listed !== undefined) return { server, listed };
+  return undefined;
+}
+
+/** k3s prefers the file of `token-file` to every other token. */
+function heldToken({ fileToken, there }: AdmissionFacts): BootstrapToken | undefined {
+  return ownTokenIn(fileToken ?? there.env.get('K3S_TOKEN'));
+}
+
+interface TokenWork extends Pick<AdmissionFacts, 'tokens'> {
+  readonly actions: readonly Run[];
+  /** The host whose token this one has, as on a cloned disk. */
+  readonly sharedWith?: string;
+}
+
+function tokenWork(
+  node: K3sNodeView,
+  host: HostView,
+  observed: AdmissionFacts,
+  { server, listed }: Listing,
+): TokenWork {
+  const name = observedNodeName(node, observed.hostName);
+  const held = heldToken(observed);
+  // The agent reports its token and its name. Neither may change the token of another host.
+  const isOfOther = (one: AgentToken): boolean => one.host !== host.name && host.fleet.hosts.has(one.host);
+  const known = listed.find(({ id }) => id === held?.id);
+  if (known !== undefined && known.node !== name && isOfOther(known))
+    return { actions: [], tokens: observed.tokens, sharedWith: known.host };
+  const outdated = listed.filter((one) =>
+    one === known ? one.node !== name : one.node === name && !isOfOther(one),
+  );
+  const added = held === undefined || known?.node === name ? [] : [{ ...held, node: name, host: host.name }];
+  const after = [...listed.filter((one) => !outdated.includes(one)), ...added];
+  return {
+    actions: [
+      ...(outdated.length === 0 ? [] : [deleteTokens(outdated, name, server)]),
+      ...added.map((token) => createToken(token, server)),
+    ],
+    tokens: new Map([...observed.tokens].map(([one, answer]) => [one, one === server ? after : answer])),
+  };
+}
+
+function deleteTokens(tokens: readonly AgentToken[], node: string, server: string): Run {
+  return {
+    kind: 'run',
+    what: `delete the earlier bootstrap token of ${node}`,
+    host: server,
+    danger: 'none',
+    deadlineMs: requestDeadlineMs,
+    script: sh`${kubectl} delete secret -n kube-system --ignore-not-found --wait=false ${tokens.map(({ id }) => tokenSecretName(id))}`,
+  };
+}
+
+/** The Secret of `k3s token create --ttl 0 --usages authentication`, which would have the token in its command line. */
+function createToken(token: BootstrapToken & AgentToken, server: string): Run {
+  const secret = {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    type: 'bootstrap.kubernetes.io/token',
+    metadata: tokenMetadata(token),
+    stringData: {
+      description: `fleet: the agent ${token.node}`,
+      'token-id': token.id,
+      'token-secret': token.secret.reveal(),
+      'usage-bootstrap-authentication': 'true',
+      'auth-extra-groups': 'system:bootstrappers:k3s:default-node-token',
+    },
+  };
+  return {
+    kind: 'run',
+    what: `create the bootstrap token of ${token.node}`,
+    host: server,
+    danger: 'none',
+    deadlineMs: requestDeadlineMs,
+    // The output is the Secret.
+    script: sh`said=$(printf '%s' ${JSON.stringify(secret)} | ${kubectl} create --raw /api/v1/namespaces/kube-system/secrets -f - 2>&1 > /dev/null) ||
+  case $said in *'(AlreadyExists)'*) ;; *) printf '%s\\n' "$said" >&2; exit 1 ;; esac`,
+  };
+}
+
+/**
+ * Servers reject the certificate of a missing Node, and the agent's second request, with the token, has lost its body.
+ * Source: `getNodeNamedCrt` in pkg/agent/config of k3s.
+ */
+function dropCertificate({ settings }: K3sNodeView): Run {
+  return {
+    kind: 'run',
+    what: 'remove any kubelet certificate, so that k3s joins with its token',
+    danger: 'none',
+    // A k3s that keeps trying would fetch another one before its restart.
+    script: sh`certificate=${kubeletCertificatePath(settings.k3sServerLocation)}
+[ -e "$certificate" ] || exit 0
+${stopAction(unitName('agent')).script}
+rm -f "$certificate"`,
+  };
+}
+
+/** The `retry` of a wait for an agent whose earlier process got its certificate, and exited before it had registered its Node. */
+export function dropRejectedCertificate(
+  { settings }: K3sNodeView,
+  { complaint }: StartState,
+): ShellScript | undefined {
+  return nodeRejected.test(complaint?.text ?? '')
+    ? sh`find ${kubeletCertificatePath(settings.k3sServerLocation)} ! -newer ${`/run/systemd/units/invocation:${unitName('agent')}.service`} -exec rm -f {} + 2> /dev/null; true`
+    : undefined;
+}
