@@ -12,7 +12,8 @@ export const noKubeconfigYet = declareError('NO_KUBECONFIG', {
 });
 
 export const kubeconfigWithoutCluster = noKubeconfigYet.variant({
-  message: ({ host }: { host: string }) => `the kubeconfig of ${host} contains no cluster`,
+  message: ({ host }: { host: string }) =>
+    `the kubeconfig of ${host} contains no cluster with embedded certificates`,
   fix: 'Check /etc/rancher/k3s/k3s.yaml on that server.',
   example: { host: 'server1' },
 });
@@ -38,6 +39,15 @@ export const kubeconfigNotText = fileUnreadable.variant({
     path: examplePath,
     cause: { message: 'an archive or an office document', fix: 'Save it as plain text.' },
   },
+});
+
+export const kubeconfigExposed = declareError('KUBECONFIG_EXPOSED', {
+  explanation:
+    "The kubeconfig with the cluster's admin key is readable by its group or by everyone. fleet keeps the mode of an existing file. This is a warning.",
+  message: ({ path, mode }: { path: string; mode: string }) =>
+    `${path} has mode ${mode}, so other users can read the cluster's admin key in it`,
+  fix: ({ path }) => `Run \`chmod 600 ${quote(path)}\`, and the same for ${path}.bak if it exists.`,
+  example: { path: examplePath, mode: '0644' },
 });
 
 /** A context that belongs to another cluster. */

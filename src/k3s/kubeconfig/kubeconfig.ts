@@ -9,8 +9,8 @@ import { hostless } from '../../engine/phrase.ts';
 import {
   change,
   type HostView,
+  type Notice,
   type Plan,
-  refuse,
   refuseWith,
   unchanged,
   unchangedBut,
@@ -34,7 +34,9 @@ import {
   contextRenamed,
   contextTaken,
   contextTakenMeanwhile,
+  kubeconfigExposed,
   kubeconfigInvalid,
+  kubeconfigWithoutCluster,
   noKubeconfigYet,
 } from './error-codes.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
@@ -132,10 +134,8 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
     }
     const entry = entryFromK3s(remote.reveal(), node.settings.clusterContext, url);
     if (entry === undefined) {
-      return refuse(
-        'the kubeconfig of the server contains no cluster',
-        'Check /etc/rancher/k3s/k3s.yaml on the servers.',
-      );
+      const server = node.servers.find((name) => observed.remote.get(name) === remote);
+      return refuseWith(kubeconfigWithoutCluster({ host: server ?? host.name }));
     }
     const { name, taken, withDefaultName } = chosen;
     const { path, text, currentElsewhere } = chosen.local;
@@ -152,7 +152,9 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
       (one) => !describes(one.file.text?.reveal(), { ...entry, name: one.name }, one.mayBeCurrent),
     );
     const [first] = outdated;
-    if (first === undefined) return unchanged(`${path} has the context ${name}`, result);
+    const exposure = exposureWarning(contexts.map(({ file }) => file));
+    if (first === undefined)
+      return { ...unchanged(`${path} has the context ${name}`, result), warning: exposure };
     const otherFiles = outdated.map(({ file }) => file).filter((file) => file.path !== first.file.path);
     const merged = (path: string, now: Secret | undefined): Secret => {
       // Another run may have added its cluster in the meantime. The step is then planned again.
@@ -204,8 +206,11 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
           },
           result: () => result,
           ...(taken === undefined || hasEntry(text?.reveal() ?? '', name)
-            ? {}
-            : { warning: contextRenamed({ path, name, context: taken.context, server: taken.server }) }),
+            ? exposure && { warning: exposure }
+            : {
+                warning: contextRenamed({ path, name, context: taken.context, server: taken.server }),
+                impact: exposure && [impactCheck({}, () => ({ warnings: [exposure] }))],
+              }),
         },
       );
     } catch (thrown) {
@@ -227,6 +232,13 @@ function queriesFor(host: HostView): Queries<Observed> {
 /** These files, and the backups of those that exist. */
 export function writtenFiles(files: readonly LocalKubeconfig[]): readonly string[] {
   return files.flatMap(({ path, text }) => (text === undefined ? [path] : [path, `${path}.bak`]));
+}
+
+/** Names the first of these files that other users can read. */
+export function exposureWarning(files: readonly LocalKubeconfig[]): Notice | undefined {
+  return files.flatMap(({ path, exposedMode: mode }) =>
+    mode === undefined ? [] : kubeconfigExposed({ path, mode }),
+  )[0];
 }
 
 function changeReason({ path, text }: LocalKubeconfig, name: string, authorities: readonly string[]): string {

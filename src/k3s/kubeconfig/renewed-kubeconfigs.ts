@@ -14,7 +14,7 @@ import { existingContexts, identityOf } from './context-choice.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
 import { localOf } from './facts/local-kubeconfig.ts';
 import { userKubeconfig, userKubectl } from './facts/user-kubectl.ts';
-import { writtenFiles } from './kubeconfig.ts';
+import { exposureWarning, writtenFiles } from './kubeconfig.ts';
 import { freshestKubeconfig, k3sEntryName, withRenewedAdmin } from './rules/admin-credentials.ts';
 
 /** Any start of a server may renew the admin certificate. These steps pass it on, and create no file or context. */
@@ -62,6 +62,7 @@ export const k3sRenewedKubeconfigStep = nodeStep({
       does: [`update the certificate in ${first.path}`],
       shortDiff: [],
       localFiles: writtenFiles(outdated),
+      warning: exposureWarning(outdated.map(({ name }) => localOf(name, local))),
     });
   },
 });

@@ -300,3 +300,14 @@ describe('a kubeconfig whose current context is another one', () => {
     expect(check?.assess({ identities, remote: new Map(), local: localOf() }).localFiles).toContain(path);
   });
 });
+
+it.each([
+  ['gets', ''],
+  ['has', kubeconfigOf(['k3s-ansible', '10.0.0.1', 'T1VSUw=='])],
+])('warns of a kubeconfig that others can read and that %s the admin key', async (_how, text) => {
+  const local = { ...localOf(text), exposedMode: '0644' };
+  const plan = decided(k3sKubeconfigStep, { identities, remote: ours, local }, await hostWith());
+  expect(plan).toMatchObject({
+    warning: { code: 'KUBECONFIG_EXPOSED', message: expect.stringContaining(`${path} has mode 0644`) },
+  });
+});

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { delimiter, join, resolve } from 'node:path';
 import { FleetError } from '../../../core/errors.ts';
 import { expandHome, homeFolder } from '../../../core/local-system.ts';
@@ -14,6 +14,8 @@ interface KubeconfigFile {
   readonly path: string;
   /** `undefined` if there is no such file yet. */
   readonly text: Secret | undefined;
+  /** The mode in octal, if it lets other users read the file. */
+  readonly exposedMode?: string;
 }
 
 /** The file on the control node to which a context belongs. */
@@ -42,8 +44,7 @@ export function kubeconfigFiles(
 export function localKubeconfig(files: readonly string[], context: string): ControlFact<LocalKubeconfig> {
   return {
     key: `local-kubeconfig:${context} ${files.join(delimiter)}`,
-    read: async () =>
-      fileOf(context, await Promise.all(files.map(async (path) => ({ path, text: await textOf(path) })))),
+    read: async () => fileOf(context, await Promise.all(files.map(readKubeconfig))),
   };
 }
 
@@ -54,7 +55,7 @@ export function localOf(context: string, { files, path, text, ...more }: LocalKu
 
 /** The same files after one of them was saved. */
 export function withSaved(local: LocalKubeconfig, path: string, text: Secret | undefined): LocalKubeconfig {
-  const files = local.files?.map((file) => (file.path === path ? { path, text } : file));
+  const files = local.files?.map((file) => (file.path === path ? { ...file, text } : file));
   return { ...local, ...(local.path === path ? { text } : {}), ...(files === undefined ? {} : { files }) };
 }
 
@@ -86,11 +87,15 @@ function hasCurrent(text: Secret | undefined): boolean {
   return text !== undefined && wholeKubeconfig(text.reveal()).current !== '';
 }
 
-async function textOf(path: string): Promise<Secret | undefined> {
+async function readKubeconfig(path: string): Promise<KubeconfigFile> {
   try {
-    return new Secret(decodeWhole(await readFile(path)));
+    const text = new Secret(decodeWhole(await readFile(path)));
+    const mode = (await stat(path)).mode & 0o777;
+    // Windows reports 0666 for every file.
+    const isExposed = process.platform !== 'win32' && (mode & 0o044) !== 0;
+    return { path, text, ...(isExposed ? { exposedMode: mode.toString(8).padStart(4, '0') } : {}) };
   } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return { path, text: undefined };
     const problem =
       cause instanceof NotText
         ? kubeconfigNotText({ path, cause })

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { orElse } from '../../../core/or-else.ts';
 import { Secret } from '../../../core/secret.ts';
 import { daysUntil } from '../../facts/certificates.ts';
-import { authorityOf, withUserFields } from './kubeconfig.ts';
+import { authorityOf, credentialsIn, withUserFields } from './kubeconfig.ts';
 import { wholeKubeconfig } from './whole-kubeconfig.ts';
 
 /** The name of the cluster, context and user in the kubeconfig that k3s writes. */
@@ -45,6 +45,6 @@ export function withRenewedAdmin(kubeconfig: Secret, name: string, ofServer: Sec
   const [old, renewed] = [adminExpiry(kubeconfig, name), adminExpiry(ofServer, k3sEntryName)];
   if (old === undefined || renewed === undefined || renewed <= old) return undefined;
   if (!isSameCluster(kubeconfig, name, ofServer)) return undefined;
-  const user = wholeKubeconfig(ofServer.reveal()).users.get(k3sEntryName) ?? {};
-  return new Secret(withUserFields(kubeconfig.reveal(), name, user));
+  const user = credentialsIn(wholeKubeconfig(ofServer.reveal()).users.get(k3sEntryName));
+  return user && new Secret(withUserFields(kubeconfig.reveal(), name, user));
 }

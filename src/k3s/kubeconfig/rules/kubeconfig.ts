@@ -27,11 +27,27 @@ export interface KubeconfigEntry {
  */
 export function entryFromK3s(text: string, name: string, server: string): KubeconfigEntry | undefined {
   const config = parsed(text);
-  const cluster = config?.clusters?.[0]?.cluster;
-  const user = config?.users?.[0]?.user;
+  const cluster = onlyData(config?.clusters?.[0]?.cluster, ['certificate-authority-data']);
+  const user = credentialsIn(config?.users?.[0]?.user);
   return cluster === undefined || user === undefined
     ? undefined
     : { name, cluster: { ...cluster, server }, user };
+}
+
+/** The certificate and key of a user in a server's kubeconfig. */
+export function credentialsIn(user: Fields | undefined): Fields | undefined {
+  return onlyData(user, ['client-certificate-data', 'client-key-data']);
+}
+
+/**
+ * The named fields that hold base64; `undefined` if none does. With other fields, such as `exec`, `tokenFile` and `proxy-url`, a server
+ * could make kubectl run programs and send files of the control node.
+ */
+function onlyData(fields: Fields | undefined, names: readonly string[]): Fields | undefined {
+  const data = Object.entries(fields ?? {}).filter(
+    ([name, value]) => names.includes(name) && typeof value === 'string' && /^[A-Za-z\d+/=\n]+$/.test(value),
+  );
+  return data.length === 0 ? undefined : Object.fromEntries(data);
 }
 
 function parsed(text: string): {

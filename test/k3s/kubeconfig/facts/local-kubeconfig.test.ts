@@ -1,4 +1,4 @@
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -39,6 +39,16 @@ describe('of several files', () => {
     ['else the last', [join(folder, 'none'), missing], 'lab', { path: missing, text: undefined }],
   ])('the context belongs to %s', async (_what, files, context, found) => {
     expect(await localKubeconfig(files, context).read()).toMatchObject(found);
+  });
+
+  it.skipIf(process.platform === 'win32').each([
+    ['0600', undefined],
+    ['0640', '0640'],
+    ['0604', '0604'],
+  ])('one with mode %s is exposed as %s', async (mode, exposed) => {
+    const path = file(mode, configOf('lab'));
+    chmodSync(path, mode);
+    expect((await localKubeconfig([work, path], 'lab').read()).exposedMode).toBe(exposed);
   });
 
   it('a current context counts only where it is in another file', async () => {

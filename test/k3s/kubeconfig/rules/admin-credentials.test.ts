@@ -28,6 +28,11 @@ it('a renewal replaces the certificate and key, and keeps the edits of the user'
   expect(withRenewedAdmin(new Secret(edited(old)), 'default', renewed)?.reveal()).toBe(edited(renewed));
 });
 
+it('a renewal takes no other field from the server', () => {
+  const ofServer = new Secret(`${renewed.reveal()}    exec: {command: sh}\n`);
+  expect(withRenewedAdmin(old, 'default', ofServer)?.reveal()).toBe(renewed.reveal());
+});
+
 it.each([
   ['another cluster', kubeconfig(1, { ca: 'VEhFSVJT' })],
   ['another user', kubeconfig(1, { user: 'alice' })],

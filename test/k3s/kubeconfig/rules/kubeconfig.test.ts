@@ -64,6 +64,18 @@ describe('the cluster in the file of k3s', () => {
     });
   });
 
+  it('gives only its certificates and its key', () => {
+    const text = `${fromK3s}    tokenFile: /etc/passwd\n    exec: {command: sh}\n`.replace(
+      '    server:',
+      '    proxy-url: http://proxy.invalid\n    insecure-skip-tls-verify: true\n    server:',
+    );
+    expect(entryFromK3s(text, 'home', 'https://10.0.0.1:6443')).toEqual(entry);
+  });
+
+  it.each(['{exec: sh}', 'not base64!'])('is not in a file whose CA is %s', (value) => {
+    expect(entryFromK3s(fromK3s.replace('Q0E=', value), 'home', 'https://x:6443')).toBeUndefined();
+  });
+
   it.each(['', 'not: [yaml', 'text', '[]', 'clusters: []', 'clusters: [{cluster: {}}]'])(
     'is not in %j',
     (text) => {
