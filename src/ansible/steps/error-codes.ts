@@ -256,3 +256,12 @@ export const downloadUnverified = declareError('DOWNLOAD_UNVERIFIED', {
   fix: "Add 'checksum: sha256:HEX', or 'checksum: sha256:URL' with the URL of a checksum file.",
   example: { url: 'https://example.com/tool.tar.gz' },
 });
+
+export const fetchLeavesDest = declareError('FETCH_OUTSIDE_DEST', {
+  explanation:
+    '`fetch` appends src to dest, and `..` in src would lead to another directory of the control node.',
+  message: ({ src, directory }: { src: string; directory: string }) =>
+    `the copy of ${src} would be outside of ${directory}`,
+  fix: 'Write src without "..", or set flat: true and name the file in dest.',
+  example: { src: '/../../etc/hosts', directory: '/home/ops/fetched/node1' },
+});

@@ -1,20 +1,21 @@
-import { posix, resolve } from 'node:path';
+import { posix, relative, resolve, sep } from 'node:path';
 import type { Static } from '@sinclair/typebox';
 import { expandPath } from '../../core/local-system.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
-import { change, defineStep, type HostView, refuse, unchanged } from '../../engine/step.ts';
+import { change, defineStep, type HostView, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { checksumOf } from '../facts/checksum.ts';
 import { controlFile } from '../facts/control-file.ts';
 import { digestOf, fileAt } from '../facts/file.ts';
 import { isOutOfReach } from '../facts/file-details.ts';
 import { argumentsOf, flag, path, text } from './arguments.ts';
+import { fetchLeavesDest } from './error-codes.ts';
 import { worldReadable } from './file-write.ts';
 
 const args = argumentsOf(['src', 'dest'], {
   src: path('The file, of any size.'),
   dest: text(
-    'A directory on the control node; a relative path starts at the playbook. The file is saved as DEST/HOST/SRC, or as DEST with flat.',
+    'A directory on the control node; a relative path starts at the playbook. The file is saved as DEST/HOST/SRC, or as DEST with flat. A src whose `..` would lead out of DEST/HOST is refused.',
   ),
   flat: flag('Does not append the host name and path to dest. With a trailing slash, dest is a directory.'),
   fail_on_missing: flag('Whether a missing file is a failure. Default true.'),
@@ -42,6 +43,10 @@ export const fetchStep = defineStep({
     const source = observed.source.followed;
     const { sha256 } = observed.digest;
     const target = targetOf(args, host);
+    const directory = destinationOf(args, host);
+    // src often comes from the host, for example from the result of `find`.
+    if (relative(directory, target).split(sep)[0] === '..')
+      return refuseWith(fetchLeavesDest({ src: args.src, directory }));
     const missing = `${args.src} does not exist on the host`;
     const isOptional = args.fail_on_missing === false;
     if (observed.isOutOfReach && !isOptional)
@@ -91,9 +96,15 @@ export const fetchStep = defineStep({
   },
 });
 
-function targetOf({ src, dest, flat }: Static<typeof args>, host: HostView): string {
+function destinationOf({ dest, flat }: Static<typeof args>, host: HostView): string {
   const playbookDirectory = host.vars.has('playbook_dir') ? String(host.vars.get('playbook_dir')) : '.';
   const base = resolve(playbookDirectory, expandPath(dest));
-  if (flat !== true) return posix.join(base, host.name, src);
+  return flat === true ? base : posix.join(base, host.name);
+}
+
+function targetOf(given: Static<typeof args>, host: HostView): string {
+  const { src, dest, flat } = given;
+  const base = destinationOf(given, host);
+  if (flat !== true) return posix.join(base, src);
   return dest.endsWith('/') ? posix.join(base, posix.basename(src)) : base;
 }

@@ -322,6 +322,18 @@ describe('fetch and slurp', () => {
     );
   });
 
+  test.each([
+    [{ src: '/../../etc/a' }, { code: 'FETCH_OUTSIDE_DEST' }],
+    [{ src: '/etc/../../other-host/a' }, { code: 'FETCH_OUTSIDE_DEST' }],
+    [{ src: '../a', fail_on_missing: false }, { code: 'FETCH_OUTSIDE_DEST' }],
+    [{ src: '/a/..', flat: true }, { code: 'FETCH_OUTSIDE_DEST' }],
+    [{ src: '/etc/../..a' }, { verdict: 'change' }],
+    [{ src: '/../../a', flat: true }, { actions: [{ path: '/x/a' }] }],
+  ])('fetch with %j stays in its directory', (args, plan) => {
+    const target = { kind: 'missing', searched: [] };
+    expect(decide('fetch', { ...observed, target }, { ...args, dest: '/x/' })).toMatchObject(plan);
+  });
+
   test('a missing file, and a folder', () => {
     const target = { kind: 'missing', searched: [] };
     const none = { source: nothing, digest: { sha256: undefined }, target };
