@@ -1,5 +1,7 @@
 import { textOf } from '../../engine/event-parts.ts';
-import { defineStep, refuse, unchanged } from '../../engine/step.ts';
+import { defineStep, type HostView, refuse, unchanged } from '../../engine/step.ts';
+import { UnsafeText } from '../../engine/written-value.ts';
+import { isTemplate } from '../jinja/template-text.ts';
 import { anything, argumentsOf, flag } from './arguments.ts';
 
 const args = argumentsOf(['that'], {
@@ -30,7 +32,7 @@ export const assertStep = defineStep({
     // As in Ansible, an empty condition is true.
     for (const expression of expressions.filter((one) => one !== null && one !== '')) {
       const condition = typeof expression === 'boolean' ? expression : String(expression);
-      if (!host.vars.test(condition)) {
+      if (!holds(condition, host)) {
         const untrue = `assertion failed: ${String(expression)}`;
         const refusal = refuse(
           linesOf(args.fail_msg ?? untrue),
@@ -45,6 +47,13 @@ export const assertStep = defineStep({
     });
   },
 });
+
+/** The arguments are rendered already, so braces that are left in them are data, such as a host's output. */
+function holds(condition: string | boolean, { vars }: HostView): boolean {
+  return typeof condition === 'string' && isTemplate(condition)
+    ? vars.with({ fleet_assertion: new UnsafeText(condition) }).test('{{ fleet_assertion }}')
+    : vars.test(condition);
+}
 
 function linesOf(message: unknown): string {
   return [message].flat().map(textOf).join('\n');
