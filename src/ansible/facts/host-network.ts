@@ -1,3 +1,5 @@
+import { isIP } from 'node:net';
+
 export interface HostAddress {
   readonly interface: string;
   readonly family: 'ipv4' | 'ipv6';
@@ -18,6 +20,11 @@ export interface ListedAddress extends HostAddress {
   readonly words: readonly string[];
 }
 
+/** Addresses enter the firewalls and hosts files of other nodes, where a name would be resolved and `0.0.0.0` may mean everyone. */
+function isHostAddress(text = ''): boolean {
+  return isIP(text) !== 0 && !/^[0.:]+$/.test(text);
+}
+
 /** Reads the output of `ip -o addr show`. */
 export function parseAddresses(lines: readonly string[]): ListedAddress[] {
   return lines.flatMap((line) => {
@@ -25,6 +32,7 @@ export function parseAddresses(lines: readonly string[]): ListedAddress[] {
     const match = /^\d+:\s+(\S+)\s+(inet6?)\s+([0-9a-fA-F.:]+)(?:\/(\d+))?(.*?\bscope (\S+).*)/.exec(line);
     if (match === null) return [];
     const [, name = '', kind, address = '', prefix, rest = '', scope = ''] = match;
+    if (!isHostAddress(address)) return [];
     const family = kind === 'inet6' ? 'ipv6' : 'ipv4';
     const prefixLength = Number(prefix ?? (family === 'ipv4' ? 32 : 128));
     return [{ interface: name, family, address, prefixLength, scope, words: rest.split(/[\s\\]+/) }];
@@ -51,6 +59,6 @@ export function parseRoute(rows: readonly string[]): DefaultRoute | undefined {
   return {
     interface: device,
     gateway: word('via', line) ?? word('via', route),
-    address: word('src', line) ?? word('src', route),
+    address: [word('src', line), word('src', route)].find(isHostAddress),
   };
 }
