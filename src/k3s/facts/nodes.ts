@@ -112,6 +112,8 @@ export const marksAnnotation = 'fleet.k3s/marks';
 /** k3s stores the name of the node's etcd member in this annotation. */
 const memberAnnotation = 'etcd.k3s.cattle.io/node-name';
 
+const etcdLabel = 'node-role.kubernetes.io/etcd';
+
 type StringMap = Readonly<Record<string, string>>;
 
 /** The first versions that report etcd votes in the Node. @see https://github.com/k3s-io/k3s/pull/8724 and its backports */
@@ -213,11 +215,14 @@ ${kubectlGet(['--raw', '/version'])} --kubeconfig ${kubeletKubeconfig(dataFolder
 function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
   const { name, labels, annotations, uid, resourceVersion, version } = row;
   const condition = (type: string): StringMap | undefined => row.conditions.find((one) => one.type === type);
-  const voter = condition('EtcdIsVoter');
   const ready = condition('Ready');
   const isReady = ready?.status === 'True';
   const pressure = pressureIn(row.conditions);
   const controlPlane = labels['node-role.kubernetes.io/control-plane'] === 'true';
+  // A kubelet can write any condition to its Node, but not these labels. A false vote would let a needed server stop.
+  const mayVote = controlPlane || labels[etcdLabel] === 'true';
+  const vote = condition('EtcdIsVoter');
+  const voter = mayVote || vote?.status !== 'True' ? vote : undefined;
   const args = parseJson<unknown>(annotations['k3s.io/node-args'], undefined);
   const omitsVoters = voter === undefined && cannotReportVoters(version, labels);
   // A server without a local API server proxies requests to the others, so its response proves nothing about its etcd
@@ -261,7 +266,7 @@ export function pressureIn(conditions: readonly StringMap[]): string[] {
 
 function cannotReportVoters(version: string, labels: StringMap): boolean {
   const release = parseVersion(version);
-  const isMember = labels['node-role.kubernetes.io/etcd'] === 'true';
+  const isMember = labels[etcdLabel] === 'true';
   return isMember && release !== undefined && !isSince(release, reportsVotersSince);
 }
 

@@ -331,6 +331,11 @@ describe('the nodes', () => {
     expect(observed).toMatchObject({ nodes: [{ etcdVoter: votes }] });
   });
 
+  it('an agent cannot give itself a vote in etcd', () => {
+    const items = [{ metadata: { name: 'a1' }, status: { conditions: conditions('True', '', 'True') } }];
+    expect(read(k3sNodes, JSON.stringify({ items }))).toMatchObject({ nodes: [{ etcdVoter: undefined }] });
+  });
+
   it.each<[string, object, object]>([
     ['a server', controlPlane, { etcdVoter: false, memberUnreported: true }],
     ['a server without an API', {}, { etcdVoter: undefined }],
