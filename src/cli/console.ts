@@ -3,7 +3,7 @@ import { kept } from '../core/once-per.ts';
 import { Redactor, Secret } from '../core/secret.ts';
 import { stackOf } from '../core/stack-of.ts';
 import { maskProblem } from '../k3s/operation/quoted-secrets.ts';
-import { createPalette, type Palette, wantsColor } from '../ui/color.ts';
+import { createPalette, type Palette, visibleWithStyles, wantsColor } from '../ui/color.ts';
 import { safeJson } from '../ui/json.ts';
 import { problemsView, problemView } from '../ui/problem-view.ts';
 import type { Renderer, Sink } from '../ui/renderer.ts';
@@ -94,7 +94,7 @@ export class Console {
 
   /** Like `result`, for text whose secrets are already masked by field, so that names which resemble a secret stay readable. */
   maskedResult(text: string): void {
-    this.asIs(wrapProse(text, terminalColumns(this.out)));
+    this.asIs(wrapProse(visibleWithStyles(text), terminalColumns(this.out)));
   }
 
   /** Masks the cells first: a secret that is wrapped would no longer be found. */
@@ -151,8 +151,9 @@ export class Console {
 
   #print(text: string): void {
     const masked = `${[this.redactor, ...this.redactorsInWork].reduce((rest, redactor) => redactor.mask(rest, 'own'), text)}\n`;
-    if (this.#renderer?.print === undefined) this.err.write(masked);
-    else this.#renderer.print(masked);
+    const shown = visibleWithStyles(masked);
+    if (this.#renderer?.print === undefined) this.err.write(shown);
+    else this.#renderer.print(shown);
   }
 
   warn(warning: Problem): void {

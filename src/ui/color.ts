@@ -1,4 +1,5 @@
 import { styleText } from 'node:util';
+import { visible } from '../core/terminal-text.ts';
 
 /** The styles that fleet uses. Each returns its text unchanged if colour is off. */
 export interface Palette {
@@ -43,4 +44,12 @@ export function createPalette(enabled: boolean): Palette {
     yellow: style('yellow'),
     cyan: style('cyan'),
   };
+}
+
+/** Like `visible`, but keeps the escape sequences of a palette. */
+export function visibleWithStyles(text: string): string {
+  return text
+    .split(/(\u001b\[(?:1|2|22|3[12369])m)/)
+    .map((part, index) => (index % 2 === 0 ? visible(part) : part))
+    .join('');
 }

@@ -46,3 +46,21 @@ it('hides the secrets of all clusters in work in an error that may come from any
   expect(console.withoutSecrets(problem).message).toBe('there is a bug in fleet: [secret]');
   expect(console.stack(new Error('correct-horse-battery'))).not.toContain('horse');
 });
+
+it.each(['note', 'result'] as const)(
+  'a %s keeps its colours, and escapes other control sequences',
+  (method) => {
+    const written: string[] = [];
+    const stream = { write: (text: string) => written.push(text) > 0 };
+    const console = new Console(
+      { color: 'always', quiet: false },
+      { stdout: stream, stderr: stream, env: {} },
+    );
+    const styled = (text: string): string =>
+      Object.values(console.errPalette)
+        .map((style) => style(text))
+        .join('');
+    console[method](styled('\u001b]52;c;eA==\u0007\u001b[8m'));
+    expect(written).toEqual([`${styled('\\u001b]52;c;eA==\\u0007\\u001b[8m')}\n`]);
+  },
+);
