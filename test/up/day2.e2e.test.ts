@@ -1,6 +1,7 @@
-import { appendFile, readFile, writeFile } from 'node:fs/promises';
+import { appendFile, chmod, readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { nodeNamePath } from '../../src/k3s/rules/paths.ts';
 import { type FilesystemSnapshot, snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
 import { defaultK3sVersion } from '../fleet/k3s-artifacts.ts';
 import { runsVariants } from '../fleet/tiers.ts';
@@ -175,6 +176,14 @@ test.runIf(runsVariants)(
   },
 );
 
+test('a kubeconfig that others can read gets the admin key with one warning', async () => {
+  await writeKubeconfig(lab.cli, officeKubeconfig);
+  await chmod(lab.cli.kubeconfig, 0o644);
+  const { stdout, stderr } = await lab.cli.run(['kubeconfig'], { expect: 0 });
+  await chmod(lab.cli.kubeconfig, 0o600);
+  expect((stdout + stderr).match(/KUBECONFIG_EXPOSED/g)).toHaveLength(1);
+});
+
 test('labels and taints: those of groups and of hosts add up, and only what fleet set is taken off', async () => {
   const agent = await marksOf('agent-1');
   expect(agent.labels).toMatchObject({ site: 'home', disk: 'ssd', 'kubernetes.io/os': 'linux' });
@@ -277,6 +286,31 @@ test.runIf(runsVariants)('repair: removes what a killed run left, and nothing el
   await on(lab, 'server-1', `${kube} uncordon agent-2`);
   const again = await lab.cli.run(['repair', '--yes', '--output', 'json'], { expect: 0 });
   expect(endedAs(again.events, 'changed')).toEqual([]);
+});
+
+test('an agent that reports the Node of another machine is not removed', async () => {
+  const certificate = '/var/lib/rancher/k3s/agent/client-kubelet.crt';
+  await on(
+    lab,
+    'agent-1',
+    `mv ${certificate} ${certificate}.aside && mkdir -p $(dirname ${nodeNamePath}) && echo 'node-name: agent-2' > ${nodeNamePath}`,
+  );
+  const { inventoryPath } = lab.nodes;
+  const aliased = parse(await readFile(await inventoryWithout('agent-2'), 'utf8'));
+  aliased.k3s_cluster.children.agent.hosts.edge = {
+    ansible_ssh_extra_args: `-o HostName=${lab.nodes.node('agent-2').address}`,
+  };
+  await writeFile(`${inventoryPath}.aliased.yml`, stringify(aliased));
+  for (const [inventory, owner] of [
+    [inventoryPath, 'agent-2'],
+    [`${inventoryPath}.aliased.yml`, 'edge'],
+    [await inventoryWithout('agent-2'), 'a machine with other addresses'],
+  ]) {
+    const { stderr } = await lab.cli.run(['remove', 'agent-1', '--yes'], { inventory, expect: 1 });
+    expect(stderr).toContain(`agent-1 reports the node name agent-2, but that Node belongs to ${owner}`);
+  }
+  expect(await nodesBy('server-1')).toContain('agent-2');
+  await on(lab, 'agent-1', `mv ${certificate}.aside ${certificate} && rm ${nodeNamePath}`);
 });
 
 test('a node without a host in the inventory is named by plan, and removed only by up --prune', async () => {

@@ -8,7 +8,8 @@ import type { Cluster } from '../inventory/cluster.ts';
 import { defaultOf } from '../inventory/variables.ts';
 import { keptPort, listenPortOf, mayHaveKeptPort, virtualAddresses } from '../node/api-address.ts';
 import { clusterCharts } from '../node/cluster-charts.ts';
-import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
+import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { writtenAddresses } from '../node/node-owner.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import {
@@ -176,23 +177,6 @@ function networksOf(written: readonly string[]): readonly string[] | string {
 function sorted(texts: readonly string[]): readonly string[] {
   return [...new Set(texts)].sort();
 }
-
-/**
- * The addresses of a node in the inventory, in case it is unreachable or is behind NAT. Calculated once, because all other nodes
- * need them.
- */
-const writtenAddresses = oncePer((host: Host, fleet: Fleet): readonly string[] => {
-  const node = k3sNode(viewOf(host, fleet));
-  const words = [
-    k3sSetting(node, 'node-ip') ?? '',
-    k3sSetting(node, 'node-external-ip') ?? '',
-    addressOf(host),
-  ].flatMap((text) => text.split(','));
-  return words
-    .map((word) => word.trim())
-    .filter((word) => isIP(word) !== 0)
-    .map((word) => normalNetwork(word) ?? word);
-});
 
 const noneReported: ReadonlyMap<string, undefined> = new Map();
 

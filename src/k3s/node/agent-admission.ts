@@ -3,13 +3,7 @@ import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
 import { askEach, askStable, type Queries } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
-import {
-  type AgentToken,
-  agentTokens,
-  type TokensByServer,
-  tokenMetadata,
-  tokenSecretName,
-} from '../facts/agent-tokens.ts';
+import { type AgentToken, agentTokens, type TokensByServer, tokenMetadata } from '../facts/agent-tokens.ts';
 import type { Installation } from '../facts/installation.ts';
 import { kubeletCertificatePath, type NodeIdentity } from '../facts/node-identity.ts';
 import type { StartState } from '../facts/start.ts';
@@ -20,6 +14,7 @@ import { answeringServer } from './cluster-nodes.ts';
 import { agentTokenShared } from './error-codes.ts';
 import { tokenFile } from './facts/token-file.ts';
 import { type K3sNodeView, observedNodeName } from './node.ts';
+import { deleteTokens } from './node-removal.ts';
 import { nodeStep } from './node-step.ts';
 import { isNodeMissing, type ObservedNodes } from './own-node.ts';
 import { askIdentity, askInstallation } from './queries.ts';
@@ -145,21 +140,21 @@ function tokenWork(
   const after = [...listed.filter((one) => !outdated.includes(one)), ...added];
   return {
     actions: [
-      ...(outdated.length === 0 ? [] : [deleteTokens(outdated, name, server)]),
+      ...(outdated.length === 0 ? [] : [deleteEarlierTokens(outdated, name, server)]),
       ...added.map((token) => createToken(token, server)),
     ],
     tokens: new Map([...observed.tokens].map(([one, answer]) => [one, one === server ? after : answer])),
   };
 }
 
-function deleteTokens(tokens: readonly AgentToken[], node: string, server: string): Run {
+function deleteEarlierTokens(tokens: readonly AgentToken[], node: string, server: string): Run {
   return {
     kind: 'run',
     what: `delete the earlier bootstrap token of ${node}`,
     host: server,
     danger: 'none',
     deadlineMs: requestDeadlineMs,
-    script: sh`${kubectl} delete secret -n kube-system --ignore-not-found --wait=false ${tokens.map(({ id }) => tokenSecretName(id))}`,
+    script: deleteTokens(tokens),
   };
 }
 

@@ -129,6 +129,23 @@ export const nodeNameChanged = declareError('NODE_NAME_CHANGED', {
   },
 });
 
+export const nodeOfOtherHost = declareError('NODE_OF_OTHER_HOST', {
+  explanation:
+    'A host reports the Node name of another machine, for example because it is a clone. fleet does not change or delete that Node for it.',
+  message: ({
+    host,
+    node,
+    owner = 'a machine with other addresses',
+  }: {
+    host: string;
+    node: string;
+    owner?: string;
+  }) => `${host} reports the node name ${node}, but that Node belongs to ${owner}`,
+  fix: ({ host }) =>
+    `Check the addresses in the inventory, and the host name and node-name on ${host}. If you do not trust that host, take it out of the inventory: \`fleet plan\` then names its Node, and how to remove it.`,
+  example: { host: 'agent1', node: 'agent2', owner: 'agent2' },
+});
+
 export const labelsNeedServer = declareError('NEEDS_SERVER', {
   explanation:
     'The inventory has only agents, so fleet skips work that needs the API rights of a server: labels, taints and drains.',

@@ -16,6 +16,7 @@ import { kubectl } from '../rules/paths.ts';
 import { withNode } from './cluster-nodes.ts';
 import { labelsNeedServer } from './error-codes.ts';
 import { k3sNode } from './node.ts';
+import { whyNotOwnNode } from './node-owner.ts';
 import { nodeStep } from './node-step.ts';
 import { type ObservedNodes, ownNode } from './own-node.ts';
 import { askNodes } from './queries.ts';
@@ -54,6 +55,8 @@ export const k3sNodeLabelsStep = nodeStep<ObservedNodes>({
     const work = workFor(own.marks ?? none, desired);
     if (work === undefined) return unchanged(`${name} has the desired labels and taints`);
     if (node.servers.length === 0) return withoutServer(name, work);
+    const foreign = whyNotOwnNode(host, own);
+    if (foreign !== undefined) return foreign;
     const diff = diffOf(name, own.marks ?? none, work);
     return change(
       `${name} ${becauseOf(work)}`,

@@ -1,7 +1,7 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { tokensOfNode } from '../facts/agent-tokens.ts';
+import { type AgentToken, tokenSecretName, tokensOfNode } from '../facts/agent-tokens.ts';
 import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { type K3sNodes, k3sNodes, nodeNamed, type ObservedObject } from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
@@ -42,7 +42,7 @@ export function deleteNode(
   esac
 }
 password=$(${kubectl} get secret ${secret} -n kube-system --ignore-not-found ${onlyField(stringAt('.metadata.uid'))}) || exit 1
-${deleteTokensOf(name)} || exit 1
+${deleteSecrets} -l ${tokensOfNode(name)} > /dev/null || exit 1
 delete ${`/api/v1/nodes/${name}`} ${preconditions(observed)}
 [ -z "$password" ] || delete ${`/api/v1/namespaces/kube-system/secrets/${secret}`} '{"uid":"'"$password"'"}'`,
     },
@@ -56,12 +56,15 @@ delete ${`/api/v1/nodes/${name}`} ${preconditions(observed)}
   ];
 }
 
-function deleteTokensOf(name: string): ShellScript {
-  return sh`${kubectl} delete secret -n kube-system --ignore-not-found --wait=false -l ${tokensOfNode(name)} > /dev/null`;
+const deleteSecrets = sh`${kubectl} delete secret -n kube-system --ignore-not-found --wait=false`;
+
+export function deleteTokens(tokens: readonly AgentToken[]): ShellScript {
+  return sh`${deleteSecrets} ${tokens.map(({ id }) => tokenSecretName(id))}`;
 }
 
 /** For an agent whose Node was deleted without fleet. */
-export function deleteLeftToken(name: string, server: string): Action {
+export function deleteLeftToken(token: AgentToken, server: string): Action {
+  const name = token.node;
   return {
     kind: 'run',
     what: `delete the bootstrap token of ${name}`,
@@ -69,7 +72,7 @@ export function deleteLeftToken(name: string, server: string): Action {
     subject: dangerSubject('bootstrap-token', name),
     host: server,
     deadlineMs: removalDeadlineMs,
-    script: deleteTokensOf(name),
+    script: deleteTokens([token]),
   };
 }
 

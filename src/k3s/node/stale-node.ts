@@ -5,6 +5,7 @@ import { hasNodePassword, notJoinedYet } from '../facts/node-password.ts';
 import { answeringServer, withoutNode } from './cluster-nodes.ts';
 import { lacksMemberData } from './member-data.ts';
 import { addressOf, observedNodeName } from './node.ts';
+import { whyNotOwnNode } from './node-owner.ts';
 import { deleteNode } from './node-removal.ts';
 import { nodeStep } from './node-step.ts';
 import { askNodes, askServerData } from './queries.ts';
@@ -48,6 +49,8 @@ export const k3sStaleNodeStep = nodeStep({
         'Give this host another name (node-name in its config, or its host name). If that node is this host before it was wiped, wait until it is NotReady.',
       );
     }
+    const foreign = whyNotOwnNode(host, known);
+    if (foreign !== undefined) return foreign;
     return change(
       `${name} was reinstalled, and the cluster still has its old Node`,
       [

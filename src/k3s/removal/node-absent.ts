@@ -20,6 +20,7 @@ import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { isNodeOf, type NodesByServer, nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node/node.ts';
+import { whyNotOwnNode } from '../node/node-owner.ts';
 import { deleteLeftToken, deleteNode, sameNode } from '../node/node-removal.ts';
 import { askIdentity, askService } from '../node/queries.ts';
 import { stopAction } from '../node/stop-action.ts';
@@ -85,25 +86,26 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
     if (staying.length === 0) return refuseWith(lastServerRemoved({ node: name }));
     const answering = nodeListWithVotes(host, observed.nodes, staying);
     if (answering === undefined) return refuseWith(noRemainingServerAnswers({ unreachable: [] }));
-    if (!answering.nodes.some((known) => known.name === name)) {
-      return observed.tokens.get(answering.server)?.some((token) => token.node === name)
-        ? change(`${name} has no Node, but can still join`, [deleteLeftToken(name, answering.server)], {
-            after: {},
-          })
-        : unchanged(`the cluster has no node ${name}`);
+    const registered = answering.nodes.find((known) => known.name === name);
+    // Also by its inventory name, because the host may report another Node name than it has joined with.
+    const leftTokens = (observed.tokens.get(answering.server) ?? [])
+      .filter((token) => (token.node === name ? registered === undefined : isOwn && token.host === host.name))
+      .map((token) => deleteLeftToken(token, answering.server));
+    if (registered === undefined) {
+      const [first, ...rest] = leftTokens;
+      return first === undefined
+        ? unchanged(`the cluster has no node ${name}`)
+        : change(`${name} has no Node, but can still join`, [first, ...rest], { after: {} });
     }
+    const foreign = isOwn ? whyNotOwnNode(host, registered) : undefined;
+    if (foreign !== undefined) return foreign;
     const obstacle = whyNotRemoveNode(answering.nodes, name);
     if (obstacle !== undefined) return refuseWith(obstacle);
     const [deletion, ...rest] = deleteNode(name, answering.server, sameNode(name, answering));
     const mayStop = whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
     const stopping = isOwn ? stopActions(host, observed.service, mayStop) : [];
     // The host is unreachable. The API shows a dead node as Ready for 40 s, and a drain would wait for its pods in vain.
-    const isDead =
-      !isOwn &&
-      answering.nodes.some(
-        (known) =>
-          known.name === name && node.cluster.nodes.some((one) => isNodeOf(viewOf(one, host.fleet), known)),
-      );
+    const isDead = !isOwn && node.cluster.nodes.some((one) => isNodeOf(viewOf(one, host.fleet), registered));
     const leaving = [name, ...(args.along_with ?? [])];
     const draining = isDead
       ? []
@@ -114,7 +116,7 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
       (pod) => pod.node === name,
     );
     const [first = deletion, ...others] = [...draining, ...stopping, deletion];
-    return change(removalReason(name, answering.nodes), [first, ...others, ...rest], {
+    return change(removalReason(name, answering.nodes), [first, ...others, ...rest, ...leftTokens], {
       ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
       impact: [
         ...drainImpact(node, name, answering.server, { leaving, drains: isOwn && draining.length > 0 }),

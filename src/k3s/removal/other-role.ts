@@ -13,6 +13,7 @@ import { nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
 import { placesOf, uninstallExclusionsOf } from '../node/k3s-places.ts';
 import { kubeletSwapFile } from '../node/kubelet-swap.ts';
 import { type K3sNodeView, observedNodeName } from '../node/node.ts';
+import { whyNotOwnNode } from '../node/node-owner.ts';
 import { deleteNode, sameNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
 import type { ObservedNodes } from '../node/own-node.ts';
@@ -85,6 +86,8 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
       );
     }
     const registered = answering.nodes.find((one) => one.name === name);
+    const foreign = whyNotOwnNode(host, registered);
+    if (foreign !== undefined) return foreign;
     const stops =
       observed.service.state === 'active' && whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
     const leaving: readonly Action[] =

@@ -2,7 +2,7 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import { oneLine } from '../../core/wording.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
-import { type K3sNode, k3sNodes } from '../../k3s/facts/nodes.ts';
+import { type K3sNode, k3sNodes, nodeNamed } from '../../k3s/facts/nodes.ts';
 import { type Cluster, clusterName, requireServer } from '../../k3s/inventory/cluster.ts';
 import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { addressOf, k3sNode } from '../../k3s/node/node.ts';
@@ -11,6 +11,7 @@ import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { observedNodeName } from '../node/node.ts';
+import { ownersOf } from '../node/node-owner.ts';
 import { admit } from '../operation/admit.ts';
 import { confirmPlaybook } from '../operation/cluster-run.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
@@ -20,6 +21,7 @@ import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { type RunOutcome, succeeded } from '../operation/run.ts';
 import { type ClusterIdentity, hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
+import { requireOwnNodes } from './claimed-nodes.ts';
 import {
   endpointLeaves,
   hostOutsideCluster,
@@ -58,6 +60,8 @@ export async function removeNodes(
   const activity = areLost ? 'remove lost' : 'remove';
   admit(activity, observed.identity);
   const { staying, leaving, unreachable, gone } = removalOf(named, cluster, observed, options.gone === true);
+  const claims = leaving.map((host) => [host, nodeNamed(observed, observed.nodeNameOf(host) ?? '')] as const);
+  await requireOwnNodes(loaded, new Map(claims), context);
   for (const host of unreachable) {
     const node = observed.nodeNameOf(host);
     note(
@@ -173,7 +177,12 @@ function nodeOf(
   const name = observedNodeName(k3sNode(view), reported);
   const known = nodes.find((node) => node.name === name);
   if (known !== undefined || reported !== undefined) return known?.name;
-  return nodes.find((node) => node.addresses.includes(addressOf(view)))?.name;
+  // Any kubelet can list this address in its Node.
+  return nodes.find(
+    (node) =>
+      node.addresses.includes(addressOf(view)) &&
+      ownersOf(node, loaded.cluster().nodes, loaded.fleet).every((owner) => owner === host.name),
+  )?.name;
 }
 
 /** The hosts and Nodes to remove, grouped by how they are removed. */

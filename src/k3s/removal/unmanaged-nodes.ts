@@ -4,7 +4,7 @@ import { askEach } from '../../engine/fact.ts';
 import type { ImpactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
-import { agentTokens, type TokensByServer } from '../facts/agent-tokens.ts';
+import { type AgentToken, agentTokens, type TokensByServer } from '../facts/agent-tokens.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { companions } from '../host/companions.ts';
@@ -85,8 +85,10 @@ export const k3sUnmanagedNodesStep = k3sStep<typeof args, Observed>({
       ),
     );
     const unmanaged = answering.nodes.map(({ name }) => name).filter((name) => !known.has(name));
-    const left = tokensWithoutNode(observed.tokens.get(answering.server) ?? [], answering.nodes);
-    const deleted = [...new Set(left.map(({ node }) => node))].filter((name) => !known.has(name));
+    const left = tokensWithoutNode(observed.tokens.get(answering.server) ?? [], answering.nodes).filter(
+      ({ node }) => !known.has(node),
+    );
+    const deleted = [...new Set(left.map(({ node }) => node))];
     if (unmanaged.length + deleted.length === 0) return unchanged('all nodes are in the inventory');
     const shown = [...unmanaged, ...deleted].join(', ');
     if (!isPruning) {
@@ -97,14 +99,14 @@ export const k3sUnmanagedNodesStep = k3sStep<typeof args, Observed>({
           : tokensNotInInventory({ nodes: deleted }),
       );
     }
-    return removed(unmanaged, deleted, observed, answering, view);
+    return removed(unmanaged, left, observed, answering, view);
   },
 });
 
 /** Nodes that are not Ready are removed first, which is safer for etcd. Each removal must leave a quorum. */
 function removed(
   unmanaged: readonly string[],
-  withOnlyToken: readonly string[],
+  leftTokens: readonly AgentToken[],
   observed: Observed,
   answering: ServerAnswer,
   view: K3sNodeView,
@@ -113,7 +115,7 @@ function removed(
   let { nodes } = answering;
   let remaining = observed.nodes;
   const isReady = (name: string): boolean => nodes.some((node) => node.name === name && node.ready);
-  const actions: Action[] = withOnlyToken.map((name) => deleteLeftToken(name, server));
+  const actions: Action[] = leftTokens.map((token) => deleteLeftToken(token, server));
   const impact: ImpactCheck[] = [];
   for (const name of unmanaged.toSorted((a, b) => Number(isReady(a)) - Number(isReady(b)))) {
     const obstacle = whyNotRemoveNode(nodes, name);
@@ -126,7 +128,7 @@ function removed(
   }
   const [first, ...rest] = actions;
   if (first === undefined) return unchanged('all nodes are in the inventory');
-  const names = [...unmanaged, ...withOnlyToken];
+  const names = [...unmanaged, ...new Set(leftTokens.map(({ node }) => node))];
   return change(`missing from the inventory: ${names.join(', ')}`, [first, ...rest], {
     warning: credentialsWarning(names, observed.tokens.get(server) ?? []),
     impact: [...impact, strandedVolumes(unmanaged, answering)],

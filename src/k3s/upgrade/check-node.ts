@@ -5,6 +5,7 @@ import { kubeletKubeconfig } from '../facts/api-get.ts';
 import { type Kept, kept } from '../facts/kept.ts';
 import { firstServerOf } from '../node/cluster-nodes.ts';
 import type { K3sNodeView } from '../node/node.ts';
+import { whyNotOwnNode } from '../node/node-owner.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { type ObservedNodes, ownNode } from '../node/own-node.ts';
 import { askNodes } from '../node/queries.ts';
@@ -68,6 +69,8 @@ export const k3sNodeCheckStep = nodeStep<Observed>({
       own === undefined || own.version === check.irreversibleAt ? check.irreversibleAt : undefined;
     if (staysAt === undefined && observed.kept?.differs.length === 0)
       return unchanged('k3s runs with the files that have worked before');
+    const foreign = whyNotOwnNode(host, own);
+    if (foreign !== undefined) return foreign;
     const image = observed.image ?? k3sSetting(node, 'pause-image') ?? defaultPauseImage;
     const terms = {
       before,

@@ -10,6 +10,7 @@ import { withNode } from '../node/cluster-nodes.ts';
 import { ownsCordon, uncordonScript } from '../node/drain-script.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
+import { whyNotOwnNode } from '../node/node-owner.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { type ObservedNodes, ownNode } from '../node/own-node.ts';
 import { askNodes, askRelease, askService } from '../node/queries.ts';
@@ -74,6 +75,8 @@ export const k3sDrainStep = k3sStep<typeof args, Observed>({
     if (kept !== undefined) return unchanged(kept);
     if (node.servers.length === 0)
       return unchangedBut('only a server can drain it', drainNeedsServer({ node: name }));
+    const foreign = whyNotOwnNode(host, own);
+    if (foreign !== undefined) return foreign;
     const purpose = wanted?.text ?? forReboot;
     const lost = (observed.barePods.get(server) ?? []).filter((pod) => pod.node === name);
     return change(
@@ -170,6 +173,8 @@ export const k3sUncordonStep = nodeStep<ObservedNodes>({
     if (node.servers.length === 0) return unchanged('only a server can uncordon it');
     if (!own.cordonedByFleet && own.drainedFor === undefined)
       return unchanged(own.unschedulable ? 'somebody else cordoned it' : 'it accepts pods');
+    const foreign = whyNotOwnNode(host, own);
+    if (foreign !== undefined) return foreign;
     return change(
       own.cordonedByFleet ? `fleet cordoned ${name}` : `${name} is marked as drained`,
       [

@@ -10,6 +10,7 @@ import type { InstalledBinary } from '../../../src/k3s/facts/binary.ts';
 import { admission, k3sAgentTokenStep } from '../../../src/k3s/node/agent-admission.ts';
 import { agentsWithServerToken, type NodeTokens, tokenForAgent } from '../../../src/k3s/node/agent-token.ts';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sNodeAbsentStep } from '../../../src/k3s/removal/node-absent.ts';
 import { k3sUnmanagedNodesStep } from '../../../src/k3s/removal/unmanaged-nodes.ts';
 import { newOwnToken, ownTokenIn } from '../../../src/k3s/rules/bootstrap-token.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
@@ -23,7 +24,7 @@ import {
   settled,
   shownOf,
 } from '../rules/inventory-of.ts';
-import { agentNode, member, newTokenFacts, plainInstallation } from '../rules/seen-of.ts';
+import { agentNode, member, newTokenFacts, plainInstallation, running } from '../rules/seen-of.ts';
 
 const viewOf = async (host: string, vars = {}) =>
   (await nodesOf({ servers: ['s1'], agents: ['a1', 'a2'], vars }))(host);
@@ -155,6 +156,19 @@ describe('the tokens in the cluster', () => {
     const view = await viewOf('a1');
     const result = admission(k3sNode(view), view, { ...observed, nodes });
     expect([result.actions.map(({ what }) => what), result.isRefused]).toEqual([actions, isRefused]);
+  });
+
+  it('are deleted with their host, whatever name it reports', async () => {
+    const observed = {
+      hostName: { inUse: 'other' },
+      service: running,
+      nodes: listing('s1'),
+      tokens: observe([known]).tokens,
+      barePods: new Map(),
+    };
+    expect(scriptsIn(decided(k3sNodeAbsentStep, observed, await viewOf('a1')))).toContain(
+      `bootstrap-token-${known.id}`,
+    );
   });
 
   describe('of hosts that have left the inventory', () => {
