@@ -61,7 +61,7 @@ export function clustersInWaves(): string {
 function writeShops(folder: string, count: number): void {
   mkdirSync(path.join(folder, 'group_vars'), { recursive: true });
   const write = (name: string, text: string): void => writeFileSync(path.join(folder, name), text);
-  write('group_vars/all.yml', 'k3s_version: v1.36.3+k3s1\ntoken: changeme!\nansible_user: debian\n');
+  write('group_vars/all.yml', 'k3s_version: v1.36.3+k3s1\ntoken: q7Vd2mXw9LbT4hRz\nansible_user: debian\n');
   write('waves.yml', 'waves:\n  - clusters: tier=canary\n  - clusters: all\n    batch: 20%\n');
   for (let at = 0; at < count; at += 1) {
     const labels = `{site: site-${at % 50}, tier: ${at % 100 === 0 ? 'canary' : 'main'}}`;

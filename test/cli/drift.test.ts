@@ -70,7 +70,12 @@ describe('a stored report', () => {
 
   test.each([
     ['cut off', stored.slice(0, 700), 'a-token-of-tests', /^error\[DRIFT_REPORT\].*cut off/],
-    ['about another cluster', stored, 'another-token', /^error\[DRIFT_REPORT_OTHER\].*belongs to shop/],
+    [
+      'about another cluster',
+      stored,
+      'another-token-of-tests',
+      /^error\[DRIFT_REPORT_OTHER\].*belongs to shop/,
+    ],
   ])('that is %s stays as it is', (_what, text, token, error) => {
     const cwd = folderWith({ 'shop.yml': shop(2, token), 'drift.json': text });
     const { code, out, err } = fleet(driftOf, { cwd });

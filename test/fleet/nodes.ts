@@ -303,7 +303,7 @@ export class FakeFleet implements AsyncDisposable {
       ansible_ssh_private_key_file: this.key,
       ansible_ssh_common_args: `-o UserKnownHostsFile=${this.knownHostsFile} -o StrictHostKeyChecking=yes`,
       k3s_version: defaultK3sVersion,
-      token: 'changeme!',
+      token: 'q7Vd2mXw9LbT4hRz',
       api_endpoint: "{{ hostvars[groups['server'][0]]['ansible_host'] | default(groups['server'][0]) }}",
       ...this.#settings.vars,
       ...vars,

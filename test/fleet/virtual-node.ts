@@ -126,7 +126,7 @@ export class VirtualNode implements AsyncDisposable {
       ansible_ssh_private_key_file: this.key,
       ansible_ssh_common_args: `-o UserKnownHostsFile=${this.knownHostsFile} -o StrictHostKeyChecking=yes`,
       k3s_version: defaultK3sVersion,
-      token: 'changeme!',
+      token: 'q7Vd2mXw9LbT4hRz',
       api_endpoint: this.#machine.address,
       // That address may exist only inside QEMU: this machine must get no kubeconfig that leads to it.
       kubeconfig_server: 'https://127.0.0.1:6443',

@@ -10,7 +10,7 @@ describe('a server at another port', () => {
   const vars = {
     api_port: 7443,
     k3s_server_location: data,
-    token: 'the-first-token',
+    token: 'the-very-first-token',
     // The client of `rotate-keys` gives up before that.
     extra_install_envs: { K3S_STANDIN_REENCRYPT_SECONDS: '12' },
   };

@@ -28,7 +28,7 @@ beforeAll(async () => {
   });
   const { k3s_cluster: all } = parse(await readFile(nodes.nodes.inventoryPath, 'utf8')) as Inventory;
   const { token: _, ...vars } = all.vars;
-  const token = encryptVault('changeme!', new Secret('opens the vault'));
+  const token = encryptVault('q7Vd2mXw9LbT4hRz', new Secret('opens the vault'));
   const files = {
     'clusters/group_vars/all.yml': `${stringify(vars)}token: !vault |\n  ${token.trim().replaceAll('\n', '\n  ')}\n`,
     'clusters/east.yml': stringify({ server: { hosts: { east: all.children.server.hosts.east } } }),

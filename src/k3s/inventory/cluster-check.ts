@@ -27,6 +27,7 @@ import { checkNodeNames } from './node-name-check.ts';
 import { checkK3sSettings } from './settings-check.ts';
 import type { SharedFindings } from './shared-findings.ts';
 import { checkTechnoTim } from './techno-tim/check.ts';
+import { checkToken } from './token-check.ts';
 import { variableProblem } from './variable-problem.ts';
 import { settingOf } from './variables.ts';
 import { sourcesOf, type WrittenNode, writtenNode } from './written-node.ts';
@@ -49,6 +50,7 @@ export function checkCluster(
   for (const node of [...servers, ...agents])
     checkAddressForms(node, asksHosts ? 'warning' : 'error', findings);
   if (!asksHosts) checkNodeNames([...servers, ...agents], findings);
+  checkToken([...servers, ...agents], findings);
   checkEndpointPort(servers, findings);
   checkAgreement(fleet, cluster, servers, findings);
   checkNetworks(servers, agents, asksHosts, findings);

@@ -214,6 +214,16 @@ export const serversEven = declareError('SERVERS_EVEN', {
   example: { cluster: 'production', count: 2, agentGroup: 'agent' },
 });
 
+/** The message does not say which rule applies, because that would help to guess the token. */
+export const tokenWeak = declareError('TOKEN_WEAK', {
+  explanation:
+    'Whoever guesses the token and reaches a server gets administrator access to the cluster. This is a warning.',
+  message: ({ minLength }: { minLength: number }) =>
+    `the token is easy to guess: it is from an example, repetitive, or shorter than ${minLength} characters`,
+  fix: 'For a new cluster, use the output of `openssl rand -hex 32`. For a running cluster, run `fleet rotate token`.',
+  example: { minLength: 16 },
+});
+
 interface Disagreement {
   readonly cluster: string;
   readonly serverGroup: string;

@@ -122,7 +122,7 @@ describe('whoever follows the advice of validate gets an inventory that works', 
   test.each<[string, string, readonly string[]]>([
     ['a misspelt variable', cluster(', api_endpiont: 10.0.0.1'), ['VARIABLE_TYPO']],
     ['one beside the right name', cluster(', api_port: 6443, api_prot: 6444'), ['VARIABLE_TYPO']],
-    ['the name of another tool', cluster(', k3s_token: abc'), ['VARIABLE_TYPO']],
+    ['the name of another tool', cluster(', k3s_token: q7Vd2mXw9LbT4hRz'), ['VARIABLE_TYPO']],
     ['two of them', cluster(', api_prt: 6444, ansible_usr: pi'), ['VARIABLE_TYPO', 'VARIABLE_TYPO']],
     [
       'no version, and a group of the same hosts for another purpose',

@@ -92,7 +92,7 @@ describe('a wrong setting of k3s is found with its place', () => {
   });
 
   it('and never shows a secret', async () => {
-    const vars = `    extra_server_args: --token hunter2 hunter3 --agent-token=hunter4
+    const vars = `    extra_server_args: --token hunter2-9LbT4hRz hunter3 --agent-token=hunter4
     registries_config_yaml: "configs: {r: {auth: [hunter5]}}"
     server_config_yaml: "datastore-endpoint: {postgres: hunter6}"
 `;

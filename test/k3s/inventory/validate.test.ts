@@ -513,3 +513,19 @@ test('every variable is described in one sentence', () => {
     expect(info.name).toMatch(/^[a-z0-9_]+$/);
   }
 });
+
+describe('the token', () => {
+  test.each([
+    ['token: changeme!', ['TOKEN_WEAK 7:5']],
+    ['token: some-SUPER-DEDEUPER-secret-password', ['TOKEN_WEAK 7:5']],
+    ['token: q7Vd2mXw9LbT4hR', ['TOKEN_WEAK 7:5']],
+    ['token: abcabcabcabcabcabc', ['TOKEN_WEAK 7:5']],
+    [`token: K10${'a1'.repeat(32)}::server:abc`, ['TOKEN_WEAK 7:5']],
+    ['extra_server_args: --token abc', ['TOKEN_WEAK 3:22']],
+    ['token: q7Vd2mXw9LbT4hRz', []],
+    [`token: K10${'a1'.repeat(32)}::k3x9ab.0123456789abcdef`, []],
+    ['token: ""', []],
+  ])('%s draws the warnings %j', async (line, warnings) => {
+    expect(await codes(`${GOOD}    ${line}\n`, 'warnings')).toEqual(warnings);
+  });
+});
