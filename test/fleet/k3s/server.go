@@ -235,7 +235,7 @@ func (s *server) reconcileBootstrap() error {
 		if s.opt.bool("secrets-encryption") {
 			writeEncryptionState(s.dir, "start")
 		}
-		if err := s.writePasswd(); err != nil {
+		if err := s.writeCredentials(); err != nil {
 			return err
 		}
 		sealed, err := s.pki.seal(s.password)
@@ -286,7 +286,7 @@ func (s *server) certificates() error {
 		}
 	}
 	hash := caHash(s.pki.cas["server-ca"].certPEM)
-	if err := s.writePasswd(); err != nil {
+	if err := s.writeCredentials(); err != nil {
 		return err
 	}
 	if err := writeIfOther(filepath.Join(s.dir, "token"), formatToken(hash, "server", s.password), 0o600); err != nil {
@@ -302,6 +302,23 @@ func (s *server) certificates() error {
 		}
 	}
 	return s.writeKubeconfig()
+}
+
+// writeCredentials runs at each start, after the comparison with the datastore, and saves
+// nothing there. The order of the files is that of GenServerDeps in pkg/daemons/control/deps.
+func (s *server) writeCredentials() error {
+	if err := writeFile(s.pki.path("service.current", ".key"), nil, 0o600); err != nil {
+		return err
+	}
+	if err := s.writePasswd(); err != nil {
+		return err
+	}
+	if key := filepath.Join(s.dir, "cred", "ipsec.psk"); !exists(key) {
+		if err := writeFile(key, []byte(randomHex(48)+"\n"), 0o600); err != nil {
+			return err
+		}
+	}
+	return writeFile(filepath.Join(s.dir, "etc", "egress-selector-config.yaml"), nil, 0o600)
 }
 
 // writePasswd writes who may speak to this server, and by which password.

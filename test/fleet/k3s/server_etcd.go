@@ -103,7 +103,7 @@ func (s *server) initEtcd(sqlite string) error {
 		if s.opt.bool("secrets-encryption") {
 			writeEncryptionState(s.dir, "start")
 		}
-		if err := s.writePasswd(); err != nil {
+		if err := s.writeCredentials(); err != nil {
 			return err
 		}
 		sealed, err := s.pki.seal(s.password)

@@ -21,21 +21,22 @@ type token struct {
 
 var bootstrapToken = regexp.MustCompile(`^[a-z0-9]{6}\.[a-z0-9]{16}$`)
 
-// parseToken reads any form; defaultUser is who a bare password speaks for.
-func parseToken(s, defaultUser string) (token, error) {
+// parseToken reads any form. k3s ignores the user in a token (WithUser in pkg/clientaccess),
+// so the server token joins no agent to a cluster with an agent-token.
+func parseToken(s, user string) (token, error) {
 	s = strings.TrimSpace(s)
 	if s == "" {
 		return token{}, errors.New("token must not be empty")
 	}
-	t := token{user: defaultUser}
+	t := token{user: user}
 	if strings.HasPrefix(s, "K10") {
 		hash, credentials, ok := strings.Cut(s[3:], "::")
 		if !ok || len(hash) != 64 {
 			return token{}, errors.New("invalid token format")
 		}
 		t.caHash, s = hash, credentials
-		if user, password, ok := strings.Cut(s, ":"); ok {
-			t.user, s = user, password
+		if _, password, ok := strings.Cut(s, ":"); ok {
+			s = password
 		}
 	}
 	if bootstrapToken.MatchString(s) {

@@ -70,7 +70,7 @@ func TestOptions(t *testing.T) {
 func TestToken(t *testing.T) {
 	hash := strings.Repeat("a", 64)
 	for text, want := range map[string]token{
-		"K10" + hash + "::server:pw": {caHash: hash, user: "server", password: "pw"},
+		"K10" + hash + "::server:pw": {caHash: hash, user: "node", password: "pw"},
 		"plain":                      {user: "node", password: "plain"},
 		"abcdef.0123456789abcdef":    {bearer: "abcdef.0123456789abcdef"},
 	} {
