@@ -144,12 +144,8 @@ function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): st
   const forAgents = [...observed.servers.values()].find(
     (server) => server?.agentToken !== undefined,
   )?.agentToken;
-  // If there is a separate agent token, new agents get that one. An agent that already has the server token keeps it.
-  if (live !== undefined && forAgents !== undefined) {
-    const isAccepted =
-      has !== undefined && [live, forAgents].some((token) => passwordOf(token) === passwordOf(has));
-    return isAccepted ? has.reveal() : forAgents.reveal();
-  }
+  // With a separate agent token, k3s does not accept the server token from an agent.
+  if (live !== undefined && forAgents !== undefined) return keepForm(has, forAgents);
   // With the hash of another CA, as after an interrupted restore, the agent would refuse the cluster.
   if (live !== undefined)
     return has && ![undefined, caHashOf(live)].includes(caHashOf(has)) ? live.reveal() : keepForm(has, live);

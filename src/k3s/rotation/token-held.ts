@@ -63,12 +63,10 @@ export const k3sTokenHeldStep = k3sStep<typeof args, Observed>({
     if (server === undefined) {
       return refuse(`${args.from} has no token`, 'Start that server first: fleet start.');
     }
-    const agentTokens =
-      node.role === 'agent' && observed.source.agentToken !== undefined ? [observed.source.agentToken] : [];
-    const desired = agentTokens[0] ?? server;
+    const desired = (node.role === 'agent' ? observed.source.agentToken : undefined) ?? server;
     const place = placeOf(node, observed.config.text);
     const has = held(place, observed);
-    if (has !== undefined && [server, ...agentTokens].some((token) => isEquivalent(has, token))) {
+    if (has !== undefined && isEquivalent(has, desired)) {
       return unchanged('it has the current token');
     }
     if (place.kind === 'written') {

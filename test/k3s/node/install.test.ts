@@ -428,8 +428,8 @@ describe('the token', () => {
     });
     expect(parseEnvFile(writtenBy(plan, agentEnv).text).get('K3S_TOKEN')).toBe(agentToken);
     const joined = installed('agent', { K3S_TOKEN: clusterToken, K3S_URL: 'https://10.0.0.1:6443' });
-    const kept = await planned({ host: 'a1', nodes: withAgent, there: joined, servers: servers(forAgents) });
-    expect(kept.plan.verdict).toBe('unchanged');
+    const moved = await planned({ host: 'a1', nodes: withAgent, there: joined, servers: servers(forAgents) });
+    expect(parseEnvFile(writtenBy(moved.plan, agentEnv).text).get('K3S_TOKEN')).toBe(agentToken);
   });
 
   it('is refused if the servers have different ones after an interrupted rotation', async () => {

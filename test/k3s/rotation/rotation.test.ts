@@ -116,7 +116,7 @@ describe('the token of a node', () => {
   it('of an agent may be the agent-token, which a rotation does not change', async () => {
     const from = source(fresh, { agentToken: new Secret(`K10${ca}::node:for-agents`) });
     expect((await held({ K3S_TOKEN: 'for-agents' }, { on: 'a1', from })).verdict).toBe('unchanged');
-    const plan = await held({ K3S_TOKEN: full(old) }, { on: 'a1', from });
+    const plan = await held({ K3S_TOKEN: full(fresh) }, { on: 'a1', from });
     expect(writtenBy(plan, env).text).toContain('::node:for-agents');
   });
 
