@@ -38,6 +38,19 @@ export async function on(lab: Pick<Lab, 'nodes'>, node: FakeNode | string, scrip
   return stdout.trimEnd();
 }
 
+/**
+ * Restarts k3s on each server, without fleet. k3s compares its files with the datastore only when it starts, so a change can break the
+ * start after the one that applied it.
+ * @throws if a server does not start
+ */
+export async function restartServers(
+  lab: Pick<Lab, 'nodes'>,
+  servers: readonly (FakeNode | string)[] = lab.nodes.servers,
+): Promise<void> {
+  for (const server of servers)
+    await on(lab, server, 'timeout 120 systemctl restart k3s || { journalctl -u k3s -n 20 -o cat; exit 1; }');
+}
+
 /** The token that fleet has left for the inventory. @throws unless there is exactly one */
 export async function notedToken({ cli }: Pick<Lab, 'cli'>): Promise<string> {
   const folder = path.join(cli.folder, '.fleet');

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runsVariants } from '../fleet/tiers.ts';
 import { etcdSnapshot } from '../k3s/snapshots/etcd-snapshot.ts';
-import { clusterNodes, kubectl, type Lab, on, startLab } from './lab.ts';
+import { clusterNodes, kubectl, type Lab, on, restartServers, startLab } from './lab.ts';
 import { onTerminal } from './terminal.ts';
 
 /** The only server is lost, and its agent lives. */
@@ -71,6 +71,7 @@ test('SQLite: a wrong token installs nothing, and the agent has the right one', 
   expect(code, before + after).toBe(0);
   expect(before).toMatch(/! Reset the cluster to on-demand/);
   await expectTheOldCluster();
+  await restartServers(lab);
 });
 
 test.runIf(runsVariants)(

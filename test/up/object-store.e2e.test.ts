@@ -7,7 +7,7 @@ import { type ObjectStore, startObjectStore } from '../fleet/object-store.ts';
 import { runsVariants } from '../fleet/tiers.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { ofKind } from './fleet-cli.ts';
-import { clusterNodes, kubectl, type Lab, on, startLab } from './lab.ts';
+import { clusterNodes, kubectl, type Lab, on, restartServers, startLab } from './lab.ts';
 
 /** Snapshots in an object store that checks every signature: saved, listed, fetched, restored when the disk's are gone, deleted. */
 
@@ -127,6 +127,7 @@ describe('a server and an object store', () => {
     expect(stdout).not.toContain('later');
     expect((await clusterNodes(lab.cli, 'lab'))['server-1']).toMatchObject({ ready: true, voter: true });
     await lab.cli.plan({ expect: 0 });
+    await restartServers(lab);
   });
 
   test.runIf(runsVariants)(

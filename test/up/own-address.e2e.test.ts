@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type Lab, notedToken, on, startLab } from './lab.ts';
+import { type Lab, notedToken, on, restartServers, startLab } from './lab.ts';
 
 /** Commands of k3s that fleet runs ask a server at its own port, with its own data folder. */
 
@@ -50,5 +50,6 @@ describe('a server at another port', () => {
     const noted = await notedToken(lab);
     expect(await on(lab, 'server-1', `cat ${data}/server/token`)).toMatch(new RegExp(`::server:${noted}$`));
     expect(noted).not.toBe(vars.token);
+    await restartServers(lab);
   });
 });

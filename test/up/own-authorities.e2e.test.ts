@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { makeAuthorities } from '../k3s/rules/make-authorities.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
-import { clusterNodes, kubectl, type Lab, on, serviceStarts, startLab } from './lab.ts';
+import { clusterNodes, kubectl, type Lab, on, restartServers, serviceStarts, startLab } from './lab.ts';
 
 /** A company's own certificate authorities: a cluster begins with them, and is given others below the same root. */
 
@@ -77,6 +77,7 @@ describe('a server and an agent', () => {
     said.push(up);
     expect(endedAs(up.events, 'changed')).toEqual([]);
     expect(ofKind(up.events, 'warning').map(({ code }) => code)).toContain('CA_DIFFERS');
+    await restartServers(lab);
   });
 
   test('no key stands in what was said or kept here', async () => {

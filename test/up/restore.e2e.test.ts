@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { clusterNodes, kubectl, type Lab, on, startLab } from './lab.ts';
+import { clusterNodes, kubectl, type Lab, on, restartServers, startLab } from './lab.ts';
 
 /** Restores of compressed snapshots, from before and after rotations. */
 
@@ -75,6 +75,7 @@ test('a compressed snapshot from before a rotation of the token and an interrupt
     /^(var|\.fleet.*|old-server-1-\d+)$/m,
   );
   await everybodyIsWell();
+  await restartServers(lab);
 });
 
 test('the snapshot from before that restore opens with the token of its time', async () => {
@@ -82,4 +83,5 @@ test('the snapshot from before that restore opens with the token of its time', a
   await lab.cli.run(['snapshot', 'restore', saved, ...confirmed], { expect: 0 });
   expect(await notes()).toEqual(['note-1', 'note-2']);
   expect(new Set(await identities()).size).toBe(1);
+  await restartServers(lab);
 });

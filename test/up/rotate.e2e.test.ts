@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runsVariants } from '../fleet/tiers.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { endedAs } from './fleet-cli.ts';
-import { clusterNodes, kubectl, type Lab, notedToken, on, startLab } from './lab.ts';
+import { clusterNodes, kubectl, type Lab, notedToken, on, restartServers, startLab } from './lab.ts';
 
 /** Replaces the token, encryption keys and certificates on every node while the cluster stays up. */
 
@@ -83,6 +83,7 @@ describe('three servers and an agent', () => {
     expect(await readFile(lab.cli.kubeconfig, 'utf8')).not.toBe(kubeconfig);
     expect(Object.values(await clusterNodes(lab.cli)).every(({ ready }) => ready)).toBe(true);
     await lab.cli.plan({ expect: 0 });
+    await restartServers(lab);
   });
 
   test.runIf(runsVariants)(
@@ -145,6 +146,7 @@ describe('three servers and an agent', () => {
     expect(noted).toBe(fresh);
     await lab.nodes.writeInventory({ token: noted, server_config_yaml: 'secrets-encryption: true\n' });
     await lab.cli.plan({ expect: 0 });
+    await restartServers(lab);
   });
 
   test('rotate encryption-keys: a new key, and all servers are restarted', async () => {
@@ -157,6 +159,7 @@ describe('three servers and an agent', () => {
       expect.arrayContaining(['server-1', 'server-2', 'server-3'].map((name) => `${name}: Restart k3s`)),
     );
     expect((await kubectl(lab.cli, 'get', 'nodes')).code).toBe(0);
+    await restartServers(lab);
   });
 
   test('rotate ca: killed and run again; clients that trust the old authorities trust the new ones', async () => {
@@ -201,6 +204,7 @@ describe('three servers and an agent', () => {
     expect(await readFile(lab.cli.kubeconfig, 'utf8')).not.toBe(await readFile(before, 'utf8'));
     expect((await kubectl(lab.cli, '--kubeconfig', before, 'get', 'nodes')).code).toBe(0);
     await lab.cli.plan({ expect: 0 });
+    await restartServers(lab);
   });
 
   test('a snapshot from before these rotations is restored: all servers get its token and authorities', async () => {
@@ -215,5 +219,6 @@ describe('three servers and an agent', () => {
     await expectAllWell();
     await lab.nodes.writeInventory();
     await lab.cli.plan({ expect: 0 });
+    await restartServers(lab);
   });
 });

@@ -4,7 +4,7 @@ import { armor, Decrypter, Encrypter } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { etcdSnapshot } from '../k3s/snapshots/etcd-snapshot.ts';
 import { endedAs } from './fleet-cli.ts';
-import { clusterNodes, kubectl, type Lab, on, startLab } from './lab.ts';
+import { clusterNodes, kubectl, type Lab, on, restartServers, startLab } from './lab.ts';
 
 /** Snapshots, and restores: interrupted, from an invalid file, and after a permanent loss of the quorum. */
 
@@ -101,6 +101,7 @@ describe('three servers and an agent', () => {
 
     const up = await lab.cli.up();
     expect(endedAs(up.events, 'changed')).toEqual([]);
+    await restartServers(lab);
   });
 
   test('the state before the restore was saved as a snapshot', async () => {

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { keepOnlyListedPrograms } from '../fleet/bare-node.ts';
 import { runsVariants } from '../fleet/tiers.ts';
 import { endedAs } from './fleet-cli.ts';
-import { clusterNodes, kubectl, type Lab, on, remains, startLab } from './lab.ts';
+import { clusterNodes, kubectl, type Lab, on, remains, restartServers, startLab } from './lab.ts';
 
 /** Snapshots of one server on SQLite, which k3s does not make itself. The nodes have no tar, nor any other program that the manual does not ask for. */
 
@@ -91,6 +91,7 @@ describe('one server on SQLite and an agent', () => {
     expect(await notes()).toEqual(['configmap/note-kept']);
     await areWell();
     expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
+    await restartServers(lab);
   });
 
   test.runIf(runsVariants)('a damaged file is refused, and the cluster runs on', async () => {
@@ -117,6 +118,7 @@ describe('one server on SQLite and an agent', () => {
     await areWell();
     // The inventory has the token of the snapshot.
     await lab.cli.plan({ expect: 0 });
+    await restartServers(lab);
   });
 
   test.runIf(runsVariants)('on a server that has etcd it is refused', async () => {
