@@ -23,6 +23,15 @@ has_database() { [ -s "$1/server/db/state.db" ] || [ -n "$(ls -A "$1/server/db/e
 [ "$(tail -n 1 "$record" 2> /dev/null)" = '}' ] && [ "$(field format)" = 1 ] || exit 0
 [ "$(field isHeld)" != true ] ||
   refuse 'a restore or a rollback is replacing the data of this server. fleet status shows how to finish or undo it.'
+
+# A start with another agent-token changes cred/passwd, but not its copy in the datastore, and the next start would fail with "newer than
+# datastore". With an older timestamp, k3s takes that copy and applies its settings again. A file that somebody has edited is left
+# alone: k3s writes it between service.current.key and egress-selector-config.yaml (GenServerDeps in pkg/daemons/control/deps).
+recorded=$(field dataDirectory)
+(cd "$recorded/server" && [ -e etc/egress-selector-config.yaml ] &&
+  [ cred/passwd -nt cred/ipsec.psk ] && ! [ cred/passwd -ot tls/service.current.key ] &&
+  ! [ cred/passwd -nt etc/egress-selector-config.yaml ] && touch -r cred/ipsec.psk cred/passwd) 2> /dev/null
+
 [ "$(field hadDatabase)" = true ] || exit 0
 
 arguments=$(printf ' %s ' "${1-$(timeout 10 systemctl show -p ExecStart k3s.service 2> /dev/null)}" | tr '\n\t' '  ' | tr -d "\"'\\\\")
@@ -46,7 +55,6 @@ setting() {
   flag "--$1" || flag "$2" || printf '%s: %s\n%s\n' "$1" "$3" "$settings" | sed -n "s/ *\$//; s/^ *$1 *: *//p" | tail -n 1
 }
 
-recorded=$(field dataDirectory)
 data=$(setting data-dir -d "${K3S_DATA_DIR-}")
 case $data in
   '') case $arguments$settings in *data-dir*) exit 0 ;; esac; data=/var/lib/rancher/k3s ;;

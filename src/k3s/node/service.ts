@@ -20,6 +20,7 @@ import { etcdUse } from '../facts/etcd-history.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { K3sNode } from '../facts/nodes.ts';
+import { hasRewrittenPasswords } from '../facts/rewritten-passwords.ts';
 import { k3sDomain, type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
 import { loggedRemoval, type ServerData } from '../facts/server-data.ts';
 import { type StartState, startState } from '../facts/start.ts';
@@ -59,6 +60,7 @@ interface Observed extends ObservedNodes, ConfigFiles {
   readonly certificates: NodeCertificates;
   readonly domain?: WrongDomain | undefined;
   readonly etcd?: EtcdHealth | undefined;
+  readonly needsGuard?: boolean;
 }
 
 /**
@@ -91,6 +93,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     there: askStable(askInstallation(node).fact),
     binary: askStable(installedBinary),
     etcd: askStable(etcdHealth(node.settings.k3sServerLocation)),
+    needsGuard: askStable(hasRewrittenPasswords(node.settings.k3sServerLocation)),
     ...askConfigFiles(askStable),
   }),
   plan(observed, node, host): Plan<Observed> {
@@ -127,7 +130,8 @@ export const k3sServiceStep = nodeStep<Observed>({
       const refused = restartRefusal(node, name, nodesForQuorumCheck(node, certificates, answer?.nodes));
       if (refused !== undefined) return refused;
     }
-    const needsRestart = isOutdated || observed.data.left === true;
+    // A run that only waits would not update the start guard.
+    const needsRestart = isOutdated || observed.data.left === true || observed.needsGuard === true;
     const restarts = runs || (isActivating(service) && needsRestart);
     const continues = isActivating(service) && !needsRestart;
     const hasMoved = inputOf(host, 'has_new_addresses');

@@ -82,7 +82,7 @@ export const logCauses: readonly LogCause[] = [
   {
     line: /newer than datastore/,
     cause:
-      'its disk has newer CAs, passwords or encryption settings than the database, as after a restore or an edit',
+      'its disk has newer CAs, passwords or encryption settings than the database, as after a restore, a change of agent-token or an edit',
     adviceOn: newerFilesAdvice,
     final: true,
   },

@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { hasRewrittenPasswords } from '../../../src/k3s/facts/rewritten-passwords.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { recordedServer } from '../rules/identities-of.ts';
 
@@ -96,4 +97,29 @@ describe('the start guard', () => {
   ])('lets a server start %s', (_case, start) => {
     expect(guard(start)).toMatchObject({ status: 0, stderr: '' });
   });
+});
+
+it.each<[string, number, boolean]>([
+  ['the first start', 100, false],
+  ['a rotation before the last start', 200, false],
+  ['the last start', 300, true],
+  ['a rotation or an edit since', 400, false],
+])('cred/passwd from %s (second %i) is reported and backdated: %s', (_writer, written, isRewritten) => {
+  const dataDirectory = emptyFolder();
+  const seconds = {
+    'cred/ipsec.psk': 100,
+    'tls/service.current.key': 300,
+    'cred/passwd': written,
+    'etc/egress-selector-config.yaml': 300,
+  };
+  for (const [name, time] of Object.entries(seconds)) {
+    const path = join(dataDirectory, 'server', name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, '');
+    utimesSync(path, time, time);
+  }
+  const { stdout } = spawnSync('sh', ['-c', hasRewrittenPasswords(dataDirectory).sh.text]);
+  expect(stdout.includes('yes')).toBe(isRewritten);
+  expect(guard({ server: { dataDirectory, hadDatabase: false } }).status).toBe(0);
+  expect(statSync(`${dataDirectory}/server/cred/passwd`).mtimeMs / 1000).toBe(isRewritten ? 100 : written);
 });
