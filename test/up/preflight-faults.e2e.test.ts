@@ -594,7 +594,7 @@ test('they are of every kind that containers can have', () => {
   // have faults of etcd. IPv6 matters only to clusters with IPv6 networks: ipv6.e2e.test.ts has one.
   const ofKernel = ['cgroup-v1', 'cgroups', 'fapolicyd', 'kernel', 'kernel-modules', 'selinux'];
   const others = [...ofKernel, 'etcd-data', 'etcd-space', 'init', 'ipv6', 'moved-server', 'product-uuid'];
-  // These are in host-requirements.e2e.test.ts and takes-effect.e2e.test.ts.
+  // These are in agent-token.e2e.test.ts, host-requirements.e2e.test.ts and takes-effect.e2e.test.ts.
   const ofSettings = [
     'address',
     'binary-path',
@@ -605,6 +605,7 @@ test('they are of every kind that containers can have', () => {
     'mount',
     'port-takeover',
     'program',
+    'unsaved-agent-token',
   ];
   expect(checks.filter((check) => !kinds.includes(check)).toSorted()).toEqual(
     [...others, ...ofSettings].toSorted(),

@@ -1,5 +1,6 @@
 import { accessCheck } from './access-findings.ts';
 import { networksCheck } from './address-findings.ts';
+import { agentTokenCheck } from './agent-token-findings.ts';
 import { apiVipCheck } from './api-vip-findings.ts';
 import { cgroupChecks } from './cgroup-findings.ts';
 import { chartCheck } from './chart-findings.ts';
@@ -54,6 +55,7 @@ export const allChecks: CheckList = [
   movedServerCheck,
   etcdDataCheck,
   etcdSpaceCheck,
+  agentTokenCheck,
   apiVipCheck,
 ];
 

@@ -105,6 +105,48 @@ export const encryptionDisabled = networkSettingChanged.variant<EncryptionChange
   example: { setting: 'secrets-encryption' },
 });
 
+function aboutAgentToken(): Subject {
+  return { settings: ['agent-token-file', 'agent-token', 'K3S_AGENT_TOKEN_FILE', 'K3S_AGENT_TOKEN'] };
+}
+
+interface AgentTokenChange {
+  readonly setting: 'agent-token';
+  readonly change: 'added' | 'changed' | 'removed';
+  /** A server of the cluster, and its data directory. */
+  readonly server: string;
+  readonly directory: string;
+}
+
+export const agentTokenChanged = networkSettingChanged.variant({
+  message: ({ change }: AgentTokenChange) =>
+    `agent-token would be ${change}, but the cluster keeps the password of its agents in the datastore, where k3s does not update it`,
+  fix: ({ change, server, directory }) =>
+    `${change === 'added' ? 'Remove it again' : `Set it to the text after "node:" in ${directory}/server/agent-token on ${server}`}. To make this change, see docs/certificates.md#agent-token.`,
+  about: aboutAgentToken,
+  example: {
+    setting: 'agent-token',
+    change: 'changed',
+    server: 'server1',
+    directory: '/var/lib/rancher/k3s',
+  },
+});
+
+export const agentTokensDiffer = networkSettingChanged.variant({
+  message: ({ server }: Pick<AgentTokenChange, 'setting' | 'server'>) =>
+    `agent-token is not the same as on ${server}, but a cluster stores only one password for its agents`,
+  fix: 'Give all servers the same agent-token, or none.',
+  about: aboutAgentToken,
+  example: { setting: 'agent-token', server: 'server1' },
+});
+
+export const agentTokenNotSaved = declareError('AGENT_TOKEN_NOT_SAVED', {
+  explanation:
+    'A server has started with an `agent-token` that was added, changed or removed. k3s writes that to `cred/passwd` but not to its datastore, and compares the two at each start.',
+  message:
+    'a change of agent-token is in cred/passwd but not in the datastore, so k3s starts again only with an up-to-date start guard',
+  fix: '`fleet up` updates the guard. Then run `fleet rotate token`, which saves the change in the datastore.',
+});
+
 /** Databases are named without their credentials. */
 interface Datastore {
   readonly setting: 'datastore-endpoint';

@@ -1,4 +1,4 @@
-import { ask } from '../../engine/fact.ts';
+import { ask, askEach } from '../../engine/fact.ts';
 import { type HostView, type Plan, type Refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { Installation } from '../facts/installation.ts';
@@ -9,6 +9,7 @@ import type { ServerData } from '../facts/server-data.ts';
 import { whyNotRename } from '../host/host-name.ts';
 import { preparationOf } from '../host/preparation.ts';
 import { replacesData } from '../node/coming-releases.ts';
+import { tokenFile } from '../node/facts/token-file.ts';
 import {
   askConfigFiles,
   type ConfigFiles,
@@ -37,9 +38,10 @@ import {
   type FixedNetworkSetting,
   networkSettingChanged,
 } from './error-codes.ts';
+import { type ObservedAgentToken, whyNotAgentToken } from './fixed-agent-token.ts';
 import { datastoreEndpoint } from './rules/datastore-endpoint.ts';
 
-interface Observed extends ConfigFiles {
+interface Observed extends ConfigFiles, ObservedAgentToken {
   readonly name: NodeIdentity;
   readonly there: Installation;
   readonly installed: InstalledBinary;
@@ -55,7 +57,7 @@ interface Observed extends ConfigFiles {
 export const k3sFixedSettingsStep = nodeStep<Observed>({
   name: 'k3s_fixed_settings',
   summary:
-    'The settings that a cluster cannot change match the inventory: its token, the names of its nodes, the networks of its pods and services, its domain, and its data directory. Changes nothing.',
+    'The settings that a cluster cannot change match the inventory: its token and agent token, the names of its nodes, the networks of its pods and services, its domain, and its data directory. Changes nothing.',
   readsOnly: true,
   look: (node) => ({
     name: askIdentity(node),
@@ -65,12 +67,14 @@ export const k3sFixedSettingsStep = nodeStep<Observed>({
     keptConfig: ask(keptFleetConfig),
     ...askConfigFiles(),
     servers: askServersData(node),
+    agentTokenFiles: askEach(node.servers, (server) => tokenFile(node.peer(server), 'agent-token-file')),
   }),
   plan(observed, node, host): Plan<Observed> {
     return (
       (replacesData(host) ? undefined : whyNotToken(node, observed)) ??
       whyNotName(node, host, observed) ??
       (node.role === 'server' ? whyNotSettings(node, host, observed) : undefined) ??
+      (node.role === 'server' && !replacesData(host) ? whyNotAgentToken(node, host, observed) : undefined) ??
       unchanged('the fixed settings match those of the cluster')
     );
   },

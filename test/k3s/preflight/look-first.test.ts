@@ -38,6 +38,8 @@ interface Cluster {
   readonly isWritten?: boolean;
   /** Default: true. */
   readonly hasJoined?: boolean;
+  /** The content of `agent-token-file`, by server. */
+  readonly files?: Readonly<Record<string, string>>;
 }
 
 const text = (config: object | undefined) => ({ text: config && stringify(config), sha256: undefined });
@@ -71,6 +73,9 @@ async function fixedSettings(found: Cluster): Promise<AnyPlan> {
     servers,
     hasPassword: found.hasJoined ?? true,
     keptConfig: undefined,
+    agentTokenFiles: new Map(
+      Object.entries(found.files ?? {}).map(([host, text]) => [host, new Secret(text)]),
+    ),
   };
   return decided(k3sFixedSettingsStep, observed, view);
 }
@@ -270,6 +275,55 @@ describe('settings that a cluster cannot change', () => {
       { vars: { token: 'another-one' }, data: { ...member, datastore: 'none', token: undefined } },
     ],
   ])('a token that opens the cluster may be said: %s', async (_what, found) => {
+    expect(await fixedSettings(found)).toMatchObject({ verdict: 'unchanged' });
+  });
+});
+
+describe('the agent-token', () => {
+  const data: ServerData = { ...member, agentToken: new Secret(`K10${ca}::node:hunter2`) };
+  const config = { 'agent-token': 'hunter2' };
+  const inFile = yaml({ 'agent-token-file': '/etc/agents' });
+  const env = { K3S_AGENT_TOKEN: 'hunter2' };
+  const joining: Cluster = { on: 's2', args: undefined };
+  const fresh: Cluster = { ...joining, data: { datastore: 'none', token: undefined, running: false } };
+
+  it.each<[string, string, Cluster]>([
+    ['added', 'in the config', { vars: yaml(config) }],
+    ['added', 'as a flag', { vars: { extra_server_args: '--agent-token hunter2' } }],
+    ['added', 'as a variable', { vars: { extra_service_envs: ['K3S_AGENT_TOKEN=hunter2'] } }],
+    ['added', 'in a file', { vars: inFile, files: { s1: 'hunter2' } }],
+    ['added', 'in a file that is not there yet', { vars: inFile }],
+    ['added', 'on a joining server', { ...joining, vars: yaml(config) }],
+    ['changed', 'in the config', { data, config, vars: yaml({ 'agent-token': 'hunter3' }) }],
+    [
+      'changed',
+      'in its file',
+      { data, config: { 'agent-token-file': '/etc/agents' }, vars: inFile, files: { s1: 'hunter3' } },
+    ],
+    ['removed', 'with the config', { data, config, isWritten: true }],
+    ['removed', 'with its variable', { data, env: { ...env, FLEET_VARIABLES: 'K3S_AGENT_TOKEN' } }],
+    ['removed', 'on a joining server', { ...joining, data }],
+    [
+      'not the same as on s1',
+      'in a new cluster',
+      { ...fresh, vars: inFile, files: { s1: 'hunter2', s2: 'hunter3' } },
+    ],
+  ])('is refused if it is %s %s', async (change, _where, found) => {
+    const plan = await fixedSettings(found);
+    expect(plan).toMatchObject({ code: 'SETTING_FIXED', because: expect.stringContaining(change) });
+    expect(shownOf(plan)).not.toContain('hunter');
+  });
+
+  it.each<[string, Cluster]>([
+    ['in a new cluster', { ...fresh, vars: yaml(config) }],
+    ['on a joining server', { ...joining, data, vars: yaml(config) }],
+    ['moved to a file', { data, config, vars: inFile, files: { s1: 'hunter2' } }],
+    ['in its full form', { data, config, vars: yaml({ 'agent-token': data.agentToken?.reveal() }) }],
+    ['in a variable of the install script', { data, env }],
+    ['in a file that only the host names', { data, config: { 'agent-token-file': '/etc/agents' } }],
+    ['if the host has it already', { config, vars: yaml(config) }],
+    ['if it is the server token', { vars: yaml({ 'agent-token': 'the-live-password' }) }],
+  ])('is accepted %s', async (_what, found) => {
     expect(await fixedSettings(found)).toMatchObject({ verdict: 'unchanged' });
   });
 });

@@ -6,9 +6,12 @@ import { k3sSetting } from '../written-settings.ts';
 
 const nowhere = '/nonexistent/fleet-token-file';
 
-/** The token in the file of the setting `token-file`; `undefined` if there is no such file. */
-export function tokenFile(node: K3sNodeView): Fact<Secret | undefined> {
-  const path = k3sSetting(node, 'token-file') ?? nowhere;
+/** The token in the file that the setting names; `undefined` if there is no such file. */
+export function tokenFile(
+  node: K3sNodeView,
+  setting: 'token-file' | 'agent-token-file' = 'token-file',
+): Fact<Secret | undefined> {
+  const path = k3sSetting(node, setting) ?? nowhere;
   return {
     key: `k3s:token-file:${path}`,
     sh: sh`cat ${path} 2> /dev/null; true`,
