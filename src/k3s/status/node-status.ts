@@ -7,6 +7,7 @@ import { type EtcdMembers, etcdMembers } from '../facts/etcd-members.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, type K3sNodes, k3sNodes } from '../facts/nodes.ts';
+import { hasRewrittenPasswords } from '../facts/rewritten-passwords.ts';
 import { type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
 import { type WrongLabel, wrongLabels } from '../facts/selinux-labels.ts';
 import { type SelinuxPolicy, selinuxPolicy } from '../host/facts/selinux-policy.ts';
@@ -69,6 +70,7 @@ export interface StatusFacts {
   readonly nodes: Fact<K3sNodes> | undefined;
   readonly snapshotFailure: Fact<FailedSnapshot | undefined> | undefined;
   readonly members: Fact<EtcdMembers> | undefined;
+  readonly hasRewrittenPasswords: Fact<boolean> | undefined;
   readonly policy: Fact<SelinuxPolicy>;
   readonly labels: Fact<readonly WrongLabel[]>;
   readonly domain: Fact<WrongDomain | undefined>;
@@ -85,6 +87,8 @@ export function statusFacts(loaded: LoadedCluster, host: Host, role: Role): Stat
     nodes: role === 'server' ? k3sNodes : node.servers.length === 0 ? ownNodeOf(node) : undefined,
     snapshotFailure: scheduleFailureOf(node),
     members: role === 'server' ? etcdMembers(node.settings.k3sServerLocation) : undefined,
+    hasRewrittenPasswords:
+      role === 'server' ? hasRewrittenPasswords(node.settings.k3sServerLocation) : undefined,
     policy: selinuxPolicy,
     labels: wrongLabels(node.settings),
     domain: wrongDomain(role),

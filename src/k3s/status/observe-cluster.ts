@@ -16,6 +16,7 @@ import { manifestsFolder } from '../node/manifests-folder.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { HostQueries, QueryResult } from '../operation/query-hosts.ts';
 import { type ClusterIdentity, hostsThatAre } from '../planner/cluster-identity.ts';
+import { agentTokenNotSaved } from '../preflight/error-codes.ts';
 import { observedNodes, recoveryFacts } from '../recovery/observed-nodes.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
@@ -41,6 +42,7 @@ export interface ObservedCluster extends Partial<DataAdvice> {
   readonly failures: readonly FleetError[];
   /** One error for each server whose last scheduled snapshot failed. */
   readonly snapshotErrors?: readonly FleetError[];
+  readonly passwordWarnings?: readonly Problem[];
   readonly selinuxWarnings?: readonly Problem[];
   readonly pressureWarnings?: readonly Problem[] | undefined;
   readonly expiry?: readonly ExpiryProblem[];
@@ -152,6 +154,9 @@ export class ClusterObserver {
         const failed = resultOf.get(name)?.of(snapshotFailure);
         return failed === undefined ? [] : [scheduleError(name, failed)];
       }),
+      passwordWarnings: this.#targets.flatMap(({ host: { name }, facts }) =>
+        resultOf.get(name)?.of(facts.hasRewrittenPasswords) ? { ...agentTokenNotSaved(), host: name } : [],
+      ),
       selinuxWarnings: this.#targets.flatMap(({ host, facts }) =>
         selinuxWarnings(resultOf.get(host.name), facts),
       ),

@@ -155,6 +155,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
     warnings: [
       ...conditions.filter(isWarning).map(({ problem }) => problem),
       ...dataWarnings,
+      ...(observed.passwordWarnings ?? []),
       // Its advice would compete with theirs.
       ...(quorum === undefined
         ? []
