@@ -60,7 +60,7 @@ interface Observed extends ObservedNodes, ConfigFiles {
   readonly certificates: NodeCertificates;
   readonly domain?: WrongDomain | undefined;
   readonly etcd?: EtcdHealth | undefined;
-  readonly needsGuard?: boolean;
+  readonly needsGuard: boolean;
 }
 
 /**
@@ -131,7 +131,7 @@ export const k3sServiceStep = nodeStep<Observed>({
       if (refused !== undefined) return refused;
     }
     // A run that only waits would not update the start guard.
-    const needsRestart = isOutdated || observed.data.left === true || observed.needsGuard === true;
+    const needsRestart = isOutdated || observed.data.left === true || observed.needsGuard;
     const restarts = runs || (isActivating(service) && needsRestart);
     const continues = isActivating(service) && !needsRestart;
     const hasMoved = inputOf(host, 'has_new_addresses');

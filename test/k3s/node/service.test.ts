@@ -61,6 +61,7 @@ async function planned({
     data,
     domain,
     etcd: undefined,
+    needsGuard: false,
     hostName,
     nodes: seen,
     there: plainInstallation,

@@ -100,6 +100,7 @@ function cluster(args: readonly string[] = [], version = 'v1.36.3+k3s1'): object
     there: { ...plainInstallation, args: ['server', ...args] },
     installed: binary(version),
     hasPassword: true,
+    agentTokenFiles: new Map(),
     servers: onServer(member),
   };
 }
@@ -119,6 +120,7 @@ it.each<[string, string, AnyStep, object, object?]>([
     config('kubelet-arg:', '- max-pods=9', '- keep-terminated-pod-volumes=true'),
   ],
   ['SETTING_FIXED', 'cluster-cidr: 10.9.0.0/16', k3sFixedSettingsStep, cluster()],
+  ['SETTING_FIXED', 'agent-token-file: /etc/agents', k3sFixedSettingsStep, cluster()],
   ['SETTING_FIXED', 'cluster-dns: 10.43.0.9', k3sFixedSettingsStep, cluster()],
   ['SETTING_FIXED', 'cluster-domain: example.com', k3sFixedSettingsStep, cluster()],
   ['SETTING_FIXED', 'secrets-encryption: true', k3sFixedSettingsStep, cluster()],
