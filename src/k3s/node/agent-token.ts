@@ -55,10 +55,11 @@ export function tokenForAgent(
 ): Secret {
   if (has !== undefined && ownTokenIn(has) && node.settings.agentBootstrapToken)
     return withCaHash(has, token);
-  const shared = [token, agentToken].find((one) => one && has && passwordOf(one) === passwordOf(has));
+  // With a separate agent token, k3s does not accept the server token from an agent.
+  const shared = agentToken ?? token;
   // With the hash of another CA, as after an interrupted restore, the agent would refuse the cluster.
-  if (has !== undefined && shared !== undefined)
-    return isEquivalent(has, shared) ? has : (agentToken ?? token);
+  if (has !== undefined && passwordOf(has) === passwordOf(shared))
+    return isEquivalent(has, shared) ? has : shared;
   if (agentToken !== undefined) return agentToken;
   return getsOwnToken(node, binary.version) ? withCaHash(newOwnToken(seed, node.host), token) : token;
 }

@@ -19,6 +19,7 @@ import { type EtcdHealth, etcdHealth } from '../facts/etcd-health.ts';
 import { etcdUse } from '../facts/etcd-history.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { K3sNode } from '../facts/nodes.ts';
+import { hasRewrittenPasswords } from '../facts/rewritten-passwords.ts';
 import { k3sDomain, type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
 import { loggedRemoval, type ServerData } from '../facts/server-data.ts';
 import { type StartState, startState } from '../facts/start.ts';
@@ -58,6 +59,7 @@ interface Observed extends ObservedNodes, ConfigFiles, AdmissionFacts {
   readonly certificates: NodeCertificates;
   readonly domain?: WrongDomain | undefined;
   readonly etcd?: EtcdHealth | undefined;
+  readonly needsGuard: boolean;
 }
 
 /**
@@ -90,6 +92,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     ...askAdmission(node),
     binary: askStable(installedBinary),
     etcd: askStable(etcdHealth(node.settings.k3sServerLocation)),
+    needsGuard: askStable(hasRewrittenPasswords(node.settings.k3sServerLocation)),
     ...askConfigFiles(askStable),
   }),
   plan(observed, node, host): Plan<Observed> {
@@ -127,7 +130,9 @@ export const k3sServiceStep = nodeStep<Observed>({
       if (refused !== undefined) return refused;
     }
     const admitted = admission(node, host, observed);
-    const needsRestart = isOutdated || observed.data.left === true || admitted.isRefused;
+    // A run that only waits would not update the start guard.
+    const needsRestart =
+      isOutdated || observed.data.left === true || observed.needsGuard || admitted.isRefused;
     const restarts = runs || (isActivating(service) && needsRestart);
     const continues = isActivating(service) && !needsRestart;
     const hasMoved = inputOf(host, 'has_new_addresses');
