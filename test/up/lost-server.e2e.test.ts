@@ -17,7 +17,7 @@ let authority: string;
 
 beforeAll(async () => {
   lab = await startLab({ servers: 1, agents: 1, vars: { token: undefined } });
-  await lab.cli.up();
+  await lab.cli.up({ args: ['-e', 'agent_bootstrap_token=false'] });
   authority = await on(lab, 'server-1', `cat ${data}/server/tls/server-ca.crt`);
   const shop = path.join(lab.cli.folder, 'shop.json');
   await writeFile(shop, JSON.stringify({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop' } }));

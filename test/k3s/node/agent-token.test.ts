@@ -197,7 +197,10 @@ describe('the tokens in the cluster', () => {
     it('are pruned with the Node, and the warning names who has a shared token', async () => {
       const plan = await planned(listing('s1', 'lost', 'older'), { prune: true });
       expect(scriptsIn(plan)).toMatch(/delete secret .* -l '?fleet.k3s\/agent-token=/);
-      expect(plan).toHaveProperty('warning.message', expect.stringContaining('; older can also join'));
+      expect(plan).toHaveProperty(
+        'warning.message',
+        expect.stringContaining('; older had no bootstrap token'),
+      );
       expect(plan).toHaveProperty('warning.fix', expect.stringContaining('fleet rotate token'));
     });
   });

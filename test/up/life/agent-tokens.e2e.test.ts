@@ -1,7 +1,7 @@
 /** What an agent holds, and what that is worth once the agent is lost. Also with real releases. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { serverFolder } from '../follow-advice.ts';
-import { clusterNodes, on } from '../lab.ts';
+import { clusterNodes, on, restartServers } from '../lab.ts';
 import { Machines } from './machines.ts';
 
 const minutes = 60_000;
@@ -121,6 +121,7 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
     expect(await ready()).toEqual(['agent-1', 'agent-2', 'server-1']);
     await expectTokensOf('agent-1', 'agent-2');
     expect(await fleet(['status'])).not.toContain('server token');
+    await restartServers(machines.lab);
   });
 
   test('an agent that was off during its removal stays out', async () => {
