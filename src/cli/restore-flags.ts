@@ -18,7 +18,7 @@ export function restoreOptions(invocation: Invocation): RestoreOptions {
 
 /** The passphrase comes from --passphrase-file, from FLEET_SNAPSHOT_PASSPHRASE, or from the terminal. */
 export function tokenKeys({ flags, console }: Invocation): TokenKeys {
-  const passphrase = async (sealedFile?: string): Promise<Secret | undefined> => {
+  const read = async (sealedFile?: string): Promise<Secret | undefined> => {
     const file = flags.text('passphraseFile');
     const given =
       file === undefined
@@ -28,10 +28,18 @@ export function tokenKeys({ flags, console }: Invocation): TokenKeys {
     if (!canAsk()) return undefined;
     if (sealedFile !== undefined) return new Secret(await askSecret(`Passphrase of ${sealedFile}`));
     for (;;) {
-      const typed = await askSecret('Passphrase for the token of the cluster');
+      const typed = await askSecret(
+        `Passphrase for the ${flags.has('encrypt') ? 'snapshot' : 'token of the cluster'}`,
+      );
       if (typed !== '' && typed === (await askSecret('The same passphrase again'))) return new Secret(typed);
       console.note('The passphrases do not match, or are empty.');
     }
+  };
+  // A snapshot and its token have one passphrase, so there is one prompt.
+  let answer: Promise<Secret | undefined> | undefined;
+  const passphrase = (sealedFile?: string): Promise<Secret | undefined> => {
+    answer ??= read(sealedFile);
+    return answer;
   };
   return { recipients: flags.list('recipient'), identityFile: flags.text('identity'), passphrase };
 }

@@ -79,6 +79,14 @@ export interface Remove {
 
 export type UploadSource =
   | { readonly from: 'file'; readonly path: string; readonly sha256?: string }
+  /** Made from a file while it is sent, such as a plain text that must not reach the disk. `size` and `sha256` are those of the result. */
+  | {
+      readonly from: 'stream';
+      readonly path: string;
+      readonly sha256: string;
+      readonly size: number;
+      readonly read: () => AsyncIterable<Buffer>;
+    }
   /** Downloaded into the control node's cache, and verified against the published checksums. */
   | {
       readonly from: 'release';

@@ -124,8 +124,10 @@ export interface RestoreOptions extends ResetOptions {
   readonly gone?: readonly string[];
   /** A file with the token of the snapshot. Default: SNAPSHOT.token.age beside a local file. */
   readonly tokenFile?: string;
-  /** Decrypts the token file. */
+  /** Decrypts the token file, and an encrypted snapshot. */
   readonly passphrase?: string;
+  /** A file with the age key that decrypts them, instead of a passphrase. */
+  readonly identityFile?: string;
 }
 
 export interface RollbackOptions

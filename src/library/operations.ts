@@ -217,6 +217,7 @@ const restoreTypes: OptionTypes<RestoreOptions> = {
   gone: 'a list of strings',
   tokenFile: 'a string',
   passphrase: 'a string',
+  identityFile: 'a string',
 };
 
 /** Resets the whole cluster to a snapshot. All later changes to the cluster are lost. */

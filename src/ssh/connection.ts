@@ -60,7 +60,8 @@ export interface RunOptions {
   readonly become?: Become;
   /** Sent to the script's stdin, followed by end of file. A stream is sent with back-pressure. */
   readonly stdin?: string | Uint8Array | Readable;
-  readonly onStdout?: (chunk: Buffer) => void;
+  /** If it returns a promise, the output pauses until that resolves. It must not reject. */
+  readonly onStdout?: (chunk: Buffer) => unknown;
   readonly signal?: AbortSignal;
 }
 

@@ -37,7 +37,7 @@ export interface ProgramOptions {
   readonly become: Become | undefined;
   /** POSIX sh that the program runs after its hello. Must not contain a secret, because it is in argv. */
   readonly body: string;
-  readonly onStdout: (bytes: Buffer) => void;
+  readonly onStdout: (bytes: Buffer) => unknown;
   readonly onStderr: (bytes: Buffer) => void;
 }
 
@@ -184,12 +184,15 @@ function attach(
 function pipeUntil(
   stream: Readable,
   search: (bytes: Buffer) => void,
-  direct: (bytes: Buffer) => void,
+  direct: (bytes: Buffer) => unknown,
   found: () => boolean,
 ): void {
   stream.on('data', (bytes: Buffer) => {
-    if (found()) direct(bytes);
-    else search(bytes);
+    if (!found()) return search(bytes);
+    const consumed = direct(bytes);
+    if (!(consumed instanceof Promise)) return;
+    stream.pause();
+    void consumed.then(() => stream.resume());
   });
   // `carrierDirectory` pauses the stream, and adding a listener does not resume a paused one.
   stream.resume();

@@ -6,7 +6,8 @@ const name: Argument = { name: '<snapshot>', description: 'A name that `fleet sn
 
 const passphraseFile = {
   flags: '--passphrase-file <path>',
-  description: 'A file with the passphrase of the token. Default: FLEET_SNAPSHOT_PASSPHRASE, or a prompt.',
+  description:
+    'A file with the passphrase of the token and of an encrypted snapshot. Default: FLEET_SNAPSHOT_PASSPHRASE, or a prompt.',
   completes: 'file',
 } as const satisfies Flag;
 
@@ -27,7 +28,7 @@ export const restoreFlags = [
   passphraseFile,
   {
     flags: '--identity <path>',
-    description: 'The age identity file that decrypts the token.',
+    description: 'The age identity file that decrypts the token and an encrypted snapshot.',
     completes: 'file',
   },
 ] as const satisfies readonly Flag[];
@@ -64,10 +65,14 @@ const subcommands = [
         description: 'The target directory. Default: the current directory.',
         completes: 'folder',
       },
+      {
+        flags: '--encrypt',
+        description: 'Encrypt the snapshot too, as SNAPSHOT.age. Otherwise only its token is encrypted.',
+      },
       passphraseFile,
       {
         flags: '--recipient <key>',
-        description: 'Encrypt the token for this age recipient (age1…) instead of with a passphrase.',
+        description: 'Encrypt for this age recipient (age1…) instead of with a passphrase.',
         repeatable: true,
       },
       {
@@ -75,11 +80,11 @@ const subcommands = [
         description: 'Skip the token. Without it, the snapshot can be restored only on the same cluster.',
       },
     ],
-    usual: ['inventory', 'to', 'passphrase-file'],
+    usual: ['inventory', 'to', 'encrypt', 'passphrase-file'],
     examples: [
       [
         'Keep a copy outside the cluster',
-        'fleet snapshot get before-migration-server1-1763682000 --to /backup',
+        'fleet snapshot get before-migration-server1-1763682000 --to /backup --encrypt',
       ],
     ],
   },

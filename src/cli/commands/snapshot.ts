@@ -101,6 +101,7 @@ async function get(invocation: Invocation): Promise<ExitCode> {
     name: nameFrom(invocation),
     directory: flags.text('to'),
     withoutToken: flags.has('withoutToken'),
+    encrypt: flags.has('encrypt'),
   };
   const context = noticeContext(invocation);
   const { path, tokenFile } = await downloadSnapshot(
@@ -109,6 +110,10 @@ async function get(invocation: Invocation): Promise<ExitCode> {
     context,
   );
   console.result(path);
+  if (!options.encrypt)
+    console.note(
+      'The snapshot is not encrypted: it exposes all Kubernetes objects, also the Secrets unless k3s has secrets-encryption. To encrypt it, add --encrypt.',
+    );
   console.note(
     tokenFile === undefined
       ? 'The cluster token was not downloaded. Without it, the snapshot cannot be restored on another cluster.'

@@ -125,6 +125,7 @@ async function sourceFile(
   onProgress: (text: string, done: number, total: number | undefined) => void,
   onRetry: (reason: string) => void,
 ): Promise<LocalFile> {
+  if (source.from === 'stream') return source;
   if (source.from === 'release') {
     const { url, name } = source.sums;
     const sha256 = checksumIn(await fetchText(url, { onRetry, fix: releaseAlternative(url) }), name, url);

@@ -77,7 +77,7 @@ function withContent(action: Action, name: unknown): unknown {
   if (action.kind === 'write') return [name, contentOf(action.content)];
   if (action.kind !== 'upload') return name;
   const { source } = action;
-  return [name, source.from === 'file' ? source.sha256 : source.url];
+  return [name, source.from === 'release' ? source.url : source.sha256];
 }
 
 function contentOf(content: Extract<Action, { kind: 'write' }>['content']): string {

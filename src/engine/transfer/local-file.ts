@@ -20,6 +20,8 @@ export interface LocalFile {
   readonly path: string;
   readonly sha256: string;
   readonly size: number;
+  /** The bytes to send, if they are not those on the disk. */
+  readonly read?: () => AsyncIterable<Buffer>;
 }
 
 const digests = new Map<string, Promise<LocalFile>>();

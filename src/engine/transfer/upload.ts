@@ -50,7 +50,28 @@ async function* chunksOf(
 ): AsyncGenerator<Buffer> {
   const from = await resumeOffset;
   if (from === undefined || from >= file.size) return;
-  const isPaced = pace?.bytesPerSecond !== undefined;
+  const chunks =
+    file.read === undefined
+      ? fileChunks(file, from, pace?.bytesPerSecond !== undefined)
+      : skipBytes(file.read(), from);
+  let sent = from;
+  for await (const chunk of chunks) {
+    await awaitBandwidth(chunk.length, pace);
+    yield chunk;
+    sent += chunk.length;
+    onProgress(sent);
+  }
+}
+
+async function* skipBytes(chunks: AsyncIterable<Buffer>, count: number): AsyncGenerator<Buffer> {
+  let left = count;
+  for await (const chunk of chunks) {
+    if (left < chunk.length) yield chunk.subarray(left);
+    left = Math.max(0, left - chunk.length);
+  }
+}
+
+async function* fileChunks(file: LocalFile, from: number, isPaced: boolean): AsyncGenerator<Buffer> {
   const pieces: Buffer[] = [];
   const handle = await open(file.path);
   try {
@@ -62,10 +83,8 @@ async function* chunksOf(
       if (!isPaced) pieces[turn] = piece;
       const { bytesRead } = await handle.read(piece, 0, Math.min(piece.length, file.size - sent), sent);
       if (bytesRead === 0) return;
-      await awaitBandwidth(bytesRead, pace);
       yield piece.subarray(0, bytesRead);
       sent += bytesRead;
-      onProgress(sent);
     }
   } finally {
     await handle.close();

@@ -66,6 +66,8 @@ export const operationInputs = {
   restore_stored: yesOrNo(),
   /** The local file that is uploaded under that name. */
   restore_file: optional(),
+  /** The key that decrypts that file, if it is encrypted. */
+  restore_file_key: optional<Secret>(),
   /** The cluster is a single server on SQLite, whose snapshots fleet restores itself. */
   restore_sqlite: yesOrNo(),
   /** The token of the snapshot, if the target has another one. */

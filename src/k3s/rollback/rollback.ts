@@ -7,6 +7,7 @@ import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { confirmByNameAndApply, succeeded } from '../operation/run.ts';
 import { parseVersion } from '../rules/version.ts';
 import { externalDatastoreHasNoSnapshots } from '../snapshots/error-codes.ts';
+import { unlockSnapshot } from '../snapshots/local-snapshot.ts';
 import { keptState, type RestoreOptions, type RestoreOutcome, withoutHosts } from '../snapshots/restore.ts';
 import { nextStamp, type RestoreTarget, restoreTargetOf } from '../snapshots/restore-target.ts';
 import { applyUntilUsable, type UpOutcome } from '../up/usable-cluster.ts';
@@ -38,10 +39,11 @@ export async function rollBackCluster(
   const remaining = withoutHosts(loaded, [...gone, ...cluster.skippedHosts]);
   if (cluster.isExternal && options.snapshot !== undefined)
     throw usageError(externalDatastoreHasNoSnapshots());
+  const unlocked = await unlockSnapshot(options);
   const named =
     options.snapshot === undefined
       ? undefined
-      : restoreTargetOf(options.snapshot, options.s3 === true, cluster, new Date());
+      : restoreTargetOf(options.snapshot, options.s3 === true, cluster, new Date(), unlocked);
   const work = await remainingWork(remaining, cluster, { ...options, named }, context);
   const { playbook, inputs, question, tokenFile } = await rollbackRun(
     loaded,

@@ -1,8 +1,11 @@
 import { posix } from 'node:path';
+import { PassThrough } from 'node:stream';
 import { curlQuote } from '../../ansible/steps/download.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
+import type { HostSession } from '../../engine/hosts/host-session.ts';
+import type { Answer } from '../../ssh/connection.ts';
 import { k3sSetting, writtenSettings } from '../node/written-settings.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
@@ -15,6 +18,7 @@ import { s3Secret } from './facts/s3-secret.ts';
 import type { StoredSnapshot } from './facts/snapshots.ts';
 import type { ServerState } from './server-states.ts';
 import { serversWith } from './server-states.ts';
+import { writeChunk } from './write-chunk.ts';
 
 /** Where a snapshot is read from, on a server. */
 export interface SnapshotSource {
@@ -30,6 +34,21 @@ export interface SnapshotSource {
 
 /** The deadline for the transfer of a snapshot. */
 export const fetchDeadlineMs = 2 * 60 * 60 * 1000;
+
+/** Streams a snapshot to the control node, no faster than `consume` reads it. */
+export function readSource<Result>(
+  session: Pick<HostSession, 'runBeside'>,
+  { read }: SnapshotSource,
+  consume: (chunks: AsyncIterable<Buffer>) => Promise<Result>,
+): Promise<[Answer, Result]> {
+  const received = new PassThrough();
+  return Promise.all([
+    session
+      .runBeside(read, { deadlineMs: fetchDeadlineMs, onStdout: (chunk) => writeChunk(received, chunk) })
+      .finally(() => received.end()),
+    consume(received),
+  ]);
+}
 
 /** How long the signed URL of an object is valid. */
 const presignedS = 600;

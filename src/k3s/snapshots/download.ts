@@ -1,30 +1,37 @@
 import { createHash } from 'node:crypto';
-import { createWriteStream } from 'node:fs';
-import { chmod, rm } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { finished } from 'node:stream/promises';
-import { FleetError } from '../../core/errors.ts';
+import { PassThrough } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import type { Encrypter } from 'age-encryption';
+import { FleetError, usageError } from '../../core/errors.ts';
 import { replaceFile } from '../../core/local-system.ts';
 import { makeFolder } from '../../core/make-folder.ts';
 import type { ShellScript } from '../../core/shell.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+import { fileUnwritable } from '../../engine/actions/error-codes.ts';
 import { saveFile } from '../../engine/actions/save.ts';
 import type { HostSession } from '../../engine/hosts/host-session.ts';
 import { admit } from '../operation/admit.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { withHostQueries } from '../operation/query-hosts.ts';
-import { fetchDeadlineMs, type SnapshotSource, sourceOf } from './download-source.ts';
-import { snapshotDownloadDamaged, snapshotTokenNotKept } from './error-codes.ts';
-import { inspectFile } from './inspect.ts';
+import { fetchDeadlineMs, readSource, type SnapshotSource, sourceOf } from './download-source.ts';
+import { snapshotDownloadDamaged, snapshotNameUnsafe, snapshotTokenNotKept } from './error-codes.ts';
+import { inspectStream } from './inspect-stream.ts';
 import { knownTokens, tokenThatOpens } from './restore-token.ts';
-import { sealFrom, sealToken, type TokenKeys, tokenSuffix } from './sealed-token.ts';
+import type { InspectedSnapshot } from './rules/snapshot-content.ts';
+import { encryptedSuffix, sealFrom, sealToken, type TokenKeys, tokenFileBeside } from './sealed-token.ts';
 import { queryServers, refuseWithoutSnapshots } from './server-states.ts';
+import { writeChunk } from './write-chunk.ts';
 
 export interface DownloadOptions extends TokenKeys {
   readonly name: string;
   /** Default: the working directory. */
   readonly directory?: string;
   readonly withoutToken?: boolean;
+  /** Writes `NAME.age`, with the keys of the token. */
+  readonly encrypt?: boolean;
 }
 
 /** Downloads a snapshot, verifies its checksum, and writes the token that opens it beside it, encrypted. */
@@ -33,48 +40,67 @@ export async function downloadSnapshot(
   options: DownloadOptions,
   context: OperationContext,
 ): Promise<{ readonly path: string; readonly tokenFile: string | undefined }> {
-  const { name, directory = '.' } = options;
+  const { name, directory = '.', encrypt = false } = options;
   const states = await queryServers(loaded, context);
   const { servers } = states;
   refuseWithoutSnapshots(states);
   admit('read', states.identity, context);
   const { holder, at, from } = await sourceOf(loaded, servers, name, context);
-  const path = join(directory, name);
-  const tokens = knownTokens(holder, servers, at);
+  const path = `${pathIn(directory, name, holder.host.name)}${encrypt ? encryptedSuffix : ''}`;
+  const tokens = options.withoutToken ? [] : knownTokens(holder, servers, at);
   // Ask for the passphrase before the long transfer.
-  const seal = options.withoutToken || tokens.length === 0 ? undefined : await sealFrom(options);
+  const seal = encrypt || tokens.length > 0 ? await sealFrom(options, encrypt) : undefined;
   makeFolder(directory, 0o700);
-  await withHostQueries(loaded, context, { asRoot: true }, (query) =>
-    fetchFile(query.session(holder.host.name), from, path),
+  const content = await withHostQueries(loaded, context, { asRoot: true }, (query) =>
+    fetchSnapshot(query.session(holder.host.name), from, { name, path, seal: encrypt ? seal : undefined }),
   );
-  if (seal === undefined) return { path, tokenFile: undefined };
-  const token = tokenThatOpens(await inspectFile(name, path), tokens);
+  if (seal === undefined || tokens.length === 0) return { path, tokenFile: undefined };
+  const token = tokenThatOpens(content, tokens);
   if (token === undefined) throw new FleetError(snapshotTokenNotKept({ path }));
-  const tokenFile = `${path}${tokenSuffix}`;
+  const tokenFile = tokenFileBeside(path);
   await saveFile({ kind: 'save', path: tokenFile, content: await sealToken(token, seal), mode: '0600' });
   return { path, tokenFile };
 }
 
-/** @throws FleetError FETCH_DAMAGED if size or checksum differ */
-async function fetchFile(session: HostSession, from: SnapshotSource, to: string): Promise<void> {
-  const temporary = `${to}.part`;
+/** Scripts pass on the names that a server reports. @throws FleetError SNAPSHOT_NAME */
+export function pathIn(directory: string, name: string, host: string): string {
+  if (/^\.|[/\\\p{Cc}]/u.test(name)) throw new FleetError({ ...snapshotNameUnsafe({ name }), host });
+  return join(directory, name);
+}
 
-  const out = createWriteStream(temporary, { mode: 0o600 });
+type Session = Pick<HostSession, 'host' | 'runBeside'>;
+
+/**
+ * Inspects the snapshot on its way to the disk: with only a public key, fleet cannot read the file afterwards.
+ * @throws FleetError FETCH_DAMAGED if size or checksum differ, FILE_UNWRITABLE
+ */
+export async function fetchSnapshot(
+  session: Session,
+  from: SnapshotSource,
+  { name, path, seal }: { readonly name: string; readonly path: string; readonly seal?: Encrypter },
+): Promise<InspectedSnapshot> {
+  const temporary = `${path}.part`;
+  const plain = new PassThrough();
+  const hash = createHash('sha256');
+  let bytes = 0;
+  async function* copied(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      hash.update(chunk);
+      bytes += chunk.length;
+      await writeChunk(plain, chunk);
+      yield chunk;
+    }
+    plain.end();
+  }
+  const stored: AsyncIterable<Uint8Array> = (await seal?.encrypt(ReadableStream.from(plain))) ?? plain;
   try {
-    await chmod(temporary, 0o600).catch(() => {});
-
-    const hash = createHash('sha256');
-    let bytes = 0;
-    const sent = await session.runBeside(from.read, {
-      deadlineMs: fetchDeadlineMs,
-      onStdout: (chunk) => {
-        hash.update(chunk);
-        bytes += chunk.length;
-        out.write(chunk);
-      },
-    });
-    out.end();
-    await finished(out);
+    // The file of a killed run may have another mode.
+    await rm(temporary, { force: true });
+    const file = await open(temporary, 'wx', 0o600);
+    const [[sent, content]] = await Promise.all([
+      readSource(session, from, (chunks) => inspectStream(name, copied(chunks))),
+      pipeline(stored, file.createWriteStream({ flush: true })),
+    ]);
     const arrived = hash.digest('hex');
     const sum = from.sum === undefined ? arrived : await sumBy(session, from.sum);
     if (sent.code !== 0 || sum !== arrived || (from.sizeBytes > 0 && bytes !== from.sizeBytes)) {
@@ -88,14 +114,17 @@ async function fetchFile(session: HostSession, from: SnapshotSource, to: string)
       });
       throw new FleetError({ ...problem, host: session.host });
     }
-    await replaceFile(temporary, to);
-  } finally {
-    out.destroy();
-    await rm(temporary, { force: true });
+    await replaceFile(temporary, path);
+    return content;
+  } catch (cause) {
+    plain.destroy();
+    await rm(temporary, { force: true }).catch(() => {});
+    if (cause instanceof FleetError) throw cause;
+    throw usageError({ ...fileUnwritable({ path, target: path, reason: whyFailed(cause) }), cause });
   }
 }
 
-async function sumBy(session: HostSession, script: ShellScript): Promise<string> {
+async function sumBy(session: Session, script: ShellScript): Promise<string> {
   const { stdout } = await session.runBeside(script, { deadlineMs: fetchDeadlineMs });
   const [sum = ''] = stdout.split(/\s/);
   return sum.replace(/^\\/, '');

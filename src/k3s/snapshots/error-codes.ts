@@ -49,6 +49,13 @@ export const snapshotNameInvalid = declareError('SNAPSHOT_NAME', {
   example: { name: 'before upgrade' },
 });
 
+export const snapshotNameUnsafe = snapshotNameInvalid.variant({
+  message: ({ name }: { name: string }) =>
+    `the snapshot ${JSON.stringify(name)} cannot be downloaded: its name is a path, begins with a dot or has control characters`,
+  fix: 'Find out who has created it: fleet gives no snapshot such a name.',
+  example: { name: '../nightly' },
+});
+
 export const snapshotNotFound = declareError('SNAPSHOT_UNKNOWN', {
   explanation: 'No reachable server has a snapshot of this name.',
   message: ({ name }: { name: string }) => `no server has a snapshot called ${JSON.stringify(name)}`,
@@ -217,11 +224,18 @@ export const otherDatastore = declareError('OTHER_DATASTORE', {
 
 export const snapshotDamaged = declareError('SNAPSHOT_DAMAGED', {
   explanation:
-    'An etcd snapshot is incomplete, or does not match the checksum at its end. It is refused before anything stops.',
+    'An etcd snapshot or an encrypted snapshot is incomplete, or does not match its checksum. It is refused before anything stops.',
   message: ({ snapshot }: { snapshot: string }) =>
     `${oneLine(snapshot)} is damaged, or is not a snapshot: it does not match its checksum`,
   fix: 'Name another copy of it, or another snapshot: see fleet snapshot ls. The name of a compressed etcd snapshot must end in .zip.',
   example: { snapshot: exampleSnapshot },
+});
+
+export const encryptedSnapshotDamaged = snapshotDamaged.variant({
+  message: ({ path }: { path: string }) =>
+    `${oneLine(path)} is damaged or incomplete, or is not a binary age file`,
+  fix: 'Name another copy of it, or another snapshot. You can test a file with age --decrypt.',
+  example: { path: `${exampleSnapshot}.age` },
 });
 
 interface SnapshotVersions {
@@ -381,7 +395,8 @@ const givePassphrase =
   'Give --passphrase-file FILE, or set FLEET_SNAPSHOT_PASSPHRASE; see `fleet help snapshot` for age keys and for skipping the token.';
 
 export const noPassphraseToEncrypt = declareError('NO_PASSPHRASE', {
-  explanation: 'The token beside a downloaded snapshot is encrypted, which needs a passphrase or an age key.',
+  explanation:
+    'A downloaded snapshot or the token beside it is encrypted, which needs a passphrase or an age key.',
   message:
     'Without its token a snapshot can be restored only on the cluster it was made on, and no passphrase was given',
   fix: givePassphrase,
@@ -395,9 +410,25 @@ export const noPassphraseToDecrypt = noPassphraseToEncrypt.variant({
   example: { path: `${exampleSnapshot}.token.age` },
 });
 
+export const noPassphraseForSnapshot = noPassphraseToEncrypt.variant({
+  message: '--encrypt needs a passphrase or an age public key, and neither was given',
+  fix: 'Give --recipient KEY or --passphrase-file FILE, or set FLEET_SNAPSHOT_PASSPHRASE.',
+});
+
+export const noKeyForSnapshot = noPassphraseToEncrypt.variant({
+  message: ({ path, key }: { path: string; key: 'passphrase' | 'identity' }) =>
+    `${path} is encrypted, and its ${key} was not given`,
+  fix: ({ key }) =>
+    key === 'identity'
+      ? 'Give --identity FILE, with the private age key.'
+      : 'Give --passphrase-file FILE, or set FLEET_SNAPSHOT_PASSPHRASE.',
+  library: { fix: ({ key }) => `Set the option ${key === 'identity' ? 'identityFile' : 'passphrase'}.` },
+  example: { path: `${exampleSnapshot}.age`, key: 'identity' },
+});
+
 export const tokenNotDecrypted = declareError('PASSPHRASE_WRONG', {
   explanation:
-    'The token file of a snapshot was encrypted with another passphrase or age key, or is damaged.',
+    'A snapshot or its token file was encrypted with another passphrase or age key, or is damaged.',
   message: ({ path, key }: { path: string; key: 'passphrase' | 'identity' }) =>
     `${path} cannot be decrypted with that ${key}`,
   fix: 'Check which one it was encrypted with; you can test it with age --decrypt.',

@@ -4,6 +4,7 @@ import { finished } from 'node:stream/promises';
 import { createGunzip, createInflateRaw } from 'node:zlib';
 import { contentIn, fragmentPattern, type InspectedSnapshot } from './rules/snapshot-content.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
+import { writeChunk } from './write-chunk.ts';
 
 const checksumBytes = 32;
 /** More than the header of a zip entry, the end record of a zip file, or a fragment. */
@@ -18,7 +19,8 @@ export async function inspectStream(name: string, chunks: AsyncIterable<Buffer>)
     let consumed = Math.max(0, end);
     for (const { 0: fragment, index } of unread.matchAll(new RegExp(fragmentPattern, 'gs'))) {
       if (index >= end) break;
-      fragments.push(fragment);
+      // A copy, because V8 keeps a whole string in memory for the sake of its substring.
+      fragments.push(Buffer.from(fragment, 'latin1').toString('latin1'));
       consumed = Math.max(consumed, Math.min(index + fragment.length, unread.length - checksumBytes));
     }
     hash.update(unread.slice(0, consumed), 'latin1');
@@ -54,7 +56,7 @@ async function unpack(
   };
   for await (const chunk of chunks) {
     window = Buffer.concat([window.subarray(-windowBytes), chunk]);
-    if (output !== undefined) output.stream.write(chunk);
+    if (output !== undefined) await writeChunk(output.stream, chunk);
     else if (window.length >= windowBytes) output = begin();
   }
   output ??= begin();

@@ -1,20 +1,23 @@
-import { createReadStream } from 'node:fs';
 import { posix } from 'node:path';
-import { PassThrough } from 'node:stream';
 import { FleetError } from '../../core/errors.ts';
 import type { Secret } from '../../core/secret.ts';
-import { whyFailed } from '../../core/system-failure.ts';
 import type { HostSession } from '../../engine/hosts/host-session.ts';
-import { sourceUnreadable } from '../../engine/transfer/error-codes.ts';
 import { lastError } from '../facts/last-error.ts';
 import { type OperationContext, unlessAborted, warn } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { withHostQueries } from '../operation/query-hosts.ts';
 import type { K3sVersion } from '../rules/version.ts';
-import { fetchDeadlineMs, type SnapshotSource, sourceInStore, sourceOf } from './download-source.ts';
+import {
+  fetchDeadlineMs,
+  readSource,
+  type SnapshotSource,
+  sourceInStore,
+  sourceOf,
+} from './download-source.ts';
 import { snapshotDamaged, snapshotNewer, snapshotOlder, snapshotTokenDiffers } from './error-codes.ts';
 import { inspectedSnapshot } from './facts/snapshot-content.ts';
 import { inspectStream } from './inspect-stream.ts';
+import { readLocalSnapshot } from './local-snapshot.ts';
 import type { RestoreTarget } from './restore-target.ts';
 import { bootstrapKey, type InspectedSnapshot, newerComponent } from './rules/snapshot-content.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
@@ -24,10 +27,11 @@ export type Inspection = InspectedSnapshot | { readonly unreadable: string };
 /** Reads the whole snapshot where it is, and changes nothing. k3s may reach an object store that fleet cannot read. */
 export async function inspectSnapshot(
   loaded: LoadedCluster,
-  { target, snapshot, file, stored }: RestoreTarget,
+  { target, snapshot, file, fileKey, stored }: RestoreTarget,
   context: OperationContext,
 ): Promise<Inspection> {
-  if (file !== undefined) return unlessAborted(context.signal, () => inspectFile(snapshot, file));
+  if (file !== undefined)
+    return unlessAborted(context.signal, () => inspectStream(snapshot, readLocalSnapshot(file, fileKey)));
   return withHostQueries(loaded, context, { asRoot: true }, async (query) => {
     const session = query.session(target.host.name);
     if (stored) {
@@ -42,28 +46,12 @@ export async function inspectSnapshot(
   });
 }
 
-export function inspectFile(snapshot: string, path: string): Promise<InspectedSnapshot> {
-  return inspectStream(snapshot, createReadStream(path)).catch((cause: unknown) => {
-    throw new FleetError({
-      ...sourceUnreadable({ path, reason: whyFailed(cause) }),
-      where: { file: path },
-      cause,
-    });
-  });
-}
-
 async function inspectDownload(
   session: HostSession,
   snapshot: string,
-  { read }: SnapshotSource,
+  source: SnapshotSource,
 ): Promise<Inspection> {
-  const received = new PassThrough();
-  const [answer, inspected] = await Promise.all([
-    session
-      .runBeside(read, { deadlineMs: fetchDeadlineMs, onStdout: (chunk) => void received.write(chunk) })
-      .finally(() => received.end()),
-    inspectStream(snapshot, received),
-  ]);
+  const [answer, inspected] = await readSource(session, source, (chunks) => inspectStream(snapshot, chunks));
   return answer.code === 0 ? inspected : { unreadable: lastError(answer) };
 }
 

@@ -1,9 +1,10 @@
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { posix } from 'node:path';
 import { type Content, digestOf } from '../../ansible/facts/file.ts';
 import { argumentsOf, flag, list, text } from '../../ansible/steps/arguments.ts';
+import type { Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
-import type { Action } from '../../engine/action.ts';
+import type { Action, UploadSource } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askControl, type ControlFact } from '../../engine/fact.ts';
 import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
@@ -12,6 +13,7 @@ import type { RestoreRecord } from '../facts/cluster-record.ts';
 import type { Installation } from '../facts/installation.ts';
 import { writtenRecord } from '../facts/written-files.ts';
 import { admission } from '../history/operation-table.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation } from '../node/queries.ts';
@@ -22,11 +24,12 @@ import { withOperation } from '../planner/desired-records.ts';
 import { fleetFolder } from '../rules/paths.ts';
 import { snapshotNotInDirectory } from './error-codes.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
+import { readLocalSnapshot } from './local-snapshot.ts';
 import { goneNodesDeleted } from './restore-end.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
 
-/** A snapshot on the control node. */
+/** The plain text of a snapshot on the control node. */
 interface LocalSnapshot {
   readonly sizeBytes: number;
   readonly sha256: string;
@@ -39,6 +42,23 @@ function localSnapshot(path: string): ControlFact<LocalSnapshot> {
     read: async () => {
       const { size, sha256 } = await localFile(path);
       return { sizeBytes: size, sha256 };
+    },
+  };
+}
+
+/** @throws FleetError SNAPSHOT_DAMAGED or FILE_UNREADABLE */
+function decryptedSnapshot(path: string, key: Secret): ControlFact<LocalSnapshot> {
+  return {
+    key: `decrypted-snapshot:${path}`,
+    lasts: 'run',
+    read: async () => {
+      const hash = createHash('sha256');
+      let sizeBytes = 0;
+      for await (const chunk of readLocalSnapshot(path, key)) {
+        hash.update(chunk);
+        sizeBytes += chunk.length;
+      }
+      return { sizeBytes, sha256: hash.digest('hex') };
     },
   };
 }
@@ -81,6 +101,7 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
   examples: ['- k3s_restore_begin: {snapshot: nightly-server-1-1763682000, stamp: 20261121-003000}\n'],
   look(args, host) {
     const node = k3sNode(host);
+    const key = inputOf(host, 'restore_file_key');
     return {
       identities: askIdentities(node),
       generation: askControl(newGeneration),
@@ -89,7 +110,9 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
       ...(args.file === undefined
         ? {}
         : {
-            local: askControl(localSnapshot(args.file)),
+            local: askControl(
+              key === undefined ? localSnapshot(args.file) : decryptedSnapshot(args.file, key),
+            ),
             copy: ask(digestOf(posix.join(snapshotFolderOf(node), args.snapshot))),
           }),
     };
@@ -139,7 +162,11 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
         : []),
       ...(isThere || args.file === undefined
         ? []
-        : upload(args.file, observed.snapshots.folder, args.snapshot)),
+        : upload(
+            uploadSource(args.file, inputOf(host, 'restore_file_key'), observed.local),
+            observed.snapshots.folder,
+            args.snapshot,
+          )),
       write,
       ...writes,
     ];
@@ -174,8 +201,14 @@ export function laterChangesLost(snapshot: string): KnownDanger {
   };
 }
 
+function uploadSource(path: string, key: Secret | undefined, local: LocalSnapshot | undefined): UploadSource {
+  if (key === undefined || local === undefined) return { from: 'file', path };
+  const { sha256, sizeBytes: size } = local;
+  return { from: 'stream', path, sha256, size, read: () => readLocalSnapshot(path, key) };
+}
+
 /** Uninstalling k3s recognizes a snapshot by the timestamp in its name, or else by fleet's record of written files. */
-function upload(file: string, folder: string, name: string): readonly Action[] {
+function upload(source: UploadSource, folder: string, name: string): readonly Action[] {
   const path = posix.join(folder, name);
   const record: Action = {
     kind: 'run',
@@ -187,7 +220,7 @@ function upload(file: string, folder: string, name: string): readonly Action[] {
     makeFolder(folder, true),
     {
       kind: 'upload',
-      source: { from: 'file', path: file },
+      source,
       path,
       mode: '0600',
       owner: 'root',

@@ -3,11 +3,14 @@ import { basename, resolve } from 'node:path';
 import { constants, gunzipSync } from 'node:zlib';
 import { usageError } from '../../core/errors.ts';
 import { nearest } from '../../core/nearest.ts';
+import type { Secret } from '../../core/secret.ts';
 import type { RestoreRecord } from '../facts/cluster-record.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import type { ClusterIdentity } from '../planner/cluster-identity.ts';
 import { otherDatastore, snapshotNotSpecified, snapshotToRestoreNotFound } from './error-codes.ts';
+import type { UnlockedSnapshot } from './local-snapshot.ts';
 import { isSqliteSnapshot, sqliteSuffix } from './rules/sqlite-snapshot.ts';
+import { withoutEncryptedSuffix } from './sealed-token.ts';
 import type { ServerState, ServerStates } from './server-states.ts';
 import { serversWith } from './server-states.ts';
 
@@ -17,6 +20,8 @@ export interface RestoreTarget {
   readonly snapshot: string;
   /** A file of the control node. */
   readonly file: string | undefined;
+  /** Decrypts that file. */
+  readonly fileKey?: Secret;
   readonly stored: boolean;
   readonly stamp: string;
   /** Whether an earlier run has put its data in place, and no server has run since. */
@@ -33,11 +38,13 @@ export function restoreTargetOf(
   stored: boolean,
   states: ServerStates,
   now: Date,
+  unlocked?: UnlockedSnapshot,
 ): RestoreTarget {
   if (given === undefined) throw usageError(snapshotNotSpecified());
   const file = !stored && existsSync(given) ? resolve(given) : undefined;
-  const snapshot = file === undefined ? given : nameOnServer(file, basename(file));
-  return targetFor({ snapshot, file, stored }, states, now);
+  const snapshot =
+    file === undefined ? given : nameOnServer(file, withoutEncryptedSuffix(basename(file)), unlocked?.start);
+  return { ...targetFor({ snapshot, file, stored }, states, now), fileKey: unlocked?.key };
 }
 
 /** As `restoreTargetOf`, if the place of the snapshot is known. */
@@ -76,25 +83,28 @@ function stampOf(now: Date): string {
 }
 
 /** The name of a local snapshot on the server. SQLite snapshots are recognized by their suffix, which the local file may have lost. */
-export function nameOnServer(file: string, name: string): string {
-  return isSqliteSnapshot(name) || !holdsSqlite(file) ? name : `${name}${sqliteSuffix(false)}`;
+export function nameOnServer(file: string, name: string, start: Buffer = startOf(file)): string {
+  return isSqliteSnapshot(name) || !holdsSqlite(start) ? name : `${name}${sqliteSuffix(false)}`;
 }
 
-/** Whether the file is a tar, compressed or not, that begins with the database. */
-function holdsSqlite(file: string): boolean {
+function startOf(file: string): Buffer {
   const start = Buffer.alloc(4096);
   const open = openSync(file, 'r');
   try {
-    const length = readSync(open, start);
+    return start.subarray(0, readSync(open, start));
+  } finally {
+    closeSync(open);
+  }
+}
+
+/** Whether the file is a tar, compressed or not, that begins with the database. */
+function holdsSqlite(start: Buffer): boolean {
+  try {
     const isCompressed = start.readUInt16BE() === 0x1f8b;
-    const header = isCompressed
-      ? gunzipSync(start.subarray(0, length), { finishFlush: constants.Z_SYNC_FLUSH })
-      : start;
+    const header = isCompressed ? gunzipSync(start, { finishFlush: constants.Z_SYNC_FLUSH }) : start;
     return header.toString('latin1', 0, 9) === 'state.db\0';
   } catch {
     return false;
-  } finally {
-    closeSync(open);
   }
 }
 

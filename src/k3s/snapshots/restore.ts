@@ -28,6 +28,7 @@ import {
 } from './error-codes.ts';
 import { inspectSnapshot, requireRestorable } from './inspect.ts';
 import { snapshotsOn } from './list.ts';
+import { unlockSnapshot } from './local-snapshot.ts';
 import { areAllLost } from './lost-servers.ts';
 import { canGoBack } from './restore-back.ts';
 import { type RestoreTarget, refuseOtherDatastore, restoreTargetOf } from './restore-target.ts';
@@ -81,7 +82,8 @@ export async function restoreSnapshot(
   const { states, withoutK3s } = await participants(loaded, 'restore', gone, context);
   const { servers, identity } = states;
   const isLost = areAllLost(identity);
-  const request = restoreTargetOf(options.snapshot, options.s3 === true, states, new Date());
+  const unlocked = await unlockSnapshot(options);
+  const request = restoreTargetOf(options.snapshot, options.s3 === true, states, new Date(), unlocked);
   const { target, snapshot } = request;
   const targetName = target.host.name;
   const skippedHosts = withoutK3s.filter((name) => name !== targetName);
@@ -149,7 +151,7 @@ export async function restoreSnapshot(
 
 /** The inputs that name the snapshot. */
 export function restoreInputs(
-  { target, snapshot, file, stored, stamp }: RestoreTarget,
+  { target, snapshot, file, fileKey, stored, stamp }: RestoreTarget,
   token: Secret | undefined,
   tokenFile: string,
 ): OperationInputs {
@@ -157,6 +159,7 @@ export function restoreInputs(
     restore_target: target.host.name,
     restore_snapshot: snapshot,
     restore_file: file,
+    restore_file_key: fileKey,
     restore_stored: stored,
     restore_sqlite: isSqliteSnapshot(snapshot),
     restore_stamp: stamp,

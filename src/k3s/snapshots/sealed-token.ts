@@ -1,7 +1,9 @@
+import type { Decrypter, Encrypter } from 'age-encryption';
 import { usageError } from '../../core/errors.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { Secret } from '../../core/secret.ts';
 import {
+  noPassphraseForSnapshot,
   noPassphraseToDecrypt,
   noPassphraseToEncrypt,
   recipientInvalid,
@@ -11,65 +13,91 @@ import {
 /** Appended to a snapshot's file name, this names the file with its token. */
 export const tokenSuffix = '.token.age';
 
-/** How a token is encrypted. */
-export type Seal = { readonly passphrase: Secret } | { readonly recipients: readonly string[] };
+/** Appended to the name of a snapshot that is encrypted whole. */
+export const encryptedSuffix = '.age';
 
-/** The keys of a sealed token. */
+export function withoutEncryptedSuffix(path: string): string {
+  return path.endsWith(encryptedSuffix) ? path.slice(0, -encryptedSuffix.length) : path;
+}
+
+/** `NAME` and `NAME.age` have the same token file, so it is still found after `age --decrypt`. */
+export function tokenFileBeside(snapshot: string): string {
+  return `${withoutEncryptedSuffix(snapshot)}${tokenSuffix}`;
+}
+
+/** The keys of a sealed token, and of an encrypted snapshot. */
 export interface TokenKeys {
   /** Public age keys to encrypt for, instead of a passphrase. */
   readonly recipients?: readonly string[];
   /** An age key file to decrypt with, instead of a passphrase. */
   readonly identityFile?: string;
-  /** Called only if a passphrase is needed. @param file the token to decrypt; absent when one is encrypted */
+  /** Called only if a passphrase is needed. @param file the file to decrypt; absent when one is encrypted */
   readonly passphrase?: (file?: string) => Promise<Secret | undefined>;
 }
 
-/** @throws FleetError NO_PASSPHRASE */
-export async function sealFrom({ recipients = [], passphrase }: TokenKeys): Promise<Seal> {
-  if (recipients.length > 0) return { recipients };
-  const given = await passphrase?.();
-  if (given !== undefined) return { passphrase: given };
-  throw usageError(noPassphraseToEncrypt());
-}
-
-/** The token as an ASCII-armored age file, which `age --decrypt` can read too. */
-export async function sealToken(token: Secret, seal: Seal): Promise<string> {
-  const { armor, Encrypter } = await import('age-encryption');
+/** @throws FleetError NO_PASSPHRASE, or for an invalid recipient */
+export async function sealFrom(
+  { recipients = [], passphrase }: TokenKeys,
+  isForSnapshot = false,
+): Promise<Encrypter> {
+  const { Encrypter } = await import('age-encryption');
   const encrypter = new Encrypter();
+  if (recipients.length === 0) {
+    const given = await passphrase?.();
+    if (given === undefined)
+      throw usageError(isForSnapshot ? noPassphraseForSnapshot() : noPassphraseToEncrypt());
+    encrypter.setPassphrase(given.reveal());
+  }
   try {
-    if ('passphrase' in seal) encrypter.setPassphrase(seal.passphrase.reveal());
-    else for (const recipient of seal.recipients) encrypter.addRecipient(recipient);
+    for (const recipient of recipients) encrypter.addRecipient(recipient);
   } catch (cause) {
     throw usageError({ ...recipientInvalid(), cause });
   }
-  return armor.encode(await encrypter.encrypt(`${token.reveal()}\n`));
+  return encrypter;
+}
+
+/** The token as an ASCII-armored age file, which `age --decrypt` can read too. */
+export async function sealToken(token: Secret, seal: Encrypter): Promise<string> {
+  const { armor } = await import('age-encryption');
+  return armor.encode(await seal.encrypt(`${token.reveal()}\n`));
 }
 
 /**
  * Reads a token from a file written by `sealToken` or age, or from a plain file such as `server/token`.
  * @throws FleetError NO_PASSPHRASE, PASSPHRASE_WRONG or FILE_UNREADABLE
  */
-export async function openToken(
-  path: string,
-  { identityFile: identity, passphrase }: TokenKeys,
-): Promise<Secret> {
-  const { armor, Decrypter } = await import('age-encryption');
+export async function openToken(path: string, keys: TokenKeys): Promise<Secret> {
+  const { armor } = await import('age-encryption');
   const text = await readNamedFile(path);
   if (/^\S+$/.test(text.trim())) return new Secret(text.trim());
+  const opened = await decryptWith(keys, path, (decrypter) => decrypter.decrypt(armor.decode(text), 'text'));
+  if (opened === undefined) throw usageError(noPassphraseToDecrypt({ path }));
+  return new Secret(opened.trim());
+}
+
+/**
+ * @returns `undefined` if there is neither an identity nor a passphrase
+ * @throws FleetError PASSPHRASE_WRONG or FILE_UNREADABLE
+ */
+export async function decryptWith<Result>(
+  { identityFile, passphrase }: TokenKeys,
+  path: string,
+  decrypt: (decrypter: Decrypter) => Promise<Result>,
+): Promise<Result | undefined> {
+  const { Decrypter } = await import('age-encryption');
+  const key =
+    identityFile === undefined ? await passphrase?.(path) : identitiesIn(await readNamedFile(identityFile));
+  if (key === undefined) return undefined;
   const decrypter = new Decrypter();
-  if (identity === undefined) {
-    const given = await passphrase?.(path);
-    if (given === undefined) throw usageError(noPassphraseToDecrypt({ path }));
-    decrypter.addPassphrase(given.reveal());
-  } else for (const key of identitiesIn(await readNamedFile(identity))) decrypter.addIdentity(key);
   try {
-    const opened = await decrypter.decrypt(armor.decode(text), 'text');
-    return new Secret(opened.trim());
-  } catch (cause) {
+    if (key instanceof Secret) decrypter.addPassphrase(key.reveal());
+    else for (const identity of key) decrypter.addIdentity(identity);
+    return await decrypt(decrypter);
+  } catch {
+    // Without its cause, which quotes a malformed identity.
     throw usageError({
-      ...tokenNotDecrypted({ path, key: identity === undefined ? 'passphrase' : 'identity' }),
+      ...tokenNotDecrypted({ path, key: identityFile === undefined ? 'passphrase' : 'identity' }),
       where: { file: path },
-      cause,
     });
   }
 }

@@ -1,0 +1,79 @@
+import { createReadStream, existsSync } from 'node:fs';
+import { FleetError, usageError } from '../../core/errors.ts';
+import { Secret } from '../../core/secret.ts';
+import { whyFailed } from '../../core/system-failure.ts';
+import { sourceUnreadable } from '../../engine/transfer/error-codes.ts';
+import { encryptedSnapshotDamaged, noKeyForSnapshot } from './error-codes.ts';
+import { decryptWith, encryptedSuffix, type TokenKeys } from './sealed-token.ts';
+
+/** An encrypted snapshot on the control node that the user's key opens. */
+export interface UnlockedSnapshot {
+  /** The file key of age, in hex. It is kept, because deriving it from a passphrase takes seconds. */
+  readonly key: Secret;
+  /** The first bytes of the plain text. */
+  readonly start: Buffer;
+}
+
+/** The group is the type of the first recipient. The format is that of age-encryption.org/v1. */
+const ageHeader = /^age-encryption\.org\/v1\n-> (\S+) .*?\n--- \S{43}\n/s;
+
+/**
+ * @returns `undefined` unless `snapshot` is an encrypted local file
+ * @throws FleetError NO_PASSPHRASE, PASSPHRASE_WRONG, SNAPSHOT_DAMAGED or FILE_UNREADABLE
+ */
+export async function unlockSnapshot({
+  snapshot: path,
+  s3,
+  identityFile,
+  passphrase,
+}: TokenKeys & { readonly snapshot?: string; readonly s3?: boolean }): Promise<UnlockedSnapshot | undefined> {
+  if (path === undefined || s3 === true || !existsSync(path)) return undefined;
+  const head = await firstChunk(readLocalSnapshot(path));
+  const type = ageHeader.exec(head.toString('latin1'))?.[1];
+  if (type === undefined) {
+    if (path.endsWith(encryptedSuffix)) throw damaged(path);
+    return undefined;
+  }
+  const hasPassphrase = type === 'scrypt';
+  const keys = hasPassphrase ? { identityFile, passphrase } : { identityFile };
+  const fileKey = await decryptWith(keys, path, (decrypter) => decrypter.decryptHeader(head));
+  if (fileKey === undefined)
+    throw usageError(noKeyForSnapshot({ path, key: hasPassphrase ? 'passphrase' : 'identity' }));
+  const key = new Secret(Buffer.from(fileKey).toString('hex'));
+  return { key, start: await firstChunk(readLocalSnapshot(path, key)) };
+}
+
+/**
+ * The plain text of a snapshot, in chunks of 64 KiB.
+ * @param key of an encrypted one
+ * @throws FleetError SNAPSHOT_DAMAGED or FILE_UNREADABLE
+ */
+export async function* readLocalSnapshot(path: string, key?: Secret): AsyncGenerator<Buffer> {
+  try {
+    yield* key === undefined ? createReadStream(path) : decrypted(path, key);
+  } catch (cause) {
+    if (key !== undefined && (cause as NodeJS.ErrnoException).syscall === undefined) throw damaged(path);
+    throw new FleetError({
+      ...sourceUnreadable({ path, reason: whyFailed(cause) }),
+      where: { file: path },
+      cause,
+    });
+  }
+}
+
+async function* decrypted(path: string, key: Secret): AsyncGenerator<Buffer> {
+  const { Decrypter } = await import('age-encryption');
+  const decrypter = new Decrypter();
+  decrypter.addIdentity({ unwrapFileKey: () => Buffer.from(key.reveal(), 'hex') });
+  for await (const chunk of await decrypter.decrypt(ReadableStream.from(createReadStream(path))))
+    yield Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
+}
+
+async function firstChunk(chunks: AsyncIterable<Buffer>): Promise<Buffer> {
+  for await (const chunk of chunks) return chunk;
+  return Buffer.alloc(0);
+}
+
+function damaged(path: string): FleetError {
+  return new FleetError({ ...encryptedSnapshotDamaged({ path }), where: { file: path } });
+}
