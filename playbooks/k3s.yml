@@ -18,6 +18,8 @@
       k3s_images:
     - name: Stage the k3s release
       k3s_stage:
+    - name: Startup files
+      k3s_files:
     - name: Private registries
       k3s_registries:
     - name: Own certificate authorities
@@ -38,6 +40,9 @@
       k3s_binary:
     - name: Unit, environment and scripts
       k3s_install:
+    - name: Remove unused startup files
+      k3s_files:
+        prune: true
     - name: SELinux labels
       k3s_selinux_labels:
     - name: Delete the old Node of a reinstalled host

@@ -28,6 +28,8 @@
     - name: Files of an outdated server
       when: inventory_hostname in lookup('input', 'recovery_plan').outdated
       block:
+        - name: Startup files
+          k3s_files:
         - name: Private registries
           k3s_registries:
         - name: Charts of the airgap folder

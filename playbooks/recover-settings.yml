@@ -1,5 +1,8 @@
 # The settings that one node needs in the recovered cluster. Other changes of the inventory are left to `fleet up`.
 
+- name: Startup files
+  when: inventory_hostname in lookup('input', 'recovery_plan').reconfigured or inventory_hostname in lookup('input', 'recovery_plan').joining
+  k3s_files:
 - name: Own configuration
   when: inventory_hostname in lookup('input', 'recovery_plan').reconfigured
   k3s_config:

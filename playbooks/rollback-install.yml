@@ -38,6 +38,9 @@
     - import: k3s-settings.yml
     - name: Unit, environment and scripts
       k3s_install:
+    - name: Remove unused startup files
+      k3s_files:
+        prune: true
 
 - name: Begin the rollback
   hosts: "{{ lookup('setting', 'server_group') }}"

@@ -51,6 +51,8 @@
       block:
         - name: Keep the node name
           k3s_host_name:
+        - name: Startup files
+          k3s_files:
         - name: Own configuration
           k3s_config:
         - name: Unit, environment and scripts

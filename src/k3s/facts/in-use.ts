@@ -14,6 +14,7 @@ import {
 import { inputIn, type StartupInput } from '../rules/startup-inputs.ts';
 import { lateAgent } from './late-agent.ts';
 import { type ProcessStart, processStart, processStartIn } from './process-start.ts';
+import { addStartupFiles } from './written-files.ts';
 
 type PlannedInputs = Readonly<Record<string, readonly StartupInput[]>>;
 
@@ -73,6 +74,7 @@ else
 fi
 if [ -e "$started" ] || [ -L "$started" ]; then
   set -- ${binaryPath} ${configPath} ${`${configFolder}/config.yaml.d`} ${registriesPath} "$@"
+  ${addStartupFiles}
   find -L "$@" -newer "$started" 2> /dev/null
   for path; do [ ! -L "$path" ] || find "$path" -newer "$started" 2> /dev/null; done
 fi

@@ -14,6 +14,7 @@ import {
 } from '../rules/paths.ts';
 import { versionFilter } from '../rules/version-line.ts';
 import { sameContentFunction } from './same-content.ts';
+import { addStartupFiles } from './written-files.ts';
 
 /** The last working version and configuration, saved on the node for a rollback. */
 export interface Kept {
@@ -59,6 +60,7 @@ if [ ! "$binary" -ef "$from/k3s" ] && [ "$(stat -L -c '%s %Y' "$binary" 2> /dev/
   echo "Differs=$binary"; echo "Installed=$("$binary" --version 2> /dev/null | ${versionFilter})"
 fi
 set -- ${keptPaths(role, systemdFolder)}
+${addStartupFiles}
 is_read() { case $1 in *${nodeNamePath}) false ;; *.[yY][aA][mM][lL]|*.[yY][mM][lL]) [ -f "$1" ] ;; *) false ;; esac; }
 for path in ${configPartsFolder}/*; do ! is_read "$path" || set -- "$@" "$path"; done
 for path in "$from/files"${configPartsFolder}/*; do

@@ -1,6 +1,6 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
-import { fleetFolder } from '../rules/paths.ts';
+import { fleetFolder, startupFilesFolder } from '../rules/paths.ts';
 
 /**
  * The files that fleet has written for k3s on a host: by path, the sha256 of each content that fleet gave them. Distinguishes
@@ -19,6 +19,11 @@ export const writtenFiles: Fact<WrittenFiles> = {
   sh: sh`[ ! -r ${writtenRecord} ] || while read -r line; do printf '%s\\n' "$line"; done < ${writtenRecord}`,
   parse: ({ stdout }) => parseWritten(stdout),
 };
+
+/** Adds the paths that `k3s_files` has or once had to `$@`. Other files in that directory cause no restart and no rollback. */
+export const addStartupFiles: ShellScript = sh`[ ! -r ${writtenRecord} ] || while read -r _ path; do
+  case $path in ${startupFilesFolder}/*) case " $* " in *" $path "*) ;; *) set -- "$@" "$path" ;; esac ;; esac
+done < ${writtenRecord}`;
 
 function parseWritten(text: string): WrittenFiles {
   const files = new Map<string, string[]>();

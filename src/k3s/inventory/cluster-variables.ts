@@ -15,9 +15,10 @@ import {
   yamlText,
 } from '../../ansible/inventory/variable-kinds.ts';
 import { exampleVersion } from '../rules/example-version.ts';
-import { defaultDataFolder } from '../rules/paths.ts';
+import { defaultDataFolder, startupFilesFolder } from '../rules/paths.ts';
 import { supportedReleases } from '../rules/supported-releases.ts';
 import { kubeconfigServerMalformed } from './error-codes.ts';
+import { readStartupFiles } from './startup-files.ts';
 import { podNetworks, serverArguments } from './techno-tim/values.ts';
 import { variableProblem } from './variable-problem.ts';
 
@@ -83,6 +84,13 @@ export const clusterVariables = {
     description:
       'The content of /etc/rancher/k3s/registries.yaml: mirrors and credentials for image registries.',
     example: 'mirrors:\n  docker.io:\n    endpoint: [https://mirror.example.org]\n',
+  }),
+  // The reader checks the entries, because an error of the schema would quote their content.
+  k3s_files: dictOf(Type.Unknown())({
+    scope: 'node',
+    read: readStartupFiles,
+    description: `Files that k3s reads when it starts, such as an audit policy: a dict of names and their text. They are written to ${startupFilesFolder}, where settings can name them. A change restarts k3s.`,
+    example: { 'resolv.conf': 'nameserver 192.0.2.53' },
   }),
   embedded_registry: flag({
     scope: 'node',

@@ -1,9 +1,10 @@
 import { noContent, noFile, sha256Of, touchesOfPath } from '../../ansible/facts/file.ts';
 import { fileTargetQueries } from '../../ansible/steps/file-write.ts';
 import { sh } from '../../core/shell.ts';
+import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
-import { type Change, change, type Plan, type Unchanged, unchanged } from '../../engine/step.ts';
+import { type Change, change, type Diff, type Plan, type Unchanged, unchanged } from '../../engine/step.ts';
 import { withNewer } from '../facts/in-use.ts';
 import { configPartsFolder } from '../facts/kept.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
@@ -101,30 +102,36 @@ function withoutText<Observed extends OwnedFileObserved>(
   if (file.self === undefined) return unchanged(`${variable} is not set`);
   if (!isWritten(written, path, content.sha256))
     return unchanged(`${variable} is not set, and fleet has not written ${path}`);
-  return change(
-    `${variable} is no longer set, and fleet has written ${path}`,
-    [
+  return change(`${variable} is no longer set, and fleet has written ${path}`, [removeManagedFile(path)], {
+    does: [`remove ${configName(path)}`],
+    diff: [
       {
-        kind: 'run',
-        what: `remove ${path}`,
-        subject: dangerSubject('path', path),
-        // Restarts are triggered by files newer than the service start. A removed file has no mtime, so the drop-in
-        // directory is touched first.
-        script: sh`mkdir -p ${configPartsFolder} && touch ${configPartsFolder} && rm -f ${path}`,
+        subject: path,
+        before: content.text === undefined ? undefined : withoutSecrets(content.text),
+        after: undefined,
       },
     ],
-    {
-      does: [`remove ${configName(path)}`],
-      diff: [
-        {
-          subject: path,
-          before: content.text === undefined ? undefined : withoutSecrets(content.text),
-          after: undefined,
-        },
-      ],
-      shortDiff: configKeysDiff(path, content.text, undefined),
-      touches: touchesOfPath(path),
-      after: { file: noFile, content: noContent, inUse: withNewer(inUse, path) } as Partial<Observed>,
-    },
-  );
+    shortDiff: configKeysDiff(path, content.text, undefined),
+    touches: touchesOfPath(path),
+    after: { file: noFile, content: noContent, inUse: withNewer(inUse, path) } as Partial<Observed>,
+  });
+}
+
+export function removeManagedFile(path: string): Action {
+  return {
+    kind: 'run',
+    what: `remove ${path}`,
+    subject: dangerSubject('path', path),
+    // Restarts are triggered by files newer than the service start. A removed file has no mtime, so the drop-in
+    // directory is touched first.
+    script: sh`mkdir -p ${configPartsFolder} && touch ${configPartsFolder} && rm -f ${path}`,
+  };
+}
+
+/** For a file that may contain passwords under any key. */
+export function hiddenDiff(subject: string, isRemoved: boolean): Diff {
+  const hidden = '(hidden: it may contain passwords)\n';
+  return isRemoved
+    ? { subject, before: hidden, after: undefined }
+    : { subject, before: undefined, after: hidden };
 }

@@ -4,7 +4,7 @@ import { withMirrors } from '../rules/embedded-registry.ts';
 import { registriesPath } from '../rules/paths.ts';
 import { publicRegistries } from '../rules/registries-summary.ts';
 import { nodeStep } from './node-step.ts';
-import { type OwnedFileObserved, ownedFileQueries, planManagedFile } from './owned-file.ts';
+import { hiddenDiff, type OwnedFileObserved, ownedFileQueries, planManagedFile } from './owned-file.ts';
 import { changedSecret, withoutSecretsOf } from './shown-settings.ts';
 
 const variable = 'registries_config_yaml';
@@ -23,18 +23,12 @@ export const k3sRegistriesStep = nodeStep<OwnedFileObserved>({
     const { registriesConfigYaml, embeddedRegistry } = node.settings;
     const text = embeddedRegistry ? withMirrors(registriesConfigYaml) : registriesConfigYaml;
     const plan = planManagedFile(observed, { path: registriesPath, text, variable });
-    // The file may contain passwords under any key, so there is no diff.
     if (plan.verdict !== 'change' || plan.diff === undefined) return plan;
-    const hidden = '(hidden: it may contain passwords)\n';
     const isRemoved = plan.diff.some(({ after }) => after === undefined);
     return {
       ...plan,
       shortDiff: isRemoved ? [] : registriesDiff(host, observed.content.text, text ?? ''),
-      diff: [
-        isRemoved
-          ? { subject: registriesPath, before: hidden, after: undefined }
-          : { subject: registriesPath, before: undefined, after: hidden },
-      ],
+      diff: [hiddenDiff(registriesPath, isRemoved)],
     };
   },
 });

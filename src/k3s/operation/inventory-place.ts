@@ -10,7 +10,7 @@ import type { AnyStep } from '../../engine/step.ts';
 import { positionInValue } from '../inventory/position-in-value.ts';
 import { settingOf } from '../inventory/variables.ts';
 import { rolledBack, startFailed } from '../node/error-codes.ts';
-import { binaryPath, configPath, type Role, registriesPath } from '../rules/paths.ts';
+import { binaryPath, configPath, type Role, registriesPath, startupFilesFolder } from '../rules/paths.ts';
 
 /** A variable that caused an error, and the position in its value if the error names a setting. */
 interface Cause {
@@ -142,6 +142,14 @@ function sourcesOf(host: Host, role: Role): readonly Source[] {
       (path) => /\.service$|^\/etc\/init\.d\//.test(path),
     ),
     source('registries_config_yaml', yaml, (path) => path === registriesPath),
+    source(
+      'k3s_files',
+      () =>
+        settingOf(host, 'k3s_files')
+          .map(({ path }) => path)
+          .join(' '),
+      (path) => path.startsWith(`${startupFilesFolder}/`),
+    ),
     source(
       'extra_service_envs',
       (name) => [host.vars.raw(name) ?? []].flat().join(' '),

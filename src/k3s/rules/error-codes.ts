@@ -3,6 +3,7 @@ import { fileUnreadable } from '../../core/error-codes.ts';
 import { listed } from '../../core/words.ts';
 import { apiVipFix } from './api-vip-fix.ts';
 import { exampleMinor, exampleVersion } from './example-version.ts';
+import { startupFilesFolder } from './paths.ts';
 import { chooseCluster } from './recovery-advice.ts';
 
 export const versionMalformed = declareError('K3S_VERSION_FORM', {
@@ -219,4 +220,32 @@ export const localFileNotUtf8 = fileUnreadable.variant({
     reason: `the file is not saved as UTF-8: there is the byte 0xE4, which is "ä" in Windows' ANSI encoding`,
     correction: 'Save the file as UTF-8, for example: iconv -f WINDOWS-1252 -t UTF-8 OLD > NEW',
   },
+});
+
+export const startupFileUndeclared = declareError('K3S_FILES', {
+  explanation: `An entry of k3s_files is invalid, or a setting names a file in ${startupFilesFolder} that it cannot use.`,
+  message: ({ variable, name }: { variable: string; name: string; nearest: string | undefined }) =>
+    `"${variable}" names ${startupFilesFolder}/${name}, but k3s_files has no ${name}`,
+  fix: ({ nearest }) =>
+    `${nearest === undefined ? '' : `Did you mean ${nearest}? `}Add the file to k3s_files of this host, or change the setting. A file that k3s writes belongs in another directory.`,
+  example: { variable: 'server_config_yaml', name: 'audit.yml', nearest: 'audit.yaml' },
+});
+
+export const tokenInStartupFile = startupFileUndeclared.variant({
+  message: ({ variable, name }: { variable: string; name: string }) =>
+    `"${variable}" takes a token from ${name} of k3s_files, where fleet can neither check nor rotate it`,
+  fix: 'Set the token itself: the variable `token`, or `agent-token` in server_config_yaml.',
+  example: { variable: 'server_config_yaml', name: 'token' },
+});
+
+export const startupFileNameInvalid = startupFileUndeclared.variant({
+  message: ({ name }: { name: string }) => `"k3s_files": ${JSON.stringify(name)} is not a valid file name`,
+  fix: `Use up to 100 letters, digits, dots, underscores and dashes, and begin with a letter or a digit. All files go to ${startupFilesFolder}.`,
+  example: { name: '../audit.yaml' },
+});
+
+export const startupFileNotText = startupFileUndeclared.variant({
+  message: ({ name }: { name: string }) => `"k3s_files": the content of ${name} must be text`,
+  fix: ({ name }) => `Write "${name}: |", and the content in the lines below it.`,
+  example: { name: 'audit.yaml' },
 });

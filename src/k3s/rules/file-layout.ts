@@ -30,6 +30,7 @@ export type DirectoryKind =
   | 'etc_rancher'
   | 'settings'
   | 'drop_ins'
+  | 'startup_files'
   | 'node'
   | 'lib_rancher'
   | 'data_dir'
@@ -117,6 +118,7 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
     ['config.yaml', 'config'],
     ['config.yaml.d', 'drop_ins'],
     ['registries.yaml', 'recorded'],
+    ['fleet-files', 'startup_files'],
     ['fleet-kubelet.conf.d', 'tree'],
   ],
   drop_ins: [
@@ -124,6 +126,7 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
     ['90-fleet.yaml 91-fleet-node-name.yaml 00-container.yaml', 'file'],
     ['*.yaml *.yml', 'config'],
   ],
+  startup_files: [['*', 'recorded']],
   node: [
     ['password', 'state'],
     ['id', 'file'],

@@ -1,6 +1,6 @@
 import { withSbin } from '../../ansible/facts/sbin.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
-import { binaryPath, configFolder, fleetFolder, kubeletFolder } from './paths.ts';
+import { binaryPath, configFolder, fleetFolder, kubeletFolder, startupFilesFolder } from './paths.ts';
 
 /** The directories of a node that its settings can move. */
 export interface LabelledPlaces {
@@ -58,7 +58,7 @@ on_stores() {
     "$data/agent" "$data/agent/containerd" "$data"/agent/containerd/*/snapshots "$data/storage" "$data"/storage/pvc-*
 }
 on_files() {
-  relabel -R "$@" ${[fleetFolder, '/var/lib/fleet', `${configFolder}/config.yaml.d`]} \\
+  relabel -R "$@" ${[fleetFolder, '/var/lib/fleet', `${configFolder}/config.yaml.d`, startupFilesFolder]} \\
     \${data:+"$data/agent/images" "$data/server/manifests" "$data/server/static"}
   relabel "$@" \${kubelet:+"$kubelet" "$kubelet/pods"} /var/lib/cni /run/k3s /run/flannel ${hostFiles} \\
     ${configFolder} ${configFolder}/config.yaml ${configFolder}/registries.yaml ${configFolder}/fleet-* \\

@@ -12,6 +12,8 @@ export const nodeNamePath = `${configFolder}/config.yaml.d/91-fleet-node-name.ya
 export const clusterRecordPath = `${configFolder}/fleet-cluster.json`;
 export const kubeletFolder = '/var/lib/kubelet';
 export const registriesPath = `${configFolder}/registries.yaml`;
+/** The files of the variable `k3s_files`. */
+export const startupFilesFolder = `${configFolder}/fleet-files`;
 export const kubeconfigPath = `${configFolder}/k3s.yaml`;
 export const defaultDataFolder = '/var/lib/rancher/k3s';
 /** Where k3s publishes its install script. */

@@ -1,5 +1,5 @@
 import { listed } from '../../core/words.ts';
-import { binaryPath, formerAgentUnit, registriesPath } from './paths.ts';
+import { binaryPath, formerAgentUnit, registriesPath, startupFilesFolder } from './paths.ts';
 
 /** In the order in which messages name them. */
 const startupInputs = [
@@ -9,6 +9,7 @@ const startupInputs = [
   'configuration',
   'environment',
   'registries',
+  'startup files',
   'token',
   'service definition',
 ] as const;
@@ -20,6 +21,7 @@ export type StartupInput = (typeof startupInputs)[number];
 export function inputIn(path: string): StartupInput {
   if (path === binaryPath) return 'version';
   if (path === registriesPath) return 'registries';
+  if (path.startsWith(`${startupFilesFolder}/`)) return 'startup files';
   if (path === formerAgentUnit) return 'service definition';
   if (path.endsWith('.env')) return 'environment';
   if (path.endsWith('.service') || path.startsWith('/etc/init.d/')) return 'arguments';
@@ -33,6 +35,6 @@ export function inputNames(inputs: readonly StartupInput[]): string {
 
 /** `its arguments change`, `its version changes` */
 export function inputsChange(inputs: readonly StartupInput[]): string {
-  const isPlural = new Set(inputs).size > 1 || inputs[0] === 'arguments' || inputs[0] === 'registries';
+  const isPlural = new Set(inputs).size > 1 || inputs[0]?.endsWith('s');
   return `its ${inputNames(inputs)} ${isPlural ? 'change' : 'changes'}`;
 }

@@ -8,7 +8,14 @@ import { configPartsFolder, kept, keptPaths } from '../facts/kept.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
-import { binaryPath, fleetFolder, keptFolder, type Role, unitName } from '../rules/paths.ts';
+import {
+  binaryPath,
+  fleetFolder,
+  keptFolder,
+  type Role,
+  startupFilesFolder,
+  unitName,
+} from '../rules/paths.ts';
 import { versionFilter } from '../rules/version-line.ts';
 import { rolloutRecord } from '../workloads/facts/rollout-record.ts';
 import { recordedNode } from './check-node.ts';
@@ -98,7 +105,7 @@ mkdir -p "$kept"; chown 0:0 "$kept"; chmod 0700 "$kept"
 old=$(cat "$kept/current" 2> /dev/null || true); slot=a; [ "$old" != a ] || slot=b
 to="$kept/$slot"; rm -rf "$to"; mkdir -p "$to/files"
 ${linkBinary(sh`"$(readlink -f ${binaryPath})"`, sh`"$to/k3s"`)}
-for path in ${keptPaths(role, systemdFolder)} ${configPartsFolder}/*; do
+for path in ${keptPaths(role, systemdFolder)} ${configPartsFolder}/* ${startupFilesFolder}/*; do
   if [ -f "$path" ]; then mkdir -p "$to/files\${path%/*}"; cp -p "$path" "$to/files$path"; fi
 done
 [ ! -d ${configPartsFolder} ] || { mkdir -p "$to/files"${configPartsFolder}; touch -r ${configPartsFolder} "$to/files"${configPartsFolder}; }

@@ -62,7 +62,7 @@ func componentFlag(o *options, name, flag string) string {
 	return found
 }
 
-// missingAuditPolicy is the error of an API server that cannot read its audit policy.
+// missingAuditPolicy is the error of an API server that cannot read its audit policy, or finds no rules in it.
 func missingAuditPolicy(o *options) error {
 	path := componentFlag(o, "kube-apiserver-arg", "audit-policy-file")
 	if path == "" {
@@ -71,8 +71,12 @@ func missingAuditPolicy(o *options) error {
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(dataDir(o), "server", path)
 	}
-	if _, err := os.ReadFile(path); err != nil {
+	policy, err := os.ReadFile(path)
+	if err != nil {
 		return fmt.Errorf("loading audit policy file: failed to read file path %q: %v", path, err)
+	}
+	if strings.Contains(string(policy), "rules: []") {
+		return fmt.Errorf("loading audit policy file: loaded illegal policy with 0 rules: from file %s", path)
 	}
 	return nil
 }
