@@ -19,7 +19,7 @@
     - name: Stage the k3s release
       k3s_stage:
     - name: Startup files
-      k3s_files:
+      k3s_startup_files:
     - name: Private registries
       k3s_registries:
     - name: Own certificate authorities
@@ -41,7 +41,7 @@
     - name: Unit, environment and scripts
       k3s_install:
     - name: Remove unused startup files
-      k3s_files:
+      k3s_startup_files:
         prune: true
     - name: SELinux labels
       k3s_selinux_labels:

@@ -29,7 +29,7 @@
       when: inventory_hostname in lookup('input', 'recovery_plan').outdated
       block:
         - name: Startup files
-          k3s_files:
+          k3s_startup_files:
         - name: Private registries
           k3s_registries:
         - name: Charts of the airgap folder

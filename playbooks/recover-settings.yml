@@ -2,7 +2,7 @@
 
 - name: Startup files
   when: inventory_hostname in lookup('input', 'recovery_plan').reconfigured or inventory_hostname in lookup('input', 'recovery_plan').joining
-  k3s_files:
+  k3s_startup_files:
 - name: Own configuration
   when: inventory_hostname in lookup('input', 'recovery_plan').reconfigured
   k3s_config:

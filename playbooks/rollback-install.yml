@@ -39,7 +39,7 @@
     - name: Unit, environment and scripts
       k3s_install:
     - name: Remove unused startup files
-      k3s_files:
+      k3s_startup_files:
         prune: true
 
 - name: Begin the rollback

@@ -52,7 +52,7 @@
         - name: Keep the node name
           k3s_host_name:
         - name: Startup files
-          k3s_files:
+          k3s_startup_files:
         - name: Own configuration
           k3s_config:
         - name: Unit, environment and scripts

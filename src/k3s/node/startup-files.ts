@@ -29,8 +29,8 @@ const args = argumentsOf([], {
   ),
 });
 
-export const k3sFilesStep = k3sStep<typeof args, Observed>({
-  name: 'k3s_files',
+export const k3sStartupFilesStep = k3sStep<typeof args, Observed>({
+  name: 'k3s_startup_files',
   module: { isReplaceable: true },
   nodeEffect: 'live',
   k3s: { report: { partOf: 'installation', isAlwaysPlanned: true }, isDocumented: true },
@@ -38,7 +38,7 @@ export const k3sFilesStep = k3sStep<typeof args, Observed>({
   summary: `${startupFilesFolder} contains the files of the variable k3s_files. Only root can read them.`,
   does: 'write the files of k3s_files',
   args,
-  examples: ['- k3s_files:\n', '- k3s_files:\n    prune: true\n'],
+  examples: ['- k3s_startup_files:\n', '- k3s_startup_files:\n    prune: true\n'],
   look: (_args, host) => ({
     present: ask(presentStartupFiles),
     written: ask(writtenFiles),

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { PresentFile } from '../../../src/k3s/node/facts/startup-files.ts';
-import { k3sFilesStep } from '../../../src/k3s/node/startup-files.ts';
+import { k3sStartupFilesStep } from '../../../src/k3s/node/startup-files.ts';
 import { decided, nodesOf, phraseOf, settled, shownOf } from '../rules/inventory-of.ts';
 import { running } from '../rules/seen-of.ts';
 
@@ -31,10 +31,10 @@ it.each<[string, string | undefined, PresentFile | undefined, boolean, string]>(
     written: new Map([[path, [sha256Of(text)]]]),
     inUse: running,
   };
-  const plan = decided(k3sFilesStep, observed, host, { prune });
+  const plan = decided(k3sStartupFilesStep, observed, host, { prune });
   if (plan.verdict !== 'change') return expect(plan.verdict).toBe(expected);
   const restarts = (plan.after?.inUse as InUse | undefined)?.newerThanStart.includes(path);
-  expect(`${phraseOf(k3sFilesStep, plan)}${restarts ? ', restart' : ''}`).toBe(expected);
+  expect(`${phraseOf(k3sStartupFilesStep, plan)}${restarts ? ', restart' : ''}`).toBe(expected);
   expect(shownOf(plan)).not.toContain(text);
-  expect(settled(k3sFilesStep, observed, host, { prune }).verdict).toBe('unchanged');
+  expect(settled(k3sStartupFilesStep, observed, host, { prune }).verdict).toBe('unchanged');
 });
