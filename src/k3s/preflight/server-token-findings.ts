@@ -13,7 +13,7 @@ export const serverTokenCheck = defineCheck({
   why: 'Whoever gets the disk of such an agent can fetch the CA keys, and so becomes an administrator of the cluster.',
   fix: 'Run `fleet rotate token`, which gives each agent a bootstrap token of its own. Or set `agent_bootstrap_token: false`.',
   onRunningNode: 'warning',
-  queries: { ...configQueries, fileToken: perNode(tokenFile), memberData },
+  queries: { ...configQueries, fileToken: perNode((node) => tokenFile(node)), memberData },
   judgeAll(checked) {
     const hosts = agentsWithServerToken(
       checked.map(({ node, installed, installation, fileToken, config, memberData }) => ({
