@@ -17,11 +17,13 @@ import { firstErrors } from './entry-problems.ts';
 import { settingInVariableInvalid } from './error-codes.ts';
 import { positionInValue } from './position-in-value.ts';
 import type { SharedFindings } from './shared-findings.ts';
+import { startupFileErrors } from './startup-files.ts';
 import { variableName, variableProblem } from './variable-problem.ts';
 import { settingOf } from './variables.ts';
 
 /** Reports what k3s would refuse, ignore or misread in the settings of a node, with the source position. */
 export function checkK3sSettings(host: Host, role: Role, findings: SharedFindings): void {
+  findings.reportAll('error', startupFileErrors(host, role));
   const release = releaseOf(ifReadable(() => settingOf(host, 'k3s_version')) ?? '');
   const args = ifReadable(() => new SettingValues(host).args(`extra_${role}_args`)) ?? '';
   const words = splitLine(args, 'sh')?.words ?? [];

@@ -4,7 +4,7 @@ import { type ConfigFiles, desiredSettings, installedSettings } from '../node/ho
 import type { K3sNodeView } from '../node/node.ts';
 import { replacedComponents, writtenSettings } from '../node/written-settings.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
-import { registriesPath } from '../rules/paths.ts';
+import { registriesPath, startupFilesFolder } from '../rules/paths.ts';
 import { hostRequirements, isPath, type Requirement } from './rules/host-requirements.ts';
 
 /** The k3s settings of a host, and what they require of it. */
@@ -60,8 +60,11 @@ export function hostSetup(node: K3sNodeView, files?: ConfigFiles, installation?:
 
 /** The files that fleet writes before k3s starts, and that a setting can name. */
 function filesOfFleet(node: K3sNodeView): readonly string[] {
-  const { registriesConfigYaml = '', embeddedRegistry } = node.settings;
-  return registriesConfigYaml.trim() !== '' || embeddedRegistry ? [registriesPath] : [];
+  const { registriesConfigYaml = '', embeddedRegistry, k3sFiles } = node.settings;
+  return [
+    ...(registriesConfigYaml.trim() !== '' || embeddedRegistry ? [registriesPath] : []),
+    ...k3sFiles.flatMap(({ path }) => [startupFilesFolder, path]),
+  ];
 }
 
 /** An agent uses `api_endpoint` if there is one. A server may also join through any other server. */

@@ -8,7 +8,7 @@ import type { Inspection } from './inspect.ts';
 import { survivingTokens } from './lost-servers.ts';
 import type { RestoreTarget } from './restore-target.ts';
 import { bootstrapKey } from './rules/snapshot-content.ts';
-import { openToken, type TokenKeys, tokenSuffix } from './sealed-token.ts';
+import { openToken, type TokenKeys, tokenFileBeside } from './sealed-token.ts';
 import type { ServerState } from './server-states.ts';
 import { tokenFileOf } from './token-file.ts';
 
@@ -48,8 +48,7 @@ export async function namedToken(
   { file }: RestoreTarget,
   options: TokenOptions,
 ): Promise<Secret | undefined> {
-  const beside =
-    file !== undefined && existsSync(`${file}${tokenSuffix}`) ? `${file}${tokenSuffix}` : undefined;
+  const beside = file !== undefined && existsSync(tokenFileBeside(file)) ? tokenFileBeside(file) : undefined;
   const path = options.tokenFile ?? beside;
   return path === undefined ? undefined : openToken(path, options);
 }

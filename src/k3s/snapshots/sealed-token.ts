@@ -11,7 +11,7 @@ import {
 } from './error-codes.ts';
 
 /** Appended to a snapshot's file name, this names the file with its token. */
-export const tokenSuffix = '.token.age';
+const tokenSuffix = '.token.age';
 
 /** Appended to the name of a snapshot that is encrypted whole. */
 export const encryptedSuffix = '.age';
