@@ -7,7 +7,7 @@ import { repositoryRoot } from '../fleet/docker.ts';
 import { airgapFolder, k3sArtifacts, realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { runsVariants } from '../fleet/tiers.ts';
 import { endedAs } from './fleet-cli.ts';
-import { clusterNodes, kubectl, type Lab, on, startLab } from './lab.ts';
+import { clusterNodes, kubectl, type Lab, on, restartServers, startLab } from './lab.ts';
 
 /** The server of the example in docs/hardening.md, and its encrypted backup. */
 
@@ -34,6 +34,8 @@ describe('a hardened server', () => {
   beforeAll(async () => {
     const vars = {
       ...example,
+      // A k3s that is built from source may lack their images.
+      extra_server_args: '--disable=coredns,traefik,servicelb,metrics-server,local-storage',
       cluster_context: 'k3s-ansible',
       k3s_files: { ...example.k3s_files, 'old.csv': credential },
     };
@@ -110,6 +112,8 @@ describe('a hardened server', () => {
     await lab.nodes.writeInventory({});
     await lab.cli.run(['rollback', '--snapshot', backup, ...withKey], { expect: 0 });
     expect(await files()).toBe(installed);
+    await restartServers(lab);
+    await lab.cli.run(['status', '--wait', '2m'], { expect: 0 });
     await isSettled(first);
   });
 
@@ -120,5 +124,6 @@ describe('a hardened server', () => {
     await lab.cli.run(['snapshot', 'restore', backup, ...withKey], { expect: 0 });
     expect(await files()).toBe(installed);
     await onServer('k3s kubectl get namespace backed-up');
+    await restartServers(lab);
   });
 });

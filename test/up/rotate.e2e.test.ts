@@ -124,7 +124,7 @@ describe('three servers and an agent', () => {
     for (const server of ['server-1', 'server-2', 'server-3']) {
       expect([await answerTo(server, fresh), await answerTo(server, oldToken)]).toEqual(['200', '401']);
     }
-    expect(await on(lab, 'agent-1', `grep -c ${fresh} /etc/systemd/system/k3s-agent.service.env`)).toBe('1');
+    expect(await on(lab, 'agent-1', 'cat /etc/systemd/system/k3s-agent.service.env')).not.toContain(fresh);
     expect(Object.values(await clusterNodes(lab.cli)).every(({ ready }) => ready)).toBe(true);
     expect(observed.filter((line) => line.includes(fresh) || line.includes(oldToken))).toEqual([]);
     expect(observed.length).toBeGreaterThan(3);

@@ -1,5 +1,7 @@
 /** What an agent holds, and what that is worth once the agent is lost. Also with real releases. */
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { runsVariants } from '../../fleet/tiers.ts';
 import { serverFolder } from '../follow-advice.ts';
 import { clusterNodes, on, restartServers } from '../lab.ts';
 import { Machines } from './machines.ts';
@@ -92,18 +94,21 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
     expect(await ready()).toEqual(['agent-1', 'agent-2', 'server-1']);
   });
 
-  test('an agent joins although an earlier process has left a certificate without a Node', async () => {
-    await kubectl('delete node agent-2');
-    await run(
-      'agent-2',
-      `mkdir -p /run/systemd/system/k3s-agent.service.d && cp -p /var/lib/rancher/k3s/agent/client-kubelet.crt /root &&
+  test.runIf(runsVariants)(
+    'an agent joins although an earlier process has left a certificate without a Node',
+    async () => {
+      await kubectl('delete node agent-2');
+      await run(
+        'agent-2',
+        `mkdir -p /run/systemd/system/k3s-agent.service.d && cp -p /var/lib/rancher/k3s/agent/client-kubelet.crt /root &&
        printf '[Service]\\nExecStartPre=-/bin/mv /root/client-kubelet.crt /var/lib/rancher/k3s/agent\\n' > /run/systemd/system/k3s-agent.service.d/left.conf &&
        systemctl daemon-reload`,
-    );
-    await fleet(['restart', '--yes', '--limit', 'agent-2']);
-    await untilRefused('agent-2');
-    expect(await ready()).toContain('agent-2');
-  });
+      );
+      await fleet(['restart', '--yes', '--limit', 'agent-2']);
+      await untilRefused('agent-2');
+      expect(await ready()).toContain('agent-2');
+    },
+  );
 
   test('a rotation works while an agent is off, and the next up moves that one over', async () => {
     const [old, ofAgent] = [await serverToken(), await tokenOf('agent-2')];
@@ -133,10 +138,13 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
     expect(Object.keys(await clusterNodes(machines.lab.cli))).not.toContain('agent-2');
   });
 
-  test('remove deletes the token of an agent whose Node was deleted by hand', async () => {
-    await machines.powerOff(['agent-1']);
-    await kubectl('delete node agent-1');
-    await fleet(['remove', 'agent-1', '--yes']);
-    await expectTokensOf();
-  });
+  test.runIf(runsVariants)(
+    'remove deletes the token of an agent whose Node was deleted by hand',
+    async () => {
+      await machines.powerOff(['agent-1']);
+      await kubectl('delete node agent-1');
+      await fleet(['remove', 'agent-1', '--yes']);
+      await expectTokensOf();
+    },
+  );
 });
