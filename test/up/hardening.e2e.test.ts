@@ -113,7 +113,7 @@ describe('a hardened server', () => {
     await lab.cli.run(['rollback', '--snapshot', backup, ...withKey], { expect: 0 });
     expect(await files()).toBe(installed);
     await restartServers(lab);
-    await lab.cli.run(['status', '--wait', '2m'], { expect: 0 });
+    await lab.cli.run(['status', '--wait'], { expect: 0 });
     await isSettled(first);
   });
 

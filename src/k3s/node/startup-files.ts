@@ -39,10 +39,11 @@ export const k3sStartupFilesStep = k3sStep<typeof args, Observed>({
   does: 'write the files of k3s_files',
   args,
   examples: ['- k3s_startup_files:\n', '- k3s_startup_files:\n    prune: true\n'],
-  look: (_args, host) => ({
+  look: ({ prune }, host) => ({
     present: ask(presentStartupFiles),
     written: ask(writtenFiles),
-    inUse: askService(k3sNode(host)),
+    // Pruning follows k3s_install, which the plan of a new cluster cannot decide yet.
+    inUse: { ...askService(k3sNode(host)), ...(prune === true && { isStable: true }) },
   }),
   plan({ present, written, inUse }, { prune = false }, host): Plan<Observed> {
     const desired = k3sNode(host).settings.k3sFiles.map((file) => ({
@@ -92,7 +93,7 @@ export const k3sStartupFilesStep = k3sStep<typeof args, Observed>({
           ...desired.map(({ path, sha256 }): [string, PresentFile] => [path, { kind: 'private', sha256 }]),
         ]),
         written: record,
-        inUse: withNewer(inUse, ...rewritten, ...removed),
+        ...(inUse.state !== 'absent' && { inUse: withNewer(inUse, ...rewritten, ...removed) }),
       },
     });
   },
