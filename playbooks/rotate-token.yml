@@ -61,7 +61,6 @@
     rollout_in_place: restart k3s
     # A stolen agent must not keep the old token valid. An unreachable server has ended the run before.
     rollout_tolerates_down: true
-    renews_agent_tokens: true
   steps:
     - import: rotated-node.yml
 

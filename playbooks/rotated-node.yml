@@ -3,7 +3,7 @@
 - name: Use the cluster's token
   k3s_token_held:
     from: "{{ lookup('input', 'rotate_on') }}"
-    renew: "{{ renews_agent_tokens | default(false) }}"
+    renew: "{{ lookup('input', 'rotate_agent_tokens') }}"
 - name: Restart k3s
   k3s_running:
     state: restarted

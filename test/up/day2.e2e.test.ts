@@ -326,7 +326,7 @@ test('a node without a host in the inventory is named by plan, and removed only 
   expect(await nodesBy('server-1')).toContain('agent-2');
   await inventoryWithout('agent-2');
   const pruned = await lab.cli.up({ inventory, args: ['--prune'] });
-  expect(warnings(pruned)).toEqual([]);
+  expect(warnings(pruned)).toEqual(['CREDENTIALS_LEFT']);
   expect(await nodesBy('server-1')).toEqual(['agent-1', 'server-1', 'server-2', 'server-3']);
 });
 

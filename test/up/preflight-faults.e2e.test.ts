@@ -605,6 +605,7 @@ test('they are of every kind that containers can have', () => {
     'mount',
     'port-takeover',
     'program',
+    'server-token',
     'unsaved-agent-token',
   ];
   expect(checks.filter((check) => !kinds.includes(check)).toSorted()).toEqual(

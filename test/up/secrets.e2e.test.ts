@@ -147,7 +147,7 @@ describe('a token, a registry password and a sudo password', () => {
       expect(
         places.filter((place) => !isK3s(place)),
         name,
-      ).toEqual([env, `${keptFiles}${env}`]);
+      ).toEqual(name === 'agent-1' ? [] : [env, `${keptFiles}${env}`]);
     }
   });
 

@@ -36,7 +36,7 @@ export const clusterVariables = {
     read: (values, name) => values.secret(name),
     secret: true,
     description:
-      'The server token: servers join the cluster with it, and a restore needs it. If it is not set, the first server generates one.',
+      'The server token. Servers join the cluster with it, and a restore needs it. If it is not set, the first server generates one.',
     example: "{{ lookup('env', 'K3S_TOKEN') }}",
   }),
   agent_bootstrap_token: flag({

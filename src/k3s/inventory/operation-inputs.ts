@@ -51,6 +51,8 @@ export const operationInputs = {
   rotate_on: optional(),
   /** An interrupted rotation is resumed. */
   rotate_goes_on: yesOrNo(),
+  /** Agents get new bootstrap tokens, because whoever had the server token could read them. */
+  rotate_agent_tokens: yesOrNo(),
   /** A server does not encrypt Secrets yet. */
   rotate_begins: yesOrNo(),
   /** The local file for the new token; empty for none. */

@@ -208,7 +208,7 @@ export const agentsHaveServerToken = declareError('AGENT_HAS_SERVER_TOKEN', {
     'Agents have joined with the server token, with which anyone can fetch the CA keys. fleet does not restart them for that. This is a warning, which `agent_bootstrap_token: false` turns off.',
   message: ({ hosts }: { hosts: readonly string[] }) =>
     `${nameList(hosts, 12)} ${hosts.length === 1 ? 'has' : 'have'} the server token, which is full administrator access`,
-  fix: 'Give each agent its own token: fleet rotate token.',
+  fix: 'Run fleet rotate token, which gives each agent its own.',
   example: { hosts: ['node2', 'node3'] },
 });
 
@@ -217,7 +217,7 @@ export const agentTokenShared = declareError('AGENT_TOKEN_SHARED', {
     'An agent has the bootstrap token of another one, as after its disk was cloned. Removing it would not delete that token. This is a warning.',
   message: ({ host, other }: { host: string; other: string }) =>
     `${host} has the bootstrap token of ${other}`,
-  fix: 'Give each agent its own token: fleet rotate token.',
+  fix: 'Run fleet rotate token, which gives each agent its own.',
   example: { host: 'node3', other: 'node2' },
 });
 

@@ -97,9 +97,9 @@ export const nodesNotInInventory = declareError('NODE_NOT_IN_INVENTORY', {
 export const tokensNotInInventory = nodesNotInInventory.variant({
   message: ({ nodes }: { nodes: readonly string[] }) =>
     `${nodes.join(', ')} can still join with a bootstrap token, although neither the cluster nor the inventory has such a node`,
-  fix: 'Delete the token: fleet up --prune, or fleet remove --gone NODE.',
+  fix: 'To delete it, run fleet up --prune, or fleet remove --gone NODE.',
   library: {
-    fix: 'Delete the token: call apply with the option prune, or removeNodes with the option gone.',
+    fix: 'To delete it, call apply with the option prune, or removeNodes with the option gone.',
   },
   example: { nodes: ['node1'] },
 });

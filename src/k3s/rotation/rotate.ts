@@ -41,6 +41,7 @@ export async function rotateToken(
     rotate_on: server.host.name,
     rotate_goes_on: isLoaded,
     rotate_note: tokenFile,
+    rotate_agent_tokens: true,
   };
   const question = 'Give the cluster a new token, and restart every node with it?';
   warnIfTokenHasNoCopy(loaded, context);

@@ -55,6 +55,7 @@ it.each<[string, AnyStep, Partial<K3sNode>]>([
     data: { datastore: 'none' },
     traces: noTraces,
     barePods: new Map(),
+    tokens: new Map(),
     records: new Map(),
   };
   expect(step.plan(observed, {}, host)).toMatchObject({

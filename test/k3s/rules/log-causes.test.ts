@@ -5,6 +5,11 @@ import { causeOf, causeText, logCauses } from '../../../src/k3s/rules/log-causes
 const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[] = [
   ['fleet-guard: the database in /data/server/db is missing', /start guard/, false],
   [
+    'Waiting to retrieve agent configuration; server is not ready: /var/lib/rancher/k3s/agent/serving-kubelet.crt: Post "https://127.0.0.1:6444/v1-k3s/serving-kubelet.crt": http: ContentLength=189 with Body length 0',
+    /Node is missing/,
+    false,
+  ],
+  [
     'Waiting to retrieve etcd cluster member list: failed to get MemberList from server: not authorized',
     /is starting/,
     false,
