@@ -52,14 +52,24 @@
   steps:
     - import: rotated-node.yml
 
-- name: The other servers and the agents
-  hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}:!{{ lookup('input', 'rotate_on') }}"
+- name: The other servers
+  hosts: "{{ lookup('setting', 'server_group') }}:!{{ lookup('input', 'rotate_on') }}"
   gather_facts: false
   become: true
   strategy: rolling
   vars:
     rollout_in_place: restart k3s
-    # A stolen agent must not keep the old token valid. An unreachable server has ended the run before.
+  steps:
+    - import: rotated-node.yml
+
+- name: The agents
+  hosts: "{{ lookup('setting', 'agent_group') }}"
+  gather_facts: false
+  become: true
+  strategy: rolling
+  vars:
+    rollout_in_place: restart k3s
+    # A stolen agent must not keep the old token valid.
     rollout_tolerates_down: true
   steps:
     - import: rotated-node.yml
