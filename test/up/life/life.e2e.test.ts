@@ -10,7 +10,7 @@ import { Operator } from './operator.ts';
 const episodesPerLife = 2;
 
 /** Restores of etcd and of SQLite, a rollback, a lost database, a boot, a lost quorum, and servers that return. */
-const usualSeeds = [7, 18, 114, ...variants(42, 113, 120, 126, 133)];
+const usualSeeds = [18, 114, ...variants(7, 42, 113, 120, 126, 133)];
 
 test.concurrent.for(seedsOr(usualSeeds))(
   'FLEET_TEST_SEEDS=%i',
