@@ -61,7 +61,11 @@ test('a compressed snapshot from before a rotation of the token and an interrupt
   await note('note-2');
   // The snapshot has the node password from before the agent was reinstalled.
   expect(await kubectl(lab.cli, 'delete', 'node', 'agent-1')).toMatchObject({ code: 0 });
-  await on(lab, 'agent-1', 'rm /etc/rancher/node/password && systemctl restart k3s-agent');
+  await on(
+    lab,
+    'agent-1',
+    'systemctl stop k3s-agent && rm /etc/rancher/node/password /var/lib/rancher/k3s/agent/client-kubelet.crt && systemctl start k3s-agent',
+  );
   await lab.cli.run(['rotate', 'token', '--yes'], { expect: 0 });
   const rotation = lab.cli.start(['rotate', 'ca', '--yes', '--output', 'json']);
   await rotation.until((event) => event.kind === 'task-started' && event.host === 'server-2');
