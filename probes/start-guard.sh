@@ -18,6 +18,7 @@ refuse() {
   exit 78
 }
 
+is_newer() { [ -n "$(find -L "$1" -newer "$2")" ]; }
 has_database() { [ -s "$1/server/db/state.db" ] || [ -n "$(ls -A "$1/server/db/etcd/member/wal" 2> /dev/null)" ]; }
 
 [ "$(tail -n 1 "$record" 2> /dev/null)" = '}' ] && [ "$(field format)" = 1 ] || exit 0
@@ -29,8 +30,8 @@ has_database() { [ -s "$1/server/db/state.db" ] || [ -n "$(ls -A "$1/server/db/e
 # alone: k3s writes it between service.current.key and egress-selector-config.yaml (GenServerDeps in pkg/daemons/control/deps).
 recorded=$(field dataDirectory)
 (cd "$recorded/server" && [ -e etc/egress-selector-config.yaml ] &&
-  [ cred/passwd -nt cred/ipsec.psk ] && ! [ cred/passwd -ot tls/service.current.key ] &&
-  ! [ cred/passwd -nt etc/egress-selector-config.yaml ] && touch -r cred/ipsec.psk cred/passwd) 2> /dev/null
+  is_newer cred/passwd cred/ipsec.psk && ! is_newer tls/service.current.key cred/passwd &&
+  ! is_newer cred/passwd etc/egress-selector-config.yaml && touch -r cred/ipsec.psk cred/passwd) 2> /dev/null
 
 [ "$(field hadDatabase)" = true ] || exit 0
 
