@@ -20,6 +20,7 @@ import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askInstallation, askServersData } from '../node/queries.ts';
 import { writtenTokens } from '../node/written-token.ts';
+import { bootstrapTokenIn } from '../rules/bootstrap-token.ts';
 import { normalCidrs } from '../rules/cidr.ts';
 import { clusterDnsOf, serviceNetwork } from '../rules/cluster-dns.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
@@ -95,7 +96,7 @@ function whyNotToken(node: K3sNodeView, { config, servers }: Observed): Refuse |
   ];
   const other = given.find((one) => {
     // `k3s token create` creates further tokens for agents, which are in no file.
-    if (node.role === 'agent' && /^[a-z0-9]{6}\.[a-z0-9]{16}$/.test(passwordOf(one.token))) return false;
+    if (node.role === 'agent' && bootstrapTokenIn(one.token)) return false;
     const ca = caHashOf(one.token);
     return !accepted.some(
       (known) =>
