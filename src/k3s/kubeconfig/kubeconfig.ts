@@ -11,6 +11,7 @@ import {
   type HostView,
   type Notice,
   type Plan,
+  refuse,
   refuseWith,
   unchanged,
   unchangedBut,
@@ -36,7 +37,6 @@ import {
   contextTakenMeanwhile,
   kubeconfigExposed,
   kubeconfigInvalid,
-  kubeconfigWithoutCluster,
   noKubeconfigYet,
 } from './error-codes.ts';
 import { serverKubeconfig } from './facts/kubeconfig.ts';
@@ -134,8 +134,10 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
     }
     const entry = entryFromK3s(remote.reveal(), node.settings.clusterContext, url);
     if (entry === undefined) {
-      const server = node.servers.find((name) => observed.remote.get(name) === remote);
-      return refuseWith(kubeconfigWithoutCluster({ host: server ?? host.name }));
+      return refuse(
+        'the kubeconfig of the server contains no cluster with embedded certificates',
+        'Check /etc/rancher/k3s/k3s.yaml on the servers.',
+      );
     }
     const { name, taken, withDefaultName } = chosen;
     const { path, text, currentElsewhere } = chosen.local;
