@@ -73,6 +73,11 @@
     rollout_tolerates_down: true
   steps:
     - import: rotated-node.yml
+    # The API may be down during the plan of an interrupted rotation.
+    - name: Check that the earlier bootstrap token is deleted
+      when: not ansible_check_mode
+      k3s_agent_token:
+        required: true
 
 - name: End of the rotation
   hosts: "{{ lookup('input', 'rotate_on') }}"

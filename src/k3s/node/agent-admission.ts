@@ -1,24 +1,27 @@
+import { type Content, contentOf } from '../../ansible/facts/file.ts';
+import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import type { Secret } from '../../core/secret.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
 import { askEach, askStable, type Queries } from '../../engine/fact.ts';
-import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { change, type HostView, type Plan, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type AgentToken, agentTokens, type TokensByServer, tokenMetadata } from '../facts/agent-tokens.ts';
 import type { Installation } from '../facts/installation.ts';
 import { kubeletCertificatePath, type NodeIdentity } from '../facts/node-identity.ts';
 import type { StartState } from '../facts/start.ts';
 import { type BootstrapToken, ownTokenIn } from '../rules/bootstrap-token.ts';
 import { nodeRejected } from '../rules/log-causes.ts';
-import { kubectl, unitName } from '../rules/paths.ts';
+import { configPath, kubectl, unitName } from '../rules/paths.ts';
 import { answeringServer } from './cluster-nodes.ts';
-import { agentTokenShared } from './error-codes.ts';
+import { agentTokenShared, tokensNotListed } from './error-codes.ts';
 import { tokenFile } from './facts/token-file.ts';
-import { type K3sNodeView, observedNodeName } from './node.ts';
+import { k3sStep } from './k3s-step.ts';
+import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { deleteTokens } from './node-removal.ts';
-import { nodeStep } from './node-step.ts';
 import { isNodeMissing, type ObservedNodes } from './own-node.ts';
 import { askIdentity, askInstallation } from './queries.ts';
 import { stopAction } from './stop-action.ts';
+import { overridingTokens, writtenTokens } from './written-token.ts';
 
 /** Makes the cluster accept the bootstrap token of an agent. The token on the agent counts, so the control node keeps no state. */
 
@@ -26,6 +29,7 @@ export interface AdmissionFacts {
   readonly hostName: NodeIdentity;
   readonly there: Installation;
   readonly fileToken: Secret | undefined;
+  readonly config: Content;
   /** Only for an agent. */
   readonly tokens: TokensByServer;
 }
@@ -35,13 +39,18 @@ export function askAdmission(node: K3sNodeView): Queries<AdmissionFacts> {
     hostName: askIdentity(node),
     there: askStable(askInstallation(node).fact),
     fileToken: askStable(tokenFile(node)),
+    config: askStable(contentOf(configPath)),
     tokens: askEach(node.role === 'agent' ? node.servers : [], agentTokens),
   };
 }
 
 const requestDeadlineMs = 120_000;
 
-export const k3sAgentTokenStep = nodeStep<AdmissionFacts>({
+const args = argumentsOf([], {
+  required: flag('Whether the step fails if no server lists the tokens. Default: false.'),
+});
+
+export const k3sAgentTokenStep = k3sStep<typeof args, AdmissionFacts>({
   name: 'k3s_agent_token',
   module: { isReplaceable: true },
   nodeEffect: 'live',
@@ -50,11 +59,15 @@ export const k3sAgentTokenStep = nodeStep<AdmissionFacts>({
     'The cluster accepts the bootstrap token that fleet has given this agent, and none of its earlier ones.',
   does: 'register the bootstrap token',
   alters: [],
-  look: askAdmission,
-  plan(observed, node, host): Plan<AdmissionFacts> {
+  args,
+  examples: ['- k3s_agent_token:\n'],
+  look: (_args, host) => askAdmission(k3sNode(host)),
+  plan(observed, { required }, host): Plan<AdmissionFacts> {
+    const node = k3sNode(host);
+    if (node.role === 'server') return unchanged('it is a server');
     const listing = listingOf(observed);
     if (listing === undefined)
-      return unchanged(node.role === 'agent' ? 'no server answers' : 'it is a server');
+      return required === true ? refuseWith(tokensNotListed()) : unchanged('no server answers');
     const { actions, tokens, sharedWith } = tokenWork(node, host, observed, listing);
     const [first, ...rest] = actions;
     if (first !== undefined)
@@ -84,7 +97,7 @@ export function admission(
   observed: AdmissionFacts & ObservedNodes,
 ): Admission {
   const [first] = node.role === 'agent' ? node.servers : [];
-  if (first === undefined || heldToken(observed) === undefined)
+  if (first === undefined || heldToken(node, observed) === undefined)
     return { actions: [], isRefused: false, after: {} };
   const server = answeringServer(observed.nodes)?.server ?? first;
   const hasCertificate = observed.hostName.registered !== undefined;
@@ -109,9 +122,13 @@ function listingOf({ tokens }: AdmissionFacts): Listing | undefined {
   return undefined;
 }
 
-/** k3s prefers the file of `token-file` to every other token. */
-function heldToken({ fileToken, there }: AdmissionFacts): BootstrapToken | undefined {
-  return ownTokenIn(fileToken ?? there.env.get('K3S_TOKEN'));
+/** The token with which k3s starts, if fleet has made it. An unused one in the cluster would hide at a removal that the agent has another. */
+function heldToken(
+  node: K3sNodeView,
+  { fileToken, config, there }: AdmissionFacts,
+): BootstrapToken | undefined {
+  const [written] = [...writtenTokens(node, config.text), ...overridingTokens(node, there)];
+  return ownTokenIn(fileToken ?? written?.token ?? there.env.get('K3S_TOKEN'));
 }
 
 interface TokenWork extends Pick<AdmissionFacts, 'tokens'> {
@@ -127,7 +144,7 @@ function tokenWork(
   { server, listed }: Listing,
 ): TokenWork {
   const name = observedNodeName(node, observed.hostName);
-  const held = heldToken(observed);
+  const held = heldToken(node, observed);
   // The agent reports its token and its name. Neither may change the token of another host.
   const isOfOther = (one: AgentToken): boolean => one.host !== host.name && host.fleet.hosts.has(one.host);
   const known = listed.find(({ id }) => id === held?.id);

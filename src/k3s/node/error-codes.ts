@@ -221,6 +221,11 @@ export const agentTokenShared = declareError('AGENT_TOKEN_SHARED', {
   example: { host: 'node3', other: 'node2' },
 });
 
+export const tokensNotListed = refused.variant({
+  message: 'the API did not list the bootstrap tokens, so an earlier one of this agent may still work',
+  fix: 'Try again. If it fails again, `sudo k3s token list` on a server shows the cause.',
+});
+
 export const noTokenYet = refused.variant({
   message: 'no server of the cluster has a token yet',
   fix: 'Install the servers first: run fleet up without --limit, or with the servers in it.',

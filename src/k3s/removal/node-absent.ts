@@ -18,6 +18,7 @@ import { type InUse, isStopped } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { isNodeOf, type NodesByServer, nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
+import { tokensNotListed } from '../node/error-codes.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode, observedNodeName } from '../node/node.ts';
 import { whyNotOwnNode } from '../node/node-owner.ts';
@@ -87,11 +88,13 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
     const answering = nodeListWithVotes(host, observed.nodes, staying);
     if (answering === undefined) return refuseWith(noRemainingServerAnswers({ unreachable: [] }));
     const registered = answering.nodes.find((known) => known.name === name);
+    const tokens = observed.tokens.get(answering.server);
     // Also by its inventory name, because the host may report another Node name than it has joined with.
-    const leftTokens = (observed.tokens.get(answering.server) ?? [])
+    const leftTokens = (tokens ?? [])
       .filter((token) => (token.node === name ? registered === undefined : isOwn && token.host === host.name))
       .map((token) => deleteLeftToken(token, answering.server));
     if (registered === undefined) {
+      if (tokens === undefined && node.role === 'agent') return refuseWith(tokensNotListed());
       const [first, ...rest] = leftTokens;
       return first === undefined
         ? unchanged(`the cluster has no node ${name}`)

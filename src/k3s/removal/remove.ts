@@ -10,6 +10,7 @@ import { type AgentToken, agentTokens } from '../facts/agent-tokens.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
+import { tokensNotListed } from '../node/error-codes.ts';
 import { observedNodeName } from '../node/node.ts';
 import { ownersOf } from '../node/node-owner.ts';
 import { admit } from '../operation/admit.ts';
@@ -86,7 +87,7 @@ export async function removeNodes(
     question: 'Remove them?',
   } as const;
   const outcome = await confirmPlaybook(loaded, playbook, options, context);
-  if (gone.length > 0 && succeeded(outcome)) warn(context, credentialsWarning(gone, observed.tokens));
+  if (gone.length > 0 && succeeded(outcome)) warn(context, credentialsWarning(gone, observed.tokens ?? []));
   return { ...outcome, hosts: [...leaving, ...unreachable].map(({ name }) => name) };
 }
 
@@ -117,7 +118,7 @@ interface Observed {
   /** Servers that stay and whose API answers. */
   readonly staying: readonly string[];
   readonly nodes: readonly K3sNode[];
-  readonly tokens: readonly AgentToken[];
+  readonly tokens: readonly AgentToken[] | undefined;
   /** Set for an unreachable host. */
   readonly errorOf: (host: Host) => FleetError | undefined;
   readonly nodeNameOf: (host: Host) => string | undefined;
@@ -155,7 +156,7 @@ async function observe(
   return {
     staying: staying.map(({ name }) => name),
     nodes,
-    tokens: staying[0]?.tokens ?? [],
+    tokens: staying[0]?.tokens,
     errorOf: (host) => byHost.get(host)?.result.failed,
     nodeNameOf,
     identity,
@@ -211,7 +212,7 @@ function removalOf(named: Named, cluster: Cluster, observed: Observed, isGone: b
   }
   const leaving = named.hosts.filter((host) => observed.errorOf(host) === undefined);
   const unreachable = named.hosts.filter((host) => !leaving.includes(host));
-  const left = tokensWithoutNode(observed.tokens, observed.nodes);
+  const left = tokensWithoutNode(observed.tokens ?? [], observed.nodes);
   const gone = [
     ...named.others.map((word) =>
       left.some(({ node }) => node === word) ? word : unmanagedNode(word, observed.nodes, isGone),
@@ -222,6 +223,8 @@ function removalOf(named: Named, cluster: Cluster, observed: Observed, isGone: b
   ];
   for (const host of unreachable) {
     const name = observed.nodeNameOf(host);
+    if (name === undefined && observed.tokens === undefined && cluster.agents.includes(host))
+      throw new FleetError({ ...tokensNotListed(), host: host.name });
     if (name === undefined) continue;
     const node = observed.nodes.find((one) => one.name === name);
     if (node?.ready === true && !isGone) {

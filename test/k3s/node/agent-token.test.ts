@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { noContent } from '../../../src/ansible/facts/file.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import {
   type AgentToken,
@@ -108,6 +109,7 @@ describe('the tokens in the cluster', () => {
     hostName: { inUse: 'a1', onDisk: 'a1', hasHostnamectl: true, registered: 'a1' },
     there: holding(token),
     fileToken: undefined,
+    config: noContent,
     tokens: new Map([['s1', listed]]),
   });
 
@@ -128,6 +130,7 @@ describe('the tokens in the cluster', () => {
     ['it has the server token again', observe([known], password), [deletes]],
     ['somebody else has made its token', observe([], foreign), []],
     ['it claims the name of another host', observe([known, { ...earlier, host: 'a2' }]), []],
+    ['k3s prefers a token in config.yaml', { ...observe([]), config: { text: `token: ${password}` } }, []],
     ['the API is down', observe(undefined), []],
   ])('if %s', async (_name, observed, actions) => {
     const view = await viewOf('a1');
@@ -135,6 +138,23 @@ describe('the tokens in the cluster', () => {
     expect(actionsIn(plan)).toEqual(actions);
     expect(shownOf(plan)).not.toContain(own.slice(7));
     if (actions.length > 0) expect(settled(k3sAgentTokenStep, observed, view).verdict).toBe('unchanged');
+  });
+
+  it('must be listed before a rotation counts the earlier one as deleted', async () => {
+    expect(
+      decided(k3sAgentTokenStep, observe(undefined), await viewOf('a1'), { required: true }).verdict,
+    ).toBe('refuse');
+  });
+
+  it('must be listed before an agent without a Node counts as removed', async () => {
+    const observed = {
+      hostName: { inUse: 'a1' },
+      service: running,
+      nodes: listing('s1'),
+      tokens: observe(undefined).tokens,
+      barePods: new Map(),
+    };
+    expect(decided(k3sNodeAbsentStep, observed, await viewOf('a1')).verdict).toBe('refuse');
   });
 
   it('stay with their host if its disk is cloned', async () => {

@@ -61,7 +61,7 @@ describe('removing a node', () => {
     hostName: hostName(on),
     service,
     nodes: told(servers, nodes),
-    tokens: new Map(),
+    tokens: new Map(servers.map((server) => [server, []])),
     barePods: new Map(servers.map((server) => [server, [{ node: 'a1', name: 'default/once' }]])),
   });
   const all = [node('s1'), node('s2'), node('s3'), node('a1')];
