@@ -2,7 +2,7 @@ import { setTimeout as after } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { realReleases } from '../fleet/k3s-artifacts.ts';
 import { errorsOf, FleetCli, taskName } from './fleet-cli.ts';
-import { on } from './lab.ts';
+import { on, restartServers } from './lab.ts';
 import { killedRuns, randomOf, seed } from './random-moments.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 
@@ -84,6 +84,7 @@ describe.skipIf(realReleases() !== undefined)(`three servers and an agent (FLEET
       expect(Object.values(await lab.versions())).toEqual([old, old, old, old]);
       expect(await namespaces()).toBe('made-before');
       await lab.cli.plan({ expect: 0 });
+      await restartServers(lab);
     },
   );
 });

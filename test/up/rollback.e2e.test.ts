@@ -3,7 +3,7 @@ import { recordPath } from '../../src/k3s/workloads/facts/rollout-record.ts';
 import { k3sArtifacts, realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { runsVariants } from '../fleet/tiers.ts';
 import { errorsOf } from './fleet-cli.ts';
-import { clusterNodes, type Lab, notedToken, on, startLab } from './lab.ts';
+import { clusterNodes, type Lab, notedToken, on, restartServers, startLab } from './lab.ts';
 import { onTerminal } from './terminal.ts';
 
 const { first: old, minor: next } = testedReleases;
@@ -124,6 +124,7 @@ describe.skipIf(realReleases() !== undefined)('a server on SQLite and an agent, 
       await lab.nodes.writeInventory({ k3s_version: version });
       await rollback(0, '--snapshot', snapshot);
       expect([...(await state()), await notedToken(lab)]).toEqual([next, next, 'made-after', token]);
+      await restartServers(lab);
     },
   );
 });

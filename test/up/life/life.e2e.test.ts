@@ -2,6 +2,7 @@
 
 import { test } from 'vitest';
 import { variants } from '../../fleet/tiers.ts';
+import { restartServers } from '../lab.ts';
 import { randomOf, seedsOr } from '../random-moments.ts';
 import { episodes, etcdEpisodes, save } from './episodes.ts';
 import { Machines } from './machines.ts';
@@ -44,5 +45,6 @@ test.concurrent.for(seedsOr(usualSeeds))(
     }
     await operator.write();
     expect(await operator.run('status')).toMatchObject({ code: 0 });
+    await restartServers(machines.lab);
   },
 );

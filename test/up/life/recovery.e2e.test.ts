@@ -4,7 +4,7 @@ import path from 'node:path';
 import { armor, Decrypter } from 'age-encryption';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { confirmed, serverFolder } from '../follow-advice.ts';
-import { on } from '../lab.ts';
+import { on, restartServers } from '../lab.ts';
 import { randomOf } from '../random-moments.ts';
 import { Machines } from './machines.ts';
 import { Operator } from './operator.ts';
@@ -187,5 +187,6 @@ describe('three servers and an agent', () => {
     const outcome = await fails('start', 'server-2 and server-3 have stale data');
     for (const server of ['server-2', 'server-3']) operator.leftBehind.add(server);
     await operator.recover(outcome);
+    await restartServers(machines.lab);
   });
 });
