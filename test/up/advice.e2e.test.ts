@@ -67,13 +67,14 @@ describe('the advice repairs the only server and its agent', () => {
     const snapshot = await savedSnapshot(lab, 'single');
     await whileStopped(lab, 'server-1', damage('db/etcd/member/snap/db'));
     await follow(lab, await adviceOf(lab, 'etcd data is damaged'), snapshot);
-    await on(lab, 'server-1', `ls ${serverFolder}/db/etcd-old-*/member/snap/db`);
+    await on(lab, 'server-1', `ls ${serverFolder}/db-before-restore-*/etcd/member/snap/db`);
   });
 
   test.runIf(runsVariants)('a removed member without a server to join', async () => {
     const snapshot = await savedSnapshot(lab, 'removed');
     await whileStopped(lab, 'server-1', 'touch db/etcd/tombstone');
-    await follow(lab, await adviceOf(lab, 'tombstone', ['start', '--yes']), snapshot);
+    await follow(lab, await adviceOf(lab, 'no other server has the data', ['start', '--yes']), snapshot);
+    await on(lab, 'server-1', `ls ${serverFolder}/db-before-restore-*/etcd/tombstone`);
   });
 });
 
