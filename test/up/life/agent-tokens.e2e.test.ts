@@ -1,6 +1,7 @@
 /** What an agent holds, and what that is worth once the agent is lost. Also with real releases. */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { nodeNamePath } from '../../../src/k3s/rules/paths.ts';
 import { runsVariants } from '../../fleet/tiers.ts';
 import { serverFolder } from '../follow-advice.ts';
 import { clusterNodes, on, restartServers } from '../lab.ts';
@@ -54,6 +55,19 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
       `timeout 120 sh -c 'until journalctl _SYSTEMD_INVOCATION_ID=$(systemctl show -p InvocationID --value k3s-agent) | grep -q "Node authorization rejected"; do sleep 0.2; done'`,
     );
 
+  async function whileSecretsAreUnreadable(work: () => Promise<void>) {
+    await run(
+      'server-1',
+      `mkdir /root/real && for program in /usr/local/bin/k3s /usr/bin/curl; do
+         mv $program /root/real &&
+         printf '#!/bin/sh\\ncase "$*" in */secrets*) exit 1 ;; esac\\nexec /root/real/\${0##*/} "$@"\\n' > $program &&
+         chmod +x $program
+       done`,
+    );
+    await work();
+    await run('server-1', 'mv /root/real/k3s /usr/local/bin && mv /root/real/curl /usr/bin');
+  }
+
   beforeAll(async () => {
     machines = await Machines.start({ servers: 1, agents: 2 });
     await fleet(['up', '--yes', '--limit', 'server-1,agent-1', '-e', 'agent_bootstrap_token=false']);
@@ -76,6 +90,21 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
     for (const command of ['status', 'check'])
       expect(await fleet([command])).toMatch(/ agent-1 has the server token.*fleet rotate token/);
   });
+
+  test.runIf(runsVariants)(
+    'an agent that reports the name of another does not get that Node removed',
+    async () => {
+      await run(
+        'agent-1',
+        `cp -a /etc/rancher /root/etc && rm /etc/rancher/node/password &&
+       mkdir -p $(dirname ${nodeNamePath}) && echo 'node-name: agent-2' > ${nodeNamePath}`,
+      );
+      expect(await fleet(['remove', 'agent-1', '--yes'], 1)).toContain('NODE_OF_OTHER_HOST');
+      await run('agent-1', 'rm -r /etc/rancher && mv /root/etc /etc/rancher');
+      expect(await ready()).toEqual(['agent-1', 'agent-2', 'server-1']);
+      await expectTokensOf('agent-2');
+    },
+  );
 
   test('up makes a deleted token again, without a restart', async () => {
     const before = await starts();
@@ -143,6 +172,9 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
     async () => {
       await machines.powerOff(['agent-1']);
       await kubectl('delete node agent-1');
+      await whileSecretsAreUnreadable(async () => {
+        expect(await fleet(['remove', 'agent-1', '--yes'], 1)).toContain('did not list the bootstrap tokens');
+      });
       await fleet(['remove', 'agent-1', '--yes']);
       await expectTokensOf();
     },

@@ -217,6 +217,20 @@ describe('three servers and an agent', () => {
     await ends(0, 'recover');
   });
 
+  test('an agent without Node and token comes back with the quorum', async () => {
+    const tokens = () => on(machines.lab, 'server-3', 'k3s token list | sed 1d | cut -c 1-6');
+    const id = await tokens();
+    await on(machines.lab, 'agent-1', 'systemctl stop k3s-agent');
+    await on(machines.lab, 'server-3', `k3s token delete ${id} && k3s kubectl delete node agent-1`);
+    await on(machines.lab, 'agent-1', 'systemctl start --no-block k3s-agent');
+    await machines.changeAddresses(['server-1', 'server-2']);
+    const screen = await ends(0, 'recover');
+    const endpoint = /set api_endpoint: (\S+)/.exec(screen)?.[1];
+    if (endpoint !== undefined) await machines.editInventory({ api_endpoint: endpoint });
+    expect(await tokens()).toBe(id);
+    expect(await clusterNodes(machines.lab.cli)).toMatchObject({ 'agent-1': { ready: true } });
+  });
+
   test('all nodes start after a power cut', startsWithoutFleet);
 });
 
