@@ -24,3 +24,6 @@ export function whyFailed(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return ('code' in error ? reasons[String(error.code)] : undefined) ?? error.message;
 }
+
+/** How programs report ENOSPC, EDQUOT and SQLITE_FULL. */
+export const noSpaceWords = /no space left on device|disk quota exceeded|database or disk is full/i;

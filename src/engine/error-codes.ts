@@ -1,4 +1,5 @@
 import { declareError, runAgain, type TextContext } from '../core/declare-error.ts';
+import { noSpaceWords } from '../core/system-failure.ts';
 import { slowHostAdvice } from '../core/timeout-factor.ts';
 
 export const refused = declareError('REFUSED', {
@@ -33,7 +34,9 @@ export const commandExited = declareError('COMMAND_FAILED', {
   message: ({ what, status, output }: { what: string; status: number; output: string }) =>
     `${what} failed with exit status ${status}${quotedOutput(output)}`,
   fix: ({ output }, context) =>
-    `${fixAndResume(context)}${timeoutWords.test(lastLines(output)) ? ` ${slowHostAdvice}` : ''}`,
+    noSpaceWords.test(lastLines(output))
+      ? `Free up space on the host (see df -h and df -i), then ${runAgain(context)}: it continues where it stopped.`
+      : `${fixAndResume(context)}${timeoutWords.test(lastLines(output)) ? ` ${slowHostAdvice}` : ''}`,
   example: { what: 'restart nginx', status: 1, output: 'Job for nginx.service failed.' },
 });
 

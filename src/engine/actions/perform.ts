@@ -6,6 +6,7 @@ import type { Fact } from '../fact.ts';
 import { type Guard, guardScript } from '../facts/guard.ts';
 import type { Stamp } from '../hosts/action-clock.ts';
 import type { Known } from '../hosts/fact-store.ts';
+import { withShortage } from '../hosts/failed-write.ts';
 import { asHostError } from '../hosts/host-error.ts';
 import { type HostSession, isConnectionLost, sortedByKind } from '../hosts/host-session.ts';
 import { type Fence, type Handover, handoverOf, noFence } from '../locks/fence.ts';
@@ -108,11 +109,17 @@ class BatchExecution {
     await this.#send();
     const stop = this.#stop;
     const ended = stop === undefined ? all : all.slice(0, all.indexOf(stop.of) + (stop.error ? 1 : 0));
+    // An action on another host says nothing about the disks of this one.
+    const isLocal = stop?.of.pending.change.actions.every(
+      (action) => action.kind !== 'run' || isScripted(action),
+    );
+    const error =
+      stop?.error && isLocal ? await withShortage(stop.error, this.performContext.session) : stop?.error;
     return ended.map((one) => ({
       answers: one.answers,
       observed: one.observed,
       endedAt: one.endedAt,
-      error: one === stop?.of ? stop.error : undefined,
+      error: one === stop?.of ? error : undefined,
     }));
   }
 

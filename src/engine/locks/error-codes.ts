@@ -1,5 +1,6 @@
 import { declareError } from '../../core/declare-error.ts';
 import { visible } from '../../core/terminal-text.ts';
+import { exampleShortage, type Shortage, shortageAdvice, shortageText } from '../hosts/file-systems.ts';
 import { lockDirectory } from './lock-files.ts';
 
 const exampleOwner = 'ops@laptop, process 4242 of 3f2a9c1b7d05, run 20260301-120000-a1b2';
@@ -52,7 +53,7 @@ export const lockInDoubt = declareError('LOCK_IN_DOUBT', {
     'The run has not renewed its lock in time. It changes nothing until a server confirms the lock.',
   message: ({ leaders, seconds }: { leaders: readonly string[]; seconds: number }) =>
     `waiting up to ${seconds} s for ${leaders.join(' or ')} to confirm that this run still holds the lock`,
-  fix: 'Check the connection to the servers.',
+  fix: 'Check the connection to the servers, and that their /run is not full.',
   example: { leaders: ['server1', 'server2'], seconds: 120 },
 });
 
@@ -60,7 +61,13 @@ export const lockFailed = declareError('LOCK_FAILED', {
   explanation: 'fleet locks a host before it changes it, and could not create the lock there.',
   message: ({ stderr }: { stderr: string }) => `cannot take the lock ${lockDirectory}: ${visible(stderr)}`,
   fix: 'fleet needs root on the host: check ansible_become and ansible_become_method.',
-  example: { stderr: 'mkdir: Read-only file system' },
+  example: { stderr: 'mkdir: Permission denied' },
+});
+
+export const noSpaceForLock = lockFailed.variant({
+  message: (shortage: Shortage) => `cannot take the lock ${lockDirectory}: ${shortageText(shortage)}`,
+  fix: shortageAdvice,
+  example: exampleShortage('/run', 0),
 });
 
 export const lockLeaseInvalid = declareError('LOCK_LEASE_INVALID', {

@@ -1,8 +1,10 @@
 import { FleetError } from '../../core/errors.ts';
 import type { ShellScript } from '../../core/shell.ts';
 import type { Answer } from '../../ssh/connection.ts';
+import { findShortages } from '../hosts/failed-write.ts';
 import type { HostSession } from '../hosts/host-session.ts';
-import { lockFailed } from './error-codes.ts';
+import { lockFailed, noSpaceForLock } from './error-codes.ts';
+import { runtimeDirectory } from './lock-files.ts';
 import {
   giveBackScript,
   type LeaseTerms,
@@ -49,7 +51,9 @@ export class HostLock {
     if (answer.code === lockExits.notHeld)
       return dead === '' && isDead(owner) ? this.take(validMs, owner) : { kind: 'busy', owner };
     if (answer.code !== 0) {
-      throw new FleetError({ ...lockFailed({ stderr: answer.stderr.trim() }), host: this.session.host });
+      const [shortage] = await findShortages(this.session, [runtimeDirectory]);
+      const problem = shortage ? noSpaceForLock(shortage) : lockFailed({ stderr: answer.stderr.trim() });
+      throw new FleetError({ ...problem, host: this.session.host });
     }
     // Taken under another name of the machine, or just before a connection was lost.
     const isOwn = owner === this.terms.owner;

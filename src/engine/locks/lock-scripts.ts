@@ -55,11 +55,11 @@ if [ "$held" != "$owner" ]; then
       if [ "$(cat "$aside/owner" 2>/dev/null)" = "$held" ]; then rm -rf "$aside"; else mv "$aside" "$lock"; fi
     fi
   fi
-  mkdir "$lock" 2>/dev/null || exit ${lockExits.notHeld}
+  said=$(LC_ALL=C mkdir "$lock" 2>&1) || case $said in *'No space'*|*Read-only*) echo "$said" >&2; exit 1 ;; *) exit ${lockExits.notHeld} ;; esac
   printf '%s\\n' "$owner" > "$lock/owner" || { rm -rf "$lock"; exit 1; }
 fi
 ${readUptime}
-mkdir -p ${runsDirectory} && ${writeBeat(terms, validMs)} && ${writeLease(validMs)} || exit 1
+mkdir -p ${runsDirectory} && ${writeBeat(terms, validMs)} && ${writeLease(validMs)} || { [ "$held" = "$owner" ] || rm -rf "$lock" "$lease.$$"; exit 1; }
 ${listWorkScript(runIdOf(terms.owner))}`;
 }
 

@@ -51,7 +51,7 @@ ${fill}
 
 /**
  * Finds how much of `$part` is there already, removes the parts of other files, and ends before anything is sent if the disk is
- * too full.
+ * too full. `df` leaves out the blocks that are reserved for root.
  */
 function readyPart(upload: Upload, file: LocalFile): ShellScript {
   const folder = upload.path.slice(0, upload.path.lastIndexOf('/') + 1);
@@ -60,6 +60,9 @@ for other in ${stagedPrefix(upload.path)}*.part; do [ "$other" = "$part" ] || rm
 have=$(stat -c %s -- "$part" 2>/dev/null) || have=0
 [ "$have" -le "$want" ] || { rm -f -- "$part"; have=0; }
 free=$(df -Pk ${folder} 2>/dev/null | { read -r _; read -r _ _ _ free _; echo "$free"; })
+if [ -n "$free" ] && [ "$free" -lt $(((want - have) / 1024)) ] && [ "$(id -u)" = 0 ] && unused=$(stat -f -c '%f %S' ${folder}); then
+  free=$((\${unused% *} * \${unused#* } / 1024))
+fi
 if [ -n "$free" ] && [ "$free" -lt $(((want - have) / 1024)) ]; then
   echo "$(((want - have) / 1024)) KiB are needed, $free KiB are free"; exit ${exits.full}
 fi

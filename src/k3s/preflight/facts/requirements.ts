@@ -1,6 +1,7 @@
 import { withSbin } from '../../../ansible/facts/sbin.ts';
 import { type ShellScript, sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
+import { decodeMountPoint } from '../../../engine/hosts/file-systems.ts';
 import { isPath, type Requirement, type RequirementKind } from '../rules/host-requirements.ts';
 
 /**
@@ -61,8 +62,7 @@ done
       new Map(
         [...stdout.matchAll(/^(\d+) (.+)$/gm)].map(([, index, found = '']) => [
           keys[Number(index)] ?? '',
-          // The kernel writes spaces in mount points as octal numbers.
-          found.replace(/\\([0-7]{3})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 8))),
+          decodeMountPoint(found),
         ]),
       ),
   };
