@@ -63,6 +63,8 @@
   steps:
     - name: Clean up after interrupted runs
       leftovers:
+    - name: Record an old data directory
+      k3s_old_data:
     - import: prereq.yml
 
 # Long transfers are finished on all nodes before the first restart, so that no node waits for them with k3s stopped.

@@ -47,6 +47,7 @@ export const variantTests: Readonly<Record<string, string>> = {
   'test/up/api-vip.e2e.test.ts': 'test/k3s/api-vip/facts/api-vip.e2e.test.ts',
   'test/up/config-change.e2e.test.ts': 'test/up/day2.e2e.test.ts',
   'test/up/first-start.e2e.test.ts': 'test/up/advice.e2e.test.ts',
+  'test/up/full-disk.e2e.test.ts': 'test/up/upgrade.e2e.test.ts',
   'test/up/host-requirements.e2e.test.ts': 'test/up/families.e2e.test.ts',
   'test/up/killed-rollback.e2e.test.ts': 'test/up/life/life.e2e.test.ts',
   'test/up/known-charts.e2e.test.ts': 'test/up/charts.e2e.test.ts',

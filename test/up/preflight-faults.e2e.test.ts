@@ -235,7 +235,10 @@ const batches: readonly (readonly [
           on: 'server-2',
           put: 'mount --bind /usr /usr && mount -o remount,ro,bind /usr',
           takeAway: 'umount -l /usr',
-          finds: [['warning server-2 read-only-system', 'its /usr is read-only', 'transactional-update']],
+          finds: [
+            ['warning server-2 read-only-system', 'its /usr is read-only', 'transactional-update'],
+            ['error server-2 disk', 'the file system /usr is read-only', 'remount it'],
+          ],
         },
         {
           on: 'server-3',

@@ -190,7 +190,7 @@ spec:
     expect(others).toEqual([]);
     expect(failed).toMatchObject({ host: 'agent-2', error: { step: 'k3s_stage' } });
     expect(failed?.error.message).toMatch(
-      /not enough disk space for \/usr\/local\/bin\/.*KiB are needed, \d+ KiB are free/,
+      /\/usr\/local has only .* free, and agent-2 needs .* for the k3s binary/,
     );
     expect(await lab.versions()).toEqual({ ...all(first), 'server-1': patch });
     expect(await lab.cordoned()).toEqual([]);

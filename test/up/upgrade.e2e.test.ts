@@ -110,9 +110,8 @@ describe('one server and an agent, root logged in, releases from a server', () =
     });
   });
 
-  test('the disk fills up while the data is saved: the server goes on as it was, and so does the agent', async () => {
+  test('no space for the snapshot: the server goes on as it was, and so does the agent', async () => {
     const before = await Promise.all(lab.nodes.nodes.map((node) => serviceStarts(lab, node)));
-    // A disk that reports free space, but fills up during the write.
     const copies = '/var/lib/rancher/k3s/server/db/snapshots';
     await on(lab, 'server-1', `mkdir ${copies} && mount -t tmpfs -o size=4k tmpfs ${copies}`);
     await lab.write({ k3s_version: next });
@@ -120,13 +119,15 @@ describe('one server and an agent, root logged in, releases from a server', () =
     await on(lab, 'server-1', `umount ${copies} && rmdir ${copies}`);
     const failed = ofKind(up.events, 'host-failed');
     expect(failed.map(({ host, error }) => [host, error.step])).toEqual([['server-1', 'k3s_saved_before']]);
-    expect(failed[0]?.error.message).toMatch(/failed with exit status[\s\S]*\b0 KiB are free in/);
+    expect(failed[0]?.error.message).toMatch(
+      /snapshots is full, with 4.1 kB free, and server-1 needs .* for the snapshot/,
+    );
     expect(await lab.versions()).toEqual({ 'server-1': old, 'agent-1': old });
     expect(await lab.cordoned()).toEqual([]);
     expect(await Promise.all(lab.nodes.nodes.map((node) => serviceStarts(lab, node)))).toEqual(before);
     for (const node of lab.nodes.nodes) {
       expect(await remains(lab, node), node.name).toEqual([]);
-      await on(lab, node, 'rm -r /usr/local/bin/.k3s-staged-by-fleet');
+      await on(lab, node, 'rm -rf /usr/local/bin/.k3s-staged-by-fleet');
     }
   });
 

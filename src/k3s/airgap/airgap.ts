@@ -9,14 +9,15 @@ import { refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { baseName, ignoredImagesIn, manifestsIn } from '../facts/airgap-folder.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { archivesSinceBackup } from '../facts/images.ts';
-import { freeSpace } from '../facts/preflight.ts';
 import { playbookServices } from '../facts/techno-tim-services.ts';
 import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
 import { whyNotManifests } from '../manifests/manifests.ts';
-import { laterReleases } from '../node/coming-releases.ts';
+import { isRelease } from '../node/binary.ts';
+import { laterReleases, replacesData } from '../node/coming-releases.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
+import { askSpace, fileNeeds, releaseNeeds, whyNoSpace } from '../node/space.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { archOf, parseVersion } from '../rules/version.ts';
 import { archiveWarnings, nodeArchives, whyNotArchives } from './archive-checks.ts';
@@ -34,6 +35,7 @@ import {
   type AirgapSituation,
   airgapProblems,
   airgapQueries,
+  bytesForImages,
   completingPull,
   hasOtherVersion,
   imagesFolderOf,
@@ -62,8 +64,7 @@ export const k3sAirgapStep = k3sStep({
       ...(hasLater ? { contents: askControl(archiveContents(airgapDir)) } : {}),
       sinceBackup: ask(archivesSinceBackup(imagesFolderOf(node))),
       charts: ask(fileDigests(chartsFolderOf(host))),
-      freeForImages: ask(freeSpace(imagesFolderOf(node))),
-      freeForBinary: ask(freeSpace('/usr/local/bin')),
+      space: askSpace(node),
       selinux: ask(selinuxPolicy),
       facts: ask(hostFacts),
       needs: askControl(needsOfCluster(node, host)),
@@ -113,8 +114,8 @@ export const k3sAirgapStep = k3sStep({
       installed: observed.installed.version,
       archives: observed.archives,
       imagesFolder: imagesFolderOf(node),
-      freeForImages: observed.freeForImages,
-      freeForBinary: observed.freeForBinary,
+      freeBytesForImages: observed.space.fileSystems.images?.freeBytes,
+      returns: replacesData(host),
       selinux: observed.selinux,
       mayReboot: args.allow_reboot === true,
       os: observed.facts.os,
@@ -162,6 +163,21 @@ export const k3sAirgapStep = k3sStep({
         }),
       );
     }
+    // `k3s_stage` cannot see the images, which k3s imports only when it starts.
+    const imageBytes = bytesForImages(situation);
+    const unpacking = isRelease(observed.installed, observed.wanted)
+      ? []
+      : releaseNeeds(host, observed.wanted);
+    const full =
+      imageBytes === 0
+        ? undefined
+        : whyNoSpace(
+            host.name,
+            observed.space,
+            fileNeeds('images', 'the container images', imageBytes),
+            ...unpacking,
+          );
+    if (full !== undefined) return full;
     for (const release of later) {
       const then = { ...situation, release, installed: observed.wanted };
       const problemsThen = airgapProblems(then);

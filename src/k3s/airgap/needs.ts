@@ -21,7 +21,6 @@ import {
 import { type AirgapInspection, airgapInspection, nothingInspected } from '../facts/airgap-inspection.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type ImageArchives, imageArchives } from '../facts/images.ts';
-import type { FreeSpaceKiB } from '../facts/preflight.ts';
 import type { SelinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { hasPolicyPackage, installerOf } from '../host/selinux-obstacles.ts';
 import type { K3sNodeView } from '../node/node.ts';
@@ -116,8 +115,9 @@ export interface AirgapSituation {
   readonly charts: ReadonlyMap<string, string>;
   /** Where the archives are uploaded. */
   readonly imagesFolder: string;
-  readonly freeForImages: FreeSpaceKiB;
-  readonly freeForBinary: FreeSpaceKiB;
+  readonly freeBytesForImages: number | undefined;
+  /** Whether the node has run this release before, so that containerd may still have its images. */
+  readonly returns: boolean;
   readonly selinux: SelinuxPolicy;
   /** Whether the node may reboot for changes that need it. */
   readonly mayReboot: boolean;
@@ -182,7 +182,7 @@ export function airgapProblems(situation: AirgapSituation): readonly AirgapProbl
       : []),
     ...selinuxProblems(situation),
     ...damaged,
-    ...solvedBy('free-space', spaceProblems(situation, needsBinary ? binary : undefined, images)),
+    ...solvedBy('free-space', spaceProblems(situation)),
   ];
 }
 
@@ -298,34 +298,32 @@ function selinuxProblems(situation: AirgapSituation): readonly AirgapProblem[] {
     : [];
 }
 
-function spaceProblems(
-  situation: AirgapSituation,
-  binary: AirgapFile | undefined,
-  images: readonly ChecksummedFile[],
-): readonly string[] {
-  const { archives, contents, freeForImages, freeForBinary, imagesFolder } = situation;
-  const missing = images.filter((file) => archives.get(baseName(file))?.sha256 !== file.sha256);
-  const packed = missing.reduce((sum, file) => sum + file.sizeBytes, 0);
-  const unpacked = missing.reduce(
-    (sum, file) => sum + (contents.get(file.name)?.unpackedBytes ?? file.sizeBytes),
-    0,
-  );
-  return [
-    ...spaceShortage(
-      imagesFolder,
-      packed + unpacked,
-      freeForImages,
-      'the image archives and the images in them need',
-    ),
-    ...(binary === undefined
-      ? []
-      : spaceShortage('/usr/local/bin', binary.sizeBytes, freeForBinary, 'k3s needs')),
-  ];
+/** For the archives that the node lacks, and the images in them. */
+export function bytesForImages({
+  folder,
+  inspection,
+  arch,
+  release,
+  archives,
+  contents,
+  returns,
+}: AirgapSituation): number {
+  return desiredImages(folder, inspection, arch, release.text)
+    .filter((file) => archives.get(baseName(file))?.sha256 !== file.sha256)
+    .reduce(
+      (sum, { name, sizeBytes }) =>
+        sum + sizeBytes + (returns ? 0 : (contents.get(name)?.unpackedBytes ?? sizeBytes)),
+      0,
+    );
 }
 
-function spaceShortage(folder: string, bytes: number, free: FreeSpaceKiB, what: string): readonly string[] {
-  if (free === undefined || bytes <= free * 1024) return [];
-  return [`${what} ${mebibytes(bytes)} in ${folder}, and ${mebibytes(free * 1024)} are free`];
+function spaceProblems(situation: AirgapSituation): readonly string[] {
+  const { freeBytesForImages: free, imagesFolder } = situation;
+  const bytes = bytesForImages(situation);
+  if (free === undefined || bytes <= free) return [];
+  return [
+    `the image archives and the images in them need ${mebibytes(bytes)} in ${imagesFolder}, and ${mebibytes(free)} are free`,
+  ];
 }
 
 function mebibytes(bytes: number): string {

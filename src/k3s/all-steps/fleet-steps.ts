@@ -77,6 +77,7 @@ export { k3sInstallStep } from '../node/install.ts';
 export { k3sKubeletSwapStep } from '../node/kubelet-swap.ts';
 export { k3sMembershipStep } from '../node/membership.ts';
 export { k3sNodeLabelsStep } from '../node/node-labels.ts';
+export { k3sOldDataStep } from '../node/old-data.ts';
 export { k3sReadyStep } from '../node/ready.ts';
 export { k3sRegistriesStep } from '../node/registries.ts';
 export { k3sRemovedMemberStep } from '../node/removed-member.ts';

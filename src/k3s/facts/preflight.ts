@@ -3,22 +3,6 @@ import { kept } from '../../core/once-per.ts';
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 
-/** `undefined` if `df` prints nothing. */
-export type FreeSpaceKiB = number | undefined;
-
-/** Free space of the file system that holds a directory, or its nearest parent that exists. Source: `df -Pk`. */
-export function freeSpace(folder: string): Fact<FreeSpaceKiB> {
-  return {
-    key: `mount:free ${folder}`,
-    sh: sh`p=${folder}; while [ ! -d "$p" ]; do p=\${p%/*}; [ -n "$p" ] || p=/; done; df -Pk "$p" 2>/dev/null; true`,
-    // /dev/vda1   41152832 5120000  34123456  14% /
-    parse: ({ stdout }) => {
-      const free = /^\S+\s+\d+\s+\d+\s+(\d+)\s+\d+%/m.exec(stdout)?.[1];
-      return free === undefined ? undefined : Number(free);
-    },
-  };
-}
-
 /** A port in use, and the program that uses it if known. */
 export interface Listener {
   readonly protocol: 'tcp' | 'udp';

@@ -21,6 +21,7 @@ import {
   unitName,
 } from '../rules/paths.ts';
 import { imagesRecordPath } from './images.ts';
+import { forEachOldData } from './old-data.ts';
 import { hasOtherKubelet, ownFileFunctions, readRecord } from './own-files.ts';
 
 const keptKinds = ['file', 'link', 'mount', 'storage', 'snapshots', 'token', 'more'] as const;
@@ -136,6 +137,7 @@ configured=$(${configuredDataFolder})
 [ ! "$configured" -ef ${places.dataFolder} ] || configured=
 walk_all() {
   [ -z "$configured" ] || top data_dir "$configured"
+  ${forEachOldData(sh`[ "$old_data" -ef ${places.dataFolder} ] || [ "$old_data" = ${defaultDataFolder} ] || top data_dir "$old_data"`)}
 ${lines(...topPaths(places).map(([kind, path]) => sh`  top ${kind} ${path}`))}
   for link in kubectl crictl ctr; do
     link=${posix.dirname(binaryPath)}/$link
@@ -197,7 +199,7 @@ on_kept() {
   fi
   report "kept $1" "$2"
 }
-after_top() { [ -z "$found" ] || { report path "$1"; [ "$1" != "$configured" ] || report linked "$1"; }; found=; }
+after_top() { [ -z "$found" ] || { report path "$1"; case $1 in "$configured"|"\${old_data-}") [ "$1" -ef ${places.dataFolder} ] || report linked "$1" ;; esac; }; found=; }
 walk_all
 ${lines(
   ...named.map(

@@ -133,6 +133,8 @@ export function whyNotRelease(
 /** How the desired binary gets to the host. */
 interface BinaryTransfer {
   readonly stagedFile: string;
+  /** Unknown before a download. */
+  readonly sizeBytes?: number;
   to(path: string): Action;
 }
 
@@ -183,6 +185,7 @@ function transferFor(host: HostView, observed: ObservedBinary, arch: K3sArch): B
       );
     return {
       stagedFile: stagedFrom(fileSource(file)),
+      sizeBytes: file.sizeBytes,
       to: (path) => ({
         kind: 'upload',
         source: { from: 'file', path: file.path },

@@ -6,13 +6,19 @@ import {
   wordedFor,
 } from '../../core/declare-error.ts';
 import { quote } from '../../core/shell.ts';
-import { nameList } from '../../core/wording.ts';
+import { formatBytes, nameList } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { refused, waitHopeless, waitTimedOut } from '../../engine/error-codes.ts';
+import {
+  exampleShortage,
+  type Shortage,
+  shortageAdvice,
+  shortageText,
+} from '../../engine/hosts/file-systems.ts';
 import { argsQuoteUnclosed } from '../inventory/error-codes.ts';
 import { exampleVersion } from '../rules/example-version.ts';
 import { causeText } from '../rules/log-causes.ts';
-import { configPath } from '../rules/paths.ts';
+import { configPath, defaultDataFolder } from '../rules/paths.ts';
 import { renameAdvice } from './rename-advice.ts';
 import { failureHeading, failureText, type StartFailure, type StartStage } from './start-failure.ts';
 import { type StrandedVolume, volumeText } from './volume-text.ts';
@@ -30,7 +36,14 @@ function withLog(lines: readonly string[], { messages }: LogExcerpt): string {
   return [...lines, ...quoted].join('\n');
 }
 
-function startAdvice({ log: { command } }: { log: LogExcerpt }, context: TextContext): string {
+const keepData = 'Delete nothing in the data directory of k3s by hand, except old snapshots.';
+
+function startAdvice(
+  { log: { command }, failure }: { log: LogExcerpt; failure?: StartFailure },
+  context: TextContext,
+): string {
+  if (failure?.cause?.isOfDisk)
+    return `Make sure that the file systems of the host are writable and have free space (df -h, df -i, dmesg), then ${runAgain(context)}. ${keepData}`;
   const forLog = command === undefined ? '' : ` For the k3s log, run on the host: ${command}.`;
   return `Correct ${context.variable ?? 'the cause'}, then ${runAgain(context)}.${forLog}`;
 }
@@ -232,4 +245,49 @@ export const noTokenYet = refused.variant({
   library: {
     fix: 'Install the servers first: call apply without the option limit of loadCluster, or with the servers in it.',
   },
+});
+
+interface SpaceNeeded {
+  readonly host: string;
+  readonly shortage: Shortage;
+  readonly purposes: readonly string[];
+  readonly bytes: number;
+  readonly inodes: number;
+}
+
+export const noSpace = declareError('NO_SPACE', {
+  explanation:
+    'A file system of a node has too few free bytes or inodes for a change, or is read-only. fleet has not made that change.',
+  message: ({ host, shortage, purposes, bytes, inodes }: SpaceNeeded) => {
+    const needed = { bytes: formatBytes(bytes), inodes: `${inodes} inodes`, 'write access': 'to write' }[
+      shortage.of
+    ];
+    return `${shortageText(shortage)}, and ${host} needs ${needed} there for ${listed(purposes)}`;
+  },
+  fix: ({ shortage }, context) =>
+    `${shortageAdvice(shortage)}${shortage.of === 'write access' ? '' : ` ${keepData}`} Then ${runAgain(context)}.`,
+  example: {
+    host: 'server1',
+    shortage: exampleShortage('/', 136e6),
+    purposes: [`the unpacked k3s ${exampleVersion}`],
+    bytes: 300e6,
+    inodes: 500,
+  },
+});
+
+export const oldDataDirectory = declareError('OLD_DATA_DIRECTORY', {
+  explanation:
+    'An agent got another data directory. Its container images and its keys stay in the old one until you delete them.',
+  message: ({ host, directory }: { host: string; directory: string }) =>
+    `${host} keeps container images and keys in its old data directory ${directory}`,
+  fix: ({ host, directory }) =>
+    `End the containers that may still use it: fleet reboot --limit ${quote(host)}. Then, on the host, save your own files there and run: sudo rm -r ${quote(`${directory}/agent`)}. Keep the rest: it can hold local volumes, and the programs that k3s runs.`,
+  example: { host: 'agent1', directory: defaultDataFolder },
+});
+
+export const dataDirectoryLeft = oldDataDirectory.variant({
+  message: ({ host, directory }: { host: string; directory: string }) =>
+    `${host} gets another data directory: its container images and keys stay in ${directory}`,
+  fix: 'After the change, fleet status says how to delete them.',
+  example: { host: 'agent1', directory: defaultDataFolder },
 });

@@ -7,7 +7,7 @@ import { isWritten, type WrittenFiles, writtenFiles } from '../facts/written-fil
 import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import type { MergedUnit } from '../rules/merged-unit.ts';
-import { configPath, fleetConfigPath } from '../rules/paths.ts';
+import { configPath, defaultDataFolder, fleetConfigPath } from '../rules/paths.ts';
 import { desiredUnit, installedUnit } from './effective-unit.ts';
 import type { K3sNodeView } from './node.ts';
 import { writtenSettings } from './written-settings.ts';
@@ -64,6 +64,10 @@ export function readsOtherConfig(sources: SettingSources): boolean {
   return (
     (sources.env.get('K3S_CONFIG_FILE') || effectiveSetting('config', sources) || configPath) !== configPath
   );
+}
+
+export function dataDirOf(sources: SettingSources): string {
+  return effectiveSetting('data-dir', sources)?.replace(/(.)\/+$/, '$1') ?? defaultDataFolder;
 }
 
 function unitSettings({ args, env }: MergedUnit): Omit<SettingSources, 'configs'> {

@@ -48,11 +48,12 @@ import { askCertificates, askNodes, askServerData, askService } from './queries.
 import { holdsEtcd, nodeWait, withReadyNode } from './readiness.ts';
 import { runsOtherVersion, staleFlagsNotice } from './running-process.ts';
 import { restoreLabels } from './selinux-labels.ts';
+import { askSpace, type ObservedSpace, whyNoRestart } from './space.ts';
 import { startFailure, startProgress, withAdvice } from './start-failure.ts';
 import { failsWithK3s } from './start-fault.ts';
 import { stoppedService, waitUnlessBlocked } from './wait-obstacles.ts';
 
-interface Observed extends ObservedNodes, ConfigFiles, AdmissionFacts {
+interface Observed extends ObservedNodes, ConfigFiles, AdmissionFacts, ObservedSpace {
   readonly binary: InstalledBinary;
   readonly service: InUse;
   readonly data: ServerData;
@@ -91,6 +92,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     ...askNodes(node),
     ...askAdmission(node),
     binary: askStable(installedBinary),
+    space: askSpace(node),
     etcd: askStable(etcdHealth(node.settings.k3sServerLocation)),
     needsGuard: askStable(hasRewrittenPasswords(node.settings.k3sServerLocation)),
     ...askConfigFiles(askStable),
@@ -123,6 +125,8 @@ export const k3sServiceStep = nodeStep<Observed>({
     }
     const actions: Action[] = service.enabled ? [] : [enableAction(unit)];
     const starts = !runs || isOutdated || nodeDeleted;
+    const full = runs && starts ? whyNoRestart(node, observed) : undefined;
+    if (full !== undefined) return full;
     // The members of a full etcd must restart together.
     if (runs && starts && observed.etcd?.fault !== 'full') {
       const answer = nodeListWithVotes(host, observed.nodes, [host.name]);

@@ -5,6 +5,7 @@ import { waitUntil } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { askStable } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { NodeCertificates } from '../facts/certificates.ts';
 import { authorityExpired } from '../facts/error-codes.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
@@ -40,6 +41,7 @@ import {
   withReadyNode,
 } from './readiness.ts';
 import { restartRefusal, startAction, startWait } from './service.ts';
+import { askSpace, type ObservedSpace, whyNoRestart } from './space.ts';
 import { stopAction, stopDeadlineMs } from './stop-action.ts';
 import { killPods } from './uninstall.ts';
 
@@ -53,7 +55,8 @@ const args = argumentsOf(['state'], {
   ),
 });
 
-interface Observed extends ObservedServers, ConfigFiles, AdmissionFacts {
+interface Observed extends ObservedServers, ConfigFiles, AdmissionFacts, ObservedSpace {
+  readonly binary?: InstalledBinary | undefined;
   readonly data: ServerData;
   readonly service: InUse;
   readonly certificates: NodeCertificates;
@@ -75,6 +78,8 @@ export const k3sRunningStep = k3sStep<typeof args, Observed>({
       service: askService(node),
       certificates: askCertificates(node),
       ...askServers(node),
+      space: askSpace(node),
+      binary: askStable(installedBinary),
       data: askStable(askServerData(node).fact),
       ...askAdmission(node),
       ...askConfigFiles(askStable),
@@ -187,7 +192,7 @@ function restarted(observed: Observed, host: HostView, unit: string): Plan<Obser
   const runs = !isStopped(service);
   const name = observedNodeName(node, observed.hostName);
   const nodes = nodesForQuorumCheck(node, certificates, currentNodes(observed, host));
-  const refused = runs ? restartRefusal(node, name, nodes) : undefined;
+  const refused = runs ? (restartRefusal(node, name, nodes) ?? whyNoRestart(node, observed)) : undefined;
   if (refused !== undefined) return refused;
   // No refusal, because the restart may load a new CA from the datastore.
   const path = expiredAuthority(node, certificates);

@@ -47,14 +47,14 @@ const withoutDeletion = [
 
 /**
  * Defines `run_harmless SCRIPT`. Disabled programs are stubbed with symlinks to `true`, because the temporary directory may be
- * noexec.
+ * noexec. It prefers /run, because the disk may be full.
  */
 function nonDeletingRunner({ policy = false, tailscale = false }: Spared): ShellScript {
   const idle = [
     ...(policy ? ['yum', 'dnf', 'zypper', 'rpm-ostree', 'transactional-update'] : []),
     ...(tailscale ? ['tailscale'] : []),
   ];
-  return sh`work=$(mktemp -d) || exit 1
+  return sh`work=$(mktemp -d -p /run 2> /dev/null || mktemp -d) || exit 1
 trap 'rm -rf "$work"' EXIT; trap 'exit 1' HUP INT TERM
 for program in ${idle}; do ln -s /bin/true "$work/$program" || exit 1; done
 run_harmless() { sed -E ${withoutDeletion} "$1" > "$work/script" && PATH=$work:$PATH sh "$work/script"; }`;

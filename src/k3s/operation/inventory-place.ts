@@ -9,7 +9,8 @@ import { SettingValues } from '../../engine/hosts/setting-values.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { positionInValue } from '../inventory/position-in-value.ts';
 import { settingOf } from '../inventory/variables.ts';
-import { rolledBack, startFailed } from '../node/error-codes.ts';
+import { noSpace, rolledBack, startFailed } from '../node/error-codes.ts';
+import { causeOf } from '../rules/log-causes.ts';
 import { binaryPath, configPath, type Role, registriesPath, startupFilesFolder } from '../rules/paths.ts';
 
 /** A variable that caused an error, and the position in its value if the error names a setting. */
@@ -96,6 +97,7 @@ function causeOfStart(error: FleetError, host: Host, role: Role): Cause | undefi
   const start = startFailed.detailsOf(failure)?.failure;
   // If the start after a rollback has timed out, the start before it has the reason.
   const reason = (start ?? startFailed.detailsOf((error.cause ?? {}) as Problem)?.failure)?.logged ?? '';
+  if (noSpace.detailsOf(failure) !== undefined || causeOf(reason)?.isOfDisk) return undefined;
   const logged = longestWord(suspects, host, (word) => isNamedIn(reason, word));
   if (logged !== undefined) return logged;
   const blamed = start?.cause?.setting;

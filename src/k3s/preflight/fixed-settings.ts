@@ -13,6 +13,7 @@ import { tokenFile } from '../node/facts/token-file.ts';
 import {
   askConfigFiles,
   type ConfigFiles,
+  dataDirOf,
   desiredSettings,
   installedSettings,
 } from '../node/host-settings.ts';
@@ -27,7 +28,7 @@ import { effectiveSetting, type SettingSources } from '../rules/effective-settin
 import { canEnableEncryptionLater } from '../rules/encryption-releases.ts';
 import { tokenDiffers } from '../rules/error-codes.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
-import { configFolder, defaultDataFolder } from '../rules/paths.ts';
+import { configFolder } from '../rules/paths.ts';
 import {
   databaseOmitted,
   databaseReplaced,
@@ -186,10 +187,6 @@ function whyNotHostDataDir(node: K3sNodeView, after: SettingSources): Refuse | u
   return refuseWith(
     dataDirSetOnHost({ setting: 'data-dir', directory: configFolder, current: effective, desired }),
   );
-}
-
-function dataDirOf(sources: SettingSources): string {
-  return effectiveSetting('data-dir', sources)?.replace(/(.)\/+$/, '$1') ?? defaultDataFolder;
 }
 
 /** The credentials may change, but not the database of a running server: the others would still use the old one. */

@@ -12,6 +12,7 @@ import type { K3sVersion } from '../rules/version.ts';
 import { allChecks } from './all-checks.ts';
 import { factOf } from './check-query.ts';
 import { checkedHost, excludedNodes } from './checked-host.ts';
+import { diskCheck } from './disk-findings.ts';
 import { overrideBlocksChange, preflightWarnings } from './error-codes.ts';
 import { evidenceOf, type Finding, fixesOf } from './finding.ts';
 import { queriesOf, runChecks } from './run-checks.ts';
@@ -54,7 +55,10 @@ export const k3sPreflightStep = nodeStep<Observed>({
         finding.host === host.name && !isReportedLater(finding) && finding.check !== serverTokenCheck.name,
     );
     const own = all.filter(({ isMended }) => isMended !== true);
-    const errors = own.filter(({ severity }) => severity === 'error');
+    // The steps of a restore check the space that it needs, which is less than a new node should have.
+    const isWaived = (check: string): boolean =>
+      check === diskCheck.name && inputOf(host, 'restore_installs');
+    const errors = own.filter(({ severity, check }) => severity === 'error' && !isWaived(check));
     if (errors.length > 0 && errors.every(({ check }) => check === overrideCheck.name))
       return refuseWith(overrideBlocksChange({ findings: errors }));
     if (errors.length > 0) return refuse(evidenceOf(errors), fixesOf(errors));

@@ -1,6 +1,6 @@
-import { freeSpace } from '../facts/preflight.ts';
 import { isFresh } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
+import { diskChecks } from './disk-findings.ts';
 import { error, warning } from './finding.ts';
 
 const GIB = 1024 * 1024;
@@ -22,30 +22,6 @@ const memoryCheck = defineCheck({
   },
 });
 
-const diskCheck = defineCheck({
-  name: 'disk',
-  seen: 'Less than 1 GiB (an error) or 10 GiB (a warning) are free in the k3s data directory.',
-  why: 'Images and etcd need space, and the kubelet evicts pods when the disk is nearly full.',
-  fix: 'Free some space, or set `k3s_server_location` to a directory on another disk. With SELinux, mount that disk at /var/lib/rancher instead.',
-  onRunningNode: 'warning',
-  queries: { freeKiB: ({ settings }) => freeSpace(settings.k3sServerLocation) },
-  judge(observed) {
-    const { host, facts, freeKiB } = observed;
-    if (freeKiB === undefined || freeKiB >= 10 * GIB) return [];
-    const evidence = `${(freeKiB / GIB).toFixed(1)} GiB are free for k3s' data`;
-    if (freeKiB >= GIB)
-      return [
-        warning(
-          host,
-          evidence,
-          'The kubelet evicts pods when less than a tenth is free: 10 GiB is recommended.',
-        ),
-      ];
-    const fix = `Free up space, or ${!isFresh(observed) ? 'enlarge the file system' : facts.selinux === 'enforcing' ? 'mount another disk at the data directory' : 'set k3s_server_location to a directory on another disk'}: k3s needs at least 1 GiB, and 10 GiB is recommended.`;
-    return [error(host, evidence, fix)];
-  },
-});
-
 const rebootCheck = defineCheck({
   name: 'reboot',
   seen: 'A reboot is pending, or the modules of the running kernel have been removed. A warning.',
@@ -61,4 +37,4 @@ const rebootCheck = defineCheck({
   },
 });
 
-export const resourceChecks = [memoryCheck, diskCheck, rebootCheck];
+export const resourceChecks = [memoryCheck, ...diskChecks, rebootCheck];

@@ -134,9 +134,19 @@ export async function recoverCluster(
   if (editsText(edits) !== '')
     note(context, `After the recovery, the inventory needs these edits:\n${editsText(edits)}`);
   const texts = { summary: 'fleet recover replaces the data of servers', question: questionOf(plan) };
-  const outcome = await confirmByNameAndApply({ ...run, mayBeDown: away }, texts, options, context);
+  let isSaved = true;
+  const emit: OperationContext['emit'] = (event) => {
+    if (event.kind === 'warning' && event.code === 'SNAPSHOT_SKIPPED') isSaved = false;
+    context.emit(event);
+  };
+  const outcome = await confirmByNameAndApply({ ...run, mayBeDown: away }, texts, options, {
+    ...context,
+    emit,
+  });
   if (options.dryRun || !succeeded(outcome)) return { ...outcome, edits };
-  const { keptDatabases, undoSnapshot: snapshot } = await keptState(edited, 'after-recovery', context);
+  const { keptDatabases, undoSnapshot } = await keptState(edited, 'after-recovery', context);
+  // Otherwise the newest one belongs to an earlier recovery.
+  const snapshot = isSaved ? undoSnapshot : undefined;
   const loadBalancer = former.length === 0 ? undefined : nodes.map(loadBalancerOf)[0];
   return {
     ...outcome,

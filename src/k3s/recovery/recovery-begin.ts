@@ -8,6 +8,7 @@ import { inputOf } from '../inventory/operation-inputs.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentities, recordOf, writeRecords } from '../node/record-writes.ts';
+import { askSpace, type ObservedSpace, startNeeds, whyNoSpace } from '../node/space.ts';
 import { stopAction } from '../node/stop-action.ts';
 import {
   type ClusterIdentity,
@@ -26,7 +27,7 @@ import { goneMachineAnswers, noIntactData, noRoomForCopy } from './error-codes.t
 import { type CopyRoom, copyRoom } from './facts/copy-room.ts';
 import { placeOf } from './lost-machines.ts';
 
-interface Observed {
+interface Observed extends ObservedSpace {
   readonly identities: ObservedIdentities;
   readonly generation: string;
   readonly room: CopyRoom | undefined;
@@ -50,6 +51,7 @@ export const k3sRecoveryBeginStep = nodeStep<Observed>({
       identities: askIdentities(node),
       generation: askControl(newGeneration),
       room: ask(copyRoom(node.settings.k3sServerLocation, resets ? stamp : '')),
+      space: askSpace(node),
       apis: askEach(resets ? node.servers : [], k3sNodes),
       reached: askEach(silent.length === 0 ? [] : nodes, tcpReachOf(silent)),
     };
@@ -164,7 +166,7 @@ function whyOutdated(plan: RecoveryPlan, identity: ClusterIdentity, { apis }: Ob
 
 function whyNoCopy(
   { source, gone }: RecoveryPlan,
-  { room }: Observed,
+  { room, space }: Observed,
   dataFolder: string,
 ): Refuse | undefined {
   if (room === undefined)
@@ -175,7 +177,8 @@ function whyNoCopy(
         older: undefined,
       }),
     );
-  return room.freeBytes < room.neededBytes
-    ? refuseWith(noRoomForCopy({ ...room, directory: `${dataFolder}/server` }))
-    : undefined;
+  const freeBytes = space?.fileSystems.database?.freeBytes ?? room.neededBytes;
+  return freeBytes < room.neededBytes
+    ? refuseWith(noRoomForCopy({ ...room, freeBytes, directory: `${dataFolder}/server` }))
+    : whyNoSpace(source, space, startNeeds('server'));
 }

@@ -2,6 +2,7 @@ import { oneLine } from '../../core/wording.ts';
 import type { KnownDanger } from '../../engine/danger.ts';
 import type { RollbackRecord } from '../facts/cluster-record.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
+import { binaryNeeds } from '../node/space.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { passwordOf } from '../rules/membership.ts';
@@ -17,7 +18,7 @@ import {
 } from '../snapshots/restore.ts';
 import { type RestoreTarget, refuseOtherDatastore, targetFor } from '../snapshots/restore-target.ts';
 import { fileForToken, namedToken, tokenFor } from '../snapshots/restore-token.ts';
-import { type ServerState, savingServer } from '../snapshots/server-states.ts';
+import { type ServerState, savingServer, withRoomToSave } from '../snapshots/server-states.ts';
 import { readSnapshot, snapshotBeforeUpgrade } from './choose-snapshot.ts';
 import type { RemainingWork } from './decide.ts';
 import { lossesWithExternalDatabase, lossesWithSnapshot } from './losses.ts';
@@ -150,7 +151,8 @@ async function withSnapshot(
   const snapshots = snapshotsOn(servers);
   const isSaved = snapshots.some(({ name }) => name.startsWith(undoLabel(stamp)));
   // SQLite needs no API, but a stopped server may be halfway through its restore.
-  const saver = savingServer(isSaved ? servers.filter(({ api }) => api === true) : servers);
+  const able = isSaved ? servers.filter(({ api }) => api === true) : servers;
+  const saver = savingServer(withRoomToSave(able, snapshot, binaryNeeds()));
   const facts = {
     ...content,
     savedAt: timeInName(snapshot) ?? snapshots.find(({ name }) => name === snapshot)?.at,

@@ -201,7 +201,7 @@ class ClusterWaveSource implements WaveSource {
   ): boolean {
     if (error === undefined) return false;
     const observed = hosts.get(name);
-    if (observed === undefined) return true;
+    if (observed === undefined || error.code === 'NO_SPACE') return true;
     if (inPlace || observed.installedRole === undefined || failsIn?.k3s?.rollout?.isRefusalForeseen === true)
       return false;
     if (this.cluster.servers.length === 0) return true;

@@ -8,6 +8,7 @@ import { askCertificates, askIdentity, askService } from '../node/queries.ts';
 import { askServers, currentNodes, nodeWait, withReadyNode } from '../node/readiness.ts';
 import { restoreLabels } from '../node/selinux-labels.ts';
 import { restartRefusal, startWait } from '../node/service.ts';
+import { askSpace, whyNoRestart } from '../node/space.ts';
 import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
 
 /**
@@ -27,6 +28,7 @@ export const k3sCertificatesStep = nodeStep({
     service: askService(node),
     certificates: askCertificates(node),
     ...askServers(node),
+    space: askSpace(node),
   }),
   plan(observed, node, host) {
     const unit = unitName(node.role);
@@ -36,7 +38,7 @@ export const k3sCertificatesStep = nodeStep({
       return refuse(`${unit} is ${observed.service.state}`, 'Start the cluster first: fleet start.');
     }
     const nodes = nodesForQuorumCheck(node, observed.certificates, currentNodes(observed, host));
-    const refused = restartRefusal(node, name, nodes);
+    const refused = restartRefusal(node, name, nodes) ?? whyNoRestart(node, observed);
     if (refused !== undefined) return refused;
     return change(
       'new certificates were requested',

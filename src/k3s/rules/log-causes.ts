@@ -1,4 +1,5 @@
 import type { TextContext } from '../../core/declare-error.ts';
+import { noSpaceWords } from '../../core/system-failure.ts';
 import {
   type AdvisedNode,
   damagedEtcdAdvice,
@@ -36,6 +37,8 @@ export interface LogCause {
   readonly stays?: true;
   /** Earlier lines of the log have the details. */
   readonly isInLog?: true;
+  /** No setting and no version is to blame. */
+  readonly isOfDisk?: true;
   readonly etcdFault?: EtcdFault;
 }
 
@@ -46,6 +49,19 @@ export const logCauses: readonly LogCause[] = [
     advice: '`fleet status` names the way out',
     final: false,
     passes: true,
+  },
+  // Before the others, because k3s wraps these in the error of whichever part wrote first.
+  {
+    line: noSpaceWords,
+    cause: 'the disk is full',
+    final: true,
+    isOfDisk: true,
+  },
+  {
+    line: /^(?!.*\/sys\/).*(?:read-only file system|readonly database)/i,
+    cause: 'a file system is read-only',
+    final: true,
+    isOfDisk: true,
   },
   {
     // k3s has checked its token before. A server that starts refuses every request for some seconds: "not authorized".
@@ -300,7 +316,6 @@ export const logCauses: readonly LogCause[] = [
     final: false,
     passes: true,
   },
-  { line: /no space left on device/i, cause: 'the disk is full', final: true },
 ];
 
 export function causeOf(line: string): LogCause | undefined {

@@ -1,15 +1,16 @@
 import { sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
 import { askEach, askStable } from '../../engine/fact.ts';
-import { change, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes, nodeNamed } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { answeringServer, type NodesByServer } from '../node/cluster-nodes.ts';
-import { type K3sNodeView, observedNodeName } from '../node/node.ts';
+import { k3sNode, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askRelease } from '../node/queries.ts';
+import { askSpace, type ObservedSpace, releaseNeeds, whyNoSpace } from '../node/space.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { externalDatastoreNotSaved } from './error-codes.ts';
@@ -17,8 +18,9 @@ import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { saveAction } from './snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
+import { newDatabaseNeeds, savingNeeds, snapshotNeeds } from './space-needs.ts';
 
-interface Observed {
+interface Observed extends ObservedSpace {
   readonly hostName: NodeIdentity;
   readonly wanted: K3sVersion;
   readonly binary: InstalledBinary;
@@ -48,6 +50,7 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
       hostName: askIdentity(node),
       wanted: askRelease(node),
       binary: askStable(installedBinary),
+      space: askSpace(node, snapshotFolderOf(node)),
       servers: askEach(own, serverData(settings.k3sServerLocation)),
       nodes: askEach(own, k3sNodes),
       snapshots: askEach(isServer ? servers : [], snapshotFolder(snapshotFolderOf(node))),
@@ -85,14 +88,14 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
         if (!upgrades) return unchanged('k3s is not upgraded');
         const server = serverWithSnapshot(observed, label);
         return server === undefined
-          ? save(observed, node, name, label)
+          ? save(observed, host, name, label)
           : unchanged(`a snapshot ${label}-… is on ${server}`);
       }
       case 'sqlite': {
         // k3s_membership has already refused conversions that are not possible.
         const migrates = node.servers.length > 1 || k3sSetting(node, 'cluster-init') === 'true';
         if (!upgrades && !migrates) return unchanged('k3s is not upgraded');
-        return save(observed, node, name, upgrades ? label : beforeEtcd);
+        return save(observed, host, name, upgrades ? label : beforeEtcd);
       }
     }
   },
@@ -127,8 +130,17 @@ function serverWithSnapshot({ snapshots, nodes, wanted }: Observed, label: strin
   return isUnderWay === true || newest.at === notYet ? newest.server : undefined;
 }
 
-function save(observed: Observed, node: K3sNodeView, name: string, label: string): Plan<Observed> {
+function save(observed: Observed, host: HostView, name: string, label: string): Plan<Observed> {
+  const node = k3sNode(host);
   const isSqlite = observed.servers.get(node.host)?.datastore === 'sqlite';
+  const next =
+    label === beforeEtcd
+      ? [newDatabaseNeeds('etcd', observed.space?.bytesOf.sqlite ?? 0)]
+      : releaseNeeds(host, observed.wanted);
+  const full =
+    whyNoSpace(host.name, observed.space, savingNeeds(node, isSqlite)) ??
+    whyNoSpace(host.name, observed.space, snapshotNeeds(isSqlite), ...next);
+  if (full !== undefined) return full;
   const action = saveAction(node, isSqlite, name, label, `as ${label}-…`);
   const { folder = snapshotFolderOf(node), files = [] } = observed.snapshots.get(node.host) ?? {};
   const because =

@@ -439,3 +439,11 @@ export const recipientInvalid = flagTimeMalformed.variant({
   message: '--recipient takes an age public key, age1…',
   fix: 'Make one with: age-keygen.',
 });
+
+export const snapshotSkipped = declareError('SNAPSHOT_SKIPPED', {
+  explanation: 'A restore or a recovery goes on without its own snapshot, for which there is no space.',
+  message: ({ when }: { when: string }) =>
+    `no snapshot is saved ${when}, because the disk is too full or read-only; the old databases are kept aside`,
+  fix: 'Free up space on the servers: fleet check names the file systems. Then run fleet snapshot save.',
+  example: { when: 'before the restore' },
+});

@@ -6,19 +6,30 @@ import type { Secret } from '../../core/secret.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action, UploadSource } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
-import { ask, askControl, type ControlFact } from '../../engine/fact.ts';
-import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import { ask, askControl, askEach, type ControlFact } from '../../engine/fact.ts';
+import {
+  change,
+  type HostView,
+  type Plan,
+  type Refuse,
+  refuse,
+  refuseWith,
+  unchanged,
+} from '../../engine/step.ts';
 import { localFile } from '../../engine/transfer/local-file.ts';
 import type { RestoreRecord } from '../facts/cluster-record.ts';
 import type { Installation } from '../facts/installation.ts';
+import type { NodeSpace } from '../facts/space.ts';
 import { writtenRecord } from '../facts/written-files.ts';
 import { admission } from '../history/operation-table.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
+import { replacesData } from '../node/coming-releases.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation } from '../node/queries.ts';
 import { askIdentities, writeRecords } from '../node/record-writes.ts';
 import { makeFolder } from '../node/root-files.ts';
+import { askSpace, fileNeeds, whyNoSpace } from '../node/space.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
 import { withOperation } from '../planner/desired-records.ts';
 import { fleetFolder } from '../rules/paths.ts';
@@ -28,6 +39,7 @@ import { readLocalSnapshot } from './local-snapshot.ts';
 import { goneNodesDeleted } from './restore-end.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
+import { freedByRollback, newDatabaseNeeds } from './space-needs.ts';
 
 /** The plain text of a snapshot on the control node. */
 interface LocalSnapshot {
@@ -83,6 +95,7 @@ const args = argumentsOf(['snapshot', 'stamp'], {
 interface Observed {
   readonly identities: ObservedIdentities;
   readonly generation: string;
+  readonly spaces: ReadonlyMap<string, NodeSpace | undefined>;
   readonly there: Installation;
   readonly snapshots: SnapshotFolder;
   readonly local?: LocalSnapshot | undefined;
@@ -106,6 +119,10 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
       identities: askIdentities(node),
       generation: askControl(newGeneration),
       there: askInstallation(node),
+      spaces: askEach(
+        node.servers.filter((server) => !args.gone?.includes(server)),
+        (server) => askSpace(node.peer(server), snapshotFolderOf(node.peer(server))).fact,
+      ),
       snapshots: ask(snapshotFolder(snapshotFolderOf(node))),
       ...(args.file === undefined
         ? {}
@@ -155,6 +172,18 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
     const isRecorded = observed.identities.get(host.name)?.record?.operation.restore?.stamp === args.stamp;
     if (write === undefined || (continues && isRecorded))
       return unchanged(`the restore of ${args.snapshot} has begun`);
+    // The check prevents an outage. In an open restore the servers may be down already, and some have their new database.
+    const full =
+      open === undefined
+        ? whyNoRoom(
+            observed,
+            host,
+            args.snapshot,
+            observed.local?.sizeBytes ?? found?.sizeBytes ?? 0,
+            !isThere,
+          )
+        : undefined;
+    if (full !== undefined) return full;
     const [first = write, ...rest] = [
       // All users need the programs that k3s unpacks into its data directory.
       ...(args.empty === true
@@ -190,6 +219,27 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
     });
   },
 });
+
+/** Every server that has k3s gets a new database. */
+function whyNoRoom(
+  { spaces }: Observed,
+  host: HostView,
+  snapshot: string,
+  sizeBytes: number,
+  isUploaded: boolean,
+): Refuse | undefined {
+  const kind = isSqliteSnapshot(snapshot) ? 'sqlite' : 'etcd';
+  const needs = [
+    newDatabaseNeeds(kind, sizeBytes),
+    ...(kind === 'etcd' && replacesData(host) ? [freedByRollback] : []),
+  ];
+  const upload = isUploaded ? [fileNeeds('snapshots', 'the snapshot', sizeBytes)] : [];
+  return [...spaces]
+    .filter(([server, space]) => server === host.name || space?.bytesOf.binary !== 0)
+    .flatMap(
+      ([server, space]) => whyNoSpace(server, space, ...(server === host.name ? upload : []), ...needs) ?? [],
+    )[0];
+}
 
 /** The steps that replace the database declare this danger too, because a restore can be resumed. */
 export function laterChangesLost(snapshot: string): KnownDanger {

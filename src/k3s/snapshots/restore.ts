@@ -23,6 +23,7 @@ import {
   objectStoreNotConfigured,
   serversUnreachable,
   snapshotAlreadyRestored,
+  snapshotSkipped,
   snapshotTokenUnknown,
   snapshotUnverified,
 } from './error-codes.ts';
@@ -46,6 +47,7 @@ import {
   type ServerState,
   type ServerStates,
   savingServer,
+  withRoomToSave,
 } from './server-states.ts';
 import { usesObjectStore } from './snapshot-folder.ts';
 
@@ -107,7 +109,10 @@ export async function restoreSnapshot(
   const open = identity.shared.operation.restore;
   // A held server has saved its snapshot before it stopped, and its database may not be the cluster's any more.
   const isHeld = open !== undefined && identity.servers.some(({ record }) => record?.server.isHeld);
-  const saver = savingServer(isHeld ? servers.filter(({ api }) => api === true) : servers);
+  const able = isHeld ? servers.filter(({ api }) => api === true) : servers;
+  const saver = savingServer(withRoomToSave(able, snapshot));
+  if (saver === undefined && savingServer(able) !== undefined)
+    warn(context, snapshotSkipped({ when: 'before the restore' }));
   const inputs: OperationInputs = {
     ...restoreInputs(request, token, tokenFile),
     restore_saver: saver?.host.name,
@@ -142,7 +147,8 @@ export async function restoreSnapshot(
     ...outcome,
     restored: {
       ...kept,
-      undoSnapshot: earlier ?? kept.undoSnapshot,
+      // If this restore has saved none, the newest one belongs to an earlier restore.
+      undoSnapshot: saver === undefined && open === undefined ? undefined : (earlier ?? kept.undoSnapshot),
       skippedHosts,
       tokenFile: tokenFile || undefined,
     },

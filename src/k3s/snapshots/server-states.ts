@@ -9,6 +9,7 @@ import { type ServerData, serverData } from '../facts/server-data.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import { requireServer } from '../inventory/cluster.ts';
 import type { K3sNodeView } from '../node/node.ts';
+import { askSpace, type Needs, type ObservedSpace, whyNoSpace } from '../node/space.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
@@ -21,9 +22,10 @@ import {
   storedSnapshots,
 } from './facts/snapshots.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
+import { newDatabaseNeeds, savingNeeds } from './space-needs.ts';
 
 /** The state of a server, for snapshots and rotations. */
-export interface ServerState {
+export interface ServerState extends ObservedSpace {
   readonly host: Host;
   readonly node: K3sNodeView;
   /** Set if it is unreachable; then the facts are missing. */
@@ -59,6 +61,7 @@ export async function queryServers(loaded: LoadedCluster, context: OperationCont
       api: apiReady,
       snapshots: snapshotFolder(snapshotFolderOf(node)),
       stored: storedSnapshots,
+      space: askSpace(node, snapshotFolderOf(node)).fact,
       oldTokens: oldTokens(folder),
       restore: restoreState(folder),
       identity: serverIdentity(node.settings),
@@ -97,6 +100,25 @@ export function savingServer(servers: readonly ServerState[]): ServerState | und
   return servers.find(
     ({ standing, api, data }) => standing === 'current' && (api === true || data?.datastore === 'sqlite'),
   );
+}
+
+/**
+ * The servers on which a snapshot of the present state leaves room to restore another. k3s copies a restored etcd when it starts.
+ * @param more what the operation needs besides
+ */
+export function withRoomToSave(
+  servers: readonly ServerState[],
+  restored: string,
+  ...more: readonly Needs[]
+): readonly ServerState[] {
+  return servers.filter(({ host, node, data, space, snapshots }) => {
+    const kind = data?.datastore === 'sqlite' ? 'sqlite' : 'etcd';
+    const file = snapshots?.files.find(({ name }) => name === restored);
+    const database = newDatabaseNeeds(kind, 2 * Math.max(file?.sizeBytes ?? 0, space?.bytesOf[kind] ?? 0));
+    return (
+      whyNoSpace(host.name, space, savingNeeds(node, kind === 'sqlite'), database, ...more) === undefined
+    );
+  });
 }
 
 /** The first server of the cluster whose API is ready. @throws FleetError NO_CLUSTER or NO_SERVER_ANSWERS */

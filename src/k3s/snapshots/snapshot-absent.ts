@@ -1,10 +1,11 @@
 import { posix } from 'node:path';
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { k3sStep } from '../node/k3s-step.ts';
-import { k3sNode } from '../node/node.ts';
+import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { ownServerOf } from '../node/own-server.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
 import { snapshotFolder, storedSnapshots } from './facts/snapshots.ts';
@@ -38,14 +39,13 @@ export const k3sSnapshotAbsentStep = k3sStep({
     return change(
       `${args.name} is in ${places.join(' and ')}`,
       [
-        // k3s deletes only while it runs on etcd, because it also deletes from the object store and from its records.
         isSqliteSnapshot(args.name)
           ? { kind: 'remove', path: posix.join(observed.snapshots.folder, args.name) }
           : {
               kind: 'run',
               what: `delete the snapshot ${args.name}`,
               subject: dangerSubject('snapshot', args.name),
-              script: ownServerCommand(ownServerOf(node), 'etcd-snapshot', 'delete', args.name),
+              script: deleteScript(node, args.name, isHere),
             },
       ],
       {
@@ -60,3 +60,17 @@ export const k3sSnapshotAbsentStep = k3sStep({
     );
   },
 });
+
+/**
+ * k3s also deletes from the object store and from its records, but only while it runs on etcd, which a full disk prevents. It drops the
+ * record of a missing file by itself. Source: `reconcileSnapshotData` in pkg/etcd.
+ */
+function deleteScript(node: K3sNodeView, name: string, isOnDisk: boolean): ShellScript {
+  const command = ownServerCommand(ownServerOf(node), 'etcd-snapshot', 'delete', name);
+  if (!isOnDisk) return command;
+  const halfDone = sh`echo 'The file on the server is deleted. Its copy in the object store stays until k3s can delete it.' >&2; exit 1`;
+  return sh`( ${command}
+) && exit
+rm -f -- ${posix.join(snapshotFolderOf(node), name)} || exit
+${commandsUseObjectStore(node) ? halfDone : []}`;
+}

@@ -1,18 +1,20 @@
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import type { Run } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
-import { change, refuse, unchanged } from '../../engine/step.ts';
+import { change, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
 import { askIdentity } from '../node/queries.ts';
 import { askIdentities } from '../node/record-writes.ts';
+import { askSpace, whyNoSpace } from '../node/space.ts';
 import { hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
-import { externalDatastoreHasNoSnapshots } from './error-codes.ts';
+import { externalDatastoreHasNoSnapshots, snapshotSkipped } from './error-codes.ts';
 import { saveEtcd } from './save-etcd.ts';
 import { saveSqlite } from './save-sqlite.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
+import { savingNeeds } from './space-needs.ts';
 
 const args = argumentsOf([], {
   name: text('The start of its name; k3s adds the node and the time. Default: `on-demand`.'),
@@ -51,12 +53,14 @@ export const k3sSnapshotStep = k3sStep({
     hostName: askIdentity(k3sNode(host)),
     data: ask(serverData(k3sNode(host).settings.k3sServerLocation)),
     api: ask(apiReady),
+    space: askSpace(k3sNode(host), snapshotFolderOf(k3sNode(host))),
     identities: askIdentities(k3sNode(host)),
   }),
   plan(observed, args, host) {
     const node = k3sNode(host);
     const isSqlite = observed.data.datastore === 'sqlite';
-    const isStale = hostsThatAre(identifyCluster(observed.identities), 'stale').includes(host.name);
+    const identity = identifyCluster(observed.identities);
+    const isStale = hostsThatAre(identity, 'stale').includes(host.name);
     const obstacle =
       (isStale ? { because: `${host.name} has stale data`, fix: 'See fleet status.' } : undefined) ??
       noSnapshots(observed.data.datastore) ??
@@ -67,6 +71,13 @@ export const k3sSnapshotStep = k3sStep({
       return args.required === false
         ? unchanged(`no snapshot can be taken: ${obstacle.because}`)
         : refuse(obstacle.because, obstacle.fix);
+    }
+    const full = whyNoSpace(host.name, observed.space, savingNeeds(node, isSqlite));
+    if (full !== undefined) {
+      // A recovery is complete without its snapshot.
+      return identity.shared.operation.restore?.recovery === undefined
+        ? full
+        : unchangedBut('there is no space for it', snapshotSkipped({ when: 'after the recovery' }));
     }
     const place = `to ${snapshotFolderOf(node)}${args.name === undefined ? '' : ` as ${args.name}-…`}`;
     return change(

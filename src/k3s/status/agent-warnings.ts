@@ -2,18 +2,24 @@ import { contentOf } from '../../ansible/facts/file.ts';
 import type { Problem } from '../../core/errors.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { installedBinary } from '../facts/binary.ts';
+import { configParts } from '../facts/config-parts.ts';
+import { oldData } from '../facts/old-data.ts';
 import { agentsWithServerToken } from '../node/agent-token.ts';
 import { agentsHaveServerToken } from '../node/error-codes.ts';
 import { tokenFile } from '../node/facts/token-file.ts';
+import { installedSettings } from '../node/host-settings.ts';
 import type { K3sNodeView } from '../node/node.ts';
-import { askInstallation, askServerData } from '../node/queries.ts';
+import { oldDataWarnings } from '../node/old-data.ts';
+import { askInstallation, askServerData, askService } from '../node/queries.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
 import type { ObservedNodes } from '../recovery/observed-nodes.ts';
 import { configPath } from '../rules/paths.ts';
 import { agentNodesMissing } from './error-codes.ts';
 
 export function agentFacts(node: K3sNodeView): readonly Fact<unknown>[] {
-  return node.role === 'agent' ? [askInstallation(node).fact, tokenFile(node), contentOf(configPath)] : [];
+  if (node.role !== 'agent') return [];
+  const settings = [askInstallation(node).fact, contentOf(configPath), configParts];
+  return [...settings, tokenFile(node), askService(node).fact, oldData(node.settings.k3sServerLocation)];
 }
 
 /** @param results with `agentFacts`, `statusFacts` and `recoveryFacts`, by host */
@@ -42,4 +48,20 @@ export function missingNodeWarnings({ agents, nodes }: ObservedNodes): readonly 
     .filter(({ isInstalled, node }) => isInstalled && nodes?.every(({ name }) => name !== node))
     .map(({ host }) => host);
   return hosts.length === 0 ? [] : [agentNodesMissing({ hosts })];
+}
+
+/** @param result with `agentFacts` */
+export function movedDataWarnings(node: K3sNodeView, result: QueryResult | undefined): readonly Problem[] {
+  if (result === undefined) return [];
+  const there = result.of(askInstallation(node).fact);
+  const config = result.of(contentOf(configPath));
+  const parts = result.of(configParts);
+  const installed =
+    there && config && parts && installedSettings(there, { config, parts, written: new Map() });
+  return oldDataWarnings(
+    node,
+    result.of(oldData(node.settings.k3sServerLocation)),
+    installed,
+    result.of(askService(node).fact),
+  );
 }

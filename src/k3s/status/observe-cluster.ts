@@ -20,7 +20,7 @@ import { agentTokenNotSaved } from '../preflight/error-codes.ts';
 import { observedNodes, recoveryFacts } from '../recovery/observed-nodes.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
-import { agentFacts, missingNodeWarnings, serverTokenWarnings } from './agent-warnings.ts';
+import { agentFacts, missingNodeWarnings, movedDataWarnings, serverTokenWarnings } from './agent-warnings.ts';
 import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
 import { type DataAdvice, dataAdvice } from './data-advice.ts';
 import { nodeUnderPressure, selinuxMismatch } from './error-codes.ts';
@@ -168,6 +168,9 @@ export class ClusterObserver {
       ),
       agentWarnings: [
         ...missingNodeWarnings(observed),
+        ...this.#targets.flatMap(({ host }) =>
+          movedDataWarnings(nodeViewOf(this.loaded, host), resultOf.get(host.name)),
+        ),
         ...serverTokenWarnings(
           this.#targets.map(({ host }) => nodeViewOf(this.loaded, host)),
           resultOf,

@@ -4,6 +4,7 @@ import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { binaryQueries, binaryTransfer, isRelease, isStaged, type ObservedBinary } from '../node/binary.ts';
 import { nodeStep } from '../node/node-step.ts';
+import { askSpace, binaryNeeds, type ObservedSpace, releaseNeeds, whyNoSpace } from '../node/space.ts';
 import { stagedFolder } from '../rules/paths.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { beginToUnpack } from './unpack.ts';
@@ -12,7 +13,7 @@ import { beginToUnpack } from './unpack.ts';
  * The transfer is slow and may fail. It is finished on all nodes before the first one changes, so that no node waits
  * for it while its service is stopped.
  */
-export const k3sStageStep = nodeStep<ObservedBinary>({
+export const k3sStageStep = nodeStep<ObservedBinary & ObservedSpace>({
   name: 'k3s_stage',
   nodeEffect: 'live',
   k3s: { report: { partOf: 'wave', errorsFrom: 'version' } },
@@ -20,7 +21,7 @@ export const k3sStageStep = nodeStep<ObservedBinary>({
   summary:
     'The binary of the version in k3s_version is on the host and verified: installed, or next to the installed one, so that k3s_binary only has to rename it.',
   does: 'stage the k3s binary',
-  look: (node) => binaryQueries(node),
+  look: (node) => ({ ...binaryQueries(node), space: askSpace(node) }),
   plan(observed, node, host): Plan<ObservedBinary> {
     const { installed, wanted } = observed;
     const isFirst = installed.version === undefined && installed.broken === undefined;
@@ -29,7 +30,15 @@ export const k3sStageStep = nodeStep<ObservedBinary>({
     const transfer = binaryTransfer(host, observed);
     if ('verdict' in transfer) return transfer;
     const path = transfer.stagedFile;
-    if (isStaged(path, observed)) return unchanged(`${wanted.text} is staged`);
+    const isThere = isStaged(path, observed);
+    const needs = [
+      ...(isThere ? [] : [binaryNeeds(transfer.sizeBytes)]),
+      // A first release may be half unpacked by now.
+      ...(isFirst && isThere ? [] : releaseNeeds(host, wanted)),
+    ];
+    const refusal = whyNoSpace(host.name, observed.space, ...needs);
+    if (refusal !== undefined) return refusal;
+    if (isThere) return unchanged(`${wanted.text} is staged`);
     return change(
       `${wanted.text} is not on the host yet`,
       [

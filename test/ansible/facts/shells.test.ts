@@ -31,14 +31,9 @@ import { sysctlFiles, sysctlSettings } from '../../../src/ansible/facts/sysctl-f
 import { timeService } from '../../../src/ansible/facts/time-service.ts';
 import { sh } from '../../../src/core/shell.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
+import { fileSystems } from '../../../src/engine/hosts/file-systems.ts';
 import { k3sFirewalld, nodeAddresses, ufwFiltersIpv6 } from '../../../src/k3s/facts/firewall.ts';
-import {
-  freeSpace,
-  hostProxy,
-  listeners,
-  otherKubernetes,
-  readOnlySystem,
-} from '../../../src/k3s/facts/preflight.ts';
+import { hostProxy, listeners, otherKubernetes, readOnlySystem } from '../../../src/k3s/facts/preflight.ts';
 import { cgroupBoot } from '../../../src/k3s/host/facts/cgroup-boot.ts';
 import { k3sNftables } from '../../../src/k3s/host/facts/nftables.ts';
 import { nodeRoutes } from '../../../src/k3s/node/facts/node-routes.ts';
@@ -139,7 +134,7 @@ const facts: readonly Fact<unknown>[] = [
   firewalldEntry(undefined, 'port=80/tcp'),
   k3sFirewalld,
   nodeAddresses,
-  freeSpace('/dev/no/where'),
+  fileSystems(['/dev/no/where']),
   ufwFiltersIpv6,
   cgroupBoot,
   appArmor,

@@ -12,6 +12,7 @@ import type { AirgapFile } from '../../../src/k3s/facts/airgap-folder.ts';
 import type { InspectedFile } from '../../../src/k3s/facts/airgap-inspection.ts';
 import type { ImageArchive } from '../../../src/k3s/facts/images.ts';
 import { mustParseVersion, parseVersion } from '../../../src/k3s/rules/version.ts';
+import { withFreeKiB } from '../node/space-fixtures.ts';
 import { actionsIn, decided, nodesOf, phraseOf, scriptsIn, settled } from '../rules/inventory-of.ts';
 
 const release = 'v1.33.4+k3s1';
@@ -223,8 +224,7 @@ describe('the check of an airgap folder before anything is sent', () => {
       archives: given.archives ?? new Map(),
       sinceBackup: new Map(),
       charts: new Map(),
-      freeForImages: given.freeKiB,
-      freeForBinary: given.freeKiB,
+      space: withFreeKiB(given.freeKiB ?? 1e9),
       selinux: given.selinux ?? { mode: 'disabled', installed: [] },
       facts: { os: { ...rocky, ...given.os } },
       needs: { images: [], missingCharts: [], unknown: [], online: [], ...given.needs },
@@ -389,7 +389,7 @@ describe('the check of an airgap folder before anything is sent', () => {
     [
       'does not fit',
       { bytes: 1e9, freeKiB: 500_000 },
-      /images in them need 3815 MiB in \/var\/lib\/rancher\/k3s\/agent\/images, and 488 MiB are free; k3s needs 954 MiB/,
+      /images in them need 3815 MiB in \/var\/lib\/rancher\/k3s\/agent\/images, and 488 MiB are free$/,
     ],
     ['is for no such machine', { machine: 'riscv64' }, /not published for riscv64/],
   ])('that %s is refused, naming file and node', async (_name, given, because) => {

@@ -7,6 +7,7 @@ import { k3sAirgapSelinuxStep } from '../../../src/k3s/airgap/selinux.ts';
 import { selinuxPolicy } from '../../../src/k3s/host/facts/selinux-policy.ts';
 import { k3sSelinuxStep } from '../../../src/k3s/host/selinux.ts';
 import { MovedRoot } from '../node/moved-root.ts';
+import { withFreeKiB } from '../node/space-fixtures.ts';
 import { type Answers, factNamed, findingsFor } from '../preflight/checked-host.ts';
 import { type AnyPlan, decided, nodesOf } from '../rules/inventory-of.ts';
 
@@ -182,7 +183,7 @@ describe('directories that the SELinux policy does not label', () => {
   });
 
   test('are not advised for a full disk', async () => {
-    const all = await findingsFor({ facts: { selinux: 'enforcing' }, answers: { freeKiB: 1000 } });
+    const all = await findingsFor({ facts: { selinux: 'enforcing' }, answers: { space: withFreeKiB(1000) } });
     expect(all.find(({ check }) => check === 'disk')?.fix).toContain('mount another disk');
   });
 });

@@ -23,6 +23,7 @@ import {
   scriptsIn,
   settled,
 } from '../rules/inventory-of.ts';
+import { disk, spaceOn } from './space-fixtures.ts';
 
 const running: InUse = {
   state: 'active',
@@ -215,6 +216,36 @@ describe('a staged binary', () => {
       actions: [{ kind: 'run' }, { kind: 'upload', path: waiting, mode: '0755' }],
     });
     expect(settled(k3sStageStep, needs, view).verdict).toBe('unchanged');
+  });
+
+  const unpacked = (...versions: string[]) => versions.map((version) => ({ version, bytes: 200e6 }));
+  const old = { unpacked: unpacked('v1.33.1+k3s1') };
+  const apart = (binary: ReturnType<typeof disk>) => ({
+    ...old,
+    fileSystems: { binary: { ...binary, device: 'usr', mountPoint: '/usr' } },
+  });
+  it.each<[string, Case, ReturnType<typeof spaceOn>, RegExp | undefined]>([
+    ['too few bytes', {}, spaceOn(disk(136e6), old), /\/ has only 136 MB free, and s1 needs 291 MB/],
+    ['no release to compare with', {}, spaceOn(disk(300e6)), /needs 371 MB/],
+    ['room for each part alone', {}, spaceOn(disk(250e6), old), /the k3s binary, the unpacked k3s v1.33.4/],
+    ['the binary on another disk', {}, spaceOn(disk(250e6), apart(disk(80e6))), undefined],
+    [
+      'that disk read-only',
+      {},
+      spaceOn(disk(9e9), apart(disk(9e9, { isReadOnly: true }))),
+      /\/usr is read-only/,
+    ],
+    ['the binary staged', { staged: 'v1.33.4+k3s1' }, spaceOn(disk(250e6), old), undefined],
+    ['the release unpacked', {}, spaceOn(disk(80e6), { unpacked: unpacked('v1.33.4+k3s1') }), undefined],
+    ['a large etcd', {}, spaceOn(disk(1e9), { ...old, bytesOf: { etcd: 2e9 } }), /needs 2.3 GB/],
+    ['too few inodes', {}, spaceOn(disk(9e9, { freeInodes: 90 })), /only 90 free inodes/],
+    ['a full disk and no upgrade', { version: 'v1.33.4+k3s1' }, spaceOn(disk(0)), undefined],
+  ])('space: %s', async (_, given, space, refusal) => {
+    const { needs, view } = await planned({ version: 'v1.33.1+k3s1', ...given });
+    const plan = decided(k3sStageStep, { ...needs, space }, view);
+    expect(plan.verdict === 'refuse' ? plan.because : undefined).toEqual(
+      refusal && expect.stringMatching(refusal),
+    );
   });
 
   it('is unpacked at once on a new host only', async () => {

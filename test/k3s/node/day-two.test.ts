@@ -33,6 +33,7 @@ import {
   stopped,
   uninitialized,
 } from '../rules/seen-of.ts';
+import { withFreeKiB } from './space-fixtures.ts';
 
 const node = (name: string, more: Partial<K3sNode> = {}): K3sNode =>
   (name.startsWith('s') ? serverNode : agentNode)(name, more);
@@ -314,6 +315,29 @@ describe('stop, start and restart', () => {
     expect(plan.verdict).toBe(verdict);
     if (verdict === 'change')
       expect(actionsIn(plan)).toEqual(['stop k3s', expect.stringMatching(/k3s to stop/)]);
+  });
+
+  it.each([
+    ['restarted', running, 'refuse'],
+    ['restarted', stopped, 'change'],
+    ['stopped', running, 'change'],
+  ])('on a full disk, to be %s: only a running k3s is protected', async (state, service, verdict) => {
+    const observed = {
+      hostName: hostName('a1'),
+      names,
+      certificates,
+      ...onDisk,
+      services: allRun,
+      service,
+      nodes: healthy,
+    };
+    const plan = planned(
+      k3sRunningStep,
+      { ...observed, space: withFreeKiB(0) },
+      { state },
+      await inPlay('a1', ['a1']),
+    );
+    expect(plan.verdict).toBe(verdict);
   });
 
   it('stop ends the pods only if requested', async () => {

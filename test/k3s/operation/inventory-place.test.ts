@@ -112,6 +112,15 @@ it.each<[string, readonly string[], string | undefined]>([
   expect(where && `${where.line}:${where.column}`).toBe(position);
 });
 
+it.each([
+  'extracting data: write /var/lib/rancher/k3s/data/1-tmp/bin/k3s: no space left on device',
+  'creating storage endpoint: database or disk is full',
+  'open /var/lib/rancher/k3s/data/.lock: read-only file system',
+])('does not blame the version for %j', async (reason) => {
+  const { where, fix } = await failure(reason, [binary]);
+  expect([where, fix]).toEqual([undefined, expect.stringMatching(/^Make sure that the file systems/)]);
+});
+
 it('has the reason once, what was rolled back, the variable and the next command', async () => {
   const reason = 'unknown flag: --no-such-flag';
   expect(await failure(reason, [config])).toMatchObject({

@@ -5,6 +5,7 @@ import { preflightPage } from '../../../scripts/reference/preflight-page.ts';
 import { variableInfo } from '../../../src/k3s/inventory/variables.ts';
 import { allChecks, checkNames, explanations } from '../../../src/k3s/preflight/all-checks.ts';
 import { checksIn } from '../../../src/k3s/preflight/define-check.ts';
+import { withFreeKiB } from '../node/space-fixtures.ts';
 import { findingsOf } from './checked-host.ts';
 
 const directory = join(import.meta.dirname, '../../../src/k3s/preflight');
@@ -37,7 +38,7 @@ test('a running node keeps the errors that would break fleet up, and gets warnin
   const answers = {
     service: { state: 'active' },
     missingPrograms: ['sed'],
-    freeKiB: 1,
+    space: withFreeKiB(1),
     moved: { from: '10.0.0.9' },
   };
   const found = await findingsOf(allChecks, [{ name: 's1', facts: { hostname: 'pi_one' }, answers }]);

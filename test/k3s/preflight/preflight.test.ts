@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { type HostFacts, parseHostFacts } from '../../../src/ansible/facts/host.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
-import { freeSpace, hostProxy, otherKubernetes, parseListeners } from '../../../src/k3s/facts/preflight.ts';
+import { hostProxy, otherKubernetes, parseListeners } from '../../../src/k3s/facts/preflight.ts';
 import { allChecks } from '../../../src/k3s/preflight/all-checks.ts';
 import {
   type FreshReach,
@@ -10,6 +10,7 @@ import {
   type Reach,
 } from '../../../src/k3s/preflight/facts/reach.ts';
 import type { SourceReached } from '../../../src/k3s/preflight/facts/sources.ts';
+import { withFreeKiB } from '../node/space-fixtures.ts';
 import { type Answers, factsOf, findingsOf, type TestHost } from './checked-host.ts';
 
 /** The findings for single faults. */
@@ -65,7 +66,7 @@ function host(
     },
     answers: {
       service: stopped,
-      freeKiB: 50 * 1024 * 1024,
+      space: withFreeKiB(50 * 1024 * 1024),
       listeners: [{ protocol: 'tcp', port: 22, program: 'sshd' }],
       others: { found: [], follows: undefined },
       time: { active: ['chronyd'], installed: ['chronyd'], guest: false },
@@ -134,9 +135,9 @@ describe('preflight', () => {
     [
       'too small',
       [
-        host('s1', { freeKiB: 1024 * 1024 }, { memoryTotalKiB: 1_000_000 }),
-        host('a1', { freeKiB: 5 * 1024 * 1024 }, { memoryTotalKiB: 1_000_000 }),
-        host('a2', { freeKiB: undefined }, { memoryTotalKiB: 300_000 }),
+        host('s1', { space: withFreeKiB(1024 * 1024) }, { memoryTotalKiB: 1_000_000 }),
+        host('a1', { space: withFreeKiB(5 * 1024 * 1024) }, { memoryTotalKiB: 1_000_000 }),
+        host('a2', { space: undefined }, { memoryTotalKiB: 300_000 }),
       ],
       [
         'warning s1 memory: it has 1.0 GiB of memory',
@@ -432,7 +433,10 @@ describe('preflight', () => {
     ],
     [
       'what runs is no reason to stop',
-      [host('s1', { service: running, freeKiB: 1024 * 1024 }, { clockS: well.clockS + 60 }), host('s2')],
+      [
+        host('s1', { service: running, space: withFreeKiB(1024 * 1024) }, { clockS: well.clockS + 60 }),
+        host('s2'),
+      ],
       [
         'warning s1 clock: its clock is about 60 s ahead of the others',
         "warning s1 disk: 1.0 GiB are free for k3s' data",
@@ -650,17 +654,6 @@ test.each([
   ['set \nset \nspared 10.0.0.0/8, .corp,\n', { isSet: true, spared: ['10.0.0.0/8', '.corp'] }],
 ])('the proxy of a host: %j', (stdout, desired) => {
   expect(hostProxy.parse({ stdout, stderr: '', code: 0 })).toEqual(desired);
-});
-
-test.each([
-  [
-    'Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/vda1 41152832 5120000 34123456 14% /\n',
-    34123456,
-  ],
-  ['Filesystem 1024-blocks Used Available Capacity Mounted on\nsysfs 0 0 0 - /sys\n', undefined],
-  ['', undefined],
-])('free space', (stdout, desired) => {
-  expect(freeSpace('/var/lib').parse({ stdout, stderr: '', code: 0 })).toBe(desired);
 });
 
 test('what a host without k3s could reach', () => {

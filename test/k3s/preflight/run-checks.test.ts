@@ -1,5 +1,5 @@
 import { expect, expectTypeOf, test } from 'vitest';
-import { freeSpace } from '../../../src/k3s/facts/preflight.ts';
+import { type NodeSpace, nodeSpace } from '../../../src/k3s/facts/space.ts';
 import {
   byHost,
   byRank,
@@ -67,9 +67,9 @@ const querying = (path: string): Check =>
     name: 'space',
     ...texts,
     onRunningNode: 'error',
-    queries: { free: ({ settings }) => freeSpace(`${settings.k3sServerLocation}${path}`) },
+    queries: { free: ({ settings }) => nodeSpace(`${settings.k3sServerLocation}${path}`) },
     judge(host) {
-      expectTypeOf(host.free).toEqualTypeOf<number | undefined>();
+      expectTypeOf(host.free).toEqualTypeOf<NodeSpace | undefined>();
       expectTypeOf(host).not.toHaveProperty('listeners');
       return [warning(host.host, `${host.free} KiB are free`, 'Look.')];
     },

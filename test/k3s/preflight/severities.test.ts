@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { withFreeKiB } from '../node/space-fixtures.ts';
 import { type CheckedHost, findingsFor } from './checked-host.ts';
 
 const proxy = (list: string) => ({
@@ -22,8 +23,8 @@ it.each<[string, string, CheckedHost, string?]>([
   ['proxy', 'a member of etcd', { ...second, vars: proxy('.lan') }, 'error'],
   ['clock', 'seconds', behind(30), 'warning'],
   ['clock', 'minutes', behind(90), 'error'],
-  ['disk', 'a small disk', { answers: { freeKiB: 1_500_000 } }, 'warning'],
-  ['disk', 'a full disk', { answers: { freeKiB: 500_000 } }, 'error'],
+  ['disk', 'a small disk', { answers: { space: withFreeKiB(1_500_000) } }, 'warning'],
+  ['disk', 'a full disk', { answers: { space: withFreeKiB(500_000) } }, 'error'],
   ['mtu', 'IPv4', { facts: tunnel }, 'warning'],
   ['mtu', 'IPv6', { facts: tunnel, vars: dualStack }, 'error'],
   [

@@ -22,9 +22,6 @@ it.each<[string, string[], number | undefined]>([
   const fact = copyRoom(data, '1');
   for (const shell of availableShells()) {
     const room = fact.parse(runIn(shell, fact.sh));
-    expect([room?.neededBytes, Number.isFinite(room?.freeBytes)]).toEqual([
-      neededBytes,
-      neededBytes !== undefined,
-    ]);
+    expect(room?.neededBytes).toBe(neededBytes);
   }
 });

@@ -65,14 +65,16 @@ export async function nodesOf({
 
 export type AnyPlan = Plan<Record<string, unknown>>;
 
-/** What a step without arguments decides. */
+/** What a step without arguments decides. Without an answer for `space`, everything fits. */
 export function decided(
   step: AnyStep,
   observed: Readonly<Record<string, unknown>>,
   host: HostView,
   args: object = {},
 ): AnyPlan {
-  const questions = Object.keys(step.look(args, host)).sort();
+  const questions = Object.keys(step.look(args, host))
+    .filter((name) => name !== 'space' || name in observed)
+    .sort();
   if (questions.join() !== Object.keys(observed).sort().join())
     throw new Error(
       `the step asks ${questions.join()}, the test answers ${Object.keys(observed).sort().join()}`,

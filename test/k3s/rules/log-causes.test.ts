@@ -130,6 +130,7 @@ const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[]
   ['command failed: running with swap on is not supported, please disable swap', /swap is on/, true],
   ['dial tcp 10.0.0.1:2379: connect: no route to host', /does not answer/, false],
   ['write /var/lib/rancher/k3s/agent: no space left on device', /disk is full/, true],
+  ['open /var/lib/rancher/k3s/data/.lock: read-only file system', /is read-only/, true],
 ];
 
 describe('what a log line means', () => {

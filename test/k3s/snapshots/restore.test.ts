@@ -27,6 +27,7 @@ import { k3sRestoreEndStep, k3sRestoreOverStep } from '../../../src/k3s/snapshot
 import { k3sRestoreResetStep } from '../../../src/k3s/snapshots/restore-reset.ts';
 import { k3sRestoreStartedStep } from '../../../src/k3s/snapshots/restore-started.ts';
 import { k3sRestoreStoppedStep } from '../../../src/k3s/snapshots/restore-stopped.ts';
+import { disk, spaceOn } from '../node/space-fixtures.ts';
 import { identitiesOf, recordedServer, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
 import { type AnyPlan, type Nodes, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { running as active, member as running, serverNode, stopped } from '../rules/seen-of.ts';
@@ -365,11 +366,25 @@ describe('the beginning', () => {
       {
         identities,
         generation: 'new',
+        spaces: new Map(),
         there,
         snapshots: { folder: `${data}/server/db/snapshots`, files },
         ...local,
       },
     );
+
+  it.each([
+    ['no room for a write-ahead log', closed, {}, 'NO_SPACE'],
+    ['a spare write-ahead log', closed, { spareLog: 64e6 }, undefined],
+    ['no k3s', closed, { binary: 0 }, undefined],
+    ['no room in an open restore', at('restored'), {}, undefined],
+  ])('another server with %s', async (_, identities, bytesOf, code) => {
+    const spaces = new Map([['s2', spaceOn(disk(10e6), { bytesOf })]]);
+    const plan = await begin(identities, [file], { stamp: '20270101-000000' }, { spaces });
+    expect(plan).toMatchObject(
+      code ? { code, because: expect.stringContaining('s2 needs 64.0 MB') } : { verdict: 'change' },
+    );
+  });
 
   it('sends a file that is missing, or differs at the same size', async () => {
     const sent = async (files: readonly object[], sha256?: string): Promise<boolean> => {
@@ -391,7 +406,7 @@ describe('the beginning', () => {
       await planned(
         k3sRestoreBeginStep,
         { snapshot, stamp, gone },
-        { identities: closed, generation: 'new', there, snapshots },
+        { identities: closed, generation: 'new', spaces: new Map(), there, snapshots },
       ),
       await planned(
         k3sRestoreEndStep,

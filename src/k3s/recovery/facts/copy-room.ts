@@ -6,7 +6,6 @@ import { asideFolder } from '../../facts/restore-state.ts';
 export interface CopyRoom {
   /** For a copy of the etcd data, and a snapshot. */
   readonly neededBytes: number;
-  readonly freeBytes: number;
 }
 
 /** `undefined` without a database and a write-ahead log, from which a reset would make an empty cluster. */
@@ -16,16 +15,10 @@ export function copyRoom(dataFolder: string, stamp: string): Fact<CopyRoom | und
     volatile: true,
     sh: sh`cd ${asideFolder(dataFolder, stamp)}/etcd/member 2> /dev/null || cd ${dataFolder}/server/db/etcd/member 2> /dev/null || exit 0
 [ -s snap/db ] && [ -n "$(ls -A wal)" ] || exit 0
-stat -L -c 'needed %s' wal/* snap/* snap/db
-stat -f -c 'free %f %S' ${dataFolder}/server/.`,
+stat -L -c 'needed %s' wal/* snap/* snap/db`,
     parse: ({ stdout }) => {
       const sizes = linesOf(stdout, 'needed').map(Number);
-      // Includes the blocks that are reserved for root.
-      const [blocks = Number.POSITIVE_INFINITY, blockBytes = 1] =
-        linesOf(stdout, 'free')[0]?.split(' ').map(Number) ?? [];
-      return sizes.length === 0
-        ? undefined
-        : { neededBytes: sizes.reduce((sum, size) => sum + size), freeBytes: blocks * blockBytes };
+      return sizes.length === 0 ? undefined : { neededBytes: sizes.reduce((sum, size) => sum + size) };
     },
   };
 }

@@ -1,0 +1,56 @@
+import type { DeclaredProblem } from '../../core/declare-error.ts';
+import { ask, askStable } from '../../engine/fact.ts';
+import { change, unchanged } from '../../engine/step.ts';
+import type { InUse } from '../facts/in-use.ts';
+import { type OldData, oldData, recordOldData } from '../facts/old-data.ts';
+import type { SettingSources } from '../rules/effective-setting.ts';
+import { dataDirectoryLeft, oldDataDirectory } from './error-codes.ts';
+import { askConfigFiles, dataDirOf, installedSettings } from './host-settings.ts';
+import type { K3sNodeView } from './node.ts';
+import { nodeStep } from './node-step.ts';
+import { askInstallation } from './queries.ts';
+
+/** Comes before the settings change: afterwards nothing on the host names the directory. */
+export const k3sOldDataStep = nodeStep({
+  name: 'k3s_old_data',
+  nodeEffect: 'live',
+  module: { isReplaceable: true },
+  k3s: { prepares: true },
+  onlyFiles: true,
+  summary:
+    'If an agent gets another data directory, the old one is recorded, so that fleet can name it and a reset removes it.',
+  does: 'record the old data directory',
+  look: (node) => ({
+    old: ask(oldData(node.settings.k3sServerLocation)),
+    there: askStable(askInstallation(node).fact),
+    ...askConfigFiles(askStable),
+  }),
+  plan(observed, { host, role, settings }) {
+    const { old, there } = observed;
+    const directory = dataDirOf(installedSettings(there, observed));
+    if (role !== 'agent' || there.args === undefined || directory === settings.k3sServerLocation)
+      return unchanged('the data directory stays');
+    if (old.recorded.includes(directory)) return unchanged(`${directory} is recorded`);
+    return change(
+      `the data directory changes from ${directory} to ${settings.k3sServerLocation}`,
+      [{ kind: 'run', what: `record ${directory}`, danger: 'none', script: recordOldData(directory) }],
+      {
+        warning: dataDirectoryLeft({ host, directory }),
+        after: { old: { ...old, recorded: [...old.recorded, directory] } },
+      },
+    );
+  },
+});
+
+/** None unless k3s runs with the new directory, because the advice deletes the old one. */
+export function oldDataWarnings(
+  { host, role, settings }: K3sNodeView,
+  old: OldData | undefined,
+  installed: SettingSources | undefined,
+  service: InUse | undefined,
+): readonly DeclaredProblem[] {
+  const hasMoved = installed !== undefined && dataDirOf(installed) === settings.k3sServerLocation;
+  if (role !== 'agent' || !hasMoved || service?.state !== 'active' || service.newerThanStart.length > 0)
+    return [];
+  return (old?.left ?? []).map((directory) => oldDataDirectory({ host, directory }));
+}

@@ -1,0 +1,109 @@
+import { askStable, type HostQuery } from '../../engine/fact.ts';
+import { leastSpace, shortageOn } from '../../engine/hosts/file-systems.ts';
+import { type HostView, type Refuse, refuseWith } from '../../engine/step.ts';
+import type { InstalledBinary } from '../facts/binary.ts';
+import { type NodeSpace, nodeSpace, type SpaceUse } from '../facts/space.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
+import type { Role } from '../rules/paths.ts';
+import type { K3sVersion } from '../rules/version.ts';
+import { noSpace } from './error-codes.ts';
+import { type K3sNodeView, k3sNode } from './node.ts';
+
+export interface ObservedSpace {
+  readonly space?: NodeSpace | undefined;
+}
+
+/** @param snapshots only for work with snapshots, because their directory may be on a file server that hangs */
+export function askSpace({ settings }: K3sNodeView, snapshots?: string): HostQuery<NodeSpace> {
+  return askStable(nodeSpace(settings.k3sServerLocation, snapshots));
+}
+
+interface Need {
+  readonly use: SpaceUse;
+  /** A noun: `the snapshot`. */
+  readonly what: string;
+  /** Negative for space that the change frees first. */
+  readonly bytes: number;
+  readonly inodes: number;
+}
+
+/** What one part of a change writes. */
+export type Needs = (space: NodeSpace) => readonly Need[];
+
+/** Refuses unless all parts fit at once. Those on one file system are added up. */
+export function whyNoSpace(
+  host: string,
+  space: NodeSpace | undefined,
+  ...parts: readonly Needs[]
+): Refuse | undefined {
+  if (space === undefined) return undefined;
+  const needs = parts.flatMap((part) => part(space));
+  for (const { use } of needs) {
+    const fileSystem = space.fileSystems[use];
+    const sharing = needs.filter((need) => space.fileSystems[need.use]?.device === fileSystem?.device);
+    const total = (unit: 'bytes' | 'inodes'): number => sharing.reduce((sum, need) => sum + need[unit], 0);
+    const needed = { bytes: total('bytes'), inodes: total('inodes') };
+    const shortage = shortageOn(fileSystem, needed);
+    if (shortage !== undefined)
+      return refuseWith(
+        noSpace({ host, shortage, ...needed, purposes: [...new Set(sharing.map(({ what }) => what))] }),
+      );
+  }
+  return undefined;
+}
+
+export function fileNeeds(use: SpaceUse, what: string, bytes: number): Needs {
+  return () => [{ use, what, bytes, inodes: 2 }];
+}
+
+/** k3s writes its certificates again at every start, and reads a copy of etcd. Source: `NewTemporaryStore` in pkg/etcd/store. */
+export function startNeeds(role: Role): Needs {
+  const what = 'the start of k3s';
+  return ({ bytesOf }) => [
+    { use: 'agent', what, ...leastSpace },
+    { use: 'run', what, ...leastSpace },
+    ...(role === 'server'
+      ? [
+          {
+            use: 'database',
+            what,
+            bytes: Math.max(leastSpace.bytes, bytesOf.etcd - bytesOf.spareLog),
+            inodes: leastSpace.inodes,
+          } as const,
+        ]
+      : []),
+  ];
+}
+
+/** For a node that has no unpacked release to compare with. k3s 1.36 takes up to 290 MB, and has a link for each BusyBox command. */
+const usualPrograms = { bytes: 300e6, inodes: 500 };
+
+/** k3s unpacks each release beside the earlier ones. The next one is assumed to be up to a tenth larger. */
+function unpackNeeds({ text }: K3sVersion): Needs {
+  return ({ unpacked }) => {
+    if (unpacked.some(({ version }) => version === text)) return [];
+    const bytes = Math.ceil(1.1 * Math.max(0, ...unpacked.map((one) => one.bytes))) || usualPrograms.bytes;
+    return [{ use: 'programs', what: `the unpacked k3s ${text}`, ...usualPrograms, bytes }];
+  };
+}
+
+/** @param sizeBytes default: that of the installed binary */
+export function binaryNeeds(sizeBytes?: number): Needs {
+  return (space) => fileNeeds('binary', 'the k3s binary', sizeBytes ?? space.bytesOf.binary)(space);
+}
+
+/** To start another release. A rollback deletes the unpacked releases first, and replaces the database. */
+export function releaseNeeds(host: HostView, release: K3sVersion): readonly Needs[] {
+  return inputOf(host, 'rollback_begun') === undefined
+    ? [unpackNeeds(release), startNeeds(k3sNode(host).role)]
+    : [() => [{ use: 'programs', what: `the unpacked k3s ${release.text}`, bytes: 0, inodes: 0 }]];
+}
+
+/** A k3s that runs on a full disk would not start again. An interrupted upgrade may have left a binary that is not unpacked yet. */
+export function whyNoRestart(
+  { host, role }: K3sNodeView,
+  { space, binary }: ObservedSpace & { readonly binary?: InstalledBinary | undefined },
+): Refuse | undefined {
+  const release = space?.unpacked.some(({ version }) => version !== '') ? binary?.version : undefined;
+  return whyNoSpace(host, space, ...(release === undefined ? [] : [unpackNeeds(release)]), startNeeds(role));
+}

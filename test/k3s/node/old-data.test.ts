@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { oldData } from '../../../src/k3s/facts/old-data.ts';
+import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { oldDataWarnings } from '../../../src/k3s/node/old-data.ts';
+import { here, isIsolated, onHost } from '../../engine/run-here.ts';
+import { nodesOf } from '../rules/inventory-of.ts';
+import { running, stopped } from '../rules/seen-of.ts';
+
+it.runIf(isIsolated)(
+  'reads links of format 1, and never takes the directory in use for an old one',
+  async () => {
+    const where = await here();
+    const fact = oldData('/run/new');
+    const stdout = onHost(
+      where,
+      `mount -t tmpfs none /usr/local && mount -t tmpfs none /var/lib && mkdir -p /usr/local/lib/fleet && cd /run || exit
+mkdir -p new/agent/containerd 'an old/agent/containerd' emptied/storage /var/lib/rancher/k3s/agent/containerd; ln -s new alias
+for name in new 'an old' emptied alias; do ln -s "/run/$name" "/usr/local/lib/fleet/k3s-old-data-1-$name"; done
+${fact.sh.text}`,
+    );
+    expect(fact.parse({ stdout, stderr: '', code: 0 }).left).toEqual(['/var/lib/rancher/k3s', '/run/an old']);
+  },
+);
+
+it.each([
+  ['runs with the new directory', '/srv/new', running, 1],
+  ['was rolled back', '/srv/old', running, 0],
+  ['has not restarted', '/srv/new', { ...running, newerThanStart: ['90-fleet.yaml'] }, 0],
+  ['is stopped', '/srv/new', stopped, 0],
+])('advice to delete the old directory of an agent that %s', async (_, installed, service, count) => {
+  const node = k3sNode((await nodesOf({ agents: ['a1'], vars: { k3s_server_location: '/srv/new' } }))('a1'));
+  const sources = { args: ['--data-dir', installed], env: new Map(), configs: [] };
+  expect(oldDataWarnings(node, { recorded: [], left: ['/srv/old'] }, sources, service)).toHaveLength(count);
+});
