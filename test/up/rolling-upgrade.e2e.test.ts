@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StampedEvent } from '../../src/engine/event.ts';
 import { channelOf, k3sArtifacts, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { type ReleaseServer, startReleaseServer } from '../fleet/release-server.ts';
+import { runsVariants } from '../fleet/tiers.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import { clusterNodes, doorBefore, kubectl, on, remains, serviceStarts } from './lab.ts';
 import { ObjectWriter } from './object-writer.ts';
@@ -115,8 +116,10 @@ echo 'level=fatal msg="this build cannot start"' >&2; exit 1
     await lab.cli.plan({ expect: 0 });
   });
 
-  test('a disruption budget that blocks the drain: the pod and the budget are named, and the node takes pods again', async () => {
-    await apply(`apiVersion: apps/v1
+  test.runIf(runsVariants)(
+    'a disruption budget that blocks the drain: the pod and the budget are named, and the node takes pods again',
+    async () => {
+      await apply(`apiVersion: apps/v1
 kind: Deployment
 metadata: {name: web, namespace: default}
 spec:
@@ -135,46 +138,50 @@ spec:
   minAvailable: 1
   selector: {matchLabels: {app: web}}
 `);
-    const isThere = 'k3s kubectl wait pod -l app=web --for=condition=Ready --timeout=5s';
-    await on(lab, 'server-1', `timeout 120 sh -c 'until ${isThere} > /dev/null 2>&1; do sleep 0.2; done'`);
-    await write({ k3s_version: second, drain_timeout: 5 });
-    const up = await lab.cli.up({ expect: 1 });
-    const [failed] = failures(up);
-    expect(failed?.host).toBe('server-1');
-    expect(failed?.error.message).toMatch(
-      /PodDisruptionBudget default\/keep-web .* blocks the eviction of web-\S+ on server-1/,
-    );
-    expect(failed?.error.message).toMatch(/server-1 was uncordoned/);
-    expect(await lab.cordoned()).toEqual([]);
-    expect(await lab.versions()).toEqual(all(first));
-    await kubectl(lab.cli, 'delete', 'poddisruptionbudget/keep-web', 'deployment/web');
-  });
+      const isThere = 'k3s kubectl wait pod -l app=web --for=condition=Ready --timeout=5s';
+      await on(lab, 'server-1', `timeout 120 sh -c 'until ${isThere} > /dev/null 2>&1; do sleep 0.2; done'`);
+      await write({ k3s_version: second, drain_timeout: 5 });
+      const up = await lab.cli.up({ expect: 1 });
+      const [failed] = failures(up);
+      expect(failed?.host).toBe('server-1');
+      expect(failed?.error.message).toMatch(
+        /PodDisruptionBudget default\/keep-web .* blocks the eviction of web-\S+ on server-1/,
+      );
+      expect(failed?.error.message).toMatch(/server-1 was uncordoned/);
+      expect(await lab.cordoned()).toEqual([]);
+      expect(await lab.versions()).toEqual(all(first));
+      await kubectl(lab.cli, 'delete', 'poddisruptionbudget/keep-web', 'deployment/web');
+    },
+  );
 
-  test('killed between cordon and uncordon: the next up removes this cordon, but not one of the user', async () => {
-    await kubectl(lab.cli, 'cordon', 'agent-2');
-    await write({ k3s_version: patch, drain: 'all' });
-    const door = await doorBefore(lab, 'server-1', 'k3s');
-    const running = lab.cli.start(['up', '--yes', '--output', 'json', '--limit', 'server-1']);
-    await running.until(isRestarting('server-1'));
-    running.kill('SIGKILL');
-    await running.ended;
-    // The API of server-1 is down, and the other servers may have to elect a leader first.
-    await on(
-      lab,
-      'server-2',
-      `timeout 60 sh -c 'until k3s kubectl get nodes > /dev/null 2>&1; do sleep 0.2; done'`,
-    );
-    expect(
-      await on(lab, 'server-2', "k3s kubectl get node server-1 -o jsonpath='{.spec.unschedulable}'"),
-    ).toBe('true');
-    await door.open();
-    await lab.cli.up({ args: ['--limit', 'server-1'] });
-    expect(await lab.cordoned()).toEqual(['agent-2']);
-    expect(await lab.versions()).toEqual({ ...all(first), 'server-1': patch });
-    await kubectl(lab.cli, 'uncordon', 'agent-2');
-  });
+  test.runIf(runsVariants)(
+    'killed between cordon and uncordon: the next up removes this cordon, but not one of the user',
+    async () => {
+      await kubectl(lab.cli, 'cordon', 'agent-2');
+      await write({ k3s_version: patch, drain: 'all' });
+      const door = await doorBefore(lab, 'server-1', 'k3s');
+      const running = lab.cli.start(['up', '--yes', '--output', 'json', '--limit', 'server-1']);
+      await running.until(isRestarting('server-1'));
+      running.kill('SIGKILL');
+      await running.ended;
+      // The API of server-1 is down, and the other servers may have to elect a leader first.
+      await on(
+        lab,
+        'server-2',
+        `timeout 60 sh -c 'until k3s kubectl get nodes > /dev/null 2>&1; do sleep 0.2; done'`,
+      );
+      expect(
+        await on(lab, 'server-2', "k3s kubectl get node server-1 -o jsonpath='{.spec.unschedulable}'"),
+      ).toBe('true');
+      await door.open();
+      await lab.cli.up({ args: ['--limit', 'server-1'] });
+      expect(await lab.cordoned()).toEqual(['agent-2']);
+      expect(await lab.versions()).toEqual({ ...all(first), 'server-1': patch });
+      await kubectl(lab.cli, 'uncordon', 'agent-2');
+    },
+  );
 
-  test('a full disk on one node: the node is named, and no node is changed', async () => {
+  test.runIf(runsVariants)('a full disk on one node: the node is named, and no node is changed', async () => {
     const before = await Promise.all(lab.nodes.nodes.map((node) => serviceStarts(lab, node)));
     // Moves /usr/local to a small file system without room for another release.
     await on(

@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { runsVariants } from '../fleet/tiers.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import { clusterNodes, type Lab, on, serviceStarts, startLab } from './lab.ts';
 import { ReadyzWatch } from './readyz-watch.ts';
@@ -116,12 +117,15 @@ test('back to three servers: one is removed, one becomes an agent again; the clu
   for (const server of ['server-1', 'server-2', 'server-3']) expect(await caOf(server), server).toBe(ca);
 });
 
-test('from three servers to one: one is removed by command, one by the inventory; the last keeps the data and the agents', async () => {
-  await lab.cli.run(['remove', 'server-3', '--yes'], { expect: 0 });
-  await inventory(['server-1'], ['agent-1', 'agent-2']);
-  const pruned = await lab.cli.up({ args: ['--prune'] });
-  expect(wavesOf(pruned)).toEqual([]);
-  expect(await members()).toEqual({ voters: ['server-1'], agents: ['agent-1', 'agent-2'] });
-  await lab.cli.plan({ expect: 0 });
-  expect(await caOf('server-1')).toBe(ca);
-});
+test.runIf(runsVariants)(
+  'from three servers to one: one is removed by command, one by the inventory; the last keeps the data and the agents',
+  async () => {
+    await lab.cli.run(['remove', 'server-3', '--yes'], { expect: 0 });
+    await inventory(['server-1'], ['agent-1', 'agent-2']);
+    const pruned = await lab.cli.up({ args: ['--prune'] });
+    expect(wavesOf(pruned)).toEqual([]);
+    expect(await members()).toEqual({ voters: ['server-1'], agents: ['agent-1', 'agent-2'] });
+    await lab.cli.plan({ expect: 0 });
+    expect(await caOf('server-1')).toBe(ca);
+  },
+);
