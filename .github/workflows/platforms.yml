@@ -52,9 +52,13 @@ jobs:
 
       - name: A virtual machine
         if: runner.os == 'macOS'
+        env:
+          GH_TOKEN: ${{ github.token }}
         run: |
-          brew install lima
-          limactl start --plain --name node template://debian-12
+          # Homebrew builds no more bottles for Intel: https://docs.brew.sh/Support-Tiers
+          gh release download v2.2.0 --repo lima-vm/lima --pattern lima-2.2.0-Darwin-x86_64.tar.gz --dir "$RUNNER_TEMP/lima"
+          tar -C "$RUNNER_TEMP/lima" -xzf "$RUNNER_TEMP"/lima/*.tar.gz
+          "$RUNNER_TEMP/lima/bin/limactl" start --tty=false --plain --name node template:debian-12
           echo "Include ~/.lima/node/ssh.config" >> ~/.ssh/config
           echo "NODE=lima-node" >> "$GITHUB_ENV"
 

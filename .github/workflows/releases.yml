@@ -9,11 +9,19 @@ jobs:
   # The newest patch of each supported minor version, and `latest`, in containers and on the virtual node.
   real:
     runs-on: ubuntu-latest
+    # As in ci.yml. The disk of the virtual node is built as root, with the mirror and the archive keys of this Debian.
+    container:
+      image: node:24-bookworm
+      options: --privileged --volume /var/lib/fleet-test-docker
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with: { node-version: 24 }
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+          generate-run-shell: false
       - run: sh scripts/prepare.sh
       - run: |
           oldest=$(npx tsx -e "import { supportedReleases } from './src/k3s/rules/supported-releases.ts'; console.log(supportedReleases.oldest)")
@@ -32,8 +40,7 @@ jobs:
           END
           npm run --silent fleet -- airgap pull -i "$RUNNER_TEMP/services.yml" --arch amd64 \
             --images traefik/whoami:v1.11,rancher/k3s:v1.36.3-k3s1 --out "$RUNNER_TEMP/k3s"
-      # Root builds the disk of the virtual node, and installs QEMU.
-      - run: sudo env "CI=$CI" "PATH=$PATH" "FLEET_TEST_K3S_DIR=$RUNNER_TEMP/k3s" npm run test:real
+      - run: FLEET_TEST_K3S_DIR="$RUNNER_TEMP/k3s" npm run test:real
 
   # A machine with a kernel of its own, as a user would do it: the package installed from a clone, SSH, `latest`.
   machine:
