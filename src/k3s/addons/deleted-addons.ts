@@ -11,6 +11,7 @@ export interface RunningAddons {
 
 const consequences: ReadonlyMap<string, string> = new Map([
   ['coredns', 'pods lose its DNS service'],
+  ['gateway-api-crd', 'the Gateway API CRDs stay, but k3s no longer upgrades them'],
   ['local-storage', 'the StorageClass local-path provisions no more volumes'],
   ['metrics-server', 'kubectl top and autoscalers lose its metrics'],
   ['runtimes', 'pods with its RuntimeClasses can no longer be created'],

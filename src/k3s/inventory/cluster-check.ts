@@ -171,7 +171,8 @@ function checkAgreement(
 /** Checks only the names: removing or stopping a cluster needs none of the files. */
 function checkManifestNames({ host, config, args }: WrittenNode, findings: SharedFindings): void {
   const names = listEntries(host, 'extra_manifests').map(({ text }) => basename(text));
-  const problems = manifestProblems(names, disabledComponents(config, args));
+  const version = ifReadable(() => settingOf(host, 'k3s_version'));
+  const problems = manifestProblems(names, disabledComponents(config, args), version);
   const errors = listErrors(host, 'extra_manifests', (_path, index) => {
     const problem = problems[index];
     return (

@@ -10,8 +10,7 @@ import { settingProblems } from '../rules/check-settings.ts';
 import { unescapedFromUnit } from '../rules/command-line.ts';
 import type { Role } from '../rules/paths.ts';
 import { type SettingProblem, settingDetails } from '../rules/setting-problem.ts';
-import { supportedReleases } from '../rules/supported-releases.ts';
-import { isChannel, type K3sVersion, mustParseVersion, parseVersion } from '../rules/version.ts';
+import { assumedRelease } from '../rules/supported-releases.ts';
 import { entryPosition } from './entry-position.ts';
 import { firstErrors } from './entry-problems.ts';
 import { settingInVariableInvalid } from './error-codes.ts';
@@ -24,7 +23,7 @@ import { settingOf } from './variables.ts';
 /** Reports what k3s would refuse, ignore or misread in the settings of a node, with the source position. */
 export function checkK3sSettings(host: Host, role: Role, findings: SharedFindings): void {
   findings.reportAll('error', startupFileErrors(host, role));
-  const release = releaseOf(ifReadable(() => settingOf(host, 'k3s_version')) ?? '');
+  const release = assumedRelease(ifReadable(() => settingOf(host, 'k3s_version')) ?? '');
   const args = ifReadable(() => new SettingValues(host).args(`extra_${role}_args`)) ?? '';
   const words = splitLine(args, 'sh')?.words ?? [];
   const config = ifReadable(() => settingOf(host, `${role}_config_yaml`));
@@ -90,22 +89,4 @@ function keysOf({ name, entry, at }: SettingProblem, written: unknown, offset: n
       return end > offset;
     }),
   ];
-}
-
-/** The version to validate against: `k3s_version`, or the newest that a channel or minor version can resolve to. */
-function releaseOf(text: string): {
-  readonly version: K3sVersion;
-  readonly name: string;
-  readonly isExact: boolean;
-  readonly hasMinor: boolean;
-} {
-  const version = parseVersion(text);
-  if (version !== undefined) return { version, name: version.text, isExact: true, hasMinor: true };
-  const name = (isChannel(text) ? /^v\d+\.\d+/.exec(text)?.[0] : undefined) ?? supportedReleases.newest;
-  return {
-    version: mustParseVersion(`${name}.99+k3s1`),
-    name,
-    isExact: false,
-    hasMinor: text.startsWith(name),
-  };
 }

@@ -162,7 +162,11 @@ function manifestsPhrase(verb: string, names: readonly string[]): readonly strin
 
 /** Refuses manifests that would break components of k3s or each other. */
 export function whyNotManifests(node: K3sNodeView, fileNames: readonly string[]): Refuse | undefined {
-  const problem = manifestProblem(fileNames, disabledComponents(node.config, node.extraArgs));
+  const problem = manifestProblem(
+    fileNames,
+    disabledComponents(node.config, node.extraArgs),
+    node.settings.k3sVersion,
+  );
   return problem && refuseWith(problem);
 }
 
@@ -205,7 +209,7 @@ function oldFiles(
     else warning ??= unmanagedManifestConflicts({ host: host.name, folder, name, reason: refused.because });
   }
   const isContested = (name: string): boolean =>
-    addons.has(addonOf(name)) || isAddonOfK3s(addonOf(name), disabled);
+    addons.has(addonOf(name)) || isAddonOfK3s(addonOf(name), disabled, node.settings.k3sVersion);
   return {
     removed,
     setAside,

@@ -174,7 +174,8 @@ function removedFiles({ local, airgap, removed }: Observed, node: K3sNodeView): 
   const files = [...removed.values()].flatMap((remains) => remains?.files ?? []);
   for (const { name, state } of files) if (state === 'edited') inUse.add(addonOf(name));
   const names = [...new Set(files.map(({ name }) => name))];
-  const isUsed = (name: string): boolean => inUse.has(addonOf(name)) || isAddonOfK3s(addonOf(name), disabled);
+  const isUsed = (name: string): boolean =>
+    inUse.has(addonOf(name)) || isAddonOfK3s(addonOf(name), disabled, node.settings.k3sVersion);
   return {
     files: names.filter((name) => !isChangedAddon(name) && !isUsed(name)),
     changed: names.filter((name) => isChangedAddon(name) && isUsed(name)).map(addonOf),

@@ -9,13 +9,22 @@ import {
   manifestReplacesAddon,
   manifestsShareAddon,
 } from './error-codes.ts';
+import { assumedRelease } from './supported-releases.ts';
+import { isBeforeMinor, type K3sVersion } from './version.ts';
+
+export const gatewayAddon = 'gateway-api-crd';
+
+/** @see https://github.com/k3s-io/k3s/pull/14565 */
+export function hasGatewayAddon(version: K3sVersion): boolean {
+  return !isBeforeMinor(version, 'v1.37');
+}
 
 /**
  * The packaged add-ons of k3s, each with its component name for `disable`.
  * @see https://docs.k3s.io/installation/packaged-components
  */
 const packaged: ReadonlyMap<string, string> = new Map([
-  ...['ccm', 'coredns', 'local-storage', 'rolebindings', 'runtimes', 'traefik'].map(
+  ...['ccm', 'coredns', gatewayAddon, 'local-storage', 'rolebindings', 'runtimes', 'traefik'].map(
     (name) => [name, name] as const,
   ),
   ...[
@@ -29,14 +38,19 @@ const packaged: ReadonlyMap<string, string> = new Map([
   ].map((name) => [name, 'metrics-server'] as const),
 ]);
 
-/** The packaged components that `disable` accepts. */
-export const componentNames: readonly string[] = [
-  ...new Set([
-    // These are the ones that k3s documents.
-    ...['coredns', 'servicelb', 'traefik', 'local-storage', 'metrics-server', 'runtimes'],
-    ...packaged.keys(),
-  ]),
+/** The components that the help of k3s lists for `disable`. */
+export const documentedComponents: readonly string[] = [
+  'coredns',
+  'servicelb',
+  'traefik',
+  'local-storage',
+  'metrics-server',
+  'runtimes',
+  gatewayAddon,
 ];
+
+/** The packaged components that `disable` accepts, in any release: a component can be disabled before the upgrade that brings it. */
+export const componentNames: readonly string[] = [...new Set([...documentedComponents, ...packaged.keys()])];
 
 /** Whether k3s applies a file with this name; it ignores others. */
 export function isManifest(fileName: string): boolean {
@@ -82,7 +96,8 @@ export const packagedFiles: readonly string[] = [...packaged].map(([name, compon
 );
 
 /** Whether k3s itself has an add-on of this name that is not disabled. */
-export function isAddonOfK3s(addon: string, disabled: ReadonlySet<string>): boolean {
+export function isAddonOfK3s(addon: string, disabled: ReadonlySet<string>, k3sVersion = 'latest'): boolean {
+  if (addon === gatewayAddon && !hasGatewayAddon(assumedRelease(k3sVersion).version)) return false;
   const component = packaged.get(addon);
   return component !== undefined && !disabled.has(component);
 }
@@ -107,27 +122,36 @@ export function isChangedAddon(name: string): boolean {
 export function manifestProblem(
   fileNames: readonly string[],
   disabled: ReadonlySet<string>,
+  k3sVersion?: string,
 ): DeclaredProblem | undefined {
-  return manifestProblems(fileNames, disabled).find((problem) => problem !== undefined);
+  return manifestProblems(fileNames, disabled, k3sVersion).find((problem) => problem !== undefined);
 }
 
 /** The result of `manifestProblem` for each file. Of two files that collide, the second has the problem. */
 export function manifestProblems(
   fileNames: readonly string[],
   disabled: ReadonlySet<string>,
+  k3sVersion?: string,
 ): readonly (DeclaredProblem | undefined)[] {
   const byAddon = new Map<string, string>();
   return fileNames.map((name) => {
     const addon = isManifest(name) ? addonOf(name) : name;
     const other = byAddon.get(addon);
     byAddon.set(addon, other ?? name);
-    return (isManifest(name) ? nameProblem(name, disabled) : undefined) ?? collisionProblem(name, other);
+    return (
+      (isManifest(name) ? nameProblem(name, disabled, k3sVersion) : undefined) ??
+      collisionProblem(name, other)
+    );
   });
 }
 
-function nameProblem(file: string, disabled: ReadonlySet<string>): DeclaredProblem | undefined {
+function nameProblem(
+  file: string,
+  disabled: ReadonlySet<string>,
+  k3sVersion: string | undefined,
+): DeclaredProblem | undefined {
   const addon = addonOf(file);
-  if (isAddonOfK3s(addon, disabled)) return manifestReplacesAddon({ file, addon });
+  if (isAddonOfK3s(addon, disabled, k3sVersion)) return manifestReplacesAddon({ file, addon });
   if (disabled.has(stemOf(file))) return manifestDisabled({ file, addon });
   return /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/.test(addon) ? undefined : manifestNameInvalid({ file, addon });
 }

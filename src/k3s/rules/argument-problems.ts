@@ -18,18 +18,10 @@ export function argumentProblems(
   const { flags, ignored } = readFlags(args);
   const problems = flags.flatMap((flag) => flagProblem(flag, args, isKnown) ?? []);
   const last = flags.at(-1);
-  const isExplained =
-    last !== undefined && (problems.some(({ at }) => at.index === last.at) || isUnknownSwitch(last, isKnown));
+  const isExplained = last !== undefined && problems.some(({ at }) => at.index === last.at);
   return ignored.length === 0 || isExplained
     ? problems
     : [...problems, strayArgument(ignored, args.length - ignored.length, last, args)];
-}
-
-function isUnknownSwitch(
-  { name, value, at, valueAt }: ReadFlag,
-  isKnown: (name: string) => boolean,
-): boolean {
-  return valueAt !== at && (value === '' || value.startsWith('-')) && !isKnown(name);
 }
 
 function flagProblem(
@@ -59,8 +51,6 @@ function flagProblem(
     );
   }
   if (secretKeys.has(name)) return undefined;
-  // A misspelt switch is an unknown flag, not one that lacks a value.
-  if (isUnknownSwitch({ name, value, at, valueAt }, isKnown)) return undefined;
   if (valueAt !== at) {
     if (valueAt >= args.length) return problem('has no value', `Write --${name}=VALUE, or remove it.`);
     if (value.startsWith('=')) {

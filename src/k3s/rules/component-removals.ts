@@ -13,7 +13,6 @@ import { effectiveSetting, type SettingSources, switchValue } from './effective-
 import { etcdReplacement, withoutExperimentalEtcdFlags } from './etcd-removals.ts';
 import type { Role } from './paths.ts';
 import type { InvalidValue } from './setting-problem.ts';
-import { newerVersionWarning } from './supported-releases.ts';
 import type { K3sVersion } from './version.ts';
 
 /** An argument on which a Kubernetes component exits, and k3s with it, or that etcd ignores. */
@@ -48,8 +47,7 @@ export function removedArguments(
     const args = componentArguments(`${component}-arg`, sources);
     if (args.length === 0 || !isStarted(component, sources)) return [];
     // The servers decide whether an agent runs kube-proxy.
-    const isFatal =
-      newerVersionWarning(version) === undefined && !(role === 'agent' && component === 'kube-proxy');
+    const isFatal = !(role === 'agent' && component === 'kube-proxy');
     // An emulated version has the locks of that version, in all components of the process.
     const isEmulated = componentArguments('kube-apiserver-arg', sources).some(
       ({ flag }) => flag === 'emulated-version',

@@ -30,7 +30,7 @@ export const versionTooNew = declareError('K3S_VERSION_NEW', {
   explanation:
     'The k3s version was released after this version of fleet, which may not know all of its settings and requirements. This is a warning.',
   message: ({ version, newest }: { version: string; newest: string }) =>
-    `${version} is newer than ${newest}, the newest minor version that fleet knows: its settings are checked against those of ${newest}`,
+    `${version} is newer than ${newest}, the newest minor version that fleet knows: fleet cannot check what has changed since then in settings, feature gates, APIs, add-ons, Traefik or etcd`,
   fix: ({ newest }) =>
     `Upgrade fleet, or set k3s_version to a ${newest} release. To continue anyway, try a test cluster first.`,
   example: { version: 'v1.38.0+k3s1', newest: 'v1.37' },

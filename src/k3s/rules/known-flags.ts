@@ -4,94 +4,18 @@ import { disabledComponents } from './addons.ts';
 import { normalAddresses, normalCidrs } from './cidr.ts';
 import { clusterDnsOf } from './cluster-dns.ts';
 import { effectiveSetting } from './effective-setting.ts';
+import {
+  agentOnly,
+  agentSettings,
+  serverOnly,
+  type VersionedSetting,
+  versionedSettings,
+} from './flag-names.ts';
 import type { Role } from './paths.ts';
 import { readFlags } from './read-flags.ts';
-import { newerVersionWarning, supportedReleases } from './supported-releases.ts';
+import { uncheckedValue } from './setting-problem.ts';
+import { isNewerThanKnown, maxTypoEdits } from './supported-releases.ts';
 import { isBeforeMinor, isSince, type K3sVersion } from './version.ts';
-
-/** A flag and key of config.yaml that only some releases have. */
-interface VersionedSetting {
-  readonly setting: string;
-  /** The replacement of a removed setting, for messages. */
-  readonly correction?: string;
-  /** The first release with the setting in each minor version, as for `isSince`. */
-  readonly since?: readonly string[];
-  /** The first minor version without it, `v1.26`. */
-  readonly until?: string;
-  readonly where: Role | 'both';
-}
-
-/**
- * Settings that were added or removed since v1.25, except those that every release since v1.30.2 has.
- * @see https://github.com/k3s-io/k3s/pull/6574 (removed in v1.26)
- * @see https://docs.k3s.io/installation/registry-mirror and https://docs.k3s.io/installation/private-registry (January 2024)
- * @see https://docs.k3s.io/release-notes/v1.36.X and those of the other minor versions, for the rest
- */
-const versionedSettings: readonly VersionedSetting[] = [
-  { setting: 'no-deploy', correction: '`disable`', until: 'v1.26', where: 'server' },
-  { setting: 'no-flannel', correction: '`flannel-backend: none`', until: 'v1.26', where: 'both' },
-  { setting: 'cluster-secret', correction: '`token`', until: 'v1.26', where: 'both' },
-  {
-    setting: 'disable-selinux',
-    correction: 'no setting (SELinux support is off unless `selinux` is set)',
-    until: 'v1.26',
-    where: 'both',
-  },
-  ...addedIn('server', ['v1.26.13', 'v1.27.10', 'v1.28.6', 'v1.29.1'], 'embedded-registry'),
-  ...addedIn('both', ['v1.26.13', 'v1.27.10', 'v1.28.6', 'v1.29.1'], 'disable-default-registry-endpoint'),
-  ...addedIn(
-    'server',
-    ['v1.27.16', 'v1.28.12', 'v1.29.7', 'v1.30.3', 'v1.31.0'],
-    'etcd-s3-config-secret',
-    'etcd-s3-proxy',
-  ),
-  ...addedIn('both', ['v1.29.11', 'v1.30.7', 'v1.31.3'], 'nonroot-devices'),
-  ...addedIn('both', ['v1.29.12', 'v1.30.8', 'v1.31.4'], 'node-internal-dns', 'node-external-dns'),
-  ...addedIn('server', ['v1.29.14', 'v1.30.10', 'v1.31.6', 'v1.32.2'], 'etcd-s3-session-token'),
-  ...addedIn('server', ['v1.29.15', 'v1.30.11', 'v1.31.7', 'v1.32.3'], 'etcd-snapshot-reconcile-interval'),
-  ...addedIn('server', ['v1.30.12', 'v1.31.8', 'v1.32.4'], 'secrets-encryption-provider'),
-  ...addedIn('server', ['v1.30.13', 'v1.31.9', 'v1.32.5', 'v1.33.1'], 'etcd-s3-bucket-lookup-type'),
-  ...addedIn('server', ['v1.31.12', 'v1.32.8', 'v1.33.4'], 'etcd-s3-retention'),
-  ...addedIn('server', ['v1.34.10', 'v1.35.7', 'v1.36.3'], 'helm-controller-arg'),
-  ...addedIn('server', ['v1.37.0'], 'write-kubeconfig-name'),
-];
-
-/** @param since without the suffix `+k3s1` */
-function addedIn(
-  where: VersionedSetting['where'],
-  since: readonly string[],
-  ...settings: readonly string[]
-): readonly VersionedSetting[] {
-  return settings.map((setting) => ({ setting, since: since.map((first) => `${first}+k3s1`), where }));
-}
-
-/** Settings of agents. Servers have them too, because they also run an agent. @see https://docs.k3s.io/cli/agent */
-const agentSettings =
-  `config c debug v vmodule log l alsologtostderr token t token-file server s data-dir d node-name with-node-id
-node-label node-taint image-credential-provider-bin-dir image-credential-provider-config selinux lb-server-port
-protect-kernel-defaults docker container-runtime-endpoint default-runtime image-service-endpoint pause-image
-snapshotter private-registry airgap-extra-registry node-ip i bind-address node-external-ip resolv-conf flannel-iface
-flannel-conf flannel-cni-conf kubelet-arg kube-proxy-arg enable-pprof rootless prefer-bundled-bin vpn-auth
-vpn-auth-file`.split(/\s+/);
-
-const agentOnly = ['disable-apiserver-lb'];
-
-/** @see https://docs.k3s.io/cli/server */
-const serverOnly =
-  `https-listen-port supervisor-port apiserver-port apiserver-bind-address advertise-address advertise-port tls-san
-tls-san-security cluster-cidr service-cidr service-node-port-range cluster-dns cluster-domain flannel-backend
-flannel-ipv6-masq flannel-external-ip egress-selector-mode servicelb-namespace write-kubeconfig o
-write-kubeconfig-mode write-kubeconfig-group helm-job-image agent-token agent-token-file cluster-init cluster-reset
-cluster-reset-restore-path kube-apiserver-arg etcd-arg kube-controller-manager-arg kube-scheduler-arg
-kube-cloud-controller-manager-arg kube-controller-arg kube-cloud-controller-arg datastore-endpoint datastore-cafile
-datastore-certfile datastore-keyfile kine-tls etcd-expose-metrics etcd-disable-snapshots etcd-snapshot-name
-etcd-snapshot-schedule-cron etcd-snapshot-retention etcd-snapshot-dir etcd-snapshot-compress etcd-s3 etcd-s3-endpoint
-etcd-s3-endpoint-ca etcd-s3-skip-ssl-verify etcd-s3-access-key etcd-s3-secret-key etcd-s3-bucket etcd-s3-region
-etcd-s3-folder etcd-s3-insecure etcd-s3-timeout default-local-storage-path disable disable-scheduler
-disable-cloud-controller disable-kube-proxy disable-network-policy disable-helm-controller disable-apiserver
-disable-controller-manager disable-etcd disable-agent supervisor-metrics system-default-registry secrets-encryption`.split(
-    /\s+/,
-  );
 
 /** A setting that k3s would not accept. */
 export interface UnknownSetting {
@@ -104,7 +28,7 @@ export interface UnknownSetting {
   readonly word?: number | undefined;
   readonly because: string;
   readonly fix: string;
-  /** False if k3s only warns, as servers do about unknown keys in config.yaml; and for releases newer than fleet knows. */
+  /** False if k3s only warns, as servers do about unknown keys in config.yaml, or if a newer release may have the setting. */
   readonly isFatal: boolean;
   /** False if no release that a channel can resolve to has the setting: it is removed, misspelt, or for the other role. */
   readonly dependsOnRelease: boolean;
@@ -123,9 +47,6 @@ export function unknownSettings(
   versionName = version.text,
 ): readonly UnknownSetting[] {
   const names = namesOf(role, version);
-  // A newer release can have settings that fleet does not know.
-  const isKnown = newerVersionWarning(version) === undefined;
-  const known = isKnown ? versionName : supportedReleases.newest;
   const keys = Object.keys(config).map((key) => ({
     name: key.replace(/\+$/, ''),
     isFlag: false,
@@ -135,39 +56,39 @@ export function unknownSettings(
   return [...keys, ...flags].flatMap(({ name, isFlag, word }): UnknownSetting[] => {
     if (names.has(name)) return [];
     const setting = isFlag ? `--${name}` : name;
+    const written = { name, setting, isFlag, word };
+    const stopsK3s = role === 'agent' || isFlag;
+    const isNewer = isNewerThanKnown(version);
+    const unchecked = { ...written, ...uncheckedValue(`a setting of a k3s ${role}`), dependsOnRelease: true };
     const entry = versionedSettings.find((one) => one.setting === name && appliesTo(one.where, role));
     if (entry !== undefined) {
-      const isFatal = entry.until !== undefined || role === 'agent' || isFlag;
-      return [{ name, setting, isFlag, word, ...whyNot(entry, version, versionName), isFatal }];
+      const isRemoved = entry.until !== undefined;
+      if (isNewer && !isRemoved)
+        return [{ ...unchecked, ...uncheckedValue(`a setting of k3s v1.${version.minor}`) }];
+      return [{ ...written, ...whyNot(entry, version, versionName), isFatal: isRemoved || stopsK3s }];
     }
-    const other = role === 'agent' ? namesOf('server', version) : undefined;
-    if (other?.has(name) === true) {
+    if (role === 'agent' && namesOf('server', version).has(name)) {
       return [
         {
-          name,
-          setting,
-          isFlag,
-          word,
+          ...written,
           because: 'is a setting of servers, and agents do not start with it',
           fix: `Move ${setting} to the servers (server_config_yaml, extra_server_args).`,
-          isFatal: isKnown,
+          isFatal: true,
           dependsOnRelease: false,
         },
       ];
     }
-    const near = suggestedSetting(name, names);
+    const near = suggestedSetting(name, names, isNewer ? maxTypoEdits : 3);
+    if (isNewer && near === undefined) return [unchecked];
     return [
       {
-        name,
-        setting,
-        isFlag,
-        word,
-        because: `is not a setting of a k3s ${role} ${known}`,
+        ...written,
+        because: `is not a setting of a k3s ${role} ${versionName}`,
         fix:
           near === undefined
             ? `Remove ${setting}; see https://docs.k3s.io/cli/${role}.`
             : `Did you mean \`${near}\`?`,
-        isFatal: isKnown && (role === 'agent' || isFlag || near !== undefined),
+        isFatal: stopsK3s || near !== undefined,
         dependsOnRelease: near === undefined,
       },
     ];
@@ -224,11 +145,11 @@ function whyNot(
 }
 
 /** The known setting that a similar name probably means. */
-function suggestedSetting(name: string, names: ReadonlySet<string>): string | undefined {
+function suggestedSetting(name: string, names: ReadonlySet<string>, editLimit: number): string | undefined {
   const dashed = name.replaceAll('_', '-').toLowerCase();
   if (names.has(dashed)) return dashed;
   // Stricter than other guesses, because a setting with a likely typo is an error and stops the run.
-  const maxEdits = Math.max(1, Math.min(3, Math.floor(name.length / 4)));
+  const maxEdits = Math.max(1, Math.min(editLimit, Math.floor(name.length / 4)));
   return nearest(
     dashed,
     [...names].filter((known) => known.length > 2),

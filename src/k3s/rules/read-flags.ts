@@ -1,3 +1,5 @@
+import { allSettings } from './flag-names.ts';
+
 /** Flags without a value: `--cluster-init`, `--cluster-init=false`. @see https://docs.k3s.io/cli/server and https://docs.k3s.io/cli/agent */
 export const switches: ReadonlySet<string> = new Set(
   `alsologtostderr cluster-init cluster-reset debug disable-agent disable-apiserver disable-apiserver-lb
@@ -5,7 +7,9 @@ disable-cloud-controller disable-controller-manager disable-default-registry-end
 disable-helm-controller disable-kube-proxy disable-network-policy disable-scheduler docker embedded-registry enable-pprof
 etcd-disable-snapshots etcd-expose-metrics etcd-s3 etcd-s3-insecure etcd-s3-skip-ssl-verify etcd-snapshot-compress
 flannel-external-ip flannel-ipv6-masq kine-tls nonroot-devices prefer-bundled-bin protect-kernel-defaults rootless
-secrets-encryption selinux supervisor-metrics tls-san-security with-node-id`.split(/\s+/),
+secrets-encryption selinux supervisor-metrics tls-san-security with-node-id disable-selinux no-flannel`.split(
+    /\s+/,
+  ),
 );
 
 /** The long names of short flags. */
@@ -48,8 +52,14 @@ export function readFlags(args: readonly string[]): ReadFlags {
     if (match?.[1] === undefined) return { flags, ignored: args.slice(at) };
     const name = longName(match[1]);
     if (match[2] !== undefined) flags.push({ name, value: match[2], at, valueAt: at });
-    else if (switches.has(name)) flags.push({ name, value: 'true', at, valueAt: at });
+    else if (isSwitch(name, args[at + 1])) flags.push({ name, value: 'true', at, valueAt: at });
     else flags.push({ name, value: args[at + 1] ?? '', at, valueAt: ++at });
   }
   return { flags, ignored: [] };
+}
+
+/** An unknown flag, as of a newer release, must not swallow the flag after it. */
+function isSwitch(name: string, next: string | undefined): boolean {
+  if (allSettings.has(name)) return switches.has(name);
+  return next === undefined || next.startsWith('--') || allSettings.has(/^-([^=]+)/.exec(next)?.[1] ?? '');
 }

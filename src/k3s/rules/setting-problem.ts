@@ -7,6 +7,18 @@ export interface InvalidValue {
   readonly isFatal: boolean;
 }
 
+/**
+ * The warning for an unknown name or value, if the release is newer than fleet's tables.
+ * @param expected `a k3s component`
+ */
+export function uncheckedValue(expected: string): InvalidValue {
+  return {
+    because: `could not be checked: it is not ${expected} in the releases that fleet knows, but may be in a newer one`,
+    fix: 'Look it up in the release notes of k3s, or upgrade fleet.',
+    isFatal: false,
+  };
+}
+
 /** A setting that k3s would refuse, ignore, or misread. */
 export interface SettingProblem {
   /** The flag without dashes, the key, or a word that is neither. */

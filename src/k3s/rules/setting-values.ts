@@ -1,15 +1,15 @@
 import { isIP } from 'node:net';
 import { nearest } from '../../core/nearest.ts';
 import { commaParts } from '../../core/words.ts';
-import { componentNames } from './addons.ts';
+import { componentNames, documentedComponents } from './addons.ts';
 import { duration, invalidArgument, wholeNumber } from './component-arguments.ts';
 import { secretKeys } from './config-text.ts';
 import { cronSchedule } from './cron-schedule.ts';
 import { switchValue } from './effective-setting.ts';
 import { invalidKubeletLabel, invalidTaint } from './kubelet-labels.ts';
 import { switches } from './read-flags.ts';
-import type { InvalidValue } from './setting-problem.ts';
-import { newerVersionWarning } from './supported-releases.ts';
+import { type InvalidValue, uncheckedValue } from './setting-problem.ts';
+import { isNewerThanKnown, maxTypoEdits } from './supported-releases.ts';
 import { typographicIn } from './typographic.ts';
 import { isBeforeMinor, type K3sVersion } from './version.ts';
 
@@ -75,7 +75,7 @@ export function invalidValue(setting: string, value: string, version: K3sVersion
   if (value === '') return undefined;
   if (setting === 'node-label') return invalidKubeletLabel(value);
   if (setting === 'node-taint') return invalidTaint(value);
-  if (setting === 'disable') return invalidComponent(value);
+  if (setting === 'disable') return invalidComponent(value, version);
   if (addresses.has(setting))
     return value.split(',').every((one) => isIP(one) !== 0)
       ? undefined
@@ -109,10 +109,14 @@ function invalidChoice(
   const word = isBeforeMinor(version, 'v1.27') ? (value.split('=')[0] ?? value) : value;
   if (now.includes(word)) return undefined;
   const near = nearest(value, now);
+  const isTypo = near !== undefined && nearest(value, now, maxTypoEdits) !== undefined;
+  // Options after a known value were removed, and are nothing new.
+  if (!isTypo && !value.includes('=') && isNewerThanKnown(version))
+    return uncheckedValue(`one of ${now.join(', ')}`);
   return {
     because: `is not one of ${now.join(', ')}`,
     fix: near === undefined ? `Write one of ${now.join(', ')}.` : `Did you mean ${near}?`,
-    isFatal: isFatal && newerVersionWarning(version) === undefined,
+    isFatal,
   };
 }
 
@@ -125,7 +129,7 @@ function invalidNumber(setting: string, value: string): InvalidValue | undefined
 }
 
 /** k3s also deletes custom manifests with a disabled name, so an unknown name may be intended. */
-function invalidComponent(name: string): InvalidValue | undefined {
+function invalidComponent(name: string, version: K3sVersion): InvalidValue | undefined {
   if (componentNames.includes(name)) return undefined;
   if (/\s/.test(name)) {
     return {
@@ -137,9 +141,10 @@ function invalidComponent(name: string): InvalidValue | undefined {
   if (['network-policy', 'kube-proxy', 'helm-controller', 'cloud-controller', 'scheduler'].includes(name)) {
     return { because: 'disables nothing', fix: `Use the setting disable-${name}.`, isFatal: true };
   }
-  const near = nearest(name, componentNames, name.length < 6 ? 1 : 2);
+  const near = nearest(name, componentNames, name.length < 6 ? 1 : maxTypoEdits);
+  if (near === undefined && isNewerThanKnown(version)) return uncheckedValue('a k3s component');
   return {
-    because: `is not a k3s component (${componentNames.slice(0, 6).join(', ')})`,
+    because: `is not a k3s component (${documentedComponents.join(', ')})`,
     fix:
       near === undefined ? 'Remove it, unless it is the name of a custom manifest.' : `Did you mean ${near}?`,
     isFatal: near !== undefined,

@@ -198,7 +198,7 @@ describe('a cluster that is wrong', () => {
     [
       'its settings, by the last known list',
       'v1.99.0+k3s1',
-      '    server_config_yaml: "tls-sans: [a]"\n    extra_agent_args: --node-labels=a=b\n',
+      '    server_config_yaml: "brand-new: [a]"\n    extra_agent_args: --brand-new=a\n',
       ['K3S_VERSION_NEW 6:5', 'K3S_SETTING 7:26', 'K3S_SETTING 8:23'],
     ],
   ])('%s is no error', async (_what, release, more, doubts) => {

@@ -48,3 +48,12 @@ it('components are disabled by flags and config together', () => {
   ]);
   expect(disabledComponents({}, []).size).toBe(0);
 });
+
+it.each([
+  ['v1.36.4+k3s1', undefined],
+  ['v1.36', undefined],
+  ['v1.37.0+k3s1', 'MANIFEST_NAME'],
+  ['stable', 'MANIFEST_NAME'],
+])('a manifest gateway-api-crd.yaml with k3s_version %s: %s', (version, code) => {
+  expect(manifestProblem(['gateway-api-crd.yaml'], new Set(), version)?.code).toBe(code);
+});

@@ -165,3 +165,47 @@ describe('registries with a wrong shape', () => {
     expect(ofRegistries(text).join()).not.toContain('hunter2');
   });
 });
+
+describe.each(['v1.36.40+k3s1', 'v1.37.40+k3s1', 'v1.99.0+k3s1'])(
+  '%s, which is newer than fleet knows,',
+  (version) => {
+    it.each([
+      '--brand-new=1',
+      '--brand-new 1',
+      '--brand-new',
+      '--brand-new --disable traefik',
+      '--etcd-snapshot-size=1',
+      '--flannel-backend=geneve',
+      '--disable=snapshot-controller',
+    ])('may have %s', (args) => {
+      expect(ofArgs(args, version)).toEqual([expect.stringMatching(/^warning .* could not be checked/)]);
+    });
+
+    it.each([
+      '--tls-sans=a',
+      '--flannel-backend=hostgw',
+      '--flannel-backend=ipsec',
+      '--disable=gateway-api-crds',
+      '--no-deploy=traefik',
+      '--kubelet-arg=feature-gates=KMSv2=true',
+      '--kubelet-arg=feature-gates=NodeSwap=false',
+    ])('does not have %s', (args) => {
+      expect(ofArgs(args, version)).toEqual([expect.stringMatching(/^--/)]);
+    });
+
+    it.each(['--node-ip x', '-i x'])('reads %s after an unknown switch', (flag) => {
+      expect(ofArgs(`--brand-new ${flag}`, version)[1]).toContain('must be IP addresses');
+    });
+  },
+);
+
+it.each([
+  ['--disable=gateway-api-crd', 'v1.36.3', /^$/],
+  ['--disable=gateway-api-crd', 'v1.37.0', /^$/],
+  ['--brand-new', 'v1.37.1', /^--brand-new is not a setting/],
+  ['--etcd-snapshot-restrictions=all', 'v1.37.1', /^--.* is not in v1.37.1/],
+  ['--etcd-snapshot-restrictions=all', 'v1.37.2', /^$/],
+  ['--write-kubeconfig-name=a', 'v1.36.40', /^warning/],
+])('%s in %s', (args, version, expected) => {
+  expect(ofArgs(args, `${version}+k3s1`).join()).toMatch(expected);
+});

@@ -38,7 +38,7 @@ test.each([
 test.each<[string, string, readonly RegExp[]]>([
   ['v1.35', `--kubelet-arg=${gone}`, [/^error/]],
   ['stable', `--kubelet-arg=${gone}`, []],
-  ['40', `--kubelet-arg=${gone}`, [/^warning/]],
+  ['40', `--kubelet-arg=${gone}`, [/^error/]],
   ['36', '--kubelet-arg=feature-gates=NotYetInvented=true,AllAlpha=false', []],
   ['36', `--kubelet-arg=${gone},MemoryManager=false`, [/UserNamespaces/, /MemoryManager, which is removed/]],
   [

@@ -83,12 +83,15 @@ describe('unknown settings of k3s', () => {
   it.each<[string, Role, Record<string, unknown>, string[], boolean]>([
     ['unknown to an agent', 'agent', { 'quite-something-else': 1 }, [], false],
     ['unknown, as a flag', 'server', {}, ['--quite-something-else'], false],
-    ['misspelt', 'server', { 'tls-sans': 'a' }, [], false],
-    ['of servers, on an agent', 'agent', { 'tls-san': 'a' }, [], false],
+    ['misspelt', 'server', { 'tls-sans': 'a' }, [], true],
+    ['of servers, on an agent', 'agent', { 'tls-san': 'a' }, [], true],
     ['removed long ago', 'server', { 'no-deploy': 'traefik' }, [], true],
-  ])('are only warnings for releases newer than fleet knows: %s', (_case, role, config, args, isFatal) => {
-    expect(found(role, 'v1.99.0+k3s1', config, args)).toEqual([expect.objectContaining({ isFatal })]);
-  });
+  ])(
+    'are errors only if known to be wrong, in releases newer than fleet knows: %s',
+    (_case, role, config, args, isFatal) => {
+      expect(found(role, 'v1.99.0+k3s1', config, args)).toEqual([expect.objectContaining({ isFatal })]);
+    },
+  );
 });
 
 describe('what must be the same on all servers', () => {
