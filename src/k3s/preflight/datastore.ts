@@ -5,7 +5,15 @@ import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { flagValue } from '../rules/command-line.ts';
-import { datastoreEndpointMalformed, datastoreUnreachable, passwordInArguments } from './error-codes.ts';
+import { assumedRelease, isNewerThanKnown } from '../rules/supported-releases.ts';
+import {
+  datastoreEndpointMalformed,
+  datastoreInMemory,
+  datastoreNotShared,
+  datastoreUnchecked,
+  datastoreUnreachable,
+  passwordInArguments,
+} from './error-codes.ts';
 import { type DatastoreEndpoint, datastoreEndpoint } from './rules/datastore-endpoint.ts';
 
 type Observed = Readonly<Record<string, PortState>>;
@@ -35,20 +43,27 @@ export const k3sDatastoreStep = nodeStep<Observed>({
     const value = endpointSetting(host);
     if (value === undefined) return unchanged('it uses no external database');
     const endpoint = datastoreEndpoint(value);
-    if (endpoint === undefined) {
+    const isNewer = isNewerThanKnown(assumedRelease(node.settings.k3sVersion).version);
+    if (endpoint === undefined || (endpoint.kind === 'unknown' && !isNewer)) {
       return refuseWith(datastoreEndpointMalformed({ setting }));
     }
-    const states = Object.values(observed);
-    if (states.length === 0) return unchanged(`${endpoint.shown} is on the host itself`);
-    if (states.every((state) => state === 'closed')) {
-      return refuseWith(datastoreUnreachable({ setting, database: endpoint.shown, host: host.name }));
+    const { kind, shown: database } = endpoint;
+    if ((kind === 'sqlite' || kind === 'memory') && node.servers.length > 1) {
+      return refuseWith(datastoreNotShared({ setting, database }));
     }
-    const written = flagValue(node.extraArgs, '--datastore-endpoint');
-    if (written === undefined || !written.includes('@')) return unchanged(`${endpoint.shown} answers`);
-    return unchangedBut(
-      `${endpoint.shown} answers`,
-      passwordInArguments({ setting, database: endpoint.shown }),
-    );
+    const states = Object.values(observed);
+    if (states.length > 0 && states.every((state) => state === 'closed')) {
+      return refuseWith(datastoreUnreachable({ setting, database, host: host.name }));
+    }
+    const because =
+      states.length === 0 ? `fleet does not test the connection to ${database}` : `${database} answers`;
+    if (kind === 'memory') return unchangedBut(because, datastoreInMemory({ setting }));
+    if (kind === 'unknown' && host.name === node.servers[0])
+      return unchangedBut(because, datastoreUnchecked({ setting, database }));
+    const hasPassword = flagValue(node.extraArgs, '--datastore-endpoint')?.includes('@') === true;
+    return hasPassword
+      ? unchangedBut(because, passwordInArguments({ setting, database }))
+      : unchanged(because);
   },
 });
 

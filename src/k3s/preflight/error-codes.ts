@@ -186,6 +186,31 @@ export const datastoreEndpointMalformed = declareError('DATASTORE_ENDPOINT', {
   example: { setting: 'datastore-endpoint' },
 });
 
+export const datastoreNotShared = datastoreEndpointMalformed.variant({
+  message: ({ database }: Datastore & { database: string }) =>
+    `several servers cannot share the datastore ${database}: each would start a separate cluster`,
+  fix: 'Keep one server, name a database that all servers can reach, or remove datastore-endpoint to use embedded etcd.',
+  about: aboutDatastore,
+  example: { setting: 'datastore-endpoint', database: 'sqlite:///data/k3s.db' },
+});
+
+export const datastoreUnchecked = versionTooNew.variant({
+  message: ({ setting, database }: Datastore & { database: string }) =>
+    `${setting} could not be checked: the releases that fleet knows do not support ${database}, but a newer one may`,
+  fix: 'Look it up in the release notes of k3s, or upgrade fleet.',
+  about: aboutDatastore,
+  example: { setting: 'datastore-endpoint', database: 'mongodb://' },
+});
+
+export const datastoreInMemory = declareError('DATASTORE_IN_MEMORY', {
+  explanation: 'The datastore is in the memory of k3s, and nothing is written to disk. This is a warning.',
+  message: ({ setting }: Datastore) =>
+    `${setting} keeps the cluster in memory: all its data is lost whenever k3s stops, also when fleet restarts it`,
+  fix: 'Use it only for a disposable cluster.',
+  about: aboutDatastore,
+  example: { setting: 'datastore-endpoint' },
+});
+
 export const datastoreUnreachable = declareError('DATASTORE_UNREACHABLE', {
   explanation:
     'A server cannot open a TCP connection to any address of the external datastore. k3s would exit at every start.',
@@ -439,6 +464,22 @@ export const traefikValuesOutdated = declareError('TRAEFIK_VALUES', {
       },
     ],
   },
+});
+
+export const traefikValuesUnchecked = traefikValuesOutdated.variant({
+  message: ({ version }: { version: string }) =>
+    `the values in the HelmChartConfig traefik could not be checked: ${version} is newer than the releases that fleet knows`,
+  fix: 'Look in the release notes of k3s for a new major version of the Traefik chart, or upgrade fleet.',
+  example: { version: 'v1.37.9+k3s1' },
+});
+
+export const gatewayCrdsTakenOver = declareError('GATEWAY_CRDS', {
+  explanation:
+    'The upgrade brings the packaged add-on gateway-api-crd, which overwrites Gateway API CRDs that have another owner. This is a warning.',
+  message: ({ version, owners }: { version: string; owners: readonly string[] }) =>
+    `the add-on gateway-api-crd of ${version} takes over the Gateway API CRDs from ${nameList(owners)}, and replaces them with its version of the standard channel`,
+  fix: 'To keep your CRDs, add gateway-api-crd to disable in server_config_yaml. See docs/upgrades.md#gateway-api.',
+  example: { version: 'v1.37.2+k3s1', owners: ['the Helm release envoy-gateway-system/eg'] },
 });
 
 const maxListedObjects = 30;

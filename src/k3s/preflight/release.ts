@@ -21,8 +21,8 @@ import { namedRelease } from '../node/queries.ts';
 import { writtenForK3s } from '../node/written-settings.ts';
 import { settingProblems } from '../rules/check-settings.ts';
 import { whyNoEmbeddedRegistry } from '../rules/embedded-registry.ts';
-import { settingDetails } from '../rules/setting-problem.ts';
-import { newerVersionWarning } from '../rules/supported-releases.ts';
+import { type SettingProblem, settingDetails } from '../rules/setting-problem.ts';
+import { assumedRelease, newerVersionWarning } from '../rules/supported-releases.ts';
 import { compareVersions, isChannel, type K3sVersion } from '../rules/version.ts';
 import { containerdTemplateChecks } from './containerd-template.ts';
 import {
@@ -114,12 +114,24 @@ function channelBehind(host: HostView, { named, wanted, first }: Observed): Noti
 /** Warnings about the version that a channel resolves to, which is known only now. An exact version was validated with the inventory. */
 function channelWarnings(host: HostView, desired: K3sVersion): Notice | undefined {
   const node = k3sNode(host);
-  const { servers, settings } = node;
+  const { role, settings, peer } = node;
   if (!isChannel(settings.k3sVersion)) return undefined;
-  // Reported once for the whole cluster.
-  const newer = servers[0] === host.name ? newerVersionWarning(desired) : undefined;
+  const nodes = companions(host);
+  const newer = nodes[0]?.name === host.name ? newerVersionWarning(desired) : undefined;
+  const { hasMinor } = assumedRelease(settings.k3sVersion);
+  const isReportedByFirst = ({ setting, because }: SettingProblem): boolean => {
+    const first = nodes.find(({ name }) => peer(name).role === role)?.name ?? host.name;
+    return (
+      first !== host.name &&
+      settingProblems(writtenForK3s(peer(first)), desired).some(
+        (other) => other.setting === setting && other.because === because,
+      )
+    );
+  };
   const unknown = settingProblems(writtenForK3s(node), desired)
-    .filter(({ isFatal }) => !isFatal)
+    // The validation of the inventory has reported the others.
+    .filter(({ dependsOnRelease, dependsOnMinor }) => dependsOnRelease || (dependsOnMinor && !hasMinor))
+    .filter((problem) => !isReportedByFirst(problem))
     .map((problem) => settingInvalid(settingDetails(problem)));
   const version = desired.text;
   if (newer !== undefined) return channelTooNew({ version, warnings: [newer, ...unknown] });

@@ -1,7 +1,7 @@
 import { sh } from '../../core/shell.ts';
 import { askEach, type EachQuery, type Fact } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
-import { type HostView, refuseWith, unchanged } from '../../engine/step.ts';
+import { type HostView, type Notice, refuseWith, unchanged } from '../../engine/step.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { etcdClusterMinor } from '../facts/etcd-history.ts';
 import { kubectlGet, onlyField, stringAt } from '../facts/kubectl-get.ts';
@@ -12,6 +12,7 @@ import { finalRelease } from '../node/coming-releases.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease, askServersData, inDataFolder } from '../node/queries.ts';
+import { hasGatewayAddon } from '../rules/addons.ts';
 import { etcdDowngrade } from '../rules/error-codes.ts';
 import {
   etcdMinorOf,
@@ -20,9 +21,15 @@ import {
   unpreparedEtcdUpgrades,
 } from '../rules/etcd-path.ts';
 import { binaryPath } from '../rules/paths.ts';
+import { isNewerThanKnown, newerVersionWarning } from '../rules/supported-releases.ts';
 import { compareVersions, isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
-import { etcdNeedsIntermediateVersion, traefikValuesOutdated } from './error-codes.ts';
+import {
+  etcdNeedsIntermediateVersion,
+  traefikValuesOutdated,
+  traefikValuesUnchecked,
+} from './error-codes.ts';
+import { gatewayCrdsCheck } from './gateway-crds.ts';
 import { traefikRoutesCheck } from './traefik-routes.ts';
 import { upgradeControllerCheck } from './upgrade-controller.ts';
 
@@ -54,6 +61,12 @@ const charts: readonly TraefikChart[] = [
     since: ['v1.33.13+k3s1', 'v1.34.9+k3s1', 'v1.35.6+k3s1', 'v1.36.2+k3s1'],
     change: 'service.type is called service.spec.type, and kubernetesIngressNginx kubernetesIngressNGINX',
   },
+  {
+    version: 41,
+    since: ['v1.37.0-rc1+k3s1'],
+    change:
+      'it refuses logs.general and logs.access, which are called log and accessLog, and providers.file.content is a map instead of a string',
+  },
 ];
 
 /** The chart versions with breaking changes that an upgrade introduces, oldest first. */
@@ -65,7 +78,7 @@ export const k3sUpgradePathStep = nodeStep({
   name: 'k3s_upgrade_path',
   k3s: { report: { errorsFrom: 'version' } },
   summary:
-    'The embedded etcd of the servers can go directly to k3s_version. Warns if the Traefik of that version may not accept the values or routes of the cluster, and if system-upgrade-controller installs another version. Changes nothing.',
+    'The embedded etcd of the servers can go directly to k3s_version. Warns if the Traefik of that version may not accept the values or routes of the cluster, if k3s takes over Gateway API CRDs, and if system-upgrade-controller installs another version. Changes nothing.',
   readsOnly: true,
   examples: ['- k3s_upgrade_path:\n  run_once: true\n'],
   look: (node) => ({
@@ -104,11 +117,20 @@ export const k3sUpgradePathStep = nodeStep({
       ...unchanged(`the servers can go from ${oldest.text} to ${wanted.text}`),
       impact: [versionChangeCheck(host, oldest, wanted)],
     };
-    const charts = newTraefikCharts(oldest, final);
-    if (charts.length === 0 || ![...hasTraefikValues.values()].includes(true)) return allowed;
-    return { ...allowed, warning: traefikValuesOutdated({ version: final.text, charts }) };
+    const warning = [...hasTraefikValues.values()].includes(true) ? traefikWarning(oldest, final) : undefined;
+    return warning === undefined ? allowed : { ...allowed, warning };
   },
 });
+
+function traefikWarning(from: K3sVersion, to: K3sVersion): Notice | undefined {
+  const charts = newTraefikCharts(from, to);
+  if (charts.length > 0) return traefikValuesOutdated({ version: to.text, charts });
+  // The warning about a newer minor version names Traefik already.
+  const isNewerPatch = isNewerThanKnown(to) && newerVersionWarning(to) === undefined;
+  return isNewerPatch && compareVersions(to, from) > 0
+    ? traefikValuesUnchecked({ version: to.text })
+    : undefined;
+}
 
 /** A channel never downgrades. */
 function askEtcdMinors(node: K3sNodeView): EachQuery<ReadonlyMap<string, number | undefined>> {
@@ -139,10 +161,12 @@ function versionChangeCheck(host: HostView, oldest: K3sVersion, desired: K3sVers
     if (server === undefined || !hasChange) return {};
     const final = finalRelease(host, desired);
     const getsTraefik3 = isSince(final, traefik3Since) && !isSince(oldest, traefik3Since);
+    const getsGatewayAddon = hasGatewayAddon(final) && !hasGatewayAddon(oldest);
     return {
       next: [
         upgradeControllerCheck(server, final),
         ...(getsTraefik3 ? [traefikRoutesCheck(host, server, final)] : []),
+        ...(getsGatewayAddon ? [gatewayCrdsCheck(k3sNode(host), server, final)] : []),
       ],
     };
   });
@@ -158,7 +182,7 @@ export function hasTraefikValues(desired: string | undefined): Fact<boolean> {
   return {
     key: `k3s:traefik-values:${desired ?? ''}`,
     sh: sh`if [ -x ${binaryPath} ] && [ "$(${binaryPath} --version 2> /dev/null | ${versionFilter})" != ${desired ?? 'unknown'} ]; then
-  [ -z "$(${kubectlGet('helmchartconfig')} traefik -n kube-system ${onlyField(stringAt('.spec.valuesContent'))} 2> /dev/null)" ] || echo yes
+  [ -z "$(${kubectlGet('helmchartconfig')} traefik -n kube-system ${onlyField(stringAt('.spec.valuesContent', '.spec.values', '.spec.valuesSecrets'))} 2> /dev/null | tr -d ' ')" ] || echo yes
 fi; true`,
     parse: ({ stdout }) => stdout.trim() === 'yes',
     volatile: true,

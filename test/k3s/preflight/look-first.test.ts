@@ -387,6 +387,18 @@ describe('an external database', () => {
     expect(quiet).not.toHaveProperty('warning');
   });
 
+  it.each<[string, string, readonly string[], object]>([
+    ['memory://', 'v1.37.0', ['s1'], { warning: { code: 'DATASTORE_IN_MEMORY' } }],
+    ['sqlite:///k3s.db', 'v1.37.0', ['s1'], { verdict: 'unchanged' }],
+    ['sqlite:///k3s.db', 'v1.37.0', ['s1', 's2'], { code: 'DATASTORE_ENDPOINT' }],
+    ['unix:///kine.sock', 'v1.37.0', ['s1', 's2'], { verdict: 'unchanged' }],
+    ['redis://db', 'v1.37.0', ['s1'], { code: 'DATASTORE_ENDPOINT' }],
+    ['redis://db', 'v1.37.40', ['s1'], { warning: { code: 'K3S_VERSION_NEW' } }],
+  ])('%s in %s on %j', async (endpoint, version, servers, expected) => {
+    const vars = { ...yaml({ 'datastore-endpoint': endpoint }), k3s_version: `${version}+k3s1` };
+    expect(decided(k3sDatastoreStep, {}, (await nodesOf({ servers, vars }))('s1'))).toMatchObject(expected);
+  });
+
   it('is not checked on agents', async () => {
     expect((await planned('postgres://k3s:hunter2@10.0.9.1/k3s', {}, 'a1')).verdict).toBe('unchanged');
   });
@@ -433,11 +445,20 @@ describe('a token before its rotation', () => {
 });
 
 describe('the release of a channel', () => {
-  const odd = { agent_config_yaml: 'tls-san: a' };
+  const odd = { agent_config_yaml: 'brand-new: a' };
   it.each<[string, string, string, Readonly<Record<string, unknown>>, string | undefined]>([
     ['one that fleet knows', 's1', 'v1.36.3+k3s1', {}, undefined],
     ['one that is newer than fleet knows', 's1', 'v1.99.0+k3s1', {}, 'K3S_VERSION_NEW'],
     ['the same, told once for the cluster', 's2', 'v1.99.0+k3s1', {}, undefined],
+    ['a newer patch', 's1', 'v1.37.40+k3s1', {}, undefined],
+    [
+      'a newer patch with an unknown flag',
+      's1',
+      'v1.37.40+k3s1',
+      { extra_server_args: '--brand-new' },
+      'K3S_SETTING',
+    ],
+    ['the same, reported once', 's2', 'v1.37.40+k3s1', { extra_server_args: '--brand-new' }, undefined],
     [
       'a newer one, and a setting that the last known list does not have',
       'a1',

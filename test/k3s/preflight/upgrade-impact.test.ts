@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { containerdTemplateChecks } from '../../../src/k3s/preflight/containerd-template.ts';
+import type { GatewayCrd } from '../../../src/k3s/preflight/facts/gateway-crds.ts';
+import { gatewayCrdsCheck } from '../../../src/k3s/preflight/gateway-crds.ts';
 import { type TraefikObject, unservedObjects } from '../../../src/k3s/preflight/rules/traefik-3.ts';
 import { traefikRoutesCheck } from '../../../src/k3s/preflight/traefik-routes.ts';
 import { upgradeControllerCheck } from '../../../src/k3s/preflight/upgrade-controller.ts';
@@ -132,4 +134,22 @@ test.each([
   expect(assessed(checks, { template: query.fact.parse({ stdout, stderr, code: 0 }) }).join()).toMatch(
     expected,
   );
+});
+
+test.each<[Partial<GatewayCrd>, string, readonly string[], RegExp]>([
+  [{}, '', [], /^$/],
+  [{ release: 'gateway-api-crd' }, '', [], /^$/],
+  [{ release: 'cilium' }, 'traefik', [], /^GATEWAY_CRDS.*from the Helm release kube-system\/cilium/],
+  [{ addon: 'gateways' }, '', [], /from the manifest gateways/],
+  [{ channel: 'experimental' }, '', [], /from kubectl/],
+  [{ release: '' }, '', [], /from kubectl/],
+  [{ release: '' }, 'gateway-api-crd', [], /^$/],
+  [{ release: '' }, '', ['gateway-api-crd.yaml.skip'], /^$/],
+])('a Gateway API CRD with %j, disable: %j and the files %j', async (crd, disabled, files, expected) => {
+  const node = k3sNode((await nodesOf({ vars: { server_config_yaml: `disable: [${disabled}]` } }))('s1'));
+  const crds = [
+    { release: 'traefik-crd', releaseNamespace: 'kube-system', addon: '', channel: 'standard', ...crd },
+  ];
+  const check = gatewayCrdsCheck(node, 's1', mustParseVersion('v1.37.0+k3s1'));
+  expect(assessed([check], { addons: { files }, crds }).join()).toMatch(expected);
 });

@@ -96,7 +96,15 @@ it.each([
   ['v1.32.4', 'v1.33.4', []],
   ['v1.35.0', 'v1.36.3', [39, 40]],
   ['v1.36.0', 'v1.36.1', []],
-  ['v1.36.3', 'v1.37.0', []],
+  ['v1.36.3', 'v1.37.0', [41]],
+  ['v1.36.3', 'v1.36.5', []],
 ])('from %s to %s the chart of Traefik changes: %j', (from, to, versions) => {
   expect(newTraefikCharts(release(from), release(to)).map(({ version }) => version)).toEqual(versions);
+});
+
+it('warns that the values of Traefik are not checked, only in an upgrade to an unknown patch', async () => {
+  expect(await planned(['v1.37.0'], 'v1.37.40', { hasValues: true })).toMatchObject({
+    warning: { code: 'TRAEFIK_VALUES', message: expect.stringContaining('could not be checked') },
+  });
+  expect(await planned(['v1.37.40'], 'v1.37.40', { hasValues: true })).not.toHaveProperty('warning');
 });

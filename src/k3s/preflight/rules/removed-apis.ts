@@ -16,6 +16,7 @@ export interface RemovedApi {
 const removals = `
 37 networking.k8s.io/v1beta1            networking.k8s.io/v1                 IPAddress ServiceCIDR
 37 storage.k8s.io/v1beta1               storage.k8s.io/v1                    VolumeAttributesClass
+34 admissionregistration.k8s.io/v1beta1 admissionregistration.k8s.io/v1      ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding
 32 flowcontrol.apiserver.k8s.io/v1beta3 flowcontrol.apiserver.k8s.io/v1      FlowSchema PriorityLevelConfiguration
 29 flowcontrol.apiserver.k8s.io/v1beta2 flowcontrol.apiserver.k8s.io/v1      FlowSchema PriorityLevelConfiguration
 27 storage.k8s.io/v1beta1               storage.k8s.io/v1                    CSIStorageCapacity

@@ -58,6 +58,14 @@ describe('a datastore endpoint', () => {
     ],
     ['http://user:secret@etcd.lan:2379/', 'etcd', 'http://etcd.lan:2379', [['etcd.lan', 2379]]],
     ['nats://nats.lan?bucket=k3s', 'nats', 'nats://nats.lan:4222', [['nats.lan', 4222]]],
+    ['jetstream://k3s:secret@nats.lan', 'nats', 'jetstream://nats.lan:4222', [['nats.lan', 4222]]],
+    ['mysql://', 'mysql', 'mysql:///', []],
+    ['unix:///run/kine.sock', 'etcd', 'unix:///run/kine.sock', []],
+    ['sqlite:///k3s.db?_auth_pass=secret', 'sqlite', 'sqlite:///k3s.db', []],
+    ['litestream://', 'sqlite', 'litestream://', []],
+    ['sqlite://file:k3s?mode=memory', 'memory', 'sqlite://file:k3s', []],
+    ['t4://bucket?secret-key=secret', 'opaque', 't4://', []],
+    ['sqlserver://db;password=secret', 'unknown', 'sqlserver://', []],
     ['/var/lib/k3s.db', 'sqlite', '/var/lib/k3s.db', []],
   ])('%s', (text, kind, shown, targets) => {
     expect(datastoreEndpoint(text)).toMatchObject({ kind, shown });
@@ -65,10 +73,13 @@ describe('a datastore endpoint', () => {
     expect(shown).not.toMatch(/secret|p@ss|p%40ss/);
   });
 
-  it.each(['', 'k3s:secret@tcp(db:3306)/k3s', 'redis://db', 'mysql://k3s:secret@tcp(db:3306)'])(
-    'is none: %j',
-    (text) => {
-      expect(datastoreEndpoint(text)).toBeUndefined();
-    },
-  );
+  it.each([
+    '',
+    'k3s:secret@tcp(db:3306)/k3s',
+    'postgress://db',
+    'MySQL://db/k3s',
+    'mysql://k3s:secret@tcp(db:3306)',
+  ])('is none: %j', (text) => {
+    expect(datastoreEndpoint(text)).toBeUndefined();
+  });
 });

@@ -1,0 +1,40 @@
+import { askEach } from '../../engine/fact.ts';
+import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
+import { serverAddons } from '../addons/facts/server-addons.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { inDataFolder } from '../node/queries.ts';
+import { disabledComponents, gatewayAddon, isSkipped } from '../rules/addons.ts';
+import type { K3sVersion } from '../rules/version.ts';
+import { gatewayCrdsTakenOver } from './error-codes.ts';
+import { type GatewayCrd, gatewayCrds } from './facts/gateway-crds.ts';
+
+/**
+ * Warns of Gateway API CRDs that k3s did not install. Its chart overwrites them, even if Traefik is disabled.
+ * Source: `takeOwnership` and `forceConflicts` in manifests/gateway-api-crd.yaml of k3s.
+ */
+export function gatewayCrdsCheck(node: K3sNodeView, server: string, desired: K3sVersion): ImpactCheck {
+  const queries = {
+    addons: askEach(node.servers, inDataFolder(node, serverAddons)),
+    crds: askEach([server], gatewayCrds),
+  };
+  return impactCheck(queries, ({ addons, crds }) => {
+    const isApplied = node.servers.some((name) => {
+      const { config, extraArgs } = node.peer(name);
+      const files = addons.get(name)?.files ?? [];
+      return (
+        !disabledComponents(config, extraArgs).has(gatewayAddon) && !isSkipped(`${gatewayAddon}.yaml`, files)
+      );
+    });
+    const owners = [...new Set((crds.get(server) ?? []).flatMap((crd) => otherOwner(crd) ?? []))];
+    if (!isApplied || owners.length === 0) return {};
+    return { warnings: [gatewayCrdsTakenOver({ version: desired.text, owners })] };
+  });
+}
+
+function otherOwner({ release, releaseNamespace, addon, channel }: GatewayCrd): string | undefined {
+  if (addon !== '') return `the manifest ${addon}`;
+  const isPackaged = releaseNamespace === 'kube-system' && ['traefik-crd', gatewayAddon].includes(release);
+  if (release !== '' && !isPackaged) return `the Helm release ${releaseNamespace}/${release}`;
+  // k3s has the standard channel. A CRD that was applied over it keeps Helm's annotations.
+  return isPackaged && channel !== 'experimental' ? undefined : 'kubectl or another tool';
+}
