@@ -1,4 +1,4 @@
-import { needs, supportedReleases } from '../../src/k3s/rules/supported-releases.ts';
+import { needs, newestPatches, supportedReleases } from '../../src/k3s/rules/supported-releases.ts';
 import { code, page, table } from './markdown.ts';
 
 /** docs/reference/releases.md */
@@ -18,11 +18,12 @@ export function releasesPage(): string {
         [`${oldest} to ${newest}`, 'yes', 'yes'],
         [
           `newer than ${newest}`,
-          `a warning: ${errors('K3S_VERSION_NEW')}. Settings are checked against ${newest}, and an unknown one is a warning`,
+          `a warning: ${errors('K3S_VERSION_NEW')}. Settings are checked against ${newest}`,
           'the same',
         ],
       ],
     ),
+    `fleet knows all settings up to ${newestPatches.map(({ text }) => text).join(', ')}. In [newer releases](../validate.md#newer-k3s-releases), an unknown setting is only a warning.`,
     `## Why not older than ${oldest}`,
     `${oldest} is the first minor version of which every release has what fleet relies on:`,
     table(
