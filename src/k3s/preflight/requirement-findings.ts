@@ -1,12 +1,13 @@
 import { isIPv4 } from 'node:net';
 import type { HostFacts } from '../../ansible/facts/host.ts';
+import { nearest } from '../../core/nearest.ts';
 import { listed } from '../../core/words.ts';
 import { hasVirtualAddress } from '../api-vip/keepalived-files.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { virtualAddresses } from '../node/api-address.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
-import { newerVersionWarning } from '../rules/supported-releases.ts';
+import { isNewerThanKnown, maxTypoEdits } from '../rules/supported-releases.ts';
 import { vipOf, vipQueries } from './api-vip-findings.ts';
 import { perNode } from './check-query.ts';
 import type { CheckedHost } from './checked-host.ts';
@@ -174,7 +175,10 @@ function unknownRuntime(name: string, { release }: CheckedHost): Lack {
   return {
     evidence: `default-runtime is ${name}, which is none of the runtimes that k3s detects`,
     fix: `Remove default-runtime to use runc, or set it to ${listed([...runtimePrograms.keys()], 'or')}.`,
-    isUncertain: release !== undefined && newerVersionWarning(release) !== undefined,
+    isUncertain:
+      release !== undefined &&
+      isNewerThanKnown(release) &&
+      nearest(name, runtimePrograms.keys(), maxTypoEdits) === undefined,
   };
 }
 

@@ -45,6 +45,7 @@ const variables: Readonly<Record<string, string>> = {
   'write-kubeconfig': 'K3S_KUBECONFIG_OUTPUT',
   'write-kubeconfig-group': 'K3S_KUBECONFIG_GROUP',
   'write-kubeconfig-mode': 'K3S_KUBECONFIG_MODE',
+  'write-kubeconfig-name': 'K3S_KUBECONFIG_NAME',
 };
 
 /** Settings with several values: flags add to those of the config files. */
@@ -52,7 +53,7 @@ const lists: ReadonlySet<string> = new Set(
   `airgap-extra-registry cluster-cidr cluster-dns disable etcd-arg helm-controller-arg kube-apiserver-arg
 kube-cloud-controller-arg kube-cloud-controller-manager-arg kube-controller-arg kube-controller-manager-arg
 kube-proxy-arg kube-scheduler-arg kubelet-arg node-external-dns node-external-ip node-internal-dns node-ip node-label
-node-taint service-cidr tls-san`.split(/\s+/),
+node-taint service-cidr tls-san etcd-snapshot-restrictions`.split(/\s+/),
 );
 
 /**
