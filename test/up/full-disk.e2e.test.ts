@@ -124,7 +124,13 @@ describe.each(['sqlite', 'etcd'])('a server with %s', (datastore) => {
   });
 
   test.runIf(hasAgent)('the old data directories of an agent are named until they are gone', async () => {
-    await on(lab, 'agent-1', 'mount -t tmpfs -o mode=755 none /srv');
+    await on(
+      lab,
+      'agent-1',
+      `mount -t tmpfs -o mode=755 none /srv; cd ${data}
+      # Pods in a container need these settings of containerd.
+      for to in /srv/one /srv/two; do mkdir $to; find agent -name container.toml -exec cp --parents {} $to ';'; done`,
+    );
     await lab.nodes.writeInventory({ extra_agent_args: '--data-dir /srv/one' });
     expect(await fleet(0, 'up', '--yes')).toContain(`keys stay in ${data}`);
     for (const command of ['status', 'plan', 'check'])

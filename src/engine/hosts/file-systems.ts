@@ -49,7 +49,8 @@ function fileSystemIn(line: string): FileSystem | undefined {
   const [device, mountPoint, options = ''] = fields.slice(6);
   if (!device || !mountPoint) return undefined;
   // ext4 reserves blocks for root, but keeps 2 % of all, at most 4096, for itself. Source: `ext4_set_resv_clusters` in Linux.
-  const forRoot = type === 'ef53' ? unused - Math.min(4096, Math.floor(blocks / 50)) : 0;
+  // `blocks` lacks those of the metadata, hence 2.5 %.
+  const forRoot = type === 'ef53' ? unused - Math.min(4096, Math.floor(blocks / 40)) : 0;
   const bytesOf = (count: number): number => (blocks === 0 ? Number.POSITIVE_INFINITY : count * blockBytes);
   return {
     device,

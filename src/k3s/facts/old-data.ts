@@ -4,11 +4,11 @@ import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { defaultDataFolder, fleetFolder } from '../rules/paths.ts';
 
-/** Format 1: a symlink to each earlier data directory of an agent. A short symlink needs no block, so it fits on a full disk. */
+/** Format 1: a symlink to each data directory of an agent that has moved. A short symlink needs no block, so it fits on a full disk. */
 const linkPrefix = `${fleetFolder}/k3s-old-data-1-`;
 
 export function recordOldData(directory: string): ShellScript {
-  return sh`mkdir -p ${fleetFolder} && ln -sfn ${directory} ${linkPrefix + sha256Of(directory).slice(0, 12)}`;
+  return sh`mkdir -p ${fleetFolder} && ln -sfn ${directory} ${linkPrefix + sha256Of(directory).slice(0, 12)} || exit`;
 }
 
 /** Runs a script with each recorded directory in `$old_data`. */

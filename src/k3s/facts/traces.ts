@@ -137,7 +137,7 @@ configured=$(${configuredDataFolder})
 [ ! "$configured" -ef ${places.dataFolder} ] || configured=
 walk_all() {
   [ -z "$configured" ] || top data_dir "$configured"
-  ${forEachOldData(sh`[ "$old_data" -ef ${places.dataFolder} ] || [ "$old_data" = ${defaultDataFolder} ] || top data_dir "$old_data"`)}
+  ${forEachOldData(sh`[ "$old_data" -ef ${places.dataFolder} ] || [ "$old_data" = "$configured" ] || [ "$old_data" = ${defaultDataFolder} ] || top data_dir "$old_data"`)}
 ${lines(...topPaths(places).map(([kind, path]) => sh`  top ${kind} ${path}`))}
   for link in kubectl crictl ctr; do
     link=${posix.dirname(binaryPath)}/$link

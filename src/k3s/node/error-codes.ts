@@ -288,6 +288,6 @@ export const oldDataDirectory = declareError('OLD_DATA_DIRECTORY', {
 export const dataDirectoryLeft = oldDataDirectory.variant({
   message: ({ host, directory }: { host: string; directory: string }) =>
     `${host} gets another data directory: its container images and keys stay in ${directory}`,
-  fix: 'After the change, fleet status says how to delete them.',
+  fix: 'Copy your own files in agent/etc and agent/images first. After the change, fleet status says how to delete the rest.',
   example: { host: 'agent1', directory: defaultDataFolder },
 });

@@ -1,4 +1,5 @@
 import type { DeclaredProblem } from '../../core/declare-error.ts';
+import { lines } from '../../core/shell.ts';
 import { ask, askStable } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
@@ -30,13 +31,22 @@ export const k3sOldDataStep = nodeStep({
     const directory = dataDirOf(installedSettings(there, observed));
     if (role !== 'agent' || there.args === undefined || directory === settings.k3sServerLocation)
       return unchanged('the data directory stays');
-    if (old.recorded.includes(directory)) return unchanged(`${directory} is recorded`);
+    // The new one is left behind if the change is rolled back.
+    const missing = [directory, settings.k3sServerLocation].filter((one) => !old.recorded.includes(one));
+    if (missing.length === 0) return unchanged(`${directory} is recorded`);
     return change(
       `the data directory changes from ${directory} to ${settings.k3sServerLocation}`,
-      [{ kind: 'run', what: `record ${directory}`, danger: 'none', script: recordOldData(directory) }],
+      [
+        {
+          kind: 'run',
+          what: `record ${directory}`,
+          danger: 'none',
+          script: lines(...missing.map(recordOldData)),
+        },
+      ],
       {
         warning: dataDirectoryLeft({ host, directory }),
-        after: { old: { ...old, recorded: [...old.recorded, directory] } },
+        after: { old: { ...old, recorded: [...old.recorded, ...missing] } },
       },
     );
   },

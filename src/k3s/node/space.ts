@@ -75,7 +75,7 @@ export function startNeeds(role: Role): Needs {
   ];
 }
 
-/** For a node that has no unpacked release to compare with. k3s 1.36 takes up to 290 MB, and has a link for each BusyBox command. */
+/** For a node that has no unpacked release to compare with. k3s 1.36, built from source, takes about as much, and has a link for each BusyBox command. */
 const usualPrograms = { bytes: 300e6, inodes: 500 };
 
 /** k3s unpacks each release beside the earlier ones. The next one is assumed to be up to a tenth larger. */
