@@ -86,7 +86,6 @@ export interface ConnectionOptions {
 export interface RolloutOptions {
   readonly tolerateDown: boolean;
   readonly forceBootstrap: boolean;
-  readonly limit: readonly string[] | undefined;
   readonly atAnyTime: boolean;
   readonly joinsTogether?: boolean;
   readonly laterVersions?: readonly string[];

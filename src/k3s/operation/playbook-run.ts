@@ -108,7 +108,6 @@ export async function preparePlaybook(
     ? await loaded.waves(loaded.cluster(), {
         tolerateDown,
         forceBootstrap,
-        limit: isLimited ? hostNames() : undefined,
         atAnyTime: options.now === true,
         joinsTogether: options.joinsTogether,
         laterVersions: options.laterVersions,

@@ -117,7 +117,7 @@ export interface Policy {
   readonly forceBootstrap: boolean;
   /** Inventory names that go first among those of their role; the rollout ends if one fails. */
   readonly canary: readonly string[];
-  /** Only these hosts may be changed (`--limit`); all when `undefined`. */
+  /** Only these hosts may be changed (the play's, within `--limit`); all when `undefined`. */
   readonly limit: readonly string[] | undefined;
   /**
    * New servers and agents start in one wave, and k3s lets each server wait for its turn in etcd (`pollJoin` in pkg/etcd).

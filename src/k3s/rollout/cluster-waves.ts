@@ -44,8 +44,6 @@ import { noticeOf, wordsOf } from './wave-words.ts';
 export interface ClusterRequest {
   readonly tolerateDown: boolean;
   readonly forceBootstrap: boolean;
-  /** Inventory names that `--limit` selects; all when `undefined`. */
-  readonly limit: readonly string[] | undefined;
   /** `--now`: maintenance windows do not apply. */
   readonly atAnyTime: boolean;
   /** `fleet try`: new nodes start in one wave, and nothing waits for the reports of etcd's leader. */
@@ -251,15 +249,15 @@ class ClusterWaveSource implements WaveSource {
     const { play } = outlook;
     const settings = this.#settings;
     const { atAnyTime, clock } = this.options;
-    const inPlace = inPlaceWork(play) !== undefined;
     return {
       agentBatch: settings.agentBatch,
       maxUnavailable: settings.maxUnavailable,
       canary: settings.canary,
       tolerateDown: this.options.tolerateDown || play.vars.rollout_tolerates_down === true,
       forceBootstrap: this.options.forceBootstrap,
-      limit: inPlace ? play.hosts.map(({ name }) => name) : this.options.limit,
-      inPlace,
+      // `--limit` has narrowed the play already.
+      limit: play.hosts.map(({ name }) => name),
+      inPlace: inPlaceWork(play) !== undefined,
       joinsTogether: this.options.joinsTogether,
       failed,
       done: workedOn(outlook),

@@ -18,7 +18,14 @@ import { preparedHostName } from '../host/preparation.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { expiredAuthority, expiredCertificates } from '../node/certificate-renewal.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
-import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName, sharedByNodes } from '../node/node.ts';
+import {
+  addressOf,
+  type K3sNodeView,
+  k3sNode,
+  nodeNameOf,
+  observedNodeName,
+  sharedByNodes,
+} from '../node/node.ts';
 import { ownNodeOf } from '../node/queries.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import type { ObservedCluster, ObservedHost, ObservedNode } from '../planner/cluster-plan.ts';
@@ -27,7 +34,7 @@ import { caHashOf } from '../rules/membership.ts';
 import { binaryPath, type Role } from '../rules/paths.ts';
 import { pendingEffect, pendingWork } from './pending-work.ts';
 
-/** The observed cluster, with the Node name of each reachable host. */
+/** The observed cluster, with the Node name of each reachable host, and of the agents outside the play. */
 export interface Observation extends ObservedCluster {
   readonly nodeNames: ReadonlyMap<string, string>;
   /** Servers whose API answers, and whose etcd member the leader has not reported yet. */
@@ -75,7 +82,8 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: RolloutIn
   const reachable = results.flatMap(({ host, result }) =>
     result === undefined ? [] : [{ host, ...result }],
   );
-  const nodeNames = new Map(reachable.map(({ host, nodeName }) => [host.name, nodeName]));
+  const reported = new Map(reachable.map(({ host, nodeName }) => [host.name, nodeName]));
+  const nodeNames = withAgentsOutside(outlook.play, cluster, fleet, reported, nodes ?? []);
   // Servers with a working API, by Node name.
   const serverByNodeName = new Map(responding.map(({ name }) => [nodeNames.get(name), name]));
   const hosts = new Map(reachable.map(({ host, observed }) => [host.name, observed]));
@@ -94,6 +102,34 @@ export async function observe(cluster: Cluster, fleet: Fleet, outlook: RolloutIn
       (node) => (node.memberUnreported && serverByNodeName.get(node.name)) ?? [],
     ),
   };
+}
+
+/** Agents outside the play are not queried. If no Node has the inventory name of one, its Node is the one with its address. */
+function withAgentsOutside(
+  play: Play,
+  cluster: Cluster,
+  fleet: Fleet,
+  reported: ReadonlyMap<string, string>,
+  nodes: readonly K3sNode[],
+): ReadonlyMap<string, string> {
+  const queried = new Set(observedHosts(cluster, play));
+  const unclaimed = new Map(nodes.map((node) => [node.name, node]));
+  const unknown: Host[] = [];
+  for (const host of cluster.nodes) {
+    const name = reported.get(host.name) ?? nodeNameOf(viewOfNode(host, fleet).node, host.name);
+    if (!unclaimed.delete(name) && !queried.has(host)) unknown.push(host);
+  }
+  const names = new Map(reported);
+  for (const host of unknown) {
+    const address = addressOf(host);
+    const own = [...unclaimed.values()].find(
+      ({ addresses, controlPlane }) => !controlPlane && addresses.includes(address),
+    );
+    if (own === undefined) continue;
+    unclaimed.delete(own.name);
+    names.set(host.name, own.name);
+  }
+  return names;
 }
 
 /** Without servers each agent reads its own Node. An agent that cannot is not ready, and fleet has cordoned none. */

@@ -126,7 +126,6 @@ class Round {
     this.source = clusterWaves(fleet, clusterOf(fleet), {
       tolerateDown: false,
       forceBootstrap: false,
-      limit: undefined,
       atAnyTime: false,
       clock: () => new Date('2026-11-21T04:00:00Z'),
       ...wish,
@@ -467,6 +466,41 @@ describe('what is to be done', () => {
     const previews = { s1: restarts };
     // Without an API: s2 and s3 run what is on their disk, s1 what was there before.
     expect(wavesIn(await decided({ ...three, hosts, previews }))).not.toContain('upgrade s1');
+  });
+});
+
+describe('a play that names only some nodes', () => {
+  async function playOn(names: readonly string[], more: Partial<Situation> = {}): Promise<Rollout | Stop> {
+    const situation = {
+      ...whole,
+      previews: Object.fromEntries(names.map((name) => [name, restarts])),
+      ...more,
+    };
+    const round = await Round.of(situation);
+    const hosts = round.play.hosts.filter(({ name }) => names.includes(name));
+    return round.next({ ...situation, play: { ...round.play, hosts } });
+  }
+  const withNode = (name: string, more: Partial<K3sNode>): Partial<Situation> => ({
+    nodes: nodes.map((node) => (node.name === name ? { ...node, ...more } : node)),
+  });
+
+  it.each([[three.servers], [['s2']], [['a2']], [['s3', 'a1']]])('runs on %j', async (names) => {
+    expect(wavesIn(await playOn(names))).toEqual(names.map((name) => `restart ${name}`));
+  });
+
+  it('has no wave for another node', async () => {
+    const cordoned = withNode('s1', { unschedulable: true, cordonedByFleet: true });
+    expect(wavesIn(await playOn(three.agents, cordoned))).not.toContain('uncordon s1');
+  });
+
+  it('keeps the quorum', async () => {
+    expect(wavesIn(await playOn(['s1'], { hosts: { s1: {}, s2: {} } }))).toMatch(/^stop .*QUORUM/);
+  });
+
+  it('knows the other agents by their addresses, and counts those that are down', async () => {
+    const down = withNode('a2', { name: 'worker', addresses: ['10.0.1.2'], ready: false });
+    expect(await playOn(['s1'], down)).toMatchObject({ strangers: [] });
+    expect(wavesIn(await playOn(['a1'], down))).toMatch(/^stop .*UNAVAILABLE/);
   });
 });
 
