@@ -102,6 +102,8 @@ case $said in
   ${blockingBudgets} ;;
 *'disruption budget'*) fix='Make the PodDisruptionBudget allow a disruption: repair or delete its pods that are not ready, or set its unhealthyPodEvictionPolicy. If all are ready, add a replica, or set drain: false for this host.'
   ${blockingBudgets} ;;
+*'admission webhook'*) fix='An admission webhook holds the eviction back: remove the cause that it names, or raise drain_timeout if it needs longer.'
+  printf '%s\n' "$said" | grep 'will retry.*admission webhook' | tail -n 1 >&2 ;;
 *) fix='If a pod needs longer to terminate, raise drain_timeout; drain: false leaves the pods of this host alone.' ;;
 esac
 ${cordons ? sh`if ${uncordonScript(name, true)} > /dev/null 2>&1; then echo "$node was uncordoned; pods that were evicted stay where they are now" >&2; else echo "$node stays cordoned: the uncordon request failed; run again" >&2; fi` : sh`echo "$node stays cordoned, as it was before" >&2`}

@@ -174,6 +174,8 @@ const evictionAdvice = {
   tied: `Relax the budget while the node is drained, or ${noDrain}.`,
   operator:
     'The drain waits up to drain_timeout for the operator. If that is not enough, see its documentation on node maintenance.',
+  deferred:
+    'The drain tries again for up to drain_timeout. Raise it if the cause that the API names takes longer.',
   tight: `Add a replica or relax the budget, or ${noDrain}.`,
   other: `Remove the cause that the API names, or ${noDrain}.`,
 } as const;
@@ -192,7 +194,8 @@ const obstacleWording = {
       budgets.length === 0
         ? 'the API'
         : `the PodDisruptionBudget${budgets.length > 1 ? 's' : ''} ${listed(budgets)}`;
-    const verb = cause === 'operator' ? 'delays' : budgets.length > 1 ? 'block' : 'blocks';
+    const verb =
+      cause === 'operator' || cause === 'deferred' ? 'delays' : budgets.length > 1 ? 'block' : 'blocks';
     return `${subject} ${verb} the drain of ${nameList(nodes)}: ${reason}`;
   },
   fix: ({ cause }: EvictionObstacle) => evictionAdvice[cause],

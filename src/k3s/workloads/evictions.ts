@@ -17,7 +17,7 @@ const mostDryRuns = 50;
 /** The API's answer if it refuses an eviction. */
 export interface Refusal {
   readonly message: string;
-  /** Status 429: `kubectl drain` tries again. */
+  /** `kubectl drain` tries again: after status 429, and while the namespace is being deleted. Source: `evictPods` in kubectl. */
   readonly isRetried: boolean;
 }
 
@@ -69,17 +69,23 @@ export function evictionScript(
   };
   // Admission webhooks see only the query.
   const path = `/api/v1/namespaces/${namespace}/pods/${name}/eviction${mode === 'evict' ? '' : '?dryRun=All'}`;
-  return sh`said=$(printf %s ${JSON.stringify(eviction)} | ${kubectl} create --raw ${path} -f - --request-timeout=${scaled(4)}s 2>&1) ||
+  // kubectl prints the code and the causes of the API's Status only with -v=4.
+  return sh`said=$(printf %s ${JSON.stringify(eviction)} | ${kubectl} create --raw ${path} -f - -v=4 --request-timeout=${scaled(4)}s 2>&1) ||
   printf 'refused %s %s\\n' ${key} "$(printf %s "$said" | tr '\\n' ' ')"`;
 }
 
 /** A pod that is gone and an API that is away are no refusals. */
 export function refusalIn(stdout: string, key: string): Refusal | undefined {
-  const [, reason = '', message] =
-    /Error from server(?: \((\w+)\))?: (.*)/.exec(linesOf(stdout, `refused ${key}`)[0] ?? '') ?? [];
-  if (message === undefined || ['NotFound', 'Conflict', 'ServiceUnavailable', 'Timeout'].includes(reason))
-    return undefined;
-  return { message: message.trim(), isRetried: reason === 'TooManyRequests' };
+  const [output = ''] = linesOf(stdout, `refused ${key}`);
+  // A webhook chooses the reason freely, or gives none.
+  const [, reason = '', message] = /^.*Error from server(?: \((.*?)\))?: (.*)/.exec(output) ?? [];
+  if (message === undefined) return undefined;
+  const isRetried =
+    reason === 'TooManyRequests' || /"code": 429\b|"reason": "NamespaceTerminating"/.test(output);
+  const isGoneOrAway =
+    ['NotFound', 'Conflict', 'ServiceUnavailable', 'Timeout'].includes(reason) ||
+    /"code": 404\b/.test(output);
+  return isGoneOrAway && !isRetried ? undefined : { message: message.trim(), isRetried };
 }
 
 export function dryRunFact({ key, pods: [pod] }: PodGroup): Fact<Refusal | undefined> {
@@ -115,20 +121,23 @@ export function evictionObstacles(
     const { detail, ...cause } = causeOf(group, refusal, evictable);
     return {
       ...cause,
-      budgets: cause.cause === 'other' ? [] : group.budgets.map(({ name }) => name),
+      budgets:
+        cause.cause === 'other' || cause.cause === 'deferred' ? [] : group.budgets.map(({ name }) => name),
       nodes: [...new Set(group.pods.map(({ node }) => node))],
       reason: [detail ?? [], refusalText(group.pods[0], refusal)].flat().join('; '),
     };
   });
 }
 
-/** kubectl does not print the causes in the API's answer, so they are read from the status of the budget. */
+/** The API's answer does not say whether a budget will recover, so that is read from its status and its pods. */
 function causeOf(
   { budgets: [budget, second] }: PodGroup,
-  { isRetried }: Refusal,
+  { isRetried, message }: Refusal,
   evictable: ReadonlySet<string>,
 ): Pick<Obstacle, 'cause' | 'isPermanent'> & { readonly detail?: string } {
   if (!isRetried) return { cause: second === undefined ? 'other' : 'overlap', isPermanent: true };
+  // Webhooks and rate limits answer before any budget is consulted.
+  if (!message.startsWith('Cannot evict pod')) return { cause: 'deferred', isPermanent: false };
   const { syncFailure, hasOperator, currentHealthy, desiredHealthy } = budget;
   if (syncFailure !== undefined)
     return { cause: 'sync', isPermanent: true, detail: `SyncFailed: ${syncFailure}` };

@@ -5,13 +5,16 @@ import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { kubectl } from '../../../src/k3s/rules/paths.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
-test.each([
+const violation = "Cannot evict pod as it would violate the pod's disruption budget.";
+
+test.each<[string, string, RegExp, string?]>([
   ['instance-manager-12e7551e', 'longhorn-system', /last healthy replica.*node-drain-policy/],
   ['instance-manager-r-5f1c', 'storage', /last healthy replica/],
   ['web-7d9c6b8f5-x2k4q', 'shop', /add a replica/],
-])('the advice for a budget that holds %s in %s', async (pod, namespace, advice) => {
+  ['vm-1', 'shop', /^An admission webhook/, 'admission webhook "vm" denied the request: migrating'],
+])('the advice for a refusal to evict %s in %s', async (pod, namespace, advice, cause = violation) => {
   const script = drainScript(k3sNode((await nodesOf())('s1')), 's1', 'reboot', false).text;
-  const refusal = `error when evicting pods/"${pod}" -n "${namespace}" (will retry after 5s): Cannot evict pod as it would violate the pod's disruption budget.`;
+  const refusal = `error when evicting pods/"${pod}" -n "${namespace}" (will retry after 5s): ${cause}`;
   const { status, stderr } = spawnSync(
     'sh',
     [

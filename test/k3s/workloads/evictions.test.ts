@@ -34,7 +34,23 @@ it('one dry run stands for the ready pods of a budget, and one for the others', 
   );
 });
 
+/** As kubectl prints a Status with -v=4, on one line. */
+function verbose(status: { code: number; reason?: string; details?: object }, message = 'later'): string {
+  const json = JSON.stringify({ message, ...status }, null, 2).replaceAll('\n', ' ');
+  return `I0102 helpers.go:246] server response object: %s[${json}] Error from server${status.reason ? ` (${status.reason})` : ''}: ${message}`;
+}
+const later = { message: 'later', isRetried: true };
+
 it.each([
+  [verbose({ code: 429 }), later],
+  [verbose({ code: 429, reason: 'not now (migrating)' }), later],
+  [verbose({ code: 429, reason: 'Conflict' }), later],
+  [
+    verbose({ code: 403, reason: 'Forbidden', details: { causes: [{ reason: 'NamespaceTerminating' }] } }),
+    later,
+  ],
+  [verbose({ code: 400 }, 'try 429'), { message: 'try 429', isRetried: false }],
+  [verbose({ code: 404 }), undefined],
   ['Error from server (TooManyRequests): Cannot evict pod', violation],
   ['Error from server: more than one ', { message: 'more than one', isRetried: false }],
   ['Error from server (NotFound): pods "web-0" not found', undefined],
@@ -92,6 +108,13 @@ it.each<[string, Cells[], (typeof violation | undefined)[], RegExp, boolean]>([
     [{ message: 'denied', isRetried: false }],
     /^the API blocks.*"denied"/,
     true,
+  ],
+  [
+    'a webhook that answers before a budget',
+    [budget('web', 1), ...app([crashLooping('a')])],
+    [later],
+    /^the API delays.*"later" The drain tries again/,
+    false,
   ],
   [
     'pods that cannot leave',
