@@ -73,6 +73,8 @@ export type FileKind = LeafKind | DirectoryKind;
 export type Entries = readonly (readonly [patterns: string, kind: FileKind])[];
 
 const unixTime = '[0-9]'.repeat(10);
+/** `NAME-NODE-TIME`, as k3s names a snapshot inside its zip file. Before March 2026 a restore unpacked it into `server`. */
+export const unpackedSnapshot = `*-*-${unixTime}`;
 const sha256 = `${'[0-9a-f]'.repeat(8)}${'?'.repeat(56)}`;
 
 /** Both halves of key pairs. */
@@ -153,6 +155,7 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
     ['static', 'static'],
     ['kine.sock kubeconfig-k3s.yaml fleet-restore fleet-restore.new', 'file'],
     ['db-unpacked-by-fleet fleet-old-tokens fleet-copies', 'tree'],
+    [unpackedSnapshot, 'file'],
   ],
   server_etc: [['egress-selector-config.yaml cloud-config.yaml', 'file']],
   tls: [
@@ -177,6 +180,8 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
   old_db: [...database, ...credentials, ...history, ...etcd],
   snapshots: [
     [`*-${unixTime} *-${unixTime}.zip *-${unixTime}.part *.sqlite.tar *.sqlite.tar.gz`, 'file'],
+    // From an interrupted restore of a compressed snapshot.
+    ['.fleet-restore .fleet-restore.zip', 'file'],
     ['*', 'recorded'],
   ],
   etcd,

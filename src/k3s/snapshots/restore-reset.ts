@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
-import { type ShellScript, sh } from '../../core/shell.ts';
+import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { disarmSpaceAlarms, etcdFunctions } from '../facts/etcd-requests.ts';
@@ -16,6 +16,7 @@ import { askIdentities, ownRecordScript, writeRecords } from '../node/record-wri
 import { copyCredentialsBack, emptyServer, serverDataFunctions } from '../node/set-aside.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
 import { withOperation } from '../planner/desired-records.ts';
+import { unpackedSnapshot } from '../rules/file-layout.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { laterChangesLost } from './restore-begin.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
@@ -28,6 +29,15 @@ interface SnapshotPath {
   readonly before: ShellScript;
   readonly after: ShellScript;
 }
+
+/**
+ * Before its commit 4cc440f2c (March 2026), k3s unpacks into its working directory, under the name inside the zip file. In one that
+ * k3s has not written, that is any name, so the magic number of bbolt counts too.
+ */
+const removeCopyInServer = sh`for copy in "$server"/*; do
+  if [ ! -f "$copy" ] || [ -L "$copy" ] || [ "$(stat -c %Y "$copy")" -lt "$started" ]; then continue; fi
+  case \${copy##*/}:$(od -An -tx4 -j16 -N4 "$copy" 2> /dev/null) in ${raw(unpackedSnapshot)}:* | *ed0cdaed) rm -f "$copy" ;; esac
+done`;
 
 /**
  * k3s looks for a compressed snapshot below its snapshot directory even if the path is absolute, and unpacks it there. As a
@@ -43,9 +53,10 @@ function snapshotPath(snapshot: string, stored: boolean, folder: string): Snapsh
   const alias = `${unpacked}.zip`;
   return {
     path: stored ? path : alias,
-    before: sh`mkdir -p ${folder}; ln -sfn ${`/${top}`} ${link}
+    before: sh`started=$(date +%s); mkdir -p ${folder}; ln -sfn ${`/${top}`} ${link}
 ${stored ? sh`[ ! -e ${unpacked} ] || keep=yes` : sh`ln -sfn ${snapshot} ${alias}`}`,
     after: sh`rm -f ${link}
+${removeCopyInServer}
 ${stored ? sh`[ "\${keep-}" = yes ] || rm -f ${unpacked}` : sh`rm -f ${alias} ${unpacked}`}`,
   };
 }

@@ -44,6 +44,12 @@ mount --bind /srv/disk/containerd /mnt/data/agent/containerd`,
   expect(plan).toContain('keep what k3s did not make: /mnt/data/data/report.csv;');
 });
 
+test('the snapshots that a restore has unpacked are deleted', () => {
+  const kept = [`${data}/server/notes-1763682000`, `${data}/server/old-files-1763682000/notes`];
+  const unpacked = `${data}/server/nightly-s1-1763682000 ${data}/server/db/snapshots/.fleet-restore`;
+  expect(removed(`put ${kept.join(' ')} ${unpacked}`, files('/var/lib')).left).toEqual(kept);
+});
+
 test('volumes and snapshots outside of the data directory stay, and are named', () => {
   const kept = ['/mnt/backup/etcd-snapshot-s1-1763682000', '/mnt/volumes/pvc-1_shop_data/table'];
   const { plan, left } = removed(

@@ -7,6 +7,7 @@ import {
   renameSync,
   rmSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -243,7 +244,13 @@ describe('resetting etcd', () => {
   /** Runs the script of the step with a k3s that looks for the snapshot as the real one does. */
   const onDisk = async (
     name: string,
-    more: { env?: string; fails?: boolean; stored?: boolean; alarm?: 'goes' | 'stays' } = {},
+    more: {
+      env?: string;
+      fails?: boolean;
+      stored?: boolean;
+      alarm?: 'goes' | 'stays';
+      inServer?: string;
+    } = {},
   ) => {
     const root = mkdtempSync(join(tmpdir(), 'fleet-restore-'));
     onTestFinished(() => rmSync(root, { recursive: true, force: true }));
@@ -254,6 +261,8 @@ describe('resetting etcd', () => {
     writeFileSync(join(server, 'token'), 'K10aa::server:new\n');
     writeFileSync(join(snapshots, 'nightly'), 'another file of the user');
     writeFileSync(join(snapshots, 'nightly.zip'), 'packed');
+    writeFileSync(join(server, 'mine-s1-1700000000'), 'a copy of the user');
+    utimesSync(join(server, 'mine-s1-1700000000'), 1, 1);
     writeFileSync(join(root, 'env'), more.env ?? 'K3S_TOKEN=new\n');
     if (more.alarm) writeFileSync(join(root, 'alarm'), '{"memberID":"77","alarm":"NOSPACE"}');
     writeFileSync(
@@ -275,6 +284,7 @@ case $path in /*) ;; *) cp ${snapshots}/nightly.zip ${snapshots}/stored.zip; pat
 [ -e "$path" ] || exit 1
 case $path in *.zip) cp "${snapshots}$path" "${snapshots}\${path%.zip}" || exit 1; path=\${path%.zip} ;; esac
 cat "$path" > ${root}/restored
+cd ${server}; ${more.inServer ?? ''}
 ${more.fails === true ? 'exit 1' : ''}`,
       { mode: 0o755 },
     );
@@ -294,6 +304,7 @@ ${more.fails === true ? 'exit 1' : ''}`,
       status,
       restored: readFileSync(join(root, 'restored'), 'utf8'),
       snapshots: readdirSync(snapshots).sort(),
+      inServer: readdirSync(server),
       aside: readdirSync(join(server, `db-before-restore-${stamp}`)).sort(),
       isRecorded: readdirSync(root).includes('fleet-cluster.json'),
       oldTokens: readdirSync(old).map((file) => readFileSync(join(old, file), 'utf8')),
@@ -312,6 +323,17 @@ ${more.fails === true ? 'exit 1' : ''}`,
       restored: 'packed',
       snapshots: ['nightly', 'nightly.zip', 'stored.zip'],
     });
+  });
+
+  it.each([
+    ['nightly-s1-1763682000', 'cut', { fails: true }],
+    ['nightly-s1-1763682000', 'data', { stored: true }],
+    ['my backup.db', '0123456789abcdef\\355\\332\\014\\355', {}],
+  ])('deletes the copy %s that an older k3s unpacks into server/', async (copy, content, more) => {
+    const script = `sleep 0.05; printf '${content}' > '${copy}'; echo x > token`;
+    const { inServer } = await onDisk('nightly.zip', { ...more, inServer: script });
+    expect(inServer).not.toContain(copy);
+    expect(inServer).toEqual(expect.arrayContaining(['token', 'mine-s1-1700000000']));
   });
 
   it('disarms the alarm of a former member, and fails if an alarm stays although k3s exits with 0', async () => {
