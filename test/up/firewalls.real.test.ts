@@ -19,17 +19,18 @@ spec:
 `;
 
 test.skipIf(realReleases() === undefined).each([
-  ['firewalld', 'rocky'],
-  ['ufw', 'ubuntu'],
-  ['nftables', 'arch'],
+  ['firewalld', 'vxlan', 'rocky'],
+  ['firewalld', 'host-gw', 'rocky'],
+  ['ufw', 'vxlan', 'ubuntu'],
+  ['nftables', 'vxlan', 'arch'],
 ] as const)(
-  'a cluster grows behind %s, and its pods reach each other, the API and the kubelets',
-  async (firewall, family) => {
+  'a cluster grows behind %s with %s, and its pods reach each other, the API and the kubelets',
+  async (firewall, backend, family) => {
     await using lab = await startLab({
       servers: 1,
       agents: 1,
       family,
-      vars: { server_config_yaml: withoutAddons },
+      vars: { server_config_yaml: `${withoutAddons}flannel-backend: ${backend}\n` },
     });
     await Promise.all(lab.nodes.nodes.map((node) => on(lab, node, enableFirewall[firewall])));
     const kube = async (...args: string[]): Promise<string> => {
@@ -64,6 +65,9 @@ test.skipIf(realReleases() === undefined).each([
     ];
     for (const pod of await ofPods('metadata.name'))
       for (const target of targets) await kube('exec', pod, '--', 'sh', '-c', `nc -w 20 ${target} -e true`);
+    for (const address of await ofPods('status.podIP'))
+      for (const node of lab.nodes.nodes)
+        await on(lab, node, `timeout 20 bash -c ': <> /dev/tcp/${address}/8080'`);
     for (const { address } of lab.nodes.nodes) expect((await fetch(`http://${address}/`)).status).toBe(404);
     await lab.cli.plan({ expect: 0 });
   },

@@ -28,6 +28,8 @@ export interface FirewallNeeds {
   /** The networks of pods and services. All traffic from them and all traffic to pods is allowed. */
   readonly pods: readonly string[];
   readonly services: readonly string[];
+  /** The addresses from which other nodes reach the pods of this one: see `routesPods`. */
+  readonly podClients: readonly string[];
   /** Nodes whose addresses are unknown. As long as there are any, no rule is removed. */
   readonly unknown: readonly string[];
 }
@@ -91,16 +93,15 @@ export function firewallNeeds(
   const hasVip = virtualAddresses(node.cluster).length > 0;
   const isOpenToAll = node.role === 'server' && clients.includes('any');
   const apiPort = keptPort(ports, host.name) ?? listenPortOf(node.role === 'server' ? node : server);
+  const severalNodes = node.cluster.nodes.length > 1 || first === undefined;
+  const flannelBackend = flannelBackendOf(server);
   const openings = openingsOf({
     role: node.role,
     apiPort,
-    // Options may follow: wireguard-native=….
-    flannelBackend:
-      setting('flannel-backend')?.split('=')[0] ??
-      (setting('vpn-auth') === undefined ? 'vxlan' : 'tailscale'),
+    flannelBackend,
     etcd: node.servers.length > 1 && !server.externalDatastore,
     embeddedRegistry: setting('embedded-registry') === 'true',
-    severalNodes: node.cluster.nodes.length > 1 || first === undefined,
+    severalNodes,
     hasMetallb: hasChart(clusterCharts(server), 'metallb'),
   });
   return {
@@ -114,8 +115,22 @@ export function firewallNeeds(
     vrrp: node.role === 'server' && node.servers.length > 1 && hasVip ? bySource.servers : [],
     pods: pods as readonly string[],
     services: services as readonly string[],
+    podClients: severalNodes && routesPods(flannelBackend) ? bySource.nodes : [],
     unknown: peers.unknown,
   };
+}
+
+export function flannelBackendOf(server: K3sNodeView): string {
+  // Options may follow: wireguard-native=….
+  return (
+    k3sSetting(server, 'flannel-backend')?.split('=')[0] ??
+    (k3sSetting(server, 'vpn-auth') === undefined ? 'vxlan' : 'tailscale')
+  );
+}
+
+/** Whether a node reaches the pods of other nodes from its own address. With a tunnel of flannel, it uses one in the pod network. */
+export function routesPods(backend: string | undefined): boolean {
+  return backend === 'host-gw' || backend === 'tailscale';
 }
 
 /** While any node has not reported its addresses, those in the present rules stay. */
@@ -133,6 +148,7 @@ export function withUnknown(
       sources: extended(opening.group, opening.sources),
     })),
     vrrp: needs.vrrp.length === 0 ? [] : extended('servers', needs.vrrp),
+    podClients: needs.podClients.length === 0 ? [] : extended('nodes', needs.podClients),
   };
 }
 

@@ -4,7 +4,15 @@ import { viewOf } from '../../engine/step.ts';
 import { listenPortOf } from '../node/api-address.ts';
 import { addressOf, k3sNode } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
-import { knownOpenings, needsOf, openingText, type ResolvedOpening, vrrpText } from './firewall-needs.ts';
+import {
+  flannelBackendOf,
+  knownOpenings,
+  needsOf,
+  openingText,
+  type ResolvedOpening,
+  routesPods,
+  vrrpText,
+} from './firewall-needs.ts';
 
 /** One packet that a node's firewall must let through. */
 export interface Path {
@@ -59,10 +67,8 @@ export function pathsOf(host: Host, fleet: Fleet): readonly Path[] {
     );
   const network: PodNetwork = {
     hostPorts: [...(role === 'server' ? [listenPortOf(server)] : []), 10250],
-    backend:
-      cluster.nodes.length + elsewhere.length > 1
-        ? (k3sSetting(server, 'flannel-backend') ?? 'vxlan')
-        : undefined,
+    backend: cluster.nodes.length + elsewhere.length > 1 ? flannelBackendOf(server) : undefined,
+    nodes,
     services: services.flatMap((one) => parseNetwork(one) ?? []),
     api: {
       server: role === 'server' ? 'self' : [...servers, ...elsewhere][0]?.address,
@@ -101,6 +107,7 @@ interface PodNetwork {
   readonly hostPorts: readonly number[];
   /** `undefined` for a single node. */
   readonly backend: string | undefined;
+  readonly nodes: readonly Peer[];
   readonly services: readonly Network[];
   readonly api: { readonly server: string | undefined; readonly port: number };
 }
@@ -114,7 +121,7 @@ const tunnels: Readonly<Record<string, Readonly<Record<4 | 6, string>>>> = {
 /** Pods may use any port, so the test takes one for which no firewall has a rule of its own. */
 const podPort = 18181;
 
-function podPaths(pods: Network, { hostPorts, backend, services, api }: PodNetwork): readonly Path[] {
+function podPaths(pods: Network, { hostPorts, backend, nodes, services, api }: PodNetwork): readonly Path[] {
   const nth = (network: Network, offset: bigint): string =>
     formatAddress(network.version, firstOf(network) + offset);
   const near = (offset: bigint): string => `${nth(pods, offset)}@cni0`;
@@ -146,6 +153,12 @@ function podPaths(pods: Network, { hostPorts, backend, services, api }: PodNetwo
     ...toService(neighbour, podPort, 10n),
     ...(api.server === undefined ? [] : toService(api.server, api.port, 1n)),
     { ...path('the node to its pods', 'self', neighbour), kind: 'outgoing' },
+    ...(routesPods(backend)
+      ? [
+          ...nodes.map((peer): Path => ({ ...path('forwarding to pods', peer.address, neighbour), peer })),
+          { ...path('the node to the pods of other nodes', 'self', far(5n)), kind: 'outgoing' } as const,
+        ]
+      : []),
   ];
 }
 

@@ -5,6 +5,8 @@ import type { FirewallNeeds, ResolvedOpening } from './firewall-needs.ts';
 
 export const podsZone = `${managedPrefix}-pods`;
 export const nodesPolicy = `${managedPrefix}-nodes`;
+/** firewalld allows 18 characters. */
+export const forwardPolicy = `${managedPrefix}-forward`;
 export const policyPath = `${firewalldFolder}/policies/${nodesPolicy}.xml`;
 
 /** fleet's files for firewalld, and the entries that firewalld must report once it has loaded them. */
@@ -13,6 +15,16 @@ export interface Desired {
   readonly ipsets: ReadonlyMap<string, ReadonlySet<string>>;
   readonly zoneEntries: ReadonlySet<string>;
   readonly policyEntries: ReadonlySet<string>;
+  readonly forwardEntries: ReadonlySet<string>;
+}
+
+/** The rules of a policy: their XML, by the entry that firewalld reports. */
+type Rules = Map<string, string>;
+
+type Family = 'ipv4' | 'ipv6';
+
+function familyOf(network: string): Family {
+  return isIPv6(network.split('/')[0] ?? '') ? 'ipv6' : 'ipv4';
 }
 
 export function desiredOf(needs: FirewallNeeds, elsewhere: ReadonlySet<string>): Desired {
@@ -21,34 +33,39 @@ export function desiredOf(needs: FirewallNeeds, elsewhere: ReadonlySet<string>):
   );
   const files = new Map<string, string>();
   const ipsets = new Map<string, ReadonlySet<string>>();
-  const rules: string[] = [];
-  const entries = new Set<string>();
-  const allow = (group: string, listed: readonly string[], what: string): void => {
+  const input: Rules = new Map();
+  const forward: Rules = new Map();
+  const allow = (rules: Rules, group: string, listed: readonly string[], what: string): void => {
     // firewalld refuses entries that overlap.
     const wide = listed.filter((source) => source.includes('/'));
     const sources = listed.filter(
       (one) => !wide.some((other) => other !== one && containsNetwork(other, one)),
     );
     for (const family of ['ipv4', 'ipv6'] as const) {
-      const own = sources.filter((source) => isIPv6(source.split('/')[0] ?? '') === (family === 'ipv6'));
+      const own = sources.filter((source) => familyOf(source) === family);
       if (own.length === 0) continue;
       const name = `${managedPrefix}-${group}-${family}`;
       ipsets.set(name, new Set(own));
       files.set(`${firewalldFolder}/ipsets/${name}.xml`, ipsetXml(family, own));
-      rules.push(`  <rule family="${family}"><source ipset="${name}"/><${what}/><accept/></rule>`);
-      entries.add(`rich rule family="${family}" source ipset="${name}" ${what} accept`);
+      rules.set(
+        `rich rule family="${family}" source ipset="${name}" ${what} accept`,
+        `<rule family="${family}"><source ipset="${name}"/><${what}/><accept/></rule>`,
+      );
     }
   };
   for (const opening of needs.openings) {
     const port = portText(opening);
     if (opening.sources.includes('any')) {
-      rules.push(`  <port port="${port}" protocol="${opening.protocol}"/>`);
-      entries.add(`port ${port}/${opening.protocol}`);
+      input.set(`port ${port}/${opening.protocol}`, `<port port="${port}" protocol="${opening.protocol}"/>`);
       continue;
     }
-    allow(opening.group, opening.sources, `port port="${port}" protocol="${opening.protocol}"`);
+    allow(input, opening.group, opening.sources, `port port="${port}" protocol="${opening.protocol}"`);
   }
-  allow('servers', needs.vrrp, 'protocol value="vrrp"');
+  allow(input, 'servers', needs.vrrp, 'protocol value="vrrp"');
+  for (const network of needs.pods) {
+    const nodes = needs.podClients.filter((address) => familyOf(address) === familyOf(network));
+    allow(forward, 'nodes', nodes, `destination address="${network}"`);
+  }
   if (networks.length > 0) {
     files.set(
       `${firewalldFolder}/zones/${podsZone}.xml`,
@@ -61,23 +78,19 @@ export function desiredOf(needs: FirewallNeeds, elsewhere: ReadonlySet<string>):
       ]),
     );
   }
-  files.set(
-    policyPath,
-    xml([
-      '<policy priority="-100" target="CONTINUE">',
-      `  <short>${nodesPolicy}</short>`,
-      '  <description>Written by fleet: the ports that k3s needs.</description>',
-      '  <ingress-zone name="ANY"/>',
-      '  <egress-zone name="HOST"/>',
-      ...rules,
-      '</policy>',
-    ]),
-  );
+  files.set(policyPath, policyXml(nodesPolicy, 'the ports that k3s needs', 'HOST', input));
+  // To any zone, because the pods may be in one of the user.
+  if (forward.size > 0)
+    files.set(
+      `${firewalldFolder}/policies/${forwardPolicy}.xml`,
+      policyXml(forwardPolicy, 'from the nodes to the pods of k3s', 'ANY', forward),
+    );
   return {
     files,
     ipsets,
     zoneEntries: new Set(networks.map((network) => `source ${network}`)),
-    policyEntries: entries,
+    policyEntries: new Set(input.keys()),
+    forwardEntries: new Set(forward.keys()),
   };
 }
 
@@ -96,7 +109,19 @@ export function firewalldClients(firewalld: K3sFirewalld): readonly string[] | u
   return writtenSources(firewalld, 'clients');
 }
 
-function ipsetXml(family: 'ipv4' | 'ipv6', sources: readonly string[]): string {
+function policyXml(name: string, description: string, egress: 'HOST' | 'ANY', rules: Rules): string {
+  return xml([
+    '<policy priority="-100" target="CONTINUE">',
+    `  <short>${name}</short>`,
+    `  <description>Written by fleet: ${description}.</description>`,
+    '  <ingress-zone name="ANY"/>',
+    `  <egress-zone name="${egress}"/>`,
+    ...[...rules.values()].map((rule) => `  ${rule}`),
+    '</policy>',
+  ]);
+}
+
+function ipsetXml(family: Family, sources: readonly string[]): string {
   return xml([
     '<ipset type="hash:net">',
     ...(family === 'ipv6' ? ['  <option name="family" value="inet6"/>'] : []),

@@ -8,10 +8,17 @@ import { change, type Diff, refuse, unchanged } from '../../engine/step.ts';
 import { type FirewalldPart, type K3sFirewalld, managedPrefix } from '../facts/firewall.ts';
 import { rootFile } from '../node/root-files.ts';
 import { type FirewallNeeds, type FirewallPart, withUnknown } from './firewall-needs.ts';
-import { type Desired, desiredOf, nodesPolicy, podsZone, writtenSources } from './firewalld-files.ts';
+import {
+  type Desired,
+  desiredOf,
+  forwardPolicy,
+  nodesPolicy,
+  podsZone,
+  writtenSources,
+} from './firewalld-files.ts';
 
 /**
- * Uses a zone for the networks of pods and services, and a policy for the ports. If the nodes were sources of a zone,
+ * Uses a zone for the networks of pods and services, and policies for what nodes send. If the nodes were sources of a zone,
  * the zones of the user (with ssh) would no longer apply to them.
  */
 export function planFirewalld(firewalld: K3sFirewalld, needs: FirewallNeeds): FirewallPart {
@@ -178,6 +185,8 @@ function whyNotInUse(firewalld: K3sFirewalld, desired: Desired): string | undefi
   if (policy === undefined) return `policy ${nodesPolicy} is not loaded`;
   if (!isDeepStrictEqual(policy.entries, desired.policyEntries))
     return `policy ${nodesPolicy} has different entries`;
+  if (!isDeepStrictEqual(firewalld.policies.get(forwardPolicy)?.entries ?? new Set(), desired.forwardEntries))
+    return `policy ${forwardPolicy} has different entries`;
   if (!isDeepStrictEqual(firewalld.zones.get(podsZone)?.entries ?? new Set(), desired.zoneEntries))
     return `zone ${podsZone} has different sources`;
   for (const [name, sources] of desired.ipsets) {

@@ -134,7 +134,7 @@ function leftClosed(host: FirewallHost, { verdict, closures }: Outlook): readonl
       // kube-router accepts the packets of the pods that it knows before all other rules of iptables.
       const mayPodsPass = hasKubeRouter && (filter.firewall === 'iptables' || filter.firewall === 'ufw');
       const isFatal = ({ kind, peer, protocol }: Path): boolean =>
-        kind !== 'client' && (peer === undefined ? !mayPodsPass : protocol === 'tcp');
+        kind !== 'client' && (kind === 'pod' || peer === undefined ? !mayPodsPass : protocol === 'tcp');
       const report = isFresh(host) && manageFirewall === true && paths.some(isFatal) ? error : warning;
       return report(
         host.host,

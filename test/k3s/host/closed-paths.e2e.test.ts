@@ -73,6 +73,17 @@ test.each<[string, string, Record<string, string>, Nodes['vars']?]>([
     dualStack,
   ],
   [
+    'forwarding only from pods',
+    nft('forward', 'policy drop; ip saddr 10.42.0.0/16 accept'),
+    { nftables: '' },
+  ],
+  [
+    'forwarding only from pods, with host-gw',
+    `${nft('forward', 'policy drop; ip saddr 10.42.0.0/16 accept')}; iptables -A OUTPUT -o lan -d 10.42.0.0/16 -j DROP`,
+    { nftables: 'forwarding to pods from 10.0.0.2', iptables: 'the node to the pods of other nodes' },
+    { server_config_yaml: 'flannel-backend: host-gw' },
+  ],
+  [
     'trusted interfaces',
     nft('input', 'policy drop; iif { lan, far } accept; iifname "cni*" accept'),
     { nftables: '' },

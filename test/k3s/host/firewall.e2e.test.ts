@@ -4,6 +4,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { NodeFamily } from '../../fleet/image.ts';
 import { type FakeNode, startNodes } from '../../fleet/nodes.ts';
+import { runsVariants } from '../../fleet/tiers.ts';
 import { endedAs, FleetCli, ofKind } from '../../up/fleet-cli.ts';
 import { type Lab, on } from '../../up/lab.ts';
 
@@ -213,6 +214,25 @@ describe('firewalld', () => {
 
     await settles('absent', tested);
     expect(await everywhere(traces)).toEqual(before);
+  });
+
+  test.runIf(runsVariants)('forwards from nodes to pods once the backend is host-gw', async () => {
+    const limit = ['--limit', 'agent-1'];
+    const hostGw = { server_config_yaml: 'flannel-backend: host-gw' };
+    const checked = async (): Promise<string | undefined> => {
+      await lab.nodes.writeInventory({ ...hostGw, manage_firewall: 'check' });
+      return ofKind((await run('present', ...limit)).events, 'task-finished')[0]?.because;
+    };
+    await lab.nodes.writeInventory({ manage_firewall: true });
+    const before = await on(lab, 'agent-1', traces);
+    await settles('present', ['agent-1'], ...limit);
+    expect(await checked()).toMatch(/^warning: firewalld would block forwarding to pods from /);
+    await lab.nodes.writeInventory({ ...hostGw, manage_firewall: true });
+    await settles('present', ['agent-1'], ...limit);
+    expect(await checked()).toBe('firewalld is active and allows what k3s needs');
+    await lab.nodes.writeInventory({ manage_firewall: true });
+    await settles('absent', ['agent-1'], ...limit);
+    expect(await on(lab, 'agent-1', traces)).toBe(before);
   });
 
   test('that cannot load the rules keeps filtering as before', async () => {

@@ -391,6 +391,31 @@ describe('firewalld', () => {
     );
   });
 
+  test.each([
+    ['flannel-backend: vxlan', []],
+    ['vpn-auth: name=tailscale,joinKey=key', [['ipv4', '10.42.0.0/16']]],
+    [
+      'flannel-backend: host-gw\ncluster-cidr: 10.9.0.0/16,fd42::/56',
+      [
+        ['ipv4', '10.9.0.0/16'],
+        ['ipv6', 'fd42::/56'],
+      ],
+    ],
+  ])('forwards from nodes to pods only without a tunnel: %j', async (server_config_yaml, networks) => {
+    const host = await cluster(['s1', 's2'], ['a1'], { server_config_yaml }, 'a1');
+    const { files, forwardEntries } = desiredOf(
+      firewallNeeds(k3sNode(host), host, [], addresses) as FirewallNeeds,
+      new Set(),
+    );
+    expect([...forwardEntries]).toEqual(
+      networks.map(
+        ([family, pods]) =>
+          `rich rule family="${family}" source ipset="fleet-k3s-nodes-${family}" destination address="${pods}" accept`,
+      ),
+    );
+    expect(files.has('/etc/firewalld/policies/fleet-k3s-forward.xml')).toBe(networks.length > 0);
+  });
+
   test('an old version, or a network in another zone, is refused', async () => {
     const host = await cluster(['s1'], [], { manage_firewall: true }, 's1');
     expect(planOn(host, { firewalld: firewalldWith({ policies: ' ' }) })).toMatchObject({
