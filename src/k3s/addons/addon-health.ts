@@ -1,4 +1,3 @@
-import { brief } from '../node/start-failure.ts';
 import type { AddonPod, AddonPods } from './addon-pods.ts';
 
 /** An enabled k3s add-on that is not running. */
@@ -41,12 +40,13 @@ function problemOf(
   );
   const pod = addonPods.find(({ isReady, phase }) => !isReady && phase !== 'Succeeded' && phase !== 'Failed');
   if (pod !== undefined) return { because: reasonOf(pod), pod };
+  if (deployment?.failure !== undefined)
+    return { because: `its pods cannot be created: ${deployment.failure}` };
   return isChart ? undefined : { because: 'it has no running pod' };
 }
 
 function reasonOf({ name, reason, phase, message }: AddonPod): string {
-  const [first = ''] = message.split('\n');
-  const detail = first === '' ? '' : `: ${brief(first)}`;
+  const detail = message === '' ? '' : `: ${message}`;
   const state = phase === 'Running' ? 'not ready' : phase;
   return `pod ${name} is ${reason === '' ? state : reason}${detail}`;
 }

@@ -8,11 +8,13 @@ import {
   jsonAt,
   kubectlGet,
   ObjectTable,
+  type RowOf,
   stringAt,
   timeAt,
 } from '../facts/kubectl-get.ts';
 import { lastError } from '../facts/last-error.ts';
 import { isNewCluster } from '../facts/new-cluster.ts';
+import { isLate, lastEventsIn, withPodEvents } from '../facts/pod-events.ts';
 import { binaryPath } from '../rules/paths.ts';
 
 /** k3s add-ons that have pods, by their file or directory in `server/manifests`. */
@@ -30,7 +32,15 @@ export interface AddonPod {
   readonly ageS: number;
   /** Why a container waits (`ImagePullBackOff`) or the pod is not scheduled (`Unschedulable`); empty if nothing is wrong. */
   readonly reason: string;
+  /** From its status or its last event. */
   readonly message: string;
+}
+
+interface AddonDeployment {
+  readonly desired: number;
+  readonly available: number;
+  /** Why the API refuses its pods. */
+  readonly failure?: string | undefined;
 }
 
 export type AddonPods =
@@ -41,8 +51,8 @@ export type AddonPods =
       readonly kind: 'seen';
       /** Names in `addonsWithPods` whose files exist. */
       readonly enabled: readonly string[];
-      /** Desired and available replicas, by Deployment name. */
-      readonly deployments: ReadonlyMap<string, { readonly desired: number; readonly available: number }>;
+      /** By name. */
+      readonly deployments: ReadonlyMap<string, AddonDeployment>;
       /** By HelmChart name: whether its install job exists. */
       readonly charts: ReadonlyMap<string, boolean>;
       readonly pods: readonly AddonPod[];
@@ -70,14 +80,17 @@ const items = new ObjectTable(
     waitingReasons: waiting('reason'),
     schedulingReason: condition('PodScheduled', 'reason'),
     schedulingMessage: condition('PodScheduled', 'message'),
-    waitingMessage: waiting('message'),
+    message: stringAt(...waiting('message').paths, ...condition('ReplicaFailure', 'message').paths),
   },
   'item',
 );
 
+const isStuck = sh`${items.awk('ready')} == "False" && ${items.awk('phase')} ~ /Pending|Running/ && ${isLate(items.awk('createdAtS'))}`;
+
 /** Lists the workloads of kube-system, for `parseWorkloads`. */
 export const listWorkloads: ShellScript = sh`echo "now $(date +%s)"
-${kubectlGet('deployments.apps,pods,helmcharts.helm.cattle.io')} -n kube-system ${items.output}`;
+items=$(${kubectlGet('deployments.apps,pods,helmcharts.helm.cattle.io')} -n kube-system ${items.output}) || exit
+printf '%s\\n' "$items" | ${withPodEvents(isStuck, 'kube-system')}`;
 
 /**
  * @param folder `server/manifests`
@@ -116,9 +129,13 @@ export function parseWorkloads(stdout: string): Extract<AddonPods, { kind: 'seen
   const rows = items.rows(stdout);
   const ofKind = (kind: string) => rows.filter((row) => row.kind === kind);
   const deployments = new Map(
-    ofKind('Deployment').map(({ name, desired, available }) => [name, { desired, available }]),
+    ofKind('Deployment').map(({ name, desired, available, message }) => [
+      name,
+      { desired, available, failure: message || undefined },
+    ]),
   );
   const charts = new Map(ofKind('HelmChart').map(({ name, job }) => [name, job !== '']));
+  const lastEvent = lastEventsIn(stdout);
   const pods = ofKind('Pod').map(
     (pod): AddonPod => ({
       name: pod.name,
@@ -126,9 +143,16 @@ export function parseWorkloads(stdout: string): Extract<AddonPods, { kind: 'seen
       isReady: pod.ready === 'True',
       ageS: Math.round(nowS - (pod.createdAtS ?? nowS)),
       reason: pod.waitingReasons.split(' ')[0] || pod.schedulingReason,
-      message: pod.waitingMessage || pod.schedulingMessage,
+      message: causeOf(pod, lastEvent({ ...pod, namespace: 'kube-system' })),
     }),
   );
   const enabled = linesOf(stdout, 'enabled').flatMap((file) => addonsWithPods[file] ?? []);
   return { kind: 'seen', enabled, deployments, charts, pods };
+}
+
+/** The status of a crash loop has only the length of the back-off. */
+function causeOf({ waitingReasons, message, schedulingMessage }: RowOf<typeof items>, event = ''): string {
+  return waitingReasons.startsWith('CrashLoopBackOff')
+    ? event || message
+    : message || schedulingMessage || event;
 }

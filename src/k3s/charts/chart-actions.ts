@@ -225,6 +225,7 @@ function idleWait(chart: Chart): Wait {
 function progressOf(run: Exclude<HelmRun, { unavailable: string }>): string {
   if (!run.hasBegun) return 'k3s has not created the Helm job yet';
   if (run.error !== '') return run.error;
+  if (run.lastEvent !== undefined) return `the Helm job has not started: ${run.lastEvent}`;
   return run.status === '' ? 'the Helm job is starting' : 'Helm is running';
 }
 

@@ -5,6 +5,7 @@ interface ObservedPod {
   /** Seconds since 1970. */
   readonly madeAtS: number;
   readonly nodeName: string;
+  readonly lastEvent?: string | undefined;
 }
 
 /** Why a pod is not running. */
@@ -122,6 +123,7 @@ export function podTrouble(pod: ObservedPod, nowS: number): PodTrouble | undefin
 /** Why a pod without errors is still pending. The scheduler assigns no node before its volumes are provisioned. */
 function pendingReason(pod: ObservedPod, sandbox: Readonly<Record<string, string>> | undefined): string {
   if (pod.nodeName === '') return 'it waits for a node or for its volumes';
+  if (pod.lastEvent !== undefined) return `it has not started: ${pod.lastEvent}`;
   return sandbox?.status === 'False' ? 'it waits for its volumes or its network' : 'it is starting';
 }
 

@@ -12,6 +12,7 @@ import {
   stringAt,
 } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
+import { isCreating, lastEventsIn, withPodEvents } from '../../facts/pod-events.ts';
 import {
   chartAnnotation,
   jobLabel,
@@ -33,6 +34,8 @@ export type HelmRun =
       readonly status: string;
       /** The last error from Helm or Kubernetes; empty if there was none. */
       readonly error: string;
+      /** What holds up the start of the job's pod. */
+      readonly lastEvent?: string | undefined;
       /** How often Helm has failed in this job; 0 while it runs. */
       readonly failures: number;
       /** Whether the job of another chart is unfinished. Queried only after a failure. */
@@ -68,7 +71,7 @@ export function helmRun(name: string, namespace: string): Fact<HelmRun> {
     sh: sh`${releaseInfoFunction}
 ${helmError}
 found=$(${kubectlGet('helmcharts.helm.cattle.io,jobs.batch,pods')} -n kube-system -l ${`${jobLabel}=${name}`} ${objects.output}) || exit 1
-printf '%s\\n' "$found"
+printf '%s\\n' "$found" | ${withPodEvents(isCreating, 'kube-system')}
 release=$(${kubectlGet('secrets')} -n ${namespace} -l ${`owner=helm,name=${name}`} -L name,status,version --no-headers 2> /dev/null | awk '{ print "-", $0 }' | ${newestReleases})
 echo "release $release"
 case $release in
@@ -106,6 +109,7 @@ function parseHelmRun(answer: Answer, name: string): HelmRun {
     hasBegun: job !== undefined && job.uid !== chart?.previousJob,
     isComplete: job?.complete === 'True',
     status,
+    lastEvent: lastEventsIn(stdout)({ namespace: 'kube-system', name: pod.name }),
     failures: hasFailed && pod.runningSince === '' ? Number(pod.restarts) + 1 : 0,
     areOthersBusy: jobs.rows(stdout).some((other) => other.name !== current?.name && other.succeeded === 0),
     error:

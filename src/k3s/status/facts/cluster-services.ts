@@ -14,6 +14,7 @@ import {
   timeAt,
 } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
+import { isCreating, isLate, lastEventsIn, withPodEvents } from '../../facts/pod-events.ts';
 import type { ObjectWithStatus } from '../../rules/object-readiness.ts';
 
 type StringMap = Readonly<Record<string, string>>;
@@ -57,6 +58,8 @@ export interface ServedObject extends ObjectWithStatus {
   readonly endsAtS: number | undefined;
   readonly nodeName: string;
   readonly restartPolicy: string;
+  /** Of a pod. */
+  readonly lastEvent?: string | undefined;
   /** Traefik's annotations that enable TLS. */
   readonly routerTls: string;
   readonly entryPoints: string;
@@ -107,11 +110,12 @@ ${objects.awk('kind')} != "Pod" { print; next }
 ${objects.awk('phase')} == "Succeeded" { next }
 ${objects.awk('phase')} != "Running" || ${objects.awk('ready')} != "True" || ${objects.awk('restarts')} ~ /[1-9]/'`;
 
-/** Lists all kinds with one kubectl call. */
+/** Lists all kinds with one kubectl call, and the events if a pod is slow to start. */
 export const clusterServices: Fact<ClusterServices | { readonly unavailable: string }> = {
   key: 'kubernetes:services',
   sh: sh`echo "now $(date +%s)"
-{ ${kubectlGet(kinds)} -A ${objects.output}; echo "ended $?"; } | ${withoutHealthy}`,
+{ ${kubectlGet(kinds)} -A ${objects.output}; echo "ended $?"; } | ${withoutHealthy} |
+  ${withPodEvents(sh`${isCreating} && ${isLate(objects.awk('createdAtS'))}`)}`,
   parse: parseClusterServices,
   volatile: true,
 };
@@ -120,9 +124,10 @@ export function parseClusterServices(answer: Answer): ClusterServices | { readon
   const { stdout, stderr } = answer;
   const code = Number(linesOf(stdout, 'ended').at(-1) ?? answer.code);
   if (code !== 0) return { unavailable: lastError({ stderr, code }) };
+  const lastEvent = lastEventsIn(stdout);
   return {
     nowS: Number(linesOf(stdout, 'now')[0] ?? 0),
-    objects: objects.rows(stdout).map(servedObject),
+    objects: objects.rows(stdout).map((row) => ({ ...servedObject(row), lastEvent: lastEvent(row) })),
   };
 }
 

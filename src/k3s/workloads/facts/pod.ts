@@ -1,4 +1,5 @@
 import { secondsOf } from '../../facts/kubectl-get.ts';
+import type { LastEvent } from '../../facts/pod-events.ts';
 import { manyRestarts, podTrouble, stableAfterS } from '../../facts/pod-trouble.ts';
 import type { Pod, PodHost } from '../workload-state.ts';
 import type { ObjectRow } from './columns.ts';
@@ -15,16 +16,17 @@ interface Surroundings {
   readonly nodes: ReadonlyMap<string, PodHost>;
   /** PersistentVolumes by `namespace name` of their claim. */
   readonly volumes: ReadonlyMap<string, ObjectRow>;
+  readonly lastEvent: LastEvent;
 }
 
-export function podOf(row: ObjectRow, { nowS, nodes, volumes }: Surroundings): Pod {
+export function podOf(row: ObjectRow, { nowS, nodes, volumes, lastEvent }: Surroundings): Pod {
   const { uid, namespace, name, node, containerIds, nodeSelector, tolerations } = row;
   // The node's clock may be ahead of the server's.
   const runsForS = Math.abs(nowS - Math.max(0, ...row.starts.map((time) => secondsOf(time) ?? 0)));
   const ageS = nowS - (row.createdAtS ?? 0);
   const earlyExits = earlyExitReasons(row);
   const hasJustCrashed = runsForS < stableAfterS && earlyExits.some((reason) => reason !== 'Completed');
-  const trouble = troubleOf(row, nodes.get(node), hasJustCrashed, nowS);
+  const trouble = troubleOf(row, nodes.get(node), hasJustCrashed, nowS, lastEvent(row));
   const bound = row.claims.flatMap((claim) => volumes.get(`${namespace} ${claim}`) ?? []);
   return {
     uid,
@@ -71,6 +73,7 @@ function troubleOf(
   node: PodHost | undefined,
   hasJustCrashed: boolean,
   nowS: number,
+  lastEvent: string | undefined,
 ): { readonly reason: string; readonly isError: boolean } | undefined {
   const error = (reason: string): ReturnType<typeof troubleOf> => ({ reason, isError: true });
   if (row.node !== '' && node?.isReady !== true) return error('its node is not Ready');
@@ -78,5 +81,8 @@ function troubleOf(
   if (row.ready === 'True') return hasJustCrashed ? error('it has just restarted after a crash') : undefined;
   const notReady = { reason: 'it is not ready', isError: false };
   if (row.conditions.length === 0) return notReady;
-  return podTrouble({ status: row, madeAtS: row.createdAtS ?? nowS, nodeName: row.node }, nowS) ?? notReady;
+  return (
+    podTrouble({ status: row, madeAtS: row.createdAtS ?? nowS, nodeName: row.node, lastEvent }, nowS) ??
+    notReady
+  );
 }

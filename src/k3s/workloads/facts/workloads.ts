@@ -6,6 +6,7 @@ import type { Fact } from '../../../engine/fact.ts';
 import type { Answer } from '../../../ssh/connection.ts';
 import { kubectlGet } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
+import { isCreating, isLate, type LastEvent, lastEventsIn, withPodEvents } from '../../facts/pod-events.ts';
 import { selects } from '../../rules/selectors.ts';
 import type { Budget, Pod, PodHost, Workload, WorkloadState } from '../workload-state.ts';
 import { nameOf, type ObjectRow, objectTable } from './columns.ts';
@@ -37,13 +38,15 @@ pod && (ended || ${column('ready')} == "True" || ++explained > ${mostExplainedPo
 { print }'`;
 
 /**
- * Lists the workloads with one request for each of eight resources, however many pods there are, and up to four for Longhorn.
+ * Lists the workloads with one request for each of eight resources, however many pods there are, up to four for Longhorn, and
+ * the events while a pod is slow to start.
  * @param exempt patterns of `namespace/name`: these workloads are left out
  */
 export function workloadsFact(exempt: readonly string[], withLonghorn: boolean): Fact<WorkloadReading> {
   return {
     key: `kubernetes:workloads:${withLonghorn}:${exempt.join(' ')}`,
-    sh: sh`{ ${kubectlGet(resources, listTimeoutS)} -A --chunk-size=0 ${objectTable.output}; echo "ended $?"; } | ${trimmed}
+    sh: sh`{ ${kubectlGet(resources, listTimeoutS)} -A --chunk-size=0 ${objectTable.output}; echo "ended $?"; } | ${trimmed} |
+  ${withPodEvents(sh`${isCreating} && ${isLate(column('createdAtS'))}`)}
 echo "now $(date +%s)"
 ${withLonghorn ? listLonghorn(listTimeoutS) : sh`:`}`,
     parse: (answer) => readingIn(answer, exempt),
@@ -54,7 +57,7 @@ ${withLonghorn ? listLonghorn(listTimeoutS) : sh`:`}`,
 function readingIn({ stdout, stderr, code: last }: Answer, exempt: readonly string[]): WorkloadReading {
   const code = Number(linesOf(stdout, 'ended').at(-1) ?? 1) || last;
   if (code !== 0) return { unavailable: lastError({ stderr, code }) };
-  const state = stateOf(objectTable.rows(stdout), Number(linesOf(stdout, 'now')[0]));
+  const state = stateOf(objectTable.rows(stdout), Number(linesOf(stdout, 'now')[0]), lastEventsIn(stdout));
   const matchers = exempt.map(globMatcher);
   const workloads = [...state.workloads, ...longhornVolumes(stdout)].filter(
     ({ name }) => !matchers.some((is) => is(name)),
@@ -81,7 +84,7 @@ const builtInOwners: readonly string[] = [
   'DaemonSet',
 ];
 
-function stateOf(rows: readonly ObjectRow[], nowS: number): WorkloadState {
+function stateOf(rows: readonly ObjectRow[], nowS: number, lastEvent: LastEvent): WorkloadState {
   const ofKind = (...kinds: readonly string[]): readonly ObjectRow[] =>
     rows.filter(({ kind }) => kinds.includes(kind));
   const ended = ofKind('Pod')
@@ -99,7 +102,7 @@ function stateOf(rows: readonly ObjectRow[], nowS: number): WorkloadState {
     .filter((row) => !hasEnded(row))
     .map(
       (row): OwnedPod => ({
-        pod: podOf(row, { nowS, nodes, volumes }),
+        pod: podOf(row, { nowS, nodes, volumes, lastEvent }),
         labels: row.labels,
         ownerKind: controllerOf(row).kind,
         owner: ownerOf(row),

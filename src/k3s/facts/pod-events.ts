@@ -1,0 +1,63 @@
+import { type ShellScript, sh } from '../../core/shell.ts';
+import { kubectlGet, ObjectTable, stringAt, timeAt } from './kubectl-get.ts';
+
+/** Only its events say why a pod gets no sandbox or no volume. Source: pkg/kubelet/events in Kubernetes. */
+
+const events = new ObjectTable(
+  {
+    atS: timeAt('.lastTimestamp'),
+    namespace: stringAt('.involvedObject.namespace'),
+    name: stringAt('.involvedObject.name'),
+    type: stringAt('.type'),
+    reason: stringAt('.reason'),
+    message: stringAt('.message'),
+  },
+  'pod-event',
+);
+
+/** These warnings repeat the pod's status, or keep no pod from starting. */
+const idleWarnings = ['BackOff', 'FailedScheduling', 'DNSConfigForming', 'MissingClusterDNS'];
+
+/** A list of events is read from the datastore, so it is requested only for a pod that is older. */
+const usualStartS = 10;
+const mostEvents = 500;
+
+/** A condition for `withPodEvents`. @param createdAt the column with the pod's creation time */
+export function isLate(createdAt: ShellScript): ShellScript {
+  return sh`${createdAt} < late`;
+}
+
+/** A condition for `withPodEvents`. */
+export const isCreating: ShellScript = sh`/ContainerCreating|PodInitializing/`;
+
+/**
+ * The end of a pipeline. It passes a listing on, and appends the events of pods if a line needs them. It never fails.
+ * @param isStuck a condition of awk
+ * @param namespace default: all
+ */
+export function withPodEvents(isStuck: ShellScript, namespace?: string): ShellScript {
+  const selector = ['involvedObject.kind=Pod', ...idleWarnings.map((reason) => `reason!=${reason}`)].join();
+  // A pull or a start shows that the warnings before it are over.
+  return sh`awk -F '\\t' -v "late=$(date -u -d "@$(($(date +%s) - ${usualStartS}))" +%FT%TZ)" '{ print } ${isStuck} { stuck = 1 } END { exit stuck }' ||
+  ${kubectlGet('events', 5)} ${namespace === undefined ? ['-A'] : ['-n', namespace]} --field-selector ${selector} ${events.output} 2> /dev/null |
+  awk -F '\\t' '${events.awk('type')} == "Warning" || ${events.awk('reason')} ~ /^(Pulling|Started)$/' | LC_ALL=C sort | tail -n ${mostEvents}`;
+}
+
+/** The warning or the pull that holds a pod up. Events from before `createdAtS` are of an earlier pod with that name. */
+export type LastEvent = (pod: {
+  readonly namespace: string;
+  readonly name: string;
+  readonly createdAtS?: number | undefined;
+}) => string | undefined;
+
+/** @param stdout of `withPodEvents` */
+export function lastEventsIn(stdout: string): LastEvent {
+  const last = new Map(events.rows(stdout).map((event) => [`${event.namespace}/${event.name}`, event]));
+  return ({ namespace, name, createdAtS = 0 }) => {
+    const event = last.get(`${namespace}/${name}`);
+    if (event === undefined || event.reason === 'Started' || (event.atS ?? createdAtS) < createdAtS)
+      return undefined;
+    // Each attempt has another sandbox ID, and a wait logs each new text.
+    return event.message.replace(/rpc error: code = \w+ desc = | "[0-9a-f]{64}"/g, '');
+  };
+}
