@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runsVariants } from '../fleet/tiers.ts';
 import { ofKind } from './fleet-cli.ts';
-import { on, serviceStarts } from './lab.ts';
+import { clusterNodes, on, serviceStarts, startLab } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 
 /** Maintenance windows and pauses of a rollout, and warnings about APIs that the new release removes. */
@@ -144,3 +144,34 @@ describe('a server and an agent', () => {
     for (const [index, starts] of (await started()).entries()) expect(starts).not.toEqual(before[index]);
   });
 });
+
+test.runIf(runsVariants)(
+  'a play rolls over the servers alone, and kubectl outlives the first one',
+  async () => {
+    await using lab = await startLab({ servers: 3, agents: 1, user: 'root' });
+    await lab.cli.up();
+    await writeFile(
+      path.join(lab.cli.folder, 'servers.yml'),
+      '- {hosts: server, gather_facts: false, strategy: rolling, tasks: [{command: sync}]}\n',
+    );
+    const { events } = await lab.cli.run(['play', 'servers.yml', '--output', 'json'], { expect: 0 });
+    expect(ofKind(events, 'wave-started').map(({ hosts }) => hosts)).toEqual(
+      lab.nodes.servers.map(({ name }) => [name]),
+    );
+    const screenOf = async (...args: string[]): Promise<string> => {
+      const { stdout, stderr } = await lab.cli.run(args, { expect: 0 });
+      return stdout + stderr;
+    };
+    expect(await screenOf('up', '--yes', '--limit', 'server-2')).not.toContain('KUBECONFIG_SERVER_DOWN');
+    await on(lab, 'server-1', 'systemctl stop k3s');
+    expect(await screenOf('kubeconfig', '--print')).toContain(
+      `server: https://${lab.nodes.node('server-2').address}:6443`,
+    );
+    await lab.nodes.kill(lab.nodes.node('server-1'));
+    const screen = await screenOf('kubeconfig');
+    expect(screen).toContain('server-1 is off');
+    expect(screen).not.toContain('firewall');
+    expect(await screenOf('up', '--yes', '--tolerate-down')).not.toContain('API_NOT_REACHED');
+    expect(await clusterNodes(lab.cli)).toHaveProperty('agent-1');
+  },
+);

@@ -50,6 +50,57 @@ export const kubeconfigExposed = declareError('KUBECONFIG_EXPOSED', {
   example: { path: examplePath, mode: '0644' },
 });
 
+interface Outage {
+  readonly server: string;
+  /** Over SSH. */
+  readonly isReachable: boolean;
+  /** The address of the API according to the inventory. */
+  readonly url: string;
+}
+
+interface PartialOutage extends Outage {
+  /** A server that runs. */
+  readonly other: string;
+  readonly otherUrl: string;
+}
+
+function outageText({ server, isReachable }: Outage): string {
+  return isReachable ? `the API of ${server} is down` : `${server} is off or does not answer over SSH`;
+}
+
+const exampleOutage: PartialOutage = {
+  server: 'server1',
+  isReachable: false,
+  url: 'https://192.0.2.11:6443',
+  other: 'server2',
+  otherUrl: 'https://192.0.2.12:6443',
+};
+
+export const serverDown = declareError('KUBECONFIG_SERVER_DOWN', {
+  explanation: 'A server to which the kubeconfig would point is down. This is a warning.',
+  message: (outage: PartialOutage) =>
+    `${outageText(outage)}, so the kubeconfig points to ${outage.other} at ${outage.otherUrl}`,
+  fix: ({ server }) =>
+    `fleet status shows the state of ${server}. Once it is back, set api_vip for an address that survives the loss of a server.`,
+  example: exampleOutage,
+});
+
+export const serverDownBehindUrl = serverDown.variant({
+  message: (outage: PartialOutage) =>
+    `${outageText(outage)}, and kubectl fails if ${outage.url} leads only to that server`,
+  fix: ({ other, otherUrl }) =>
+    `In that case use ${other}: fleet kubeconfig -e ${quote(`kubeconfig_server=${otherUrl}`)}`,
+  library: { fix: ({ other, otherUrl }) => `In that case use ${other}, at ${otherUrl}.` },
+  example: { ...exampleOutage, url: 'https://k3s.example.org:6443' },
+});
+
+export const noServerUp = serverDown.variant({
+  message: (outage: Outage) =>
+    `${outageText(outage)}, and no other server has a ready API: the kubeconfig points to ${outage.url}`,
+  fix: 'For the cause, run fleet status.',
+  example: exampleOutage,
+});
+
 /** A context that belongs to another cluster. */
 interface OtherContext {
   readonly path: string;

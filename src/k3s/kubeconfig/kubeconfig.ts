@@ -1,4 +1,4 @@
-import { argumentsOf, choice, text } from '../../ansible/steps/arguments.ts';
+import { argumentsOf, choice, list, text } from '../../ansible/steps/arguments.ts';
 import { FleetError, usageError } from '../../core/errors.ts';
 import { Secret } from '../../core/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
@@ -18,7 +18,7 @@ import {
 } from '../../engine/step.ts';
 import { clusterName, defaultClusterName } from '../inventory/cluster.ts';
 import { k3sStep } from '../node/k3s-step.ts';
-import { k3sNode } from '../node/node.ts';
+import { clientUrl, k3sNode } from '../node/node.ts';
 import { askIdentities } from '../node/record-writes.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
 import {
@@ -28,7 +28,7 @@ import {
   existingContexts,
   identityOf,
 } from './context-choice.ts';
-import { currentClientUrl, isLeftBehind } from './current-servers.ts';
+import { clientAddress, isLeftBehind } from './current-servers.ts';
 import type { ContextConflict } from './error-codes.ts';
 import {
   contextKept,
@@ -72,6 +72,13 @@ export type KubeconfigResult = {
   readonly otherCurrent?: string;
 };
 
+type StepResult = KubeconfigResult & { readonly isServerOut?: true };
+
+/** Whether the step has found a server at the inventory's address down or left behind, so that a failed connection needs no other cause. */
+export function isServerOutIn(result: unknown): boolean {
+  return (result as StepResult | undefined)?.isServerOut === true;
+}
+
 /** `undefined` for a result of the step that has only checked the name, and without one. */
 export function kubeconfigIn(result: unknown): KubeconfigResult | undefined {
   const { context, path, otherCurrent } = (result ?? {}) as Partial<KubeconfigResult>;
@@ -86,6 +93,12 @@ const args = argumentsOf([], {
   ),
   authority: text(
     'With state: absent, the CA certificate that k3s_cluster_authority read before k3s was removed. May be empty.',
+  ),
+  unreachable: list(
+    'Servers that are known to be unreachable. They are not queried, and so do not fail the run.',
+  ),
+  apis_down: list(
+    'Servers whose API is not ready. The context avoids their addresses, and those of unreachable servers.',
   ),
 });
 
@@ -106,22 +119,22 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
     ),
   args,
   examples: ['- k3s_kubeconfig:\n  run_once: true\n'],
-  mayImpact({ state = 'present' }, host) {
+  mayImpact({ state = 'present', unreachable }, host) {
     if (state !== 'present') return [];
     return [
-      impactCheck(queriesFor(host), ({ remote, local }) => {
+      impactCheck(queriesFor(host, unreachable), ({ remote, local }) => {
         const identity = identityOf(k3sNode(host), host, authoritiesIn([...remote.values()]));
         const chosen = chooseContext(local, identity);
         return { localFiles: writtenFiles([chosen.local, ...[chosen.withDefaultName ?? []].flat()]) };
       }),
     ];
   },
-  look: (_args, host) => queriesFor(host),
+  look: ({ unreachable }, host) => queriesFor(host, unreachable),
   plan(observed, args, host): Plan<Observed> {
     if (args.state === 'absent') return withoutContext(observed, host, args.authority ?? '');
     const node = k3sNode(host);
     const cluster = identifyCluster(observed.identities);
-    const url = currentClientUrl(node, cluster);
+    const { url, warning: outage } = clientAddress(node, cluster, args.apis_down);
     const identity = identityOf(node, host, authoritiesIn([...observed.remote.values()]));
     const chosen = chooseContext(observed.local, identity);
     if (chosen.name === undefined) return refuseWith(contextTaken(conflictOf(chosen, url)));
@@ -149,14 +162,24 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
     ];
     const current = currentContextOf(observed.local);
     const isOther = current !== undefined && !contexts.some((one) => one.name === current);
-    const result: KubeconfigResult = { context: name, path, ...(isOther ? { otherCurrent: current } : {}) };
+    const result: StepResult = {
+      context: name,
+      path,
+      ...(isOther ? { otherCurrent: current } : {}),
+      ...(outage !== undefined || url !== clientUrl(node) ? { isServerOut: true } : {}),
+    };
     const outdated = contexts.filter(
       (one) => !describes(one.file.text?.reveal(), { ...entry, name: one.name }, one.mayBeCurrent),
     );
     const [first] = outdated;
     const exposure = exposureWarning(contexts.map(({ file }) => file));
     if (first === undefined)
-      return { ...unchanged(`${path} has the context ${name}`, result), warning: exposure };
+      return { ...unchanged(`${path} has the context ${name}`, result), warning: outage ?? exposure };
+    const renamed =
+      taken === undefined || hasEntry(text?.reveal() ?? '', name)
+        ? undefined
+        : contextRenamed({ path, name, context: taken.context, server: taken.server });
+    const [warning, ...warnings] = [outage, renamed, exposure].filter((one) => one !== undefined);
     const otherFiles = outdated.map(({ file }) => file).filter((file) => file.path !== first.file.path);
     const merged = (path: string, now: Secret | undefined): Secret => {
       // Another run may have added its cluster in the meantime. The step is then planned again.
@@ -207,12 +230,8 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
             ),
           },
           result: () => result,
-          ...(taken === undefined || hasEntry(text?.reveal() ?? '', name)
-            ? exposure && { warning: exposure }
-            : {
-                warning: contextRenamed({ path, name, context: taken.context, server: taken.server }),
-                impact: exposure && [impactCheck({}, () => ({ warnings: [exposure] }))],
-              }),
+          ...(warning && { warning }),
+          impact: warnings.length === 0 ? undefined : [impactCheck({}, () => ({ warnings }))],
         },
       );
     } catch (thrown) {
@@ -222,11 +241,12 @@ export const k3sKubeconfigStep = k3sStep<typeof args, Observed>({
   },
 });
 
-function queriesFor(host: HostView): Queries<Observed> {
-  const { servers, settings } = k3sNode(host);
+function queriesFor(host: HostView, unreachable: readonly string[] = []): Queries<Observed> {
+  const { servers: all, settings, peer } = k3sNode(host);
+  const servers = all.filter((server) => !unreachable.includes(server));
   return {
     remote: askEach(servers, serverKubeconfig),
-    identities: askIdentities(k3sNode(host)),
+    identities: askIdentities({ servers, peer }),
     local: askControl(localKubeconfig(kubeconfigFiles(settings.kubeconfig), settings.clusterContext)),
   };
 }

@@ -12,7 +12,10 @@ import type { K3sNodeView } from './node-view.ts';
 
 /** The query and the actions with which steps read and write the cluster record. */
 
-export function askIdentities({ servers, peer }: K3sNodeView): EachQuery<ObservedIdentities> {
+export function askIdentities({
+  servers,
+  peer,
+}: Pick<K3sNodeView, 'servers' | 'peer'>): EachQuery<ObservedIdentities> {
   return askEach(servers, (server) => serverIdentity(peer(server).settings));
 }
 

@@ -4,7 +4,12 @@ import { allEntries, stepsOf } from '../../engine/tasks/entries.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
 import { apiNotReached } from '../host/error-codes.ts';
 import type { KubeconfigOutcome } from '../kubeconfig/fetch-kubeconfig.ts';
-import { type KubeconfigResult, k3sKubeconfigStep, kubeconfigIn } from '../kubeconfig/kubeconfig.ts';
+import {
+  isServerOutIn,
+  type KubeconfigResult,
+  k3sKubeconfigStep,
+  kubeconfigIn,
+} from '../kubeconfig/kubeconfig.ts';
 import { k3sNode } from '../node/node.ts';
 import type { ClusterRun } from '../operation/cluster-run.ts';
 import { type OperationContext, warn } from '../operation/context.ts';
@@ -57,7 +62,8 @@ export async function applyUntilUsable(
   const kubeconfig = kubeconfigIn(results.get(k3sKubeconfigStep));
   const merged = kubeconfig === undefined ? {} : { kubeconfig };
   if (!succeeded(outcome) || state === undefined) return { ...outcome, ...merged };
-  if (kubeconfig !== undefined) await warnWithoutApiAccess(run, context);
+  if (kubeconfig !== undefined && !isServerOutIn(results.get(k3sKubeconfigStep)))
+    await warnWithoutApiAccess(run, context);
   return { ...outcome, ...merged, cluster: { ...state, name: run.clusterName, ...merged } };
 }
 
