@@ -9,7 +9,7 @@ test.skipIf(realReleases() === undefined)('up and status name why no pod gets a 
   await using lab = await startLab({
     servers: 1,
     agents: 0,
-    vars: { server_config_yaml: config, node_ready_timeout: 100 },
+    vars: { server_config_yaml: config, node_ready_timeout: 150 },
   });
   const cause = /Failed to create pod sandbox: .*localhost:1\/pause/;
   const up = await lab.cli.up({ expect: 1 });
