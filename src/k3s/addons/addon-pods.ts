@@ -85,7 +85,7 @@ const items = new ObjectTable(
   'item',
 );
 
-const isStuck = sh`${items.awk('ready')} == "False" && ${items.awk('phase')} ~ /Pending|Running/ && ${isLate(items.awk('createdAtS'))}`;
+const isStuck = `${items.awk('ready').text} == "False" && ${items.awk('phase').text} ~ /Pending|Running/ && ${isLate(items.awk('createdAtS'))}`;
 
 /** Lists the workloads of kube-system, for `parseWorkloads`. */
 export const listWorkloads: ShellScript = sh`echo "now $(date +%s)"

@@ -23,22 +23,23 @@ const usualStartS = 10;
 const mostEvents = 500;
 
 /** A condition for `withPodEvents`. @param createdAt the column with the pod's creation time */
-export function isLate(createdAt: ShellScript): ShellScript {
-  return sh`${createdAt} < late`;
+export function isLate(createdAt: ShellScript): string {
+  return `${createdAt.text} < late`;
 }
 
 /** A condition for `withPodEvents`. */
-export const isCreating: ShellScript = sh`/ContainerCreating|PodInitializing/`;
+export const isCreating = '/ContainerCreating|PodInitializing/';
 
 /**
  * The end of a pipeline. It passes a listing on, and appends the events of pods if a line needs them. It never fails.
  * @param isStuck a condition of awk
  * @param namespace default: all
  */
-export function withPodEvents(isStuck: ShellScript, namespace?: string): ShellScript {
+export function withPodEvents(isStuck: string, namespace?: string): ShellScript {
   const selector = ['involvedObject.kind=Pod', ...idleWarnings.map((reason) => `reason!=${reason}`)].join();
+  const passOn = `{ print } ${isStuck} { stuck = 1 } END { exit stuck }`;
   // A pull or a start shows that the warnings before it are over.
-  return sh`awk -F '\\t' -v "late=$(date -u -d "@$(($(date +%s) - ${usualStartS}))" +%FT%TZ)" '{ print } ${isStuck} { stuck = 1 } END { exit stuck }' ||
+  return sh`awk -F '\\t' -v "late=$(date -u -d "@$(($(date +%s) - ${usualStartS}))" +%FT%TZ)" ${passOn} ||
   ${kubectlGet('events', 5)} ${namespace === undefined ? ['-A'] : ['-n', namespace]} --field-selector ${selector} ${events.output} 2> /dev/null |
   awk -F '\\t' '${events.awk('type')} == "Warning" || ${events.awk('reason')} ~ /^(Pulling|Started)$/' | LC_ALL=C sort | tail -n ${mostEvents}`;
 }

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
-import { raw, type ShellScript, sh } from '../../core/shell.ts';
+import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
 import { disarmSpaceAlarms, etcdFunctions } from '../facts/etcd-requests.ts';
@@ -36,7 +36,7 @@ interface SnapshotPath {
  */
 const removeCopyInServer = sh`for copy in "$server"/*; do
   if [ ! -f "$copy" ] || [ -L "$copy" ] || [ "$(stat -c %Y "$copy")" -lt "$started" ]; then continue; fi
-  case \${copy##*/}:$(od -An -tx4 -j16 -N4 "$copy" 2> /dev/null) in ${raw(unpackedSnapshot)}:* | *ed0cdaed) rm -f "$copy" ;; esac
+  if [ -n "$(find "$copy" -name ${unpackedSnapshot})" ] || od -An -tx4 -j16 -N4 "$copy" 2> /dev/null | grep -q ed0cdaed; then rm -f "$copy"; fi
 done`;
 
 /**

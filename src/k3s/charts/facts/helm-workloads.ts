@@ -4,7 +4,7 @@ import type { Fact } from '../../../engine/fact.ts';
 import type { Answer } from '../../../ssh/connection.ts';
 import { annotation, identity, jsonAt, kubectlGet, ObjectTable } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
-import { lastEventsIn, withPodEvents } from '../../facts/pod-events.ts';
+import { isCreating, lastEventsIn, withPodEvents } from '../../facts/pod-events.ts';
 import type { ObjectWithStatus } from '../../rules/object-readiness.ts';
 
 /** The Deployments, StatefulSets and DaemonSets of a release, or the API error. */
@@ -56,7 +56,7 @@ export function troubledPods(namespace: string): Fact<string> {
 $3 == "Completed" { next }
 { split($2, ready, "/") }
 $3 != "Running" || ready[1] != ready[2] { print "pod " $1 ": " $3 ", " $2 " containers are ready, " $4 " restarts" }' | head -n 10 |
-  ${withPodEvents(sh`/ContainerCreating|PodInitializing|Init:/`, namespace)}`,
+  ${withPodEvents(`${isCreating} || /Init:/`, namespace)}`,
     parse: ({ stdout }) => {
       const lastEvent = lastEventsIn(stdout);
       return linesOf(stdout, 'pod')

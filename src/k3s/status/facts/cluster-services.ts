@@ -115,7 +115,7 @@ export const clusterServices: Fact<ClusterServices | { readonly unavailable: str
   key: 'kubernetes:services',
   sh: sh`echo "now $(date +%s)"
 { ${kubectlGet(kinds)} -A ${objects.output}; echo "ended $?"; } | ${withoutHealthy} |
-  ${withPodEvents(sh`${isCreating} && ${isLate(objects.awk('createdAtS'))}`)}`,
+  ${withPodEvents(`${isCreating} && ${isLate(objects.awk('createdAtS'))}`)}`,
   parse: parseClusterServices,
   volatile: true,
 };

@@ -46,7 +46,7 @@ export function workloadsFact(exempt: readonly string[], withLonghorn: boolean):
   return {
     key: `kubernetes:workloads:${withLonghorn}:${exempt.join(' ')}`,
     sh: sh`{ ${kubectlGet(resources, listTimeoutS)} -A --chunk-size=0 ${objectTable.output}; echo "ended $?"; } | ${trimmed} |
-  ${withPodEvents(sh`${isCreating} && ${isLate(column('createdAtS'))}`)}
+  ${withPodEvents(`${isCreating} && ${isLate(column('createdAtS'))}`)}
 echo "now $(date +%s)"
 ${withLonghorn ? listLonghorn(listTimeoutS) : sh`:`}`,
     parse: (answer) => readingIn(answer, exempt),
