@@ -48,7 +48,7 @@ import {
   localOf,
   withSaved,
 } from './facts/local-kubeconfig.ts';
-import { freshestKubeconfig } from './rules/admin-credentials.ts';
+import { freshestKubeconfig, k3sEntryName } from './rules/admin-credentials.ts';
 import {
   authorityOf,
   describes,
@@ -332,7 +332,7 @@ function withoutContext(observed: Observed, host: HostView, knownAuthority: stri
 
 export function authoritiesIn(kubeconfigs: readonly (Secret | undefined)[]): readonly string[] {
   return kubeconfigs.flatMap((text) =>
-    text === undefined ? [] : (authorityOf(text.reveal(), 'default') ?? []),
+    text === undefined ? [] : (authorityOf(text.reveal(), k3sEntryName(text)) ?? []),
   );
 }
 

@@ -83,7 +83,7 @@ export const k3sRenewedUserKubectlStep = nodeStep({
   plan({ user, copy, ofServer }, { settings }, host) {
     const name = loginName(host);
     if (!settings.userKubectl || name === 'root') return unchanged(`fleet writes no kubeconfig for ${name}`);
-    const content = copy && ofServer && withRenewedAdmin(copy, k3sEntryName, ofServer);
+    const content = copy && ofServer && withRenewedAdmin(copy, k3sEntryName(ofServer), ofServer);
     if (user === undefined || content === undefined)
       return unchanged(`${name} has no older admin certificate`);
     const path = posix.join(user.home, '.kube', 'config');

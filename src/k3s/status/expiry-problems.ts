@@ -67,7 +67,7 @@ export async function kubeconfigExpiry(
   const expiry = { path, context, ends: expires.toISOString(), days };
   if (days >= expiryWarningDays) return { expiry, problems: [] };
   const isRenewed =
-    daysUntil(adminExpiry(ofServer, k3sEntryName) ?? expires, Date.now()) >= expiryWarningDays;
+    daysUntil(adminExpiry(ofServer, k3sEntryName(ofServer)) ?? expires, Date.now()) >= expiryWarningDays;
   const problem = kubeconfigExpires({ path, context, days, isRenewed });
   return { expiry, problems: [{ problem, hasExpired: days < 0, breaksNode: false }] };
 }

@@ -5,8 +5,11 @@ import { daysUntil } from '../../facts/certificates.ts';
 import { authorityOf, credentialsIn, withUserFields } from './kubeconfig.ts';
 import { wholeKubeconfig } from './whole-kubeconfig.ts';
 
-/** The name of the cluster, context and user in the kubeconfig that k3s writes. */
-export const k3sEntryName = 'default';
+/** The name of the cluster, context and user in the kubeconfig that k3s writes. `write-kubeconfig-name` can change it. */
+export function k3sEntryName(ofServer: Secret): string {
+  const [only, ...more] = wholeKubeconfig(ofServer.reveal()).clusters.keys();
+  return only !== undefined && more.length === 0 ? only : 'default';
+}
 
 /** When the certificate of a user expires; `undefined` unless it is that of k3s' administrator. */
 export function adminExpiry(kubeconfig: Secret, name: string): Date | undefined {
@@ -26,7 +29,9 @@ export function freshestKubeconfig(ofServers: Iterable<Secret | undefined>): Sec
   const [first] = all;
   if (first === undefined) return undefined;
   const dated = all.flatMap((text) => {
-    const at = isSameCluster(text, k3sEntryName, first) ? adminExpiry(text, k3sEntryName) : undefined;
+    const at = isSameCluster(text, k3sEntryName(text), first)
+      ? adminExpiry(text, k3sEntryName(text))
+      : undefined;
     return at === undefined ? [] : { text, at };
   });
   const fresh = dated.find(({ at }) =>
@@ -37,14 +42,14 @@ export function freshestKubeconfig(ofServers: Iterable<Secret | undefined>): Sec
 
 export function isSameCluster(kubeconfig: Secret, name: string, ofServer: Secret): boolean {
   const authority = authorityOf(kubeconfig.reveal(), name);
-  return authority !== undefined && authority === authorityOf(ofServer.reveal(), k3sEntryName);
+  return authority !== undefined && authority === authorityOf(ofServer.reveal(), k3sEntryName(ofServer));
 }
 
 /** Replaces the certificate and key of an entry with the server's; `undefined` unless it has an older admin certificate of that cluster. */
 export function withRenewedAdmin(kubeconfig: Secret, name: string, ofServer: Secret): Secret | undefined {
-  const [old, renewed] = [adminExpiry(kubeconfig, name), adminExpiry(ofServer, k3sEntryName)];
+  const [old, renewed] = [adminExpiry(kubeconfig, name), adminExpiry(ofServer, k3sEntryName(ofServer))];
   if (old === undefined || renewed === undefined || renewed <= old) return undefined;
   if (!isSameCluster(kubeconfig, name, ofServer)) return undefined;
-  const user = credentialsIn(wholeKubeconfig(ofServer.reveal()).users.get(k3sEntryName));
+  const user = credentialsIn(wholeKubeconfig(ofServer.reveal()).users.get(k3sEntryName(ofServer)));
   return user && new Secret(withUserFields(kubeconfig.reveal(), name, user));
 }

@@ -28,6 +28,12 @@ it('a renewal replaces the certificate and key, and keeps the edits of the user'
   expect(withRenewedAdmin(new Secret(edited(old)), 'default', renewed)?.reveal()).toBe(edited(renewed));
 });
 
+it('a renewal finds the entries of a server with write-kubeconfig-name', () => {
+  const ofServer = new Secret(renewed.reveal().replaceAll('name: default', 'name: prod'));
+  expect(withRenewedAdmin(old, 'default', ofServer)?.reveal()).toBe(renewed.reveal());
+  expect(freshestKubeconfig([old, ofServer])).toBe(ofServer);
+});
+
 it('a renewal takes no other field from the server', () => {
   const ofServer = new Secret(`${renewed.reveal()}    exec: {command: sh}\n`);
   expect(withRenewedAdmin(old, 'default', ofServer)?.reveal()).toBe(renewed.reveal());
