@@ -9,6 +9,9 @@ export const MIN_CELL_COLUMNS = 30;
 /** The indentation of a continued line that has no margin to follow. */
 const HANGING = 4;
 
+/** Indented YAML in a fix, which a line break could make invalid. */
+const yamlLine = /^ {9,}(?:- |[\w+-]+: )/;
+
 /** The width to fit, if output goes to a terminal. Files and pipes get whole lines. */
 export function terminalColumns(stream: {
   readonly isTTY?: boolean;
@@ -20,9 +23,14 @@ export function terminalColumns(stream: {
 /** Breaks long lines between words. A word, path or command that is longer than a line overflows whole, so that it can be copied. */
 export function wrapProse(text: string, columns: number | undefined): string {
   if (columns === undefined || columns < MIN_COLUMNS) return text;
+  let isInFix = false;
   return text
     .split('\n')
-    .flatMap((line) => (widthOf(line) <= columns ? line : wrapLine(line, marginOf(line, columns), columns)))
+    .flatMap((line) => {
+      isInFix = (isInFix ? /^ {7}/ : /^ {2}fix: /).test(stripVTControlCharacters(line));
+      const isWhole = widthOf(line) <= columns || (isInFix && yamlLine.test(line));
+      return isWhole ? line : wrapLine(line, marginOf(line, columns), columns);
+    })
     .join('\n');
 }
 

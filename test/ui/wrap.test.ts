@@ -79,3 +79,8 @@ it('leaves lines whole for files, pipes and terminals without a size', () => {
 it('counts the columns of accents, wide characters and tabs', () => {
   expect(['e\u0301', '→', '東', '🚀', 'a\tb'].map(widthOf)).toEqual([1, 1, 2, 2, 9]);
 });
+
+it('keeps the YAML of a fix on its lines', () => {
+  const fix = '  fix: Set:\n         args:\n           - --disable=a,b,c';
+  expect(wrapProse(fix, 20)).toBe(fix);
+});
