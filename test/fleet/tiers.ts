@@ -48,6 +48,7 @@ export const variantTests: Readonly<Record<string, string>> = {
   'test/up/config-change.e2e.test.ts': 'test/up/day2.e2e.test.ts',
   'test/up/first-start.e2e.test.ts': 'test/up/advice.e2e.test.ts',
   'test/up/host-requirements.e2e.test.ts': 'test/up/families.e2e.test.ts',
+  'test/up/install-script.e2e.test.ts': 'test/up/techno-tim.e2e.test.ts',
   'test/up/killed-rollback.e2e.test.ts': 'test/up/life/life.e2e.test.ts',
   'test/up/known-charts.e2e.test.ts': 'test/up/charts.e2e.test.ts',
   'test/up/life/recover.e2e.test.ts': 'test/up/life/life.e2e.test.ts',

@@ -16,6 +16,8 @@ const ofOthers = new Set([
   '--depth',
   '--json',
   '--node-ip',
+  '--disable',
+  '--runtime-endpoint',
   '--export',
   '--armor',
   '--addsign',

@@ -6,6 +6,7 @@ import { execStartCommand } from '../rules/command-line.ts';
 import { parseEnvFile } from '../rules/env-file.ts';
 import type { UnitFile } from '../rules/merged-unit.ts';
 import { binaryPath, formerAgentUnit, type Role, uninstallPath, unitName } from '../rules/paths.ts';
+import { editedDirectives } from '../rules/unit-edits.ts';
 import { printUnitFiles, unitFilesIn } from './unit-files.ts';
 
 /** The files that the install script writes on a node, in their current state. */
@@ -18,6 +19,8 @@ export interface Installation {
   /** The path of that file, and the program that it starts. */
   readonly unitPath?: string;
   readonly program?: string | undefined;
+  /** See `editedDirectives`. */
+  readonly edits?: readonly string[];
   /** The other files from which systemd merges the service. */
   readonly unitFiles?: readonly UnitFile[];
   /** The variables in the environment file. Without a file, the proxy settings that the install script would write into it. */
@@ -73,6 +76,7 @@ ${printUnitFiles(unit)}`,
         args: command?.slice(1),
         unitPath,
         program: command?.[0],
+        edits: editedDirectives(text ?? ''),
         unitFiles: unitFilesIn(others),
         env: new Map([...parseEnvFile(envText)].map(([name, value]) => [name, new Secret(value)])),
         envMode: envMode === 'none' ? undefined : envMode?.padStart(4, '0'),

@@ -8,7 +8,7 @@ import { k3sSetting } from './written-settings.ts';
 /**
  * The values for `tls-san`: the endpoint, the virtual IPs, the addresses in the inventory and in the kubeconfig, and the user's
  * names. k3s itself adds the addresses of the node, so that a server which was installed without this setting, by k3s-ansible or
- * by hand, is not restarted for them.
+ * by hand, is not restarted for them, nor for names that its flags or config.yaml have.
  * @param chosen the node address settings that fleet writes
  * @param onDisk fleet's existing config drop-in
  */
@@ -40,8 +40,8 @@ export function certificateNames(
     k3sSetting(node, 'node-external-ip'),
   ];
   const isAdded = own.flatMap((addresses) => String(addresses ?? '').split(',')).includes(address);
-  const isWritten = [onDisk['tls-san'], onDisk['tls-san+']].flat().includes(address);
-  const isNeeded = !isInstalled || isWritten || !isAdded;
+  const inDropIn = [onDisk['tls-san'], onDisk['tls-san+']].flat();
+  const isNeeded = !isInstalled || inDropIn.includes(address) || !isAdded;
   return [
     ...new Set([
       ...(apiEndpoint === undefined || apiEndpoint === address ? [] : [apiEndpoint]),
@@ -51,7 +51,7 @@ export function certificateNames(
       ...(forClients === '' || isLoopback(forClients) ? [] : [forClients]),
       ...optTlsSan,
     ]),
-  ];
+  ].filter((name) => !isInstalled || inDropIn.includes(name) || !written.includes(name));
 }
 
 /** The host part of a URL; IPv6 addresses lose their brackets. */

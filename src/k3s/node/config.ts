@@ -7,6 +7,7 @@ import { nodeStep } from './node-step.ts';
 import { ownedFileQueries, planManagedFile } from './owned-file.ts';
 import { askRelease } from './queries.ts';
 import { withoutSecretsOf } from './shown-settings.ts';
+import { lostSettingsCheck } from './takeover/lost-settings.ts';
 import { writtenForK3s } from './written-settings.ts';
 
 /** config.yaml belongs to the user: fleet writes the inventory's content verbatim, and removes the file only if fleet wrote it. */
@@ -29,6 +30,10 @@ export const k3sConfigStep = nodeStep({
     const variable = `${role}_config_yaml`;
     const plan = planManagedFile(observed, { path: configPath, text: configText, variable });
     if (plan.verdict !== 'change') return plan;
-    return { ...plan, shortDiff: plan.shortDiff?.map((diff) => withoutSecretsOf(host, variable, diff)) };
+    return {
+      ...plan,
+      impact: observed.inUse.state === 'absent' ? undefined : [lostSettingsCheck(host, 'config')],
+      shortDiff: plan.shortDiff?.map((diff) => withoutSecretsOf(host, variable, diff)),
+    };
   },
 });

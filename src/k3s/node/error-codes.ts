@@ -170,6 +170,43 @@ export const inventoryOverridden = declareError('INVENTORY_OVERRIDDEN', {
   },
 });
 
+interface UnmanagedSettings {
+  readonly settings: readonly string[];
+  readonly paths: readonly string[];
+  /** YAML for the inventory. */
+  readonly lines: readonly string[];
+  /** The names of the settings that the lines lack. */
+  readonly secrets: readonly string[];
+  readonly invalid: readonly string[];
+}
+
+export const settingsNotInInventory = declareError('SETTINGS_NOT_IN_INVENTORY', {
+  explanation:
+    'k3s has settings on a node that fleet has no record of writing, and the inventory lacks them or has other values.',
+  message: ({ settings, paths }: UnmanagedSettings) =>
+    `fleet up removes or overrides unmanaged settings of ${listed(paths)}: ${settings.join(', ')}`,
+  fix: ({ lines, secrets, invalid }) =>
+    [
+      ...(lines.length === 0
+        ? []
+        : [
+            'To keep the settings, set these host variables in the inventory, in place of their present values:',
+          ]),
+      ...lines.map((line) => `  ${line}`),
+      ...(secrets.length === 0
+        ? []
+        : [`Secret values are left out. To keep ${listed(secrets)}, add each to the inventory yourself.`]),
+      ...(invalid.length === 0 ? [] : [`Left out as invalid for this node's k3s: ${invalid.join(', ')}.`]),
+    ].join('\n'),
+  example: {
+    settings: ['--disable'],
+    paths: ['/etc/systemd/system/k3s.service'],
+    lines: ['extra_server_args:', '  - --disable traefik'],
+    secrets: [],
+    invalid: [],
+  },
+});
+
 export const restartPending = declareError('RESTART_PENDING', {
   explanation: 'k3s runs with other flags than its next start would use.',
   message: ({ flags }: { host: string; flags: readonly string[] }) =>
@@ -231,5 +268,17 @@ export const noTokenYet = refused.variant({
   fix: 'Install the servers first: run fleet up without --limit, or with the servers in it.',
   library: {
     fix: 'Install the servers first: call apply without the option limit of loadCluster, or with the servers in it.',
+  },
+});
+
+export const runtimeUnreachable = declareError('RUNTIME_UNREACHABLE', {
+  explanation:
+    "fleet cannot end the pods' containers in an external runtime, because the runtime is down or its client is missing.",
+  message: ({ runtime }: { runtime: string; command: string }) =>
+    `cannot list the pods' containers in ${runtime}, so they may keep running`,
+  fix: ({ command }) => `After k3s has stopped, end them as root on the host: \`${command}\``,
+  example: {
+    runtime: 'the runtime at unix:///run/crio/crio.sock',
+    command: 'crictl --runtime-endpoint unix:///run/crio/crio.sock rmp --all --force',
   },
 });

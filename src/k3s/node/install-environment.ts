@@ -1,3 +1,4 @@
+import { sha256Of } from '../../ansible/facts/file.ts';
 import { Secret } from '../../core/secret.ts';
 import type { Write } from '../../engine/action.ts';
 import type { HostView } from '../../engine/step.ts';
@@ -6,7 +7,7 @@ import { type InUse, withNewer } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { ownTokenIn } from '../rules/bootstrap-token.ts';
-import { effectiveSetting } from '../rules/effective-setting.ts';
+import { effectiveSetting, isSet } from '../rules/effective-setting.ts';
 import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/env-file.ts';
 import { inventoryTokenDiffers } from '../rules/error-codes.ts';
 import { passwordOf } from '../rules/membership.ts';
@@ -56,6 +57,49 @@ export function desiredEnv(node: K3sNodeView, host: HostView, observed: Observed
 
 /** This variable lists the names that came from the inventory, so that a variable deleted there is also removed from the file. */
 const managedNamesVariable = 'FLEET_VARIABLES';
+
+/**
+ * This variable has a checksum of the arguments that came from the inventory. A rollback restores it together with the unit,
+ * and anyone else who runs the script removes it.
+ */
+const argumentsVariable = 'FLEET_ARGUMENTS';
+
+function checksumOf(args: readonly string[]): string {
+  return sha256Of(JSON.stringify(args));
+}
+
+/** Whether the service is installed with arguments that fleet has no record of writing. */
+export function hasUnmanagedUnit({ args, env }: Installation): boolean {
+  return args !== undefined && env.get(argumentsVariable)?.reveal() !== checksumOf(args);
+}
+
+/** The variables that an unmanaged unit sets itself, or reads from an environment file that the standard unit does not name. */
+function variablesOfUnit(there: Installation): ReadonlyMap<string, string> {
+  if (!hasUnmanagedUnit(there)) return new Map();
+  const unitFiles = there.unitFiles?.filter(({ path }) => path !== there.unitPath);
+  const standard = installedUnit({ ...there, unitFiles }).env;
+  return new Map(
+    [...installedUnit(there).env].flatMap(([name, { value }]) =>
+      value === undefined || value === standard.get(name)?.value ? [] : [[name, value]],
+    ),
+  );
+}
+
+/** The variables of the unit and its environment file that did not come from the inventory. */
+export function unmanagedVariables(there: Installation): ReadonlyMap<string, string> {
+  return new Map([...mergedEnv(new Map(), there.env, true), ...variablesOfUnit(there)]);
+}
+
+/** The environment file for the unit as the install script writes it. It takes up the variables of the old unit. */
+export function envOfManagedUnit(
+  there: Installation,
+  args: readonly string[],
+  desired: ReadonlyMap<string, string>,
+  complete: ReadonlyMap<string, string>,
+): ReadonlyMap<string, string> {
+  const moved = [...variablesOfUnit(there)].filter(([name]) => !desired.has(name));
+  return new Map([...complete, ...moved, [argumentsVariable, checksumOf(args)]]);
+}
 
 /**
  * The full environment file: the desired variables, plus those that the user or the install script added.
@@ -138,7 +182,10 @@ function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): st
   }
   const own = observed.servers.get(host.name);
   if (node.role === 'server') {
-    if (own?.datastore !== 'none') return keepForm(has, given ?? has);
+    const hasFlag = (args: readonly string[] = []): boolean => isSet('token', { args, configs: [] });
+    // The flag goes when the unit is rewritten.
+    const moved = hasFlag(observed.there.args?.slice(1)) && !hasFlag(node.extraArgs) ? own?.token : undefined;
+    if (own?.datastore !== 'none') return keepForm(has, given ?? moved ?? has);
     if (live !== undefined) return live.reveal();
     // A CA that does not exist yet has no hash: k3s accepts only the short form. @see
     // https://docs.k3s.io/cli/token#server

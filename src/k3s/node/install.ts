@@ -4,7 +4,7 @@ import { touchesOfUnit } from '../../ansible/facts/service.ts';
 import { Secret } from '../../core/secret.ts';
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { dangerSubject } from '../../engine/danger.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { askStable } from '../../engine/fact.ts';
 import { impactCheck } from '../../engine/impact.ts';
 import {
@@ -23,6 +23,7 @@ import { installScript } from '../facts/install-script.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { argsWithoutSecrets, escapedForUnit } from '../rules/command-line.ts';
+import { isKeptByInstallScript } from '../rules/env-file.ts';
 import { binaryPath, configPath, formerAgentUnit, officialInstallUrl, unitName } from '../rules/paths.ts';
 import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
 import type { StartupInput } from '../rules/startup-inputs.ts';
@@ -32,6 +33,8 @@ import {
   completeEnv,
   desiredEnv,
   differingVariables,
+  envOfManagedUnit,
+  hasUnmanagedUnit,
   joinedBy,
   writeEnvFile,
 } from './install-environment.ts';
@@ -41,6 +44,7 @@ import { overrideNotice, overridesOf } from './overrides.ts';
 import { askAirgapFolder, askInstallation, askServersData, askService } from './queries.ts';
 import { rootFile } from './root-files.ts';
 import { environmentDiff, flagsDiff, newServiceDiff } from './service-diff.ts';
+import { lostSettingsCheck } from './takeover/lost-settings.ts';
 
 interface Observed extends NewTokenFacts {
   readonly there: Installation;
@@ -69,7 +73,9 @@ export const k3sInstallStep = nodeStep<Observed>({
   alters: ['there', 'inUse'],
   mayImpact: (_args, host) => [
     impactCheck({ there: askInstallation(k3sNode(host)) }, ({ there }) =>
-      there.args === undefined ? { shortDiff: newServiceDiff(host) } : {},
+      there.args === undefined
+        ? { shortDiff: newServiceDiff(host) }
+        : { next: [lostSettingsCheck(host, 'service')] },
     ),
   ],
   look: (node) => ({
@@ -137,12 +143,13 @@ function hasArguments(
   if (!hasData || (role === 'agent' && joinedBy(there) !== joins)) return false;
   const [has, wants] = [args, desired].map((words) => readFlags(words.slice(1)));
   const decides = ({ name, value }: { readonly name: string; readonly value: string }): boolean =>
-    name !== 'cluster-init' &&
-    name !== 'server' &&
-    (name !== 'data-dir' || value !== settings.k3sServerLocation);
+    wants?.flags.some((one) => one.name === name) === true ||
+    (name !== 'cluster-init' &&
+      name !== 'server' &&
+      (name !== 'data-dir' || value !== settings.k3sServerLocation));
   const shown = (flags: ReadFlags['flags'] = []) => flags.map(({ name, value }) => `${name}=${value}`);
   return (
-    wants?.flags.every(decides) === true &&
+    wants !== undefined &&
     isDeepStrictEqual(shown(has?.flags.filter(decides)), shown(wants.flags)) &&
     isDeepStrictEqual(has?.ignored ?? [], wants.ignored)
   );
@@ -200,18 +207,18 @@ function planInstallation(
   ];
   // Its binary may not be able to read its data yet.
   const staysDisabled = replacesData(host) && !observed.inUse.enabled;
-  const writeEnv = writeEnvFile(there, complete);
+  const isRewritten = reasons.length > 0;
+  const isStandard = there.edits?.length === 0 && !there.unitFiles?.some(({ kind }) => kind === 'unit');
+  const variables = isRewritten || isStandard ? envOfManagedUnit(there, args, env, complete) : complete;
+  const writeEnv = writeEnvFile(there, variables);
+  // The script replaces the environment file, and the run may be interrupted before fleet has written it again.
+  const forScript = new Map([...env, ...[...variables].filter(([name]) => isKeptByInstallScript(name))]);
+  if (staysDisabled) forScript.set('INSTALL_K3S_SKIP_ENABLE', 'true');
   return change(
     [...reasons, ...envReasons].join('; '),
-    reasons.length > 0
+    isRewritten
       ? [
-          ...installActions(
-            node,
-            there,
-            staysDisabled ? new Map(env).set('INSTALL_K3S_SKIP_ENABLE', 'true') : env,
-            args,
-            script,
-          ),
+          ...installActions(node, there, forScript, args, script),
           writeEnv,
           ...(there.hasFormerUnit === true ? [removeFormerUnit] : []),
         ]
@@ -250,13 +257,15 @@ function planInstallation(
               ...(isSame ? [] : [flagsDiff(host, there.args.slice(1))]),
               ...environmentDiff(host, there.env, complete, wrongEnv),
             ],
+      dangers: isRewritten && hasUnmanagedUnit(there) ? lostEdits(there, unitName(node.role)) : [],
+      impact: there.args === undefined ? undefined : [lostSettingsCheck(host, 'service')],
       touches: [...touchesOfUnit(unitName(node.role)), 'file:/usr/local/bin/*', `file:${there.envPath}`],
       after: {
         there: {
           ...there,
           args,
           program: binaryPath,
-          env: new Map([...complete].map(([name, value]) => [name, new Secret(value)])),
+          env: new Map([...variables].map(([name, value]) => [name, new Secret(value)])),
           envMode: '0600',
           uninstaller: true,
           hasFormerUnit: false,
@@ -270,6 +279,15 @@ function planInstallation(
       },
     },
   );
+}
+
+function lostEdits({ edits = [], manager, unitPath }: Installation, unit: string): readonly KnownDanger[] {
+  const place = manager === 'systemd' ? `a drop-in in ${unitPath}.d` : `/etc/conf.d/${unit}`;
+  return edits.map((name) => ({
+    kind: 'removes',
+    subject: dangerSubject('k3s-unit-directive', name),
+    what: `remove the custom ${name}= from the k3s service (to keep it, move it to ${place})`,
+  }));
 }
 
 /**

@@ -23,6 +23,7 @@ import { addressOf, type K3sNodeView, k3sNode } from './node.ts';
 import { type AddressFacts, addressing } from './node-address.ts';
 import { nodeStep } from './node-step.ts';
 import { askServersData, askService } from './queries.ts';
+import { lostSettingsCheck } from './takeover/lost-settings.ts';
 import { isSetByUser, replacedComponents } from './written-settings.ts';
 
 interface Observed extends ConfigFileObserved, AddressFacts {
@@ -73,7 +74,7 @@ export const k3sMembershipStep = nodeStep<Observed>({
     const desired = {
       ...fleetConfig(node, host, membership, onDisk, observed, address.config),
       ...address.config,
-      ...hostWorkarounds(node, observed),
+      ...hostWorkarounds(node, observed, onDisk),
     };
     if (Object.keys(desired).length === 0 && observed.file.self === undefined)
       return unchanged('there is nothing to add');
@@ -87,6 +88,10 @@ export const k3sMembershipStep = nodeStep<Observed>({
     return {
       ...plan,
       because: 'because' in membership ? `${plan.because}; ${membership.because}` : plan.because,
+      impact:
+        observed.inUse.state === 'absent'
+          ? undefined
+          : [lostSettingsCheck(host, 'drop-in', { ...node, own: desired })],
       shortDiff:
         observed.inUse.state === 'absent'
           ? configKeysDiff(
@@ -126,16 +131,28 @@ function otherAddresses(host: HostView): readonly string[] {
 }
 
 /** Settings that replace a faulty iptables of the host, and that let pods swap. */
-function hostWorkarounds(node: K3sNodeView, observed: Observed): Readonly<Record<string, unknown>> {
+function hostWorkarounds(
+  node: K3sNodeView,
+  observed: Observed,
+  onDisk: Readonly<Record<string, unknown>>,
+): Readonly<Record<string, unknown>> {
   const swap = node.settings.swapLimited ? kubeletSwapConfig(node)?.argument : undefined;
   return {
     ...(duplicatesRules(observed.iptables) && !isSetByUser(node, 'prefer-bundled-bin')
       ? { 'prefer-bundled-bin': true }
       : {}),
-    ...(swap === undefined
-      ? {}
-      : { [isSetByUser(node, 'kubelet-arg') ? 'kubelet-arg+' : 'kubelet-arg']: [swap] }),
+    ...(swap === undefined ? {} : { [listKey('kubelet-arg', node, observed.inUse, onDisk)]: [swap] }),
   };
+}
+
+/** Without `+` a list replaces that of earlier files, which on an installed node may be unmanaged. A key in use stays, to spare a restart. */
+function listKey(
+  key: string,
+  node: K3sNodeView,
+  { state }: Observed['inUse'],
+  onDisk: Readonly<Record<string, unknown>>,
+): string {
+  return isSetByUser(node, key) || (state !== 'absent' && !(key in onDisk)) ? `${key}+` : key;
 }
 
 /** Omits keys that the user sets in config.yaml or as flags. */
@@ -161,10 +178,10 @@ function fleetConfig(
   for (const key of Object.keys(own)) if (!(key in chosen)) add(key);
   if (role === 'agent') return desired;
   const replaced = replacedComponents(node, onDisk);
-  if (replaced.length > 0) desired[isUserSet('disable') ? 'disable+' : 'disable'] = replaced;
+  if (replaced.length > 0) desired[listKey('disable', node, inUse, onDisk)] = replaced;
   const isInstalled = inUse.state !== 'absent';
   const names = certificateNames(node, host, { isInstalled, routes, chosen, onDisk });
-  if (names.length > 0) desired[isUserSet('tls-san') ? 'tls-san+' : 'tls-san'] = names;
+  if (names.length > 0) desired[listKey('tls-san', node, inUse, onDisk)] = names;
   return { ...desired, ...joining(node, host, membership, onDisk, isUserSet) };
 }
 

@@ -1,4 +1,6 @@
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import type { HostView, ShortDiff } from '../../engine/step.ts';
+import { isWritten } from '../facts/written-files.ts';
 import { meansTheSame } from '../rules/config-text.ts';
 import { withMirrors } from '../rules/embedded-registry.ts';
 import { registriesPath } from '../rules/paths.ts';
@@ -27,11 +29,25 @@ export const k3sRegistriesStep = nodeStep<OwnedFileObserved>({
     const isRemoved = plan.diff.some(({ after }) => after === undefined);
     return {
       ...plan,
+      dangers: replacesUnmanaged(observed, text ?? '') ? [unmanagedReplaced] : [],
       shortDiff: isRemoved ? [] : registriesDiff(host, observed.content.text, text ?? ''),
       diff: [hiddenDiff(registriesPath, isRemoved)],
     };
   },
 });
+
+const unmanagedReplaced: KnownDanger = {
+  kind: 'removes',
+  subject: dangerSubject('path', registriesPath),
+  what: `replace the unmanaged ${registriesPath} (to keep its settings, copy them to ${variable})`,
+};
+
+function replacesUnmanaged(
+  { content: { text, sha256 }, written }: OwnedFileObserved,
+  desired: string,
+): boolean {
+  return text !== undefined && !isWritten(written, registriesPath, sha256) && !meansTheSame(text, desired);
+}
 
 /** The mirrors and TLS settings that change. Credentials are only named. */
 function registriesDiff(host: HostView, before: string | undefined, after: string): readonly ShortDiff[] {

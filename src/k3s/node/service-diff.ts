@@ -79,7 +79,7 @@ export function environmentDiff(
 }
 
 /** Whether a value contains a secret, or was cut out of one. */
-function overlaps(value: string, secrets: readonly Secret[]): boolean {
+export function overlaps(value: string, secrets: readonly Secret[]): boolean {
   return (
     value !== '' &&
     secrets.some(({ parts }) =>

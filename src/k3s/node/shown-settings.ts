@@ -9,7 +9,7 @@ export function secretsOfVariables({ vars }: HostView, ...names: readonly string
 }
 
 /** Whether the whole value of a variable is secret, such as a config file in a vault. */
-function isSecretVariable({ vars }: HostView, name: string): boolean {
+export function isSecretVariable({ vars }: HostView, name: string): boolean {
   const value = vars.has(name) ? vars.get(name) : undefined;
   return value instanceof Secret && !value.isPartial;
 }

@@ -1,5 +1,13 @@
+import { withFixLine } from '../../core/declare-error.ts';
 import { ask, askEach } from '../../engine/fact.ts';
-import { type HostView, type Plan, type Refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import {
+  type HostView,
+  type Plan,
+  problemOf,
+  type Refuse,
+  refuseWith,
+  unchanged,
+} from '../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { Installation } from '../facts/installation.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
@@ -19,6 +27,7 @@ import {
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askInstallation, askServersData } from '../node/queries.ts';
+import { takeoverNotice } from '../node/takeover/inventory-lines.ts';
 import { writtenTokens } from '../node/written-token.ts';
 import { bootstrapTokenIn } from '../rules/bootstrap-token.ts';
 import { normalCidrs } from '../rules/cidr.ts';
@@ -58,7 +67,7 @@ interface Observed extends ConfigFiles, ObservedAgentToken {
 export const k3sFixedSettingsStep = nodeStep<Observed>({
   name: 'k3s_fixed_settings',
   summary:
-    'The settings that a cluster cannot change match the inventory: its token and agent token, the names of its nodes, the networks of its pods and services, its domain, and its data directory. Changes nothing.',
+    'The settings that a cluster cannot change match the inventory: its token and agent token, the names of its nodes, the networks of its pods and services, its domain, and its data directory. Warns of unmanaged settings that the inventory would remove. Changes nothing.',
   readsOnly: true,
   look: (node) => ({
     name: askIdentity(node),
@@ -71,13 +80,16 @@ export const k3sFixedSettingsStep = nodeStep<Observed>({
     agentTokenFiles: askEach(node.servers, (server) => tokenFile(node.peer(server), 'agent-token-file')),
   }),
   plan(observed, node, host): Plan<Observed> {
-    return (
+    const refusal =
       (replacesData(host) ? undefined : whyNotToken(node, observed)) ??
       whyNotName(node, host, observed) ??
       (node.role === 'server' ? whyNotSettings(node, host, observed) : undefined) ??
-      (node.role === 'server' && !replacesData(host) ? whyNotAgentToken(node, host, observed) : undefined) ??
-      unchanged('the fixed settings match those of the cluster')
-    );
+      (node.role === 'server' && !replacesData(host) ? whyNotAgentToken(node, host, observed) : undefined);
+    const warning = takeoverNotice(host, observed, observed.installed.version);
+    if (refusal === undefined)
+      return { ...unchanged('the fixed settings match those of the cluster'), warning };
+    if (warning === undefined) return refusal;
+    return refuseWith(withFixLine(problemOf(refusal), `${warning.message}.\n${warning.fix}`));
   },
 });
 

@@ -47,6 +47,14 @@ const variables: Readonly<Record<string, string>> = {
   'write-kubeconfig-mode': 'K3S_KUBECONFIG_MODE',
 };
 
+/** The settings that these environment variables stand for. */
+export function settingsIn(env: SettingSources['env']): readonly { name: string; value: string }[] {
+  return Object.entries(variables).flatMap(([name, variable]) => {
+    const value = env.get(variable);
+    return value ? [{ name, value }] : [];
+  });
+}
+
 /** Settings with several values: flags add to those of the config files. */
 const lists: ReadonlySet<string> = new Set(
   `airgap-extra-registry cluster-cidr cluster-dns disable etcd-arg helm-controller-arg kube-apiserver-arg

@@ -296,48 +296,48 @@ describe('how a node joins its cluster', () => {
   });
 
   it.each<[string, string, Nodes, ReadonlyMap<string, ServerData | undefined>, Record<string, unknown>]>([
-    ['a single server', 's1', {}, all(wiped), { 'tls-san': ['10.0.0.1'] }],
+    ['a single server', 's1', {}, all(wiped), { 'tls-san+': ['10.0.0.1'] }],
     [
       'a server whose nodes hand images on',
       's1',
       { vars: { embedded_registry: true } },
       all(wiped),
-      { 'tls-san': ['10.0.0.1'], 'embedded-registry': true },
+      { 'tls-san+': ['10.0.0.1'], 'embedded-registry': true },
     ],
     [
       'a server whose own config says that they do not',
       's1',
       { vars: { embedded_registry: true, server_config_yaml: 'embedded-registry: false' } },
       all(wiped),
-      { 'tls-san': ['10.0.0.1'] },
+      { 'tls-san+': ['10.0.0.1'] },
     ],
     [
       'the first of three',
       's1',
       three,
       all(wiped, wiped, wiped),
-      { 'cluster-init': true, 'tls-san': ['10.0.0.1'] },
+      { 'cluster-init': true, 'tls-san+': ['10.0.0.1'] },
     ],
     [
       'the second of three',
       's2',
       three,
       all(wiped, wiped, wiped),
-      { server: 'https://10.0.0.1:6443', 'tls-san': ['10.0.0.2'] },
+      { server: 'https://10.0.0.1:6443', 'tls-san+': ['10.0.0.2'] },
     ],
     [
       'a wiped first one',
       's1',
       three,
       all(wiped, member, member),
-      { server: 'https://10.0.0.2:6443', 'tls-san': ['10.0.0.1'] },
+      { server: 'https://10.0.0.2:6443', 'tls-san+': ['10.0.0.1'] },
     ],
     [
       'a wiped first one that is the endpoint itself',
       's1',
       { ...three, vars: { api_endpoint: '10.0.0.1' } },
       all(wiped, member, member),
-      { server: 'https://10.0.0.2:6443', 'tls-san': ['10.0.0.1'] },
+      { server: 'https://10.0.0.2:6443', 'tls-san+': ['10.0.0.1'] },
     ],
     [
       'one that joins through the endpoint for all',
@@ -346,7 +346,7 @@ describe('how a node joins its cluster', () => {
       all(member, member, wiped),
       {
         server: 'https://vip.example.org:8443',
-        'tls-san': ['vip.example.org', '10.0.0.3'],
+        'tls-san+': ['vip.example.org', '10.0.0.3'],
       },
     ],
     [
@@ -354,35 +354,35 @@ describe('how a node joins its cluster', () => {
       's1',
       { servers: ['s1', 's2'] },
       all(sqlite, wiped),
-      { 'cluster-init': true, 'tls-san': ['10.0.0.1'] },
+      { 'cluster-init': true, 'tls-san+': ['10.0.0.1'] },
     ],
     [
       'an external datastore',
       's2',
       { ...three, vars: { use_external_database: true } },
       all(wiped, wiped, wiped),
-      { 'tls-san': ['10.0.0.2'] },
+      { 'tls-san+': ['10.0.0.2'] },
     ],
     [
       'an external datastore that only an install variable names',
       's1',
       { ...three, vars: { extra_install_envs: { K3S_DATASTORE_ENDPOINT: 'postgres://u:p@db/k3s' } } },
       all(wiped, wiped, wiped),
-      { 'tls-san': ['10.0.0.1'] },
+      { 'tls-san+': ['10.0.0.1'] },
     ],
     [
       'an external datastore in the config',
       's1',
       { ...three, vars: { server_config_yaml: 'datastore-endpoint: x' } },
       all(wiped, wiped, wiped),
-      { 'tls-san': ['10.0.0.1'] },
+      { 'tls-san+': ['10.0.0.1'] },
     ],
     [
       'an external datastore in the arguments',
       's1',
       { ...three, vars: { extra_server_args: '--datastore-endpoint=x' } },
       all(wiped, wiped, wiped),
-      { 'tls-san': ['10.0.0.1'] },
+      { 'tls-san+': ['10.0.0.1'] },
     ],
     [
       'what the user says himself',
@@ -414,7 +414,7 @@ describe('how a node joins its cluster', () => {
         'data-dir': '/data/k3s',
         'cluster-cidr': '10.52.0.0/16',
         'service-cidr': '10.53.0.0/16',
-        'tls-san': ['10.0.0.1', 'x'],
+        'tls-san+': ['10.0.0.1', 'x'],
       },
     ],
   ])('%s', async (_name, host, nodes, servers, config) => {
@@ -443,7 +443,7 @@ describe('how a node joins its cluster', () => {
     const plan = await planFor('s1', three, all(data, member, member), began);
     expect(parse(writtenBy(plan, fleetConfigPath).text)).toEqual({
       server: 'https://10.0.0.2:6443',
-      'tls-san': ['10.0.0.1'],
+      'tls-san+': ['10.0.0.1'],
     });
   });
 
@@ -453,7 +453,7 @@ describe('how a node joins its cluster', () => {
       const plan = await planFor('s1', three, all(member, member, member), began);
       expect(parse(writtenBy(plan, fleetConfigPath).text)).toEqual({
         ...parse(began),
-        'tls-san': ['10.0.0.1'],
+        'tls-san+': ['10.0.0.1'],
       });
       const text = writtenBy(plan, fleetConfigPath).text;
       expect((await planFor('s1', three, all(member, member, member), text)).verdict).toBe('unchanged');

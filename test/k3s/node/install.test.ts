@@ -386,6 +386,7 @@ describe('the token', () => {
       servers: servers(live),
     });
     expect(Object.fromEntries(parseEnvFile(writtenBy(plan, agentEnv).text))).toEqual({
+      FLEET_ARGUMENTS: expect.any(String),
       K3S_TOKEN: expect.stringMatching(/^K10a{64}::[a-z0-9]{6}\.[a-z0-9]{16}$/),
       K3S_URL: 'https://10.0.0.1:6443',
     });
@@ -415,7 +416,7 @@ describe('the token', () => {
     const given = await planned({ nodes: { vars: { token: password } }, there: nothing('server') });
     expect(parseEnvFile(writtenBy(given.plan, serverEnv).text).get('K3S_TOKEN')).toBe(password);
     const own = await planned({ there: nothing('server') });
-    expect(writtenBy(own.plan, serverEnv).text).toBe('');
+    expect(writtenBy(own.plan, serverEnv).text).not.toContain('K3S_TOKEN');
   });
 
   it('of a first server has no CA hash, because k3s refuses one before its CA exists', async () => {
@@ -717,7 +718,7 @@ describe('the install script', () => {
     const { plan } = await planned({
       there: installed('server', proxy, { args: undefined, envMode: undefined, uninstaller: false }),
     });
-    expect(writtenBy(plan, serverEnv).text).toBe('HTTPS_PROXY=http://p:3128\n');
+    expect(writtenBy(plan, serverEnv).text).toContain('HTTPS_PROXY=http://p:3128\n');
   });
 
   it('and SELinux policies are not downloaded without a network', async () => {
