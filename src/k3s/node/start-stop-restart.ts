@@ -1,7 +1,7 @@
 import type { Static } from '@sinclair/typebox';
 import { argumentsOf, choice, flag } from '../../ansible/steps/arguments.ts';
 import type { DeclaredProblem } from '../../core/declare-error.ts';
-import { waitUntil } from '../../engine/action.ts';
+import { type Action, waitUntil } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
 import { askStable } from '../../engine/fact.ts';
 import { change, type HostView, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
@@ -25,6 +25,7 @@ import {
   nodesForQuorumCheck,
   touchesOfRenewal,
 } from './certificate-renewal.ts';
+import { endPodContainers, externalRuntimeOf, runtimeCheck } from './external-runtime.ts';
 import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
 import { placesOf, uninstallExclusionsOf } from './k3s-places.ts';
 import { k3sStep } from './k3s-step.ts';
@@ -131,7 +132,30 @@ function stopped(
   unit: string,
 ): Plan<Observed> {
   const { service } = observed;
-  if (isStopped(service)) return unchanged(`${unit} is ${service.state}`);
+  const node = k3sNode(host);
+  const runtime = args.pods === true ? externalRuntimeOf(node, observed.there, observed) : undefined;
+  const impact = runtime && [runtimeCheck(runtime)];
+  const killall: Action = {
+    kind: 'run',
+    what: `run ${killallPath}`,
+    subject: dangerSubject('k3s-killall', killallPath),
+    danger: 'interrupts',
+    survives: true,
+    deadlineMs: stopDeadlineMs,
+    script: killPods(placesOf(node), uninstallExclusionsOf(node)),
+  };
+  const endPods: readonly [Action, ...Action[]] =
+    runtime === undefined ? [killall] : [endPodContainers(runtime, 'stop'), killall];
+  if (isStopped(service)) {
+    return args.pods === true
+      ? change(`${unit} is ${service.state}, but its pods may still run`, endPods, {
+          does: ['stop the pods'],
+          imperative: true,
+          impact,
+          after: {},
+        })
+      : unchanged(`${unit} is ${service.state}`);
+  }
   const refusal = stopRefusal(observed, host);
   if (refusal !== undefined) return refuseWith(refusal);
   return change(
@@ -141,25 +165,13 @@ function stopped(
       stopAction(unit, '--no-block'),
       waitUntil({
         what: `${unit} to stop`,
-        fact: startState(k3sNode(host).role),
+        fact: startState(node.role),
         holds: (now) => now.state === 'inactive' || now.state === 'failed' || `it is ${now.state}`,
         deadlineMs: stopDeadlineMs,
       }),
-      ...(args.pods === true
-        ? [
-            {
-              kind: 'run' as const,
-              what: `run ${killallPath}`,
-              subject: dangerSubject('k3s-killall', killallPath),
-              danger: 'interrupts' as const,
-              survives: true as const,
-              deadlineMs: stopDeadlineMs,
-              script: killPods(placesOf(k3sNode(host)), uninstallExclusionsOf(k3sNode(host))),
-            },
-          ]
-        : []),
+      ...(args.pods === true ? endPods : []),
     ],
-    { after: { service: { ...service, state: 'inactive' } } },
+    { impact, after: { service: { ...service, state: 'inactive' } } },
   );
 }
 

@@ -2,11 +2,19 @@ import { posix } from 'node:path';
 import { listed } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, askStable } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
 import { type K3sPlaces, type K3sTraces, type KeptPath, k3sTraces, noTraces } from '../facts/traces.ts';
+import {
+  type ExternalRuntime,
+  endPodContainers,
+  externalRuntimeOf,
+  runtimeCheck,
+} from '../node/external-runtime.ts';
+import { askConfigFiles } from '../node/host-settings.ts';
 import { placesOf, uninstallExclusionsOf } from '../node/k3s-places.ts';
 import { nodeStep } from '../node/node-step.ts';
+import { askInstallation } from '../node/queries.ts';
 import {
   deleteFiles,
   runUninstallScript,
@@ -25,14 +33,22 @@ export const k3sAbsentStep = nodeStep({
   summary:
     'k3s, its data, its configuration and its pod network are removed from the host. Unmanaged files, links and mount points stay.',
   does: 'uninstall k3s',
-  look: (node) => ({ traces: ask(k3sTraces(placesOf(node))) }),
-  plan({ traces }, node) {
+  look: (node) => ({
+    traces: ask(k3sTraces(placesOf(node))),
+    there: askStable(askInstallation(node).fact),
+    ...askConfigFiles(askStable),
+  }),
+  plan({ traces, there, ...files }, node) {
+    const runtime = traces.hasOtherKubelet ? undefined : externalRuntimeOf(node, there, files);
     const places = placesOf(node);
-    const [first, ...rest] = absentActions(traces, places, uninstallExclusionsOf(node));
+    const [first, ...rest] = absentActions(traces, places, uninstallExclusionsOf(node), runtime);
     if (first === undefined) return unchanged('k3s is not installed here');
     return change(`k3s has files in ${traces.paths.join(', ')}`, [first, ...rest], {
       dangers: [uninstallDanger(traces, places.dataFolder)],
-      impact: lostSnapshots(node, traces.kept),
+      impact: [
+        ...lostSnapshots(node, traces.kept),
+        ...(runtime === undefined ? [] : [runtimeCheck(runtime)]),
+      ],
       touches: 'everything',
       after: { traces: { ...noTraces, kept: traces.kept } },
     });
@@ -95,9 +111,15 @@ function uninstallers({ serverUninstaller, agentUninstaller }: K3sTraces): reado
 }
 
 /** The actions that remove k3s; none if there is nothing to remove. `uninstallDanger` describes their danger. */
-export function absentActions(traces: K3sTraces, places: K3sPlaces, spared: Spared = {}): readonly Action[] {
+export function absentActions(
+  traces: K3sTraces,
+  places: K3sPlaces,
+  spared: Spared = {},
+  runtime?: ExternalRuntime,
+): readonly Action[] {
   if (traces.paths.length === 0) return [];
   return [
+    ...(runtime === undefined ? [] : [endPodContainers(runtime, 'remove')]),
     ...endActions(traces, places, spared),
     ...uninstallers(traces).map((script) => runUninstallScript(script, spared)),
     deleteFiles(places, traces.paths),

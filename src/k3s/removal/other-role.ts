@@ -1,15 +1,17 @@
 import { amended } from '../../core/declare-error.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask, askEach } from '../../engine/fact.ts';
+import { ask, askEach, askStable } from '../../engine/fact.ts';
 import { change, type Plan, refuseWith, unchanged } from '../../engine/step.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
-import type { Installation } from '../facts/installation.ts';
+import { type Installation, installation } from '../facts/installation.ts';
 import { configPartsFolder } from '../facts/kept.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { type K3sPlaces, type K3sTraces, k3sTraces, noTraces } from '../facts/traces.ts';
 import { nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
+import { externalRuntimeOf, runtimeCheck } from '../node/external-runtime.ts';
+import { askConfigFiles, type ConfigFiles } from '../node/host-settings.ts';
 import { placesOf, uninstallExclusionsOf } from '../node/k3s-places.ts';
 import { kubeletSwapFile } from '../node/kubelet-swap.ts';
 import { type K3sNodeView, observedNodeName } from '../node/node.ts';
@@ -26,7 +28,8 @@ import { newestRecord, type RecordReading, rolloutRecord } from '../workloads/fa
 import { absentActions, uninstallDanger } from './absent.ts';
 import { noRemainingServerAnswers } from './error-codes.ts';
 
-interface Observed extends ObservedNodes {
+interface Observed extends ObservedNodes, ConfigFiles {
+  readonly former: Installation;
   readonly there: Installation;
   readonly service: InUse;
   readonly data: ServerData;
@@ -48,6 +51,8 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
   look: (node, host) => ({
     there: askInstallation(node),
     service: ask(inUse(node.role === 'server' ? 'agent' : 'server', node.settings.systemdDir)),
+    former: askStable(installation(node.role === 'server' ? 'agent' : 'server', node.settings.systemdDir)),
+    ...askConfigFiles(askStable),
     data: askServerData(node),
     traces: ask(k3sTraces(formerPlaces(node))),
     records: askEach(node.servers, rolloutRecord),
@@ -101,9 +106,10 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
           ]
         : [];
     const { traces } = observed;
+    const runtime = traces.hasOtherKubelet ? undefined : externalRuntimeOf(node, observed.former, observed);
     const [first, ...rest] = [
       ...leaving,
-      ...absentActions(traces, formerPlaces(node), { ...uninstallExclusionsOf(node), policy: true }),
+      ...absentActions(traces, formerPlaces(node), { ...uninstallExclusionsOf(node), policy: true }, runtime),
       ...(was === 'server' ? disableServerConfig(traces) : []),
       // The host was prepared for its new role before, and fleet's files in /etc/rancher/k3s have just been removed.
       ...kubeletSwapFile(node),
@@ -111,6 +117,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     if (first === undefined) return unchanged(`nothing is left of the ${was}`);
     return change(`it is a k3s ${was} and must become ${becomes}`, [first, ...rest], {
       dangers: [uninstallDanger(traces, node.settings.k3sServerLocation)],
+      impact: runtime && [runtimeCheck(runtime)],
       touches: 'everything',
       after: {
         there: { ...observed.there, otherRole: false },

@@ -24,7 +24,16 @@ import {
   settled,
   shownOf,
 } from '../rules/inventory-of.ts';
-import { noData as fresh, member, running, serverNode, stopped, uninitialized } from '../rules/seen-of.ts';
+import {
+  noData as fresh,
+  member,
+  noConfigFiles,
+  plainInstallation,
+  running,
+  serverNode,
+  stopped,
+  uninitialized,
+} from '../rules/seen-of.ts';
 
 const k3sYaml = `apiVersion: v1
 clusters: [{name: default, cluster: {server: 'https://127.0.0.1:6443', certificate-authority-data: Q0E=}}]
@@ -213,7 +222,7 @@ describe('removing k3s', () => {
     ],
   ])('%s', async (_name, traces, actions) => {
     const host = (await nodesOf({ vars: { k3s_server_location: '/mnt/k3s' } }))('s1');
-    const observed = { traces: { ...noTraces, ...traces } };
+    const observed = { traces: { ...noTraces, ...traces }, there: plainInstallation, ...noConfigFiles };
     const plan = decided(k3sAbsentStep, observed, host);
     expect(actionsIn(plan)).toEqual(actions);
     if (actions.includes(end))

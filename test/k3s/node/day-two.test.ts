@@ -328,7 +328,7 @@ describe('stop, start and restart', () => {
     };
     const plan = planned(
       k3sRunningStep,
-      observed,
+      { ...observed, there: plainInstallation, ...noConfigFiles },
       { state: 'stopped', pods: true },
       await inPlay('a1', ['a1']),
     );

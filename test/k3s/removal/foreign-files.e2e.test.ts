@@ -5,7 +5,7 @@ import { k3sOtherRoleStep } from '../../../src/k3s/removal/other-role.ts';
 import { k3sRollbackStep } from '../../../src/k3s/upgrade/rollback.ts';
 import { install, onScratchHost, script, scriptsOf, tracesQuery } from '../node/scratch-host.ts';
 import { decided, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
-import { running, serverNode } from '../rules/seen-of.ts';
+import { noConfigFiles, plainInstallation, running, serverNode } from '../rules/seen-of.ts';
 
 const data = '/var/lib/rancher/k3s';
 const put = 'put() { for file; do mkdir -p "$(dirname "$file")"; echo x > "$file"; done; }';
@@ -113,6 +113,8 @@ test("a server that becomes an agent keeps the user's settings where k3s does no
   const observed = {
     records: new Map(),
     there: { otherRole: true },
+    former: plainInstallation,
+    ...noConfigFiles,
     service: running,
     data: {},
     traces: query.parse(onScratchHost(`${setup}\n${query.text}`)),

@@ -34,8 +34,10 @@ import {
 import {
   agentNode as agent,
   member,
+  noConfigFiles,
   noData,
   serverNode as node,
+  plainInstallation,
   running,
   uninitialized,
 } from '../rules/seen-of.ts';
@@ -501,6 +503,8 @@ describe('a host with the other role', () => {
     const observed = {
       records: new Map(),
       there: { otherRole },
+      former: plainInstallation,
+      ...noConfigFiles,
       service: running,
       data: { datastore: 'none', token: undefined, running: true, hostName: on },
       traces: { ...noTraces, serverUninstaller: true, paths: ['/etc/rancher/k3s'] },
