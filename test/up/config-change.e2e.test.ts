@@ -174,6 +174,8 @@ describe('three servers and an agent', () => {
         'server-3: Keep the working state for a rollback',
         'agent-1: Unit, environment and scripts',
         'agent-1: Start or restart k3s',
+        // Its bootstrap token was in the deleted file, so it has a new one.
+        'agent-1: Keep the working state for a rollback',
       ]);
       expect(await on(lab, 'server-2', 'grep -- --debug /etc/systemd/system/k3s.service || true')).toBe('');
       expect(await on(lab, agent, 'stat -c "%a %U" /etc/systemd/system/k3s-agent.service.env')).toBe(
