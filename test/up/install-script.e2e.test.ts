@@ -1,7 +1,8 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { defaultK3sVersion, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
+import type { NodeFamily } from '../fleet/image.ts';
+import { defaultK3sVersion, k3sArtifacts, realReleases } from '../fleet/k3s-artifacts.ts';
 import { type Ended, ofKind } from './fleet-cli.ts';
 import { type Lab, on, startLab } from './lab.ts';
 
@@ -33,7 +34,10 @@ async function pasteAdvice(lab: Lab, { events }: Ended): Promise<void> {
       await writeFile(path.join(directory, `${host}.yml`), fix?.match(/^ {2}.*/gm)?.join('\n') ?? '');
 }
 
-test.each(['debian', 'alpine'] as const)('%s: the lines of the plan keep every setting', async (family) => {
+/** The install script alone does not get a real k3s running on the imitated Alpine. */
+const families: readonly NodeFamily[] = realReleases() === undefined ? ['debian', 'alpine'] : ['debian'];
+
+test.each(families)('%s: the lines of the plan keep every setting', async (family) => {
   const { directory, installScript } = await k3sArtifacts();
   await using lab = await startLab({
     servers: 1,
