@@ -60,9 +60,12 @@ const managedNamesVariable = 'FLEET_VARIABLES';
 
 /**
  * This variable has a checksum of the arguments that came from the inventory. A rollback restores it together with the unit,
- * and anyone else who runs the script removes it.
+ * and anyone else who runs the install script removes it.
  */
 const argumentsVariable = 'FLEET_ARGUMENTS';
+
+/** On a server without data, these would decide which cluster it joins or creates. */
+const joinVariables: readonly string[] = ['K3S_URL', 'K3S_CLUSTER_INIT'];
 
 function checksumOf(args: readonly string[]): string {
   return sha256Of(JSON.stringify(args));
@@ -96,8 +99,11 @@ export function envOfManagedUnit(
   args: readonly string[],
   desired: ReadonlyMap<string, string>,
   complete: ReadonlyMap<string, string>,
+  hasData: boolean,
 ): ReadonlyMap<string, string> {
-  const moved = [...variablesOfUnit(there)].filter(([name]) => !desired.has(name));
+  const moved = [...variablesOfUnit(there)].filter(
+    ([name]) => !desired.has(name) && (hasData || !joinVariables.includes(name)),
+  );
   return new Map([...complete, ...moved, [argumentsVariable, checksumOf(args)]]);
 }
 
@@ -136,7 +142,7 @@ function mergedEnv(
     managedNamesVariable,
     ...(there.get(managedNamesVariable)?.reveal().split(' ') ?? []),
   ]);
-  if (!hasData) for (const name of ['K3S_URL', 'K3S_CLUSTER_INIT']) obsolete.add(name);
+  if (!hasData) for (const name of joinVariables) obsolete.add(name);
   const kept = [...there]
     .filter(([name]) => !obsolete.has(name) && !desired.has(name))
     .map(([name, value]) => [name, value.reveal()] as const);

@@ -209,7 +209,8 @@ function planInstallation(
   const staysDisabled = replacesData(host) && !observed.inUse.enabled;
   const isRewritten = reasons.length > 0;
   const isStandard = there.edits?.length === 0 && !there.unitFiles?.some(({ kind }) => kind === 'unit');
-  const variables = isRewritten || isStandard ? envOfManagedUnit(there, args, env, complete) : complete;
+  const variables =
+    isRewritten || isStandard ? envOfManagedUnit(there, args, env, complete, observed.hasData) : complete;
   const writeEnv = writeEnvFile(there, variables);
   // The script replaces the environment file, and the run may be interrupted before fleet has written it again.
   const forScript = new Map([...env, ...[...variables].filter(([name]) => isKeptByInstallScript(name))]);

@@ -16,7 +16,7 @@ import { editedDirectives } from '../../../src/k3s/rules/unit-edits.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { type AnyPlan, decided, password, writtenBy } from '../rules/inventory-of.ts';
-import { member, newTokenFacts, running } from '../rules/seen-of.ts';
+import { member, newTokenFacts, noData, running } from '../rules/seen-of.ts';
 import { type Files, hostWithUnit, service } from './host-with-unit.ts';
 import { MovedRoot } from './moved-root.ts';
 
@@ -64,8 +64,8 @@ const dangersOf = (host: HostView, files: InstalledFiles): readonly string[] =>
     .flatMap((file) => lostSettingsCheck(host, file).assess({ ...files }).dangers ?? [])
     .map(({ what }) => what);
 
-function installPlan(host: HostView, { there }: InstalledFiles): AnyPlan {
-  const servers = new Map([['s1', member]]);
+function installPlan(host: HostView, { there }: InstalledFiles, data = member): AnyPlan {
+  const servers = new Map([['s1', data]]);
   return decided(
     k3sInstallStep,
     { there, servers, inUse: running, airgap: [], parts: [], ...newTokenFacts },
@@ -200,4 +200,9 @@ test('an unmanaged registries.yaml is not replaced unannounced', async () => {
 test('an agent that fleet has run on is not advised to keep a removed server', async () => {
   const files = { ...installed('agent --server https://10.0.0.9:6443'), keptConfig: '' };
   expect(noticeOf(await hostWith({}, 'a1'), files)).toBeUndefined();
+});
+
+test("a wiped server does not keep its unit's K3S_CLUSTER_INIT", async () => {
+  const files = installed('server --debug', {}, 'Environment=K3S_CLUSTER_INIT=true');
+  expect(writtenBy(installPlan(await hostWith({}), files, noData), envPath).text).not.toContain('INIT');
 });
