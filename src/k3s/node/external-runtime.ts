@@ -61,7 +61,8 @@ function docker(endpoint: string): ExternalRuntime {
 }
 
 function criRuntime(endpoint: string): ExternalRuntime {
-  const client = sh`timeout ${scaled(timeoutS)} ${binaryPath} crictl --runtime-endpoint ${endpoint}`;
+  // Without a config file k3s' crictl can exit, as it does with another data directory.
+  const client = sh`timeout ${scaled(timeoutS)} ${binaryPath} crictl --config /dev/null --runtime-endpoint ${endpoint}`;
   // A sandbox that stayed would be reused without its network. The logs are the kubelet's files.
   const removePods = sh`for id in $(${client} pods -q); do ${client} rmp --force "$id"; done`;
   return {
