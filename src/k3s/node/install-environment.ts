@@ -1,3 +1,4 @@
+import { sha256Of } from '../../ansible/facts/file.ts';
 import { Secret } from '../../core/secret.ts';
 import type { Write } from '../../engine/action.ts';
 import type { HostView } from '../../engine/step.ts';
@@ -6,7 +7,7 @@ import { type InUse, withNewer } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { ownTokenIn } from '../rules/bootstrap-token.ts';
-import { effectiveSetting } from '../rules/effective-setting.ts';
+import { effectiveSetting, isSet } from '../rules/effective-setting.ts';
 import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/env-file.ts';
 import { inventoryTokenDiffers } from '../rules/error-codes.ts';
 import { passwordOf } from '../rules/membership.ts';
@@ -58,6 +59,55 @@ export function desiredEnv(node: K3sNodeView, host: HostView, observed: Observed
 const managedNamesVariable = 'FLEET_VARIABLES';
 
 /**
+ * This variable has a checksum of the arguments that came from the inventory. A rollback restores it together with the unit,
+ * and anyone else who runs the install script removes it.
+ */
+const argumentsVariable = 'FLEET_ARGUMENTS';
+
+/** On a server without data, these would decide which cluster it joins or creates. */
+const joinVariables: readonly string[] = ['K3S_URL', 'K3S_CLUSTER_INIT'];
+
+function checksumOf(args: readonly string[]): string {
+  return sha256Of(JSON.stringify(args));
+}
+
+/** Whether the service is installed with arguments that fleet has no record of writing. */
+export function hasUnmanagedUnit({ args, env }: Installation): boolean {
+  return args !== undefined && env.get(argumentsVariable)?.reveal() !== checksumOf(args);
+}
+
+/** The variables that an unmanaged unit sets itself, or reads from an environment file that the standard unit does not name. */
+function variablesOfUnit(there: Installation): ReadonlyMap<string, string> {
+  if (!hasUnmanagedUnit(there)) return new Map();
+  const unitFiles = there.unitFiles?.filter(({ path }) => path !== there.unitPath);
+  const standard = installedUnit({ ...there, unitFiles }).env;
+  return new Map(
+    [...installedUnit(there).env].flatMap(([name, { value }]) =>
+      value === undefined || value === standard.get(name)?.value ? [] : [[name, value]],
+    ),
+  );
+}
+
+/** The variables of the unit and its environment file that did not come from the inventory. */
+export function unmanagedVariables(there: Installation): ReadonlyMap<string, string> {
+  return new Map([...mergedEnv(new Map(), there.env, true), ...variablesOfUnit(there)]);
+}
+
+/** The environment file for the unit as the install script writes it. It takes up the variables of the old unit. */
+export function envOfManagedUnit(
+  there: Installation,
+  args: readonly string[],
+  desired: ReadonlyMap<string, string>,
+  complete: ReadonlyMap<string, string>,
+  hasData: boolean,
+): ReadonlyMap<string, string> {
+  const moved = [...variablesOfUnit(there)].filter(
+    ([name]) => !desired.has(name) && (hasData || !joinVariables.includes(name)),
+  );
+  return new Map([...complete, ...moved, [argumentsVariable, checksumOf(args)]]);
+}
+
+/**
  * The full environment file: the desired variables, plus those that the user or the install script added.
  * @param hasData whether the node has data of a cluster. Without it fleet alone decides which cluster the node joins.
  */
@@ -92,7 +142,7 @@ function mergedEnv(
     managedNamesVariable,
     ...(there.get(managedNamesVariable)?.reveal().split(' ') ?? []),
   ]);
-  if (!hasData) for (const name of ['K3S_URL', 'K3S_CLUSTER_INIT']) obsolete.add(name);
+  if (!hasData) for (const name of joinVariables) obsolete.add(name);
   const kept = [...there]
     .filter(([name]) => !obsolete.has(name) && !desired.has(name))
     .map(([name, value]) => [name, value.reveal()] as const);
@@ -138,7 +188,10 @@ function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): st
   }
   const own = observed.servers.get(host.name);
   if (node.role === 'server') {
-    if (own?.datastore !== 'none') return keepForm(has, given ?? has);
+    const hasFlag = (args: readonly string[] = []): boolean => isSet('token', { args, configs: [] });
+    // The flag goes when the unit is rewritten.
+    const moved = hasFlag(observed.there.args?.slice(1)) && !hasFlag(node.extraArgs) ? own?.token : undefined;
+    if (own?.datastore !== 'none') return keepForm(has, given ?? moved ?? has);
     if (live !== undefined) return live.reveal();
     // A CA that does not exist yet has no hash: k3s accepts only the short form. @see
     // https://docs.k3s.io/cli/token#server
