@@ -427,7 +427,10 @@ export class FakeFleet implements AsyncDisposable {
 
   /** What lies on the disk of a node, to be compared with `snapshotDifferences`. */
   async snapshotFilesystem(node: FakeNode, roots?: readonly string[]): Promise<FilesystemSnapshot> {
-    const { stdout, stderr, code } = await this.exec(node, snapshotScript(roots));
+    // testcontainers decodes each chunk of the output alone, which can split a character of a file name.
+    const encoded = `{ code=$({ { (${snapshotScript(roots)}\n); echo $? >&3; } | base64 >&4; } 3>&1); } 4>&1; exit "$code"`;
+    const { stdout: text, stderr, code } = await this.exec(node, encoded);
+    const stdout = Buffer.from(text, 'base64').toString();
     if (code !== 0) throw new Error(`the snapshot of ${node.name} failed: ${stderr}`);
     return parseSnapshot(stdout);
   }
