@@ -67,8 +67,9 @@ const argumentsVariable = 'FLEET_ARGUMENTS';
 /** On a server without data, these would decide which cluster it joins or creates. */
 const joinVariables: readonly string[] = ['K3S_URL', 'K3S_CLUSTER_INIT'];
 
+/** Format 1. */
 function checksumOf(args: readonly string[]): string {
-  return sha256Of(JSON.stringify(args));
+  return `1-${sha256Of(JSON.stringify(args))}`;
 }
 
 /** Whether the service is installed with arguments that fleet has no record of writing. */

@@ -386,7 +386,8 @@ describe('the token', () => {
       servers: servers(live),
     });
     expect(Object.fromEntries(parseEnvFile(writtenBy(plan, agentEnv).text))).toEqual({
-      FLEET_ARGUMENTS: expect.any(String),
+      // Format 1, which nodes keep.
+      FLEET_ARGUMENTS: '1-cdcbd969b8b04e5a0596e345a85adb92801941adf23aa1fe3db6fc63a685404b',
       K3S_TOKEN: expect.stringMatching(/^K10a{64}::[a-z0-9]{6}\.[a-z0-9]{16}$/),
       K3S_URL: 'https://10.0.0.1:6443',
     });
