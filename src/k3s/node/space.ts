@@ -79,11 +79,18 @@ export function startNeeds(role: Role): Needs {
 const usualPrograms = { bytes: 300e6, inodes: 500 };
 
 /** k3s unpacks each release beside the earlier ones. The next one is assumed to be up to a tenth larger. */
-function unpackNeeds({ text }: K3sVersion): Needs {
-  return ({ unpacked }) => {
+function unpackNeeds(node: K3sNodeView, { text }: K3sVersion): Needs {
+  // `k3s kubectl` sees `data-dir` only in a config file. Otherwise it unpacks the release into the default directory.
+  const usesDefault =
+    node.role === 'server' && (node.own['data-dir'] ?? node.config['data-dir']) === undefined;
+  return ({ unpacked, fileSystems: { programs, defaultPrograms } }) => {
     if (unpacked.some(({ version }) => version === text)) return [];
     const bytes = Math.ceil(1.1 * Math.max(0, ...unpacked.map((one) => one.bytes))) || usualPrograms.bytes;
-    return [{ use: 'programs', what: `the unpacked k3s ${text}`, ...usualPrograms, bytes }];
+    const uses: SpaceUse[] =
+      usesDefault && programs?.device !== defaultPrograms?.device
+        ? ['programs', 'defaultPrograms']
+        : ['programs'];
+    return uses.map((use) => ({ use, what: `the unpacked k3s ${text}`, ...usualPrograms, bytes }));
   };
 }
 
@@ -95,15 +102,20 @@ export function binaryNeeds(sizeBytes?: number): Needs {
 /** To start another release. A rollback deletes the unpacked releases first, and replaces the database. */
 export function releaseNeeds(host: HostView, release: K3sVersion): readonly Needs[] {
   return inputOf(host, 'rollback_begun') === undefined
-    ? [unpackNeeds(release), startNeeds(k3sNode(host).role)]
+    ? [unpackNeeds(k3sNode(host), release), startNeeds(k3sNode(host).role)]
     : [() => [{ use: 'programs', what: `the unpacked k3s ${release.text}`, bytes: 0, inodes: 0 }]];
 }
 
 /** A k3s that runs on a full disk would not start again. An interrupted upgrade may have left a binary that is not unpacked yet. */
 export function whyNoRestart(
-  { host, role }: K3sNodeView,
+  node: K3sNodeView,
   { space, binary }: ObservedSpace & { readonly binary?: InstalledBinary | undefined },
 ): Refuse | undefined {
   const release = space?.unpacked.some(({ version }) => version !== '') ? binary?.version : undefined;
-  return whyNoSpace(host, space, ...(release === undefined ? [] : [unpackNeeds(release)]), startNeeds(role));
+  return whyNoSpace(
+    node.host,
+    space,
+    ...(release === undefined ? [] : [unpackNeeds(node, release)]),
+    startNeeds(node.role),
+  );
 }

@@ -54,6 +54,7 @@ function shortageFor(
   { fileSystems }: NodeSpace,
   { role, setup }: CheckedHost,
 ): Shortage | undefined {
+  if (use === 'defaultPrograms') return undefined;
   if (role === 'agent' && (use === 'database' || use === 'snapshots')) return undefined;
   const shortage = shortageOn(
     fileSystems[use],

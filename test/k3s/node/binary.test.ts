@@ -220,6 +220,7 @@ describe('a staged binary', () => {
 
   const unpacked = (...versions: string[]) => versions.map((version) => ({ version, bytes: 200e6 }));
   const old = { unpacked: unpacked('v1.33.1+k3s1') };
+  const withDataDisk = spaceOn(disk(100e6), { fileSystems: { programs: disk(9e9, { mountPoint: '/srv' }) } });
   const apart = (binary: ReturnType<typeof disk>) => ({
     ...old,
     fileSystems: { binary: { ...binary, device: 'usr', mountPoint: '/usr' } },
@@ -238,6 +239,18 @@ describe('a staged binary', () => {
     ['the binary staged', { staged: 'v1.33.4+k3s1' }, spaceOn(disk(250e6), old), undefined],
     ['the release unpacked', {}, spaceOn(disk(80e6), { unpacked: unpacked('v1.33.4+k3s1') }), undefined],
     ['a large etcd', {}, spaceOn(disk(1e9), { ...old, bytesOf: { etcd: 2e9 } }), /needs 2.3 GB/],
+    [
+      '--data-dir on another disk',
+      { nodes: { vars: { extra_server_args: '--data-dir /srv' } } },
+      withDataDisk,
+      /\/ has only 100 MB/,
+    ],
+    [
+      'k3s_server_location on another disk',
+      { nodes: { vars: { k3s_server_location: '/srv' } } },
+      withDataDisk,
+      undefined,
+    ],
     ['too few inodes', {}, spaceOn(disk(9e9, { freeInodes: 90 })), /only 90 free inodes/],
     ['a full disk and no upgrade', { version: 'v1.33.4+k3s1' }, spaceOn(disk(0)), undefined],
   ])('space: %s', async (_, given, space, refusal) => {
