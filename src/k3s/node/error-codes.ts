@@ -312,13 +312,17 @@ export const noSpace = declareError('NO_SPACE', {
   },
 });
 
+function oldDataAdvice(reboot: string, directory: string): string {
+  return `End the containers that may still use it: ${reboot}. Then, on the host, save your own files there and run \`sudo rm -r ${quote(`${directory}/agent`)}\`. Keep the rest: it can hold local volumes, and the programs that k3s runs.`;
+}
+
 export const oldDataDirectory = declareError('OLD_DATA_DIRECTORY', {
   explanation:
     'An agent got another data directory. Its container images and its keys stay in the old one until you delete them.',
   message: ({ host, directory }: { host: string; directory: string }) =>
     `${host} keeps container images and keys in its old data directory ${directory}`,
-  fix: ({ host, directory }) =>
-    `End the containers that may still use it: fleet reboot --limit ${quote(host)}. Then, on the host, save your own files there and run: sudo rm -r ${quote(`${directory}/agent`)}. Keep the rest: it can hold local volumes, and the programs that k3s runs.`,
+  fix: ({ host, directory }) => oldDataAdvice(`fleet reboot --limit ${quote(host)}`, directory),
+  library: { fix: ({ host, directory }) => oldDataAdvice(`reboot ${host}`, directory) },
   example: { host: 'agent1', directory: defaultDataFolder },
 });
 

@@ -47,7 +47,7 @@ const timeoutS = 20;
 function docker(endpoint: string): ExternalRuntime {
   // Root's current context may be another machine.
   const client = sh`DOCKER_HOST=${endpoint} timeout ${scaled(timeoutS)} docker`;
-  const ofPods = sh`--filter label=io.kubernetes.pod.uid`;
+  const ofPods = ['--filter', 'label=io.kubernetes.pod.uid'];
   return {
     name: 'Docker',
     list: sh`${client} ps -q ${ofPods}`,

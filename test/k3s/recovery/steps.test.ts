@@ -3,6 +3,7 @@ import { identifyCluster, type ObservedIdentities } from '../../../src/k3s/plann
 import { parseReached } from '../../../src/k3s/preflight/facts/reach.ts';
 import { k3sRecoveryBeginStep } from '../../../src/k3s/recovery/recovery-begin.ts';
 import { k3sRecoveryMembersStep } from '../../../src/k3s/recovery/recovery-members.ts';
+import { withFreeKiB } from '../node/space-fixtures.ts';
 import { actionsIn, decided, nodesOf } from '../rules/inventory-of.ts';
 import { serverNode } from '../rules/seen-of.ts';
 import { away, type Found, missing, moved, observedOf, planOf, ready, starting } from './observed-of.ts';
@@ -18,7 +19,7 @@ describe('k3s_recovery_begin', () => {
     const plan = { ...planOf(observed, from), silent };
     const host = (await nodesOf({ servers: plan.nodes, inputs: { recovery_plan: plan } }))(plan.source);
     const identities = new Map([...observed.identity.observed].filter(([, server]) => server));
-    const room = { neededBytes: 100, freeBytes: 100 };
+    const room = { neededBytes: 100 };
     return decided(
       k3sRecoveryBeginStep,
       { identities, generation: 'next', room, apis: new Map(), reached: new Map(), ...more },
@@ -33,7 +34,7 @@ describe('k3s_recovery_begin', () => {
     ['a machine without sshd', reached('10.0.0.2 22 refused'), /^a1 still reaches s2/],
     ['another machine at an old address', reached('10.0.0.3 2380 refused'), /^s1 is the source/],
     ['no write-ahead log', { room: undefined }, /s1: its etcd data is damaged/],
-    ['no room', { room: { neededBytes: 101, freeBytes: 100 } }, /^a copy of the database/],
+    ['no room', { room: { neededBytes: 2e6 }, space: withFreeKiB(1000) }, /^a copy of the database/],
     ['the quorum is back', { apis: new Map([['s1', { nodes: [] }]]) }, /s1 has changed since/],
   ])('%s', async (_what, more, because) => {
     expect((await begun([starting, away, away], more)).because).toMatch(because);
