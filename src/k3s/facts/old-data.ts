@@ -29,6 +29,10 @@ export function oldData(dataFolder: string): Fact<OldData> {
     key: `k3s:old-data:${dataFolder}`,
     sh: sh`report() {
   for part in agent agent/containerd; do [ ! "$1/$part" -ef ${dataFolder}/"$part" ] || return 0; done
+  old=$(readlink -f "$1/agent") || return 0
+  # The new directory, or the mounted volumes of a kubelet, can be inside the old one.
+  case $(readlink -f ${dataFolder})/ in "$old"/*) return 0 ;; esac
+  if grep -qsF " $old/kubelet/" /proc/self/mountinfo; then return 0; fi
   if [ -e "$1/agent/client-kubelet.key" ] || [ -d "$1/agent/containerd" ]; then printf 'left %s\\n' "$1"; fi
 }
 report ${defaultDataFolder}

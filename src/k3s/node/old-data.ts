@@ -6,7 +6,8 @@ import type { InUse } from '../facts/in-use.ts';
 import { type OldData, oldData, recordOldData } from '../facts/old-data.ts';
 import type { SettingSources } from '../rules/effective-setting.ts';
 import { dataDirectoryLeft, oldDataDirectory } from './error-codes.ts';
-import { askConfigFiles, dataDirOf, installedSettings } from './host-settings.ts';
+import { askConfigFiles, dataDirOf, desiredSettings, installedSettings } from './host-settings.ts';
+import { unmanagedVariables } from './install-environment.ts';
 import type { K3sNodeView } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { askInstallation } from './queries.ts';
@@ -26,16 +27,20 @@ export const k3sOldDataStep = nodeStep({
     there: askStable(askInstallation(node).fact),
     ...askConfigFiles(askStable),
   }),
-  plan(observed, { host, role, settings }) {
+  plan(observed, node) {
+    const { host, role } = node;
     const { old, there } = observed;
     const directory = dataDirOf(installedSettings(there, observed));
-    if (role !== 'agent' || there.args === undefined || directory === settings.k3sServerLocation)
+    // An unmanaged config file or variable keeps its effect.
+    const desired = desiredSettings(node, observed, there);
+    const next = dataDirOf({ ...desired, env: new Map([...unmanagedVariables(there), ...desired.env]) });
+    if (role !== 'agent' || there.args === undefined || directory === next)
       return unchanged('the data directory stays');
     // The new one is left behind if the change is rolled back.
-    const missing = [directory, settings.k3sServerLocation].filter((one) => !old.recorded.includes(one));
+    const missing = [directory, next].filter((one) => !old.recorded.includes(one));
     if (missing.length === 0) return unchanged(`${directory} is recorded`);
     return change(
-      `the data directory changes from ${directory} to ${settings.k3sServerLocation}`,
+      `the data directory changes from ${directory} to ${next}`,
       [
         {
           kind: 'run',
