@@ -53,7 +53,8 @@ function snapshotPath(snapshot: string, stored: boolean, folder: string): Snapsh
   const alias = `${unpacked}.zip`;
   return {
     path: stored ? path : alias,
-    before: sh`started=$(date +%s); mkdir -p ${folder}; ln -sfn ${`/${top}`} ${link}
+    // The clock of file times lags behind that of `date`.
+    before: sh`started=$(($(date +%s) - 1)); mkdir -p ${folder}; ln -sfn ${`/${top}`} ${link}
 ${stored ? sh`[ ! -e ${unpacked} ] || keep=yes` : sh`ln -sfn ${snapshot} ${alias}`}`,
     after: sh`rm -f ${link}
 ${removeCopyInServer}

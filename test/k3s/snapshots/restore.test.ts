@@ -330,7 +330,7 @@ ${more.fails === true ? 'exit 1' : ''}`,
     ['nightly-s1-1763682000', 'data', { stored: true }],
     ['my backup.db', '0123456789abcdef\\355\\332\\014\\355', {}],
   ])('deletes the copy %s that an older k3s unpacks into server/', async (copy, content, more) => {
-    const script = `sleep 0.05; printf '${content}' > '${copy}'; echo x > token`;
+    const script = `printf '${content}' > '${copy}'; echo x > token`;
     const { inServer } = await onDisk('nightly.zip', { ...more, inServer: script });
     expect(inServer).not.toContain(copy);
     expect(inServer).toEqual(expect.arrayContaining(['token', 'mine-s1-1700000000']));
