@@ -94,7 +94,7 @@ export function shortageText({ of, fileSystem: { mountPoint, freeBytes, freeInod
 
 export function shortageAdvice({ of, fileSystem: { mountPoint } }: Shortage): string {
   if (of === 'write access')
-    return `Look for disk errors with dmesg. If there are any, check ${mountPoint} with fsck; otherwise remount it read-write.`;
+    return `Look for disk errors with dmesg. If there are any, copy your data off ${mountPoint}, and run fsck while it is not mounted; otherwise remount it read-write.`;
   return of === 'inodes'
     ? `Delete unneeded files on ${mountPoint} (see df -i), or enlarge it.`
     : `Free up space on ${mountPoint}, or enlarge it.`;

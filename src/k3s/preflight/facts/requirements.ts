@@ -57,7 +57,7 @@ while [ $# -gt 0 ]; do
 done
 # 36 35 98:0 /mnt1 /mnt2 rw,noexec shared:1 - ext4 /dev/sda1 rw
 [ -z "$mounts" ] || awk -v mounts="$mounts" 'BEGIN { words = split(mounts, word, " ") }
-{ for (i = 1; i < words; i += 3) if ($1 == word[i + 1] && index("," $6 "," $NF ",", "," word[i + 2] ",")) print word[i], $5 }' /proc/self/mountinfo`,
+{ for (i = 1; i < words; i += 3) if ($1 == word[i + 1] && ("," $6 "," $NF ",") ~ (",(emergency_)?" word[i + 2] ",")) print word[i], $5 }' /proc/self/mountinfo`,
     parse: ({ stdout }) =>
       new Map(
         [...stdout.matchAll(/^(\d+) (.+)$/gm)].map(([, index, found = '']) => [
