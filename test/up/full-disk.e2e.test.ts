@@ -123,6 +123,19 @@ describe.each(['sqlite', 'etcd'])('a server with %s', (datastore) => {
     expect((await clusterNodes(lab.cli))['server-1']).toMatchObject({ ready: true, version: first });
   });
 
+  test.runIf(hasAgent)('an agent that cannot restart keeps no server from being restored', async () => {
+    await fleet(0, 'snapshot', 'save');
+    const name = await onServer(`ls -t ${data}/server/db/snapshots | head -n 1`);
+    await onServer('k3s kubectl create configmap later');
+    await on(lab, 'agent-1', `mount --bind -o ro ${data}/agent ${data}/agent`);
+    const output = await fleet(1, 'snapshot', 'restore', name, ...confirmed).finally(() =>
+      on(lab, 'agent-1', `umount -l ${data}/agent`),
+    );
+    expect(output).toMatch(/NO_SPACE.*agent-1/);
+    expect(await onServer('k3s kubectl get configmap later --ignore-not-found'), output).toBe('');
+    await lab.cli.up();
+  });
+
   test.runIf(hasAgent)('the old data directories of an agent are named until they are gone', async () => {
     await on(
       lab,

@@ -22,7 +22,7 @@ import {
   storedSnapshots,
 } from './facts/snapshots.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
-import { newDatabaseNeeds, savingNeeds } from './space-needs.ts';
+import { newDatabaseNeeds, savingNeeds, snapshotNeeds } from './space-needs.ts';
 
 /** The state of a server, for snapshots and rotations. */
 export interface ServerState extends ObservedSpace {
@@ -103,7 +103,7 @@ export function savingServer(servers: readonly ServerState[]): ServerState | und
 }
 
 /**
- * The servers on which a snapshot of the present state leaves room to restore another. k3s copies a restored etcd when it starts.
+ * The servers on which a snapshot of the present state leaves room to restore another.
  * @param more what the operation needs besides
  */
 export function withRoomToSave(
@@ -114,9 +114,10 @@ export function withRoomToSave(
   return servers.filter(({ host, node, data, space, snapshots }) => {
     const kind = data?.datastore === 'sqlite' ? 'sqlite' : 'etcd';
     const file = snapshots?.files.find(({ name }) => name === restored);
-    const database = newDatabaseNeeds(kind, 2 * Math.max(file?.sizeBytes ?? 0, space?.bytesOf[kind] ?? 0));
+    const database = newDatabaseNeeds(kind, Math.max(file?.sizeBytes ?? 0, space?.bytesOf[kind] ?? 0));
     return (
-      whyNoSpace(host.name, space, savingNeeds(node, kind === 'sqlite'), database, ...more) === undefined
+      whyNoSpace(host.name, space, savingNeeds(node, kind === 'sqlite'), ...more) === undefined &&
+      whyNoSpace(host.name, space, snapshotNeeds(kind === 'sqlite'), database, ...more) === undefined
     );
   });
 }

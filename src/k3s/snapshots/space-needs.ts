@@ -23,12 +23,12 @@ export function savingNeeds(node: K3sNodeView, isSqlite: boolean): Needs {
 const etcdLogBytes = 64_000_000;
 
 /**
- * The least that a server needs beside its old database, which is kept.
+ * The least that a server needs beside its old database, which is kept. k3s reads a copy of etcd when it starts.
  * @param sizeBytes of the snapshot, which may be compressed
  */
 export function newDatabaseNeeds(kind: 'etcd' | 'sqlite', sizeBytes: number): Needs {
   return ({ bytesOf }) => {
-    const bytes = kind === 'sqlite' ? sizeBytes : sizeBytes + etcdLogBytes - bytesOf.spareLog;
+    const bytes = kind === 'sqlite' ? sizeBytes : 2 * sizeBytes + etcdLogBytes - bytesOf.spareLog;
     // The certificates and credentials of a server are about 80 files.
     return [{ use: 'database', what: 'the new database', bytes, inodes: 80 }];
   };
