@@ -191,7 +191,7 @@ function transferFor(host: HostView, observed: ObservedBinary, arch: K3sArch): B
         source: { from: 'file', path: file.path },
         path,
         ...attributes,
-        ...transferOptions(node, host),
+        ...transferOptions(node, host, binaryPath),
         validate: (staged) => isReleaseScript(staged, observed.wanted),
       }),
     };
