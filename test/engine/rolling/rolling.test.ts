@@ -589,3 +589,74 @@ describe('hosts that may be down', () => {
     expect(only(events, 'host-failed')).toEqual([]);
   });
 });
+
+describe('a play with rollout_stages', () => {
+  /** @param overlapsIn the number of the source's decisions in which the first wave may overlap */
+  function source(overlapsIn = 2): WaveSource {
+    const inOrder = new InOrder(hosts);
+    return {
+      look: () => inOrder.look(),
+      async next(input) {
+        const decided = await inOrder.next(input);
+        const overlapsStaging = inOrder.rounds.length <= overlapsIn;
+        return decided.verdict === 'stop'
+          ? decided
+          : rollout(decided.waves.map((one) => ({ ...one, overlapsStaging })));
+      },
+    };
+  }
+  const stage = '- shell: "echo staged-{{ inventory_hostname }} >> {{ playbook_dir }}/order"';
+  const staging = (tasks: string) => play(tasks, 'max_fail_percentage: 0\nvars: {rollout_stages: true}');
+  const awaits = (file: string, condition: string) =>
+    `- wait_for: {path: "{{ playbook_dir }}/${file}", timeout: 30}\n  when: inventory_hostname ${condition}`;
+
+  it('runs on the other hosts during the first wave, and ends before the second', async () => {
+    const where = await here();
+    // Each side waits for the other.
+    const book =
+      staging(
+        `- shell: "touch {{ playbook_dir }}/begun-{{ inventory_hostname }}"\n${awaits('did-a', "!= 'a'")}\n${stage}`,
+      ) + rolling(`${awaits('begun-c', "== 'a'")}${once}`);
+    const { result, events } = await applied(where, book, { hosts, waves: source() });
+    expect(result.status).toBe('changed');
+    expect(order(where.folder).join(' ')).toMatch(/^staged-a a staged-[bc] staged-[bc] b c$/);
+    expect(only(events, 'wave-started').map((event) => event.staging)).toEqual([
+      ['b', 'c'],
+      undefined,
+      undefined,
+    ]);
+  });
+
+  it.each([
+    ['the wave may interrupt something', staging(stage), 0, {}],
+    ['the first wave is not the expected one', staging(stage), 1, {}],
+    ['there are too few forks', staging(stage), 2, { forks: 2 }],
+    ['the variable is not set', play(stage), 2, {}],
+  ])('ends before the first wave if %s', async (_case, first, overlapsIn, options) => {
+    const where = await here();
+    const { events } = await applied(where, first + rolling(once), {
+      hosts,
+      waves: source(overlapsIn),
+      ...options,
+    });
+    expect(order(where.folder).join(' ')).toMatch(/^(staged-. ){3}a b c$/);
+    expect(only(events, 'wave-started')[0]?.staging).toBeUndefined();
+  });
+
+  const fails = "- fail: {msg: no space}\n  when: inventory_hostname == 'c'";
+  it.each([
+    ['after the first wave if a host fails in it', '', ['a']],
+    ['before the first wave if a preview shows that failure', fails, []],
+  ])('stops the run %s', async (_case, previewed, changed) => {
+    const where = await here();
+    const waves = source();
+    const tolerant: WaveSource = { ...waves, next: (input) => waves.next({ ...input, failed: [] }) };
+    const { result } = await applied(
+      where,
+      staging(`- command: "true"\n${fails}`) + rolling(previewed + once),
+      { hosts, waves: tolerant },
+    );
+    expect([...result.failed.keys()]).toEqual(['c']);
+    expect(order(where.folder)).toEqual(changed);
+  });
+});
