@@ -5,8 +5,7 @@ import { parse, stringify } from 'yaml';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../test/fleet/k3s-artifacts.ts';
 import { type FakeFleet, startNodes } from '../test/fleet/nodes.ts';
 import { digits, median, seconds, table, times } from './figures.ts';
-import { type CpuOf, measure, quietly, type Reading } from './measure.ts';
-import { turned } from './steps-on-one-host.ts';
+import { type CpuOf, measure, quietly, type Reading, turned } from './measure.ts';
 import { cpuOfNodes, type Workbench } from './workbench.ts';
 
 /** Lines of sh. $1 is fleet, $2 the folder of inventories. `--all` works on ten clusters at a time too. */

@@ -41,3 +41,12 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
   const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |\n`;
   return line(head) + line(head.map(() => '---')) + rows.map(line).join('');
 }
+
+/** A table of times, each with its ratio to the first. */
+export function comparedTimes(
+  runs: readonly { readonly name: string; readonly timesMs: readonly number[] }[],
+): string {
+  const firstMs = median(runs[0]?.timesMs ?? []);
+  const rows = runs.map(({ name, timesMs }) => [name, seconds(timesMs), times(median(timesMs) / firstMs)]);
+  return table(['', 'time', 'ratio'], rows);
+}

@@ -22,9 +22,7 @@ export interface Reading {
   readonly wallMs: number;
   /** User and system time of the command and all that it started on this machine. */
   readonly cpuMs: number;
-  /** The highest sum over its processes, shared pages counted once; only if memory was sampled. */
-  readonly peakPss?: number;
-  /** The same with shared pages counted in every process. */
+  /** The highest sum over its processes; only if memory was sampled. */
   readonly peakRss?: number;
   /** CPU that neither the command nor its nodes used, as a share of all cores. */
   readonly foreignShare: number;
@@ -81,6 +79,14 @@ export async function measure(
     await Promise.all([stdout?.close(), stderr?.close()]);
     await rm(folder, { recursive: true, force: true });
   }
+}
+
+/** In ms. @throws Error if the command fails */
+export async function timeOf(command: Command): Promise<number> {
+  process.stderr.write(`bench: ${command.argv.slice(1, 3).join(' ')}\n`);
+  const { code, stdout, stderr, wallMs } = await measure(command);
+  if (code !== 0) throw new Error(`${command.argv.join(' ')} failed:\n${stdout.slice(-4000)}${stderr}`);
+  return wallMs;
 }
 
 const groupRoot = '/sys/fs/cgroup';
@@ -159,7 +165,6 @@ class ControlGroup {
 /** Adds up the memory of all processes of a group repeatedly, and keeps the highest sum. */
 class MemorySampler {
   readonly #group: ControlGroup;
-  #peakPss = 0;
   #peakRss = 0;
   #stopped = false;
   readonly #done: Promise<void>;
@@ -179,25 +184,22 @@ class MemorySampler {
   }
 
   #sample(): void {
-    let pss = 0;
     let rss = 0;
     for (const pid of this.#group.members()) {
       try {
         const text = readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8');
-        pss += Number(/^Pss:\s+(\d+)/m.exec(text)?.[1] ?? 0) * 1024;
         rss += Number(/^Rss:\s+(\d+)/m.exec(text)?.[1] ?? 0) * 1024;
       } catch {
         // It ended since the list was read.
       }
     }
-    this.#peakPss = Math.max(this.#peakPss, pss);
     this.#peakRss = Math.max(this.#peakRss, rss);
   }
 
-  async stop(): Promise<{ peakPss: number; peakRss: number }> {
+  async stop(): Promise<{ peakRss: number }> {
     this.#stopped = true;
     await this.#done;
-    return { peakPss: this.#peakPss, peakRss: this.#peakRss };
+    return { peakRss: this.#peakRss };
   }
 }
 
@@ -264,4 +266,10 @@ export async function quietly<Taken extends Reading>(
 
 export async function sleep(ms: number): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, ms));
+}
+
+/** The same items, beginning with another one in each round, so that none always runs first. */
+export function turned<Item>(items: readonly Item[], round: number): readonly Item[] {
+  const by = round % items.length;
+  return [...items.slice(by), ...items.slice(0, by)];
 }

@@ -4,7 +4,7 @@ import type { FakeFleet } from '../test/fleet/nodes.ts';
 import { deployWebService, WebClient } from '../test/up/web-service.ts';
 import { seconds, table, times } from './figures.ts';
 import { playbookCommand, provideAnsible } from './k3s-ansible.ts';
-import { type Command, measure } from './measure.ts';
+import { type Command, timeOf } from './measure.ts';
 import { fleetUp, nodesForCluster } from './running-cluster.ts';
 import type { Workbench } from './workbench.ts';
 
@@ -53,11 +53,4 @@ async function measured(
   const wallMs = await timeOf(command);
   await deployWebService(nodes, startS);
   return { ...(await client.stop()), wallMs };
-}
-
-async function timeOf(command: Command): Promise<number> {
-  process.stderr.write(`bench: ${command.argv.slice(1, 3).join(' ')}\n`);
-  const { code, stdout, stderr, wallMs } = await measure(command);
-  if (code !== 0) throw new Error(`${command.argv.join(' ')} failed:\n${stdout.slice(-4000)}${stderr}`);
-  return wallMs;
 }

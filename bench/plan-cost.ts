@@ -1,8 +1,7 @@
 /** The processor time of a `plan` with nothing to change, on the nodes and here, beside that of a login with sudo. */
 import { digits, median, spread, table } from './figures.ts';
-import { type CpuOf, measure, sleep, untilQuiet } from './measure.ts';
+import { type CpuOf, measure, sleep, turned, untilQuiet } from './measure.ts';
 import { runningCluster } from './running-cluster.ts';
-import { turned } from './steps-on-one-host.ts';
 import { cpuOfNodes, type Workbench } from './workbench.ts';
 
 const ways = ['plan', 'login', 'node -e 0'] as const;

@@ -6,16 +6,19 @@
 import { availableParallelism, cpus, totalmem } from 'node:os';
 import { parseArgs } from 'node:util';
 import { repositoryRoot, runCommand } from '../test/fleet/docker.ts';
+import { realReleases } from '../test/fleet/k3s-artifacts.ts';
 import { clusterSize } from './cluster-size.ts';
 import { clustersInWaves } from './clusters-in-waves.ts';
 import { statusOfClusters } from './clusters-status.ts';
 import { clustersViews } from './clusters-views.ts';
+import { firstInstallation } from './first-installation.ts';
 import { inventories } from './inventories.ts';
 import { checkoutOf } from './k3s-ansible.ts';
 import { neverWait } from './measure.ts';
 import { outage } from './outage.ts';
 import { planCost } from './plan-cost.ts';
 import { rerun } from './rerun.ts';
+import { rolloutQueries } from './rollout-queries.ts';
 import { startup } from './startup.ts';
 import { stepsOnOneHost } from './steps-on-one-host.ts';
 import { type Workbench, withWorkbench } from './workbench.ts';
@@ -26,48 +29,54 @@ const { values, positionals } = parseArgs({
   options: {
     /** For the parts that compare several numbers of nodes, and otherwise use their own. */
     nodes: { type: 'string' },
-    /** For `rerun` and `outage`. */
+    /** For `install`: how many of the nodes are servers. */
+    servers: { type: 'string', default: '1' },
+    /** For `install`, `rollout` and `rerun`: the `dist/fleet.js` of another build. */
+    beside: { type: 'string', multiple: true, default: [] },
+    /** Of k3s-ansible: for `install`, `rerun` and `outage`. */
     checkout: { type: 'string' },
-    /** For `steps`: only its first playbook, without added latency. */
-    short: { type: 'boolean', default: false },
     rounds: { type: 'string', default: '5' },
     /** One round, also on a busy machine, to test the benchmarks themselves. */
     quick: { type: 'boolean', default: false },
   },
 });
-const parts = positionals.length > 0 ? positionals : ['startup', 'steps', 'plan-cost', 'hosts'];
+const parts =
+  positionals.length > 0
+    ? positionals
+    : [...(realReleases() === undefined ? [] : ['install']), 'startup', 'steps', 'plan-cost', 'hosts'];
 const rounds = values.quick ? 1 : Number(values.rounds);
+const checkout = values.checkout === undefined ? undefined : checkoutOf(values.checkout);
 const say = (text: string): boolean => process.stdout.write(text);
 
 if (values.quick) neverWait();
-await withWorkbench(async (workbench) => {
+await withWorkbench(values.beside, async (workbench) => {
   say(await machine(workbench));
   for (const part of parts) await measured(part, workbench);
 });
 
 async function measured(part: string, workbench: Workbench): Promise<void> {
   switch (part) {
+    case 'install':
+      for (const count of counts([3]))
+        say(await firstInstallation(workbench, { count, servers: Number(values.servers), rounds, checkout }));
+      return;
     case 'startup':
       say(await startup(workbench, { rounds: values.quick ? 5 : 31 }));
       return;
     case 'steps':
-      say(
-        await stepsOnOneHost(workbench, {
-          rounds,
-          distances: values.short ? [0] : [0, 20],
-          playbookCount: values.short ? 1 : undefined,
-        }),
-      );
+      say(await stepsOnOneHost(workbench, rounds));
       return;
     case 'plan-cost':
-      for (const count of counts([1, 16])) say(await planCost(workbench, { count, rounds }));
+      for (const count of counts([3])) say(await planCost(workbench, { count, rounds }));
       return;
     case 'hosts':
       say(await clusterSize(workbench, { counts: counts([10, 100, 1000]), rounds }));
       return;
     case 'rerun':
-      for (const count of counts([3, 20]))
-        say(await rerun(workbench, { checkout: checkoutOf(values.checkout), count, rounds }));
+      for (const count of counts([3])) say(await rerun(workbench, { checkout, count, rounds }));
+      return;
+    case 'rollout':
+      say(await rolloutQueries(workbench, rounds));
       return;
     case 'outage':
       say(await outage(workbench, checkoutOf(values.checkout)));
@@ -78,7 +87,6 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
     case 'inventories':
       say(
         await inventories(workbench.packed, [
-          [1000, 1],
           [10_000, 1],
           [10_000, 10],
         ]),
@@ -94,7 +102,7 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       return;
     default:
       throw new Error(
-        `unknown part ${part}; the parts are startup, steps, plan-cost, hosts, rerun, outage, poll, inventories, clusters, status-all`,
+        `unknown part ${part}; the parts are install, rollout, startup, steps, plan-cost, hosts, rerun, outage, poll, inventories, clusters, status-all`,
       );
   }
 }

@@ -7,13 +7,13 @@ import { outcomeOf } from './tools.ts';
 import type { Workbench } from './workbench.ts';
 
 /** The nodes reach no registry, so these would never start. */
-const withoutAddons = 'disable: [traefik, servicelb, metrics-server, local-storage]\n';
+export const withoutAddons = 'disable: [traefik, servicelb, metrics-server, local-storage]\n';
 
 /** Nodes with an inventory, but without k3s. */
 export async function nodesForCluster(
   { folder }: Workbench,
   count: number,
-  more: Pick<NodesWanted, 'ansible'> = {},
+  { servers = 1, ...more }: Pick<NodesWanted, 'ansible'> & { readonly servers?: number } = {},
 ): Promise<FakeFleet> {
   const vars = {
     airgap_dir: await airgapFolder(await k3sArtifacts(), defaultK3sVersion),
@@ -21,10 +21,13 @@ export async function nodesForCluster(
     kubeconfig: path.join(folder, `kubeconfig-${Date.now()}`),
     cluster_context: 'bench',
   };
-  return startNodes({ servers: 1, agents: count - 1, vars, ...more });
+  return startNodes({ servers, agents: count - servers, vars, ...more });
 }
 
-export function fleetUp({ packed }: Workbench, { inventoryPath, directory }: FakeFleet): Command {
+export function fleetUp(
+  { packed }: Pick<Workbench, 'packed'>,
+  { inventoryPath, directory }: FakeFleet,
+): Command {
   return { argv: ['node', packed.entry, 'up', '--yes', '-i', inventoryPath], cwd: directory };
 }
 

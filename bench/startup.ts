@@ -1,7 +1,6 @@
 /** The time to start: commands that do little else. */
 import { digits, median, table } from './figures.ts';
-import { measure, type Reading, untilQuiet } from './measure.ts';
-import { turned } from './steps-on-one-host.ts';
+import { measure, type Reading, turned, untilQuiet } from './measure.ts';
 import type { Workbench } from './workbench.ts';
 
 /** Returns Markdown. */
@@ -17,9 +16,8 @@ export async function startup(workbench: Workbench, options: { readonly rounds: 
     'fleet --version': fleet('--version'),
     'fleet help up': fleet('help up'),
     'Tab after `fleet up --`': fleet('__complete -- up --'),
-    'Tab after `fleet doc s`': fleet('__complete -- doc s'),
     'fleet run … -- true': fleet('run -i localhost, -c local -- true'),
-    'ansible --version': ['ansible', '--version'],
+    'ansible --version': [`${workbench.tools.peers.bin}/ansible`, '--version'],
   };
   const names = Object.keys(commands);
   const readings = new Map<string, Reading[]>(names.map((name) => [name, []]));

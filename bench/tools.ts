@@ -3,7 +3,6 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { FakeFleet } from '../test/fleet/nodes.ts';
-import { median } from './figures.ts';
 import type { Command, Reading } from './measure.ts';
 import type { Peers } from './peers.ts';
 
@@ -22,22 +21,18 @@ export class Toolbox {
     this.#folder = options.folder;
   }
 
-  /**
-   * A run of a playbook. The output is that for users; with `countsTrips` fleet prints JSON, which also has the round trips.
-   */
+  /** A run of a playbook, with the output for users. */
   async playbook(
     tool: Tool,
     run: {
       readonly inventory: string;
       readonly playbook: string;
       readonly forks: number;
-      readonly countsTrips?: boolean;
     },
   ): Promise<Command> {
     if (tool === 'fleet') {
-      const output = run.countsTrips === true ? ['--output', 'json'] : [];
       return {
-        argv: ['node', this.#fleet, 'play', run.playbook, '-i', run.inventory, ...output],
+        argv: ['node', this.#fleet, 'play', run.playbook, '-i', run.inventory],
         cwd: this.#folder,
       };
     }
@@ -104,8 +99,6 @@ export class Toolbox {
 export interface Outcome {
   readonly changed: number;
   readonly failed: number;
-  /** Per host, if the tool counts them. */
-  readonly roundTrips?: readonly number[];
   readonly hosts: number;
 }
 
@@ -119,25 +112,8 @@ export function outcomeOf(tool: Tool, reading: Reading): Outcome {
   return outcome;
 }
 
-function fleetOutcome({ stdout, stderr }: Reading): Outcome | undefined {
-  const last = stdout.trimEnd().split('\n').at(-1) ?? '';
-  if (!last.startsWith('{')) return toldOutcome(stderr);
-  const event = JSON.parse(last) as {
-    kind: string;
-    hosts?: Record<string, { changed: number; failed: number; roundTrips: number }>;
-  };
-  if (event.kind !== 'run-finished' || event.hosts === undefined) return undefined;
-  const hosts = Object.values(event.hosts);
-  return {
-    changed: sum(hosts.map((host) => host.changed)),
-    failed: sum(hosts.map((host) => host.failed)),
-    roundTrips: hosts.map((host) => host.roundTrips),
-    hosts: hosts.length,
-  };
-}
-
 /** `Nothing to change on 20 hosts (0.9s)`, or `Done on 20 hosts (31 changed, 0.9s)`. */
-function toldOutcome(stderr: string): Outcome | undefined {
+function fleetOutcome({ stderr }: Reading): Outcome | undefined {
   const [, hosts, changed = 0] =
     /^(?:Nothing to change|Done) on (\d+) hosts? \((?:(\d+) changed, )?/m.exec(stderr) ?? [];
   return hosts === undefined ? undefined : { changed: Number(changed), failed: 0, hosts: Number(hosts) };
@@ -155,11 +131,4 @@ function ansibleOutcome({ stdout }: Reading): Outcome | undefined {
 
 function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
-}
-
-/** `3`, or the median with the range. */
-export function tripsText(trips: readonly number[]): string {
-  if (trips.length === 0) return '';
-  const [least, most] = [Math.min(...trips), Math.max(...trips)];
-  return least === most ? String(least) : `${median(trips)} (${least}–${most})`;
 }

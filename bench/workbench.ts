@@ -13,11 +13,16 @@ export interface Workbench {
   /** For inventories, playbooks and journals of this run; deleted at its end. */
   readonly folder: string;
   readonly packed: PackedFleet;
+  /** `packed`, and the other builds of fleet that it is compared with, by name. */
+  readonly builds: ReadonlyMap<string, PackedFleet>;
   readonly tools: Toolbox;
 }
 
 /** Only one run at a time, because two would disturb each other. First removes what a killed run has left. */
-export async function withWorkbench(work: (workbench: Workbench) => Promise<void>): Promise<void> {
+export async function withWorkbench(
+  otherEntries: readonly string[],
+  work: (workbench: Workbench) => Promise<void>,
+): Promise<void> {
   const peers = await providePeers(process.env.FLEET_BENCH_PYTHON ?? 'python3');
   const folder = path.join(repositoryRoot, '.cache', 'bench');
   await exclusively(`${folder}.lock`, async () => {
@@ -26,7 +31,9 @@ export async function withWorkbench(work: (workbench: Workbench) => Promise<void
     await mkdir(folder, { recursive: true });
     try {
       const packed = await packFleet(folder);
-      await work({ folder, packed, tools: new Toolbox({ fleetEntry: packed.entry, folder, peers }) });
+      const builds = new Map([['`fleet up`', packed]]);
+      for (const entry of otherEntries) builds.set(entry, { entry: path.resolve(entry) });
+      await work({ folder, packed, builds, tools: new Toolbox({ fleetEntry: packed.entry, folder, peers }) });
     } finally {
       await rm(folder, { recursive: true, force: true });
     }
