@@ -68,16 +68,12 @@
     - import: prereq.yml
 
 # Long transfers are finished on all nodes before the first restart, so that no node waits for them with k3s stopped.
-# `rollout_stages`: in a new cluster only the first server runs this play here, and the other nodes while it starts. Remove the
-# variable if you add a play before "Servers and agents" that needs these files.
 - name: Releases
   hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
   gather_facts: false
   become: true
   strategy: free
   max_fail_percentage: 0
-  vars:
-    rollout_stages: true
   steps:
     - import: stage-release.yml
 

@@ -123,8 +123,6 @@ export interface Upload {
 interface UploadSpread {
   /** The address at which other hosts reach this one. For a name, the address that ssh reached is used. */
   readonly address: string;
-  /** Where a later task moves the file, perhaps while other hosts still need it. */
-  readonly movesTo?: string | undefined;
   /** How many hosts may need the file, including this one. */
   readonly peers: number;
 }

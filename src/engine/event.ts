@@ -163,11 +163,6 @@ export const eventSchemas = [
     play: Type.String(),
     wave: Type.String({ description: 'The kind of wave.' }),
     hosts: names,
-    staging: Type.Optional(
-      Type.Array(Type.String(), {
-        description: 'Other hosts that get their files meanwhile. Their tasks belong to an earlier play.',
-      }),
-    ),
     because: Type.String(),
     dangers,
     number: position,

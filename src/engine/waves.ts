@@ -81,8 +81,6 @@ export interface RolloutWave extends Wave, WaveSummary {
   readonly held?: FleetError;
   /** Its hosts wait for each other, as for a quorum, so `forks` does not limit them. */
   readonly needsAllAtOnce?: boolean;
-  /** It interrupts nothing, so as the first wave it need not wait until the other hosts have their files. */
-  readonly overlapsStaging?: boolean;
 }
 
 /** A pause between two waves. */

@@ -202,9 +202,9 @@ export class PlainRenderer implements Renderer {
         this.#hostLine(host, `${palette.yellow('left out')}: ${oneLine(because)}`);
   }
 
-  #waveStarted({ number, of, wave, hosts, staging = [], because }: StampedEventOf<'wave-started'>): void {
+  #waveStarted({ number, of, wave, hosts, because }: StampedEventOf<'wave-started'>): void {
     const { verbose } = this.options;
-    this.#nextHosts([...hosts, ...staging]);
+    this.#nextHosts(hosts);
     const planned = this.#waves.find((one) => one.wave === wave && one.hosts[0] === hosts[0]);
     const what = planned?.what ?? wave;
     this.#installs = planned?.installs === true;

@@ -78,7 +78,7 @@ export class PlayBoard implements LiveContent {
     private readonly now: () => number,
   ) {
     this.#isStage = start.kind === 'wave-started';
-    for (const name of hostsAtWork(start)) this.#host(name);
+    for (const name of start.hosts) this.#host(name);
   }
 
   handle(event: StampedEvent): void {
@@ -86,7 +86,7 @@ export class PlayBoard implements LiveContent {
   }
 
   includes(host: string): boolean {
-    return hostsAtWork(this.start).includes(host);
+    return this.start.hosts.includes(host);
   }
 
   frame(): Frame {
@@ -300,10 +300,6 @@ export class PlayBoard implements LiveContent {
     const fits = hosts.length === 1 || names.length <= LONGEST_NAMES;
     return { state, text: `${this.palette.bold(`${fits ? names : count(hosts.length, 'host')}:`)} ${text}` };
   }
-}
-
-function hostsAtWork(start: StageStart): readonly string[] {
-  return 'staging' in start ? [...start.hosts, ...(start.staging ?? [])] : start.hosts;
 }
 
 function changeText(event: Finished): string {

@@ -71,20 +71,6 @@ describe('a running stage', () => {
     expect((await terminal.showing(/SELinux/))[1]).toBe('    a  0.0s  install the SELinux policy');
   });
 
-  test('keeps showing its wave while other hosts get their files', async () => {
-    const { terminal, at } = view();
-    at(
-      0,
-      ...startOn(['a', 'b']),
-      { ...wave(1, 2, ['a']), staging: ['b'] } as Event,
-      waiting('a'),
-      started('b'),
-    );
-    expect((await terminal.showing(/b {2}0.0s/)).join('\n')).toMatch(
-      /^. Servers and agents {2}wave 1 of 2.*\n.*waiting for a/,
-    );
-  });
-
   test('shows no wait that has ended', async () => {
     const { terminal, at } = view();
     const gate = { play: largePlay, host: 'b', what: 'etcd to be healthy' };

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Fact } from '../../src/engine/fact.ts';
 import { agentNode, apiReady, k3sNodes } from '../../src/k3s/facts/nodes.ts';
-import { binaryPath, defaultDataFolder, stagedFolder } from '../../src/k3s/rules/paths.ts';
+import { binaryPath, defaultDataFolder } from '../../src/k3s/rules/paths.ts';
 import { defaultK3sVersion, realReleases } from '../fleet/k3s-artifacts.ts';
 import { runsVariants } from '../fleet/tiers.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
@@ -47,14 +47,6 @@ describe('one server and two agents', () => {
     expect(nodes['server-1']?.roles).toContain('control-plane');
     const { stdout } = await kubectl(lab.cli, '--context', 'lab', 'get', 'nodes', '--no-headers');
     expect(stdout.match(/ Ready /g)).toHaveLength(3);
-  });
-
-  test('the agents got the binary during the wave of the server', () => {
-    const order = first.events.flatMap((event) => {
-      if (event.kind === 'wave-started') return event.wave;
-      return event.kind === 'task-started' && event.step === 'k3s_stage' ? event.host : [];
-    });
-    expect(order.join(' ')).toMatch(/^server-1 bootstrap agent-. agent-. join$/);
   });
 
   test('the kubeconfig has the cluster beside what was there', async () => {
@@ -228,22 +220,5 @@ touch -h -d '3 minutes ago' /run/systemd/units/invocation:${unit}`,
     expect(await on(lab, 'agent-1', `systemctl is-active ${unit} || true`)).toBe('activating');
     expect((await clusterNodes(lab.cli))['agent-1']).toMatchObject({ ready: true });
     expect(endedAs((await lab.cli.up()).events, 'changed', 'failed')).toEqual([]);
-  },
-);
-
-test.runIf(runsVariants)(
-  'after a failed transfer to an agent of a new cluster, the next run continues',
-  async () => {
-    await using lab = await startLab({ servers: 1, agents: 2, vars: { cluster_context: 'lab' } });
-    await on(lab, 'agent-2', `touch ${stagedFolder}`);
-    const { stderr } = await lab.cli.run(['up', '--yes'], { expect: 1 });
-    expect(stderr.match(/^.*: started k3s$/gm), stderr).toEqual(['server-1: started k3s']);
-    await on(lab, 'agent-2', `rm ${stagedFolder}`);
-    await lab.cli.up();
-    expect(Object.values(await clusterNodes(lab.cli, 'lab')).map(({ ready }) => ready)).toEqual([
-      true,
-      true,
-      true,
-    ]);
   },
 );

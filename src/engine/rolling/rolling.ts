@@ -9,12 +9,11 @@ import type { Play } from '../play.ts';
 import { runBatch } from '../tasks/batch-run.ts';
 import { lookAhead, type QueryGroup } from '../tasks/look-ahead.ts';
 import type { RunContext } from '../tasks/run-context.ts';
-import type { Rollout, RolloutInput, RolloutWave, Stop, WaveSource } from '../waves.ts';
+import type { Rollout, RolloutInput, RolloutWave, WaveSource } from '../waves.ts';
 import { afterWave } from './after-wave.ts';
 import type { BetweenWaves } from './between-waves.ts';
 import { hostLeftOut, hostsInNoWave, notSettled } from './error-codes.ts';
 import { type Preview, preview, replay } from './preview.ts';
-import type { Staging } from './staging.ts';
 
 /** Between waves, older facts are queried again: somebody else may have changed the hosts. */
 const freshForMs = 30_000;
@@ -23,18 +22,10 @@ const freshForMs = 30_000;
 const maxIdleWaves = 5;
 
 /** Previews of a play whose turn has not come, with the variables that each host had then. */
-type EarlyPreviews = ReadonlyMap<
+export type EarlyPreviews = ReadonlyMap<
   string,
   { readonly preview: Preview; readonly variables: Readonly<Record<string, unknown>> }
 >;
-
-/** What is known about a rolling play before its turn. */
-export interface Foresight {
-  readonly previews: EarlyPreviews;
-  readonly expected: Rollout | Stop;
-  /** Of the run's clock: any action on any host invalidates the previews. */
-  readonly tick: number;
-}
 
 /**
  * A play with `strategy: rolling`. It previews each host's pending changes, lets the source choose the next hosts, runs the play on them,
@@ -59,8 +50,6 @@ export class Rolling {
     private lookedAt: number,
     /** The previews from `foresee`, if nothing was done on any host since. */
     private foreseen: EarlyPreviews = new Map(),
-    /** It ends with the first wave at the latest. */
-    private staging?: Staging | undefined,
   ) {
     const alive = play.hosts.filter(({ name }) => context.stateOf(name).failed === undefined);
     this.#initialHosts = alive.map(({ name }) => name);
@@ -72,18 +61,18 @@ export class Rolling {
    * remove, and errors of single hosts, are deferred until this play starts.
    * @throws FleetError why the rollout is refused
    */
-  async foresee(): Promise<Foresight | undefined> {
-    const tick = this.context.clock.now;
+  async foresee(): Promise<EarlyPreviews> {
     const previews = await this.#previews();
-    if (this.context.signal.aborted) return undefined;
+    if (this.context.signal.aborted) return new Map();
     const decided = await this.source.next(this.#outlook(previews));
     if (decided.verdict === 'stop' && decided.error !== undefined && decided.mayPass !== true)
       throw decided.error;
-    const early = previews.map((preview) => {
-      const { name } = preview.host;
-      return [name, { preview, variables: { ...this.context.stateOf(name).variables } }] as const;
-    });
-    return { previews: new Map(early), expected: decided, tick };
+    return new Map(
+      previews.map((preview) => {
+        const { name } = preview.host;
+        return [name, { preview, variables: { ...this.context.stateOf(name).variables } }];
+      }),
+    );
   }
 
   /**
@@ -102,14 +91,10 @@ export class Rolling {
         if (decided.error !== undefined) throw decided.error;
         return false;
       }
-      const [wave] = decided.waves;
-      if (this.staging !== undefined && !overlaps(wave, this.staging)) {
-        if (!(await this.#stage())) return false;
-        continue;
-      }
       this.#leaveOut(decided);
       this.#announce(decided);
       if (this.context.mode === 'plan') return this.#plan(decided, previews);
+      const [wave] = decided.waves;
       if (wave === undefined) return this.#finishRemaining(previews);
       const { blocked } = decided;
       if (blocked?.after !== undefined && !this.#wasPostponed) {
@@ -262,27 +247,15 @@ export class Rolling {
       play: play.name,
       wave: wave.kind,
       hosts: [...wave.hosts],
-      staging: this.staging && [...this.staging.hosts],
       because: wave.because,
       dangers: wave.dangers && [...wave.dangers],
       number,
       of: number + left - 1,
     });
     const forks = wave.needsAllAtOnce === true ? Math.max(hosts.length, this.forks) : this.forks;
-    const work = [this.#runHosts(hosts, forks), this.#stage()];
-    // An error must not release the locks while hosts are at work.
-    await Promise.allSettled(work);
-    if ((await Promise.all(work)).includes(false) || context.signal.aborted) return false;
+    if (!(await this.#runHosts(hosts, forks)) || context.signal.aborted) return false;
     await afterWave(context, wave, this.between);
     return true;
-  }
-
-  /** @returns whether the run continues */
-  async #stage(): Promise<boolean> {
-    const { staging } = this;
-    if (staging === undefined) return true;
-    this.staging = undefined;
-    return staging.run();
   }
 
   /** The hosts of a wave that have not gone through the play yet. For the others only the gates are waited for again. */
@@ -326,9 +299,4 @@ export class Rolling {
 
 function isFailure(event: Event): boolean {
   return event.kind === 'task-finished' && event.status === 'failed';
-}
-
-/** The first wave may differ from the expected one. */
-function overlaps(wave: RolloutWave | undefined, { hosts }: Staging): boolean {
-  return wave?.overlapsStaging === true && !wave.hosts.some((host) => hosts.includes(host));
 }

@@ -15,8 +15,7 @@ import type { Locks } from '../locks/locks.ts';
 import type { Play } from '../play.ts';
 import { BetweenWaves } from '../rolling/between-waves.ts';
 import { noWaves } from '../rolling/error-codes.ts';
-import { type Foresight, Rolling } from '../rolling/rolling.ts';
-import { type Staging, stagedDuringFirstWave } from '../rolling/staging.ts';
+import { type EarlyPreviews, Rolling } from '../rolling/rolling.ts';
 import type { Batch } from '../tasks/batch.ts';
 import { runBatch } from '../tasks/batch-run.ts';
 import { batchesOf } from '../tasks/batches.ts';
@@ -53,9 +52,8 @@ export class Run {
   readonly #emit: EmitEvent;
   #sequence = 0;
   readonly #running = new Set<string>();
-  /** By rolling play. */
-  readonly #foresights = oncePer((_context: RunContext) => new Map<Play, Foresight | undefined>());
-  readonly #stagings = oncePer((_context: RunContext) => new Map<Play, Staging>());
+  /** Previews of later rolling plays, with their clock tick: any action on any host invalidates them. */
+  readonly #earlyPreviews = new Map<Play, { readonly previews: EarlyPreviews; readonly tick: number }>();
   readonly #warned = new Set<string>();
   /** The unreachable hosts that a batch of a plan or apply has needed. */
   readonly #missed = oncePer((_context: RunContext) => new Set<string>());
@@ -178,35 +176,15 @@ export class Run {
         for (const later of plays.slice(index + 1)) {
           if (this.#haveAllFailed(context, later)) return false;
           if (later.strategy !== 'rolling' || later.hosts.length === 0 || context.signal.aborted) continue;
-          this.#foresights(context).set(later, await this.#rolling(context, later).foresee());
+          const tick = context.clock.now;
+          this.#earlyPreviews.set(later, { previews: await this.#rolling(context, later).foresee(), tick });
         }
       }
-      if (!(await this.#play(context, this.#deferStaging(context, play), postponed))) return false;
+      if (!(await this.#play(context, play, postponed))) return false;
       for (const { resume } of postponed.filter(({ after }) => after === play))
         if (!(await resume())) return false;
     }
     return true;
-  }
-
-  /** Leaves hosts to the next rolling play, if its first wave need not wait for them. @returns the play for the other hosts */
-  #deferStaging(context: RunContext, play: Play): Play {
-    const { plays } = this.options;
-    const rolling = plays.slice(plays.indexOf(play) + 1).find(({ strategy }) => strategy === 'rolling');
-    const foresight = rolling && this.#foresights(context).get(rolling);
-    const stagings = this.#stagings(context);
-    if (rolling === undefined || foresight === undefined || stagings.has(rolling)) return play;
-    // Two batches share neither the forks nor the prompts of `--step`.
-    if (play.hosts.length > this.#forks || context.confirmTask !== undefined) return play;
-    const previews = [...foresight.previews.values()].map(({ preview }) => preview);
-    const later = stagedDuringFirstWave(play, foresight.expected, previews).filter(
-      ({ name }) => context.stateOf(name).failed === undefined,
-    );
-    if (later.length === 0) return play;
-    stagings.set(rolling, {
-      hosts: later.map(({ name }) => name),
-      run: () => this.#batches(context, { ...play, hosts: later }),
-    });
-    return { ...play, hosts: play.hosts.filter((host) => !later.includes(host)) };
   }
 
   /** Whether another run has the cluster. The planner would take the hosts that have reported it for unreachable. */
@@ -229,19 +207,9 @@ export class Run {
   #rolling(context: RunContext, play: Play): Rolling {
     const source = this.options.waves ?? refuseRolling(play);
     const { askedAt } = this.#initialFacts;
-    const foreseen = context.oneByOne ? undefined : this.#foresights(context).get(play);
+    const foreseen = context.oneByOne ? undefined : this.#earlyPreviews.get(play);
     const previews = foreseen?.tick === context.clock.now ? foreseen.previews : undefined;
-    const staging = this.#stagings(context).get(play);
-    return new Rolling(
-      context,
-      play,
-      source,
-      this.#betweenWaves(context),
-      this.#forks,
-      askedAt,
-      previews,
-      staging,
-    );
+    return new Rolling(context, play, source, this.#betweenWaves(context), this.#forks, askedAt, previews);
   }
 
   get #forks(): number {
@@ -335,11 +303,6 @@ export class Run {
       return true;
     }
     if (context.mode === 'apply') await this.options.waves?.beforePlay?.(play, this.#betweenWaves(context));
-    return this.#batches(context, play);
-  }
-
-  /** @returns whether the run continues */
-  async #batches(context: RunContext, play: Play): Promise<boolean> {
     // As in Ansible, hosts that have failed keep their places in the batches.
     const isAlive = ({ name }: Host): boolean => context.stateOf(name).failed === undefined;
     const batches = batchesOf(play.hosts, play.serial);

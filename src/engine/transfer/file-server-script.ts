@@ -8,7 +8,7 @@ export const noToolExit = 69;
 /** Serves one HTTP request from stdin, in sh. Its argument is the file. */
 const shellResponder = `read -r verb asked _; while read -r line && [ "\${#line}" -gt 1 ]; do :; done
 [ "$verb $asked" = "GET /$FLEET_SECRET" ] || { printf 'HTTP/1.0 404 Not Found\\r\\n\\r\\n'; exit; }
-printf 'HTTP/1.0 200 OK\\r\\nContent-Length: %s\\r\\n\\r\\n' "$(stat -L -c %s -- "$1")"; exec cat -- "$1"`;
+printf 'HTTP/1.0 200 OK\\r\\nContent-Length: %s\\r\\n\\r\\n' "$(stat -c %s -- "$1")"; exec cat -- "$1"`;
 
 /** Fetches into a file. The secret comes from the environment, because other users can read arguments. */
 const perlClient = `use strict;use IO::Socket::IP;my($address,$port,$path)=@ARGV;
@@ -22,25 +22,17 @@ while(sysread($source,my $piece,262144)){syswrite($file,$piece)==length $piece o
  * Serves one file at one address of the host, under a secret path, with systemd, or on Alpine with the httpd of busybox-extras. It exits
  * when the connection closes its stdin, or after `lifeS` seconds. Its first line is `port N`; without either program it exits with
  * `noToolExit`. The port is below those of Kubernetes services and of outgoing connections.
- * @param paths the first that exists is served, through a descriptor, so that it may be renamed meanwhile
  */
-export function serveScript(
-  address: string,
-  paths: readonly string[],
-  secret: string,
-  lifeS: number,
-): ShellScript {
+export function serveScript(address: string, path: string, secret: string, lifeS: number): ShellScript {
   return sh`FLEET_SECRET=${secret}; export FLEET_SECRET
-for file in ${paths} ''; do command exec 7< "$file" && break; done
-[ -n "$file" ] && read -r shell _ < /proc/self/stat || exit 1
-file=/proc/$shell/fd/7
+[ -f ${path} ] || exit 1
 umask 077; port=$((20000 + $(printf %s "$FLEET_SECRET" | cksum | cut -d ' ' -f 1) % 10000)); folder=/run/fleet/serve.$$
 if command -v systemd-socket-activate > /dev/null 2>&1; then
-  set -- systemd-socket-activate --accept --inetd -E FLEET_SECRET -l ${urlHost(address)}:"$port" sh -c ${shellResponder} sh "$file"
+  set -- systemd-socket-activate --accept --inetd -E FLEET_SECRET -l ${urlHost(address)}:"$port" sh -c ${shellResponder} sh ${path}
 else
   for box in busybox busybox-extras ''; do "$box" httpd --help > /dev/null 2>&1 && break; done
   [ -n "$box" ] || exit ${noToolExit}
-  mkdir -p "$folder" && ln -s "$file" "$folder/$FLEET_SECRET" || exit 1
+  mkdir -p "$folder" && ln -s ${path} "$folder/$FLEET_SECRET" || exit 1
   set -- "$box" httpd -f -p ${urlHost(address)}:"$port" -h "$folder"
 fi
 trap 'kill $server $watch 2> /dev/null; wait $server 2> /dev/null; rm -rf "$folder"' EXIT; trap 'exit 3' HUP INT PIPE TERM

@@ -25,14 +25,13 @@ const untilListeningMs = 10_000;
 interface Seeder {
   readonly session: HostSession;
   readonly address: string;
-  /** The file is at the first of them that exists. */
-  readonly paths: readonly string[];
+  readonly path: string;
   readonly sizeBytes: number;
   serving: number;
   isAble: boolean;
 }
 
-type Receiver = Pick<Seeder, 'session' | 'address' | 'paths' | 'sizeBytes'>;
+type Receiver = Pick<Seeder, 'session' | 'address' | 'path' | 'sizeBytes'>;
 
 /** Where a host can fetch a file from, for one fetch. */
 export interface Offer {
@@ -168,8 +167,7 @@ export async function spreadFile(
   // Without an address other hosts cannot reach it.
   if (address === '') return methods.direct(() => {});
   const swarm = kept(swarmsOf(session.clock), file.sha256, () => new Swarm());
-  const paths = [upload.path, upload.spread?.movesTo ?? []].flat();
-  await swarm.bring({ session, address, paths, sizeBytes: file.size }, methods);
+  await swarm.bring({ session, address, path: upload.path, sizeBytes: file.size }, methods);
 }
 
 /**
@@ -202,7 +200,7 @@ async function serve(
   let stdout = '';
   const { promise: listening, resolve: onPort } = deferred<number | undefined>();
   const ended = seeder.session
-    .runBeside(serveScript(seeder.address, seeder.paths, secret, scaled(lifeS)), {
+    .runBeside(serveScript(seeder.address, seeder.path, secret, scaled(lifeS)), {
       stdin,
       deadlineMs: lifeS * 1000,
       onStdout: (chunk) => {

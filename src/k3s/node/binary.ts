@@ -191,7 +191,7 @@ function transferFor(host: HostView, observed: ObservedBinary, arch: K3sArch): B
         source: { from: 'file', path: file.path },
         path,
         ...attributes,
-        ...transferOptions(node, host, binaryPath),
+        ...transferOptions(node, host),
         validate: (staged) => isReleaseScript(staged, observed.wanted),
       }),
     };

@@ -9,15 +9,11 @@ export function uploadLimits({ uploads, uploadRate }: NodeSettings): UploadPace 
 }
 
 /** How large files reach a node: with the limits of the inventory, and from other nodes if that is allowed. */
-export function transferOptions(
-  node: K3sNodeView,
-  host: HostView,
-  movesTo?: string,
-): Pick<Upload, 'pace' | 'spread'> {
+export function transferOptions(node: K3sNodeView, host: HostView): Pick<Upload, 'pace' | 'spread'> {
   const { settings, cluster } = node;
   if (settings.airgapSpread === 'off') return { pace: uploadLimits(settings) };
   return {
     pace: uploadLimits(settings),
-    spread: { address: addressOf(host), peers: cluster.servers.length + cluster.agents.length, movesTo },
+    spread: { address: addressOf(host), peers: cluster.servers.length + cluster.agents.length },
   };
 }

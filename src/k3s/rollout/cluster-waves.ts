@@ -304,7 +304,6 @@ class ClusterWaveSource implements WaveSource {
       because,
       harmless,
       needsAllAtOnce: (kind === 'start' || kind === 'restart') && hosts.every((host) => this.#isServer(host)),
-      overlapsStaging: kind === 'bootstrap',
       awaits: [...gates.map(awaited), ...(length === undefined ? [] : [pauseText(length)])],
       gates: () => this.#gates(asked, reported),
       pause: length && { after, ...length },

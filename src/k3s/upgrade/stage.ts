@@ -3,7 +3,6 @@ import { sh } from '../../core/shell.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { binaryQueries, binaryTransfer, isRelease, isStaged, type ObservedBinary } from '../node/binary.ts';
-import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askSpace, binaryNeeds, type ObservedSpace, releaseNeeds, whyNoSpace } from '../node/space.ts';
 import { stagedFolder } from '../rules/paths.ts';
@@ -11,7 +10,7 @@ import type { K3sVersion } from '../rules/version.ts';
 import { beginToUnpack } from './unpack.ts';
 
 /**
- * The transfer is slow and may fail. It is finished on all nodes before the first restart, so that no node waits
+ * The transfer is slow and may fail. It is finished on all nodes before the first one changes, so that no node waits
  * for it while its service is stopped.
  */
 export const k3sStageStep = nodeStep<ObservedBinary & ObservedSpace>({
@@ -50,7 +49,7 @@ export const k3sStageStep = nodeStep<ObservedBinary & ObservedSpace>({
           script: sh`mkdir -p -m 0755 ${stagedFolder} && find ${stagedFolder} -type f ! -name ${`.fleet-${posix.basename(path)}-*`} -exec rm -f {} +`,
         },
         transfer.to(path),
-        ...(isFirst && unpacksEarly(node) ? [beginToUnpack(path, node.settings.k3sServerLocation)] : []),
+        ...(isFirst ? [beginToUnpack(path, node.settings.k3sServerLocation)] : []),
       ],
       {
         does: [transferPhrase(node.settings, wanted)],
@@ -59,11 +58,6 @@ export const k3sStageStep = nodeStep<ObservedBinary & ObservedSpace>({
     );
   },
 });
-
-/** The agents of a single server have time for it while CoreDNS starts. Earlier they would delay a server whose cores they share. */
-function unpacksEarly({ role, servers }: K3sNodeView): boolean {
-  return role === 'server' || servers.length !== 1;
-}
 
 /** Only a node with `binary_source: node` downloads anything. The control node may have the binary in its cache. */
 function transferPhrase({ airgapDir, binarySource }: NodeSettings, { text }: K3sVersion): string {

@@ -10,7 +10,6 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
-  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -69,10 +68,10 @@ function run(script: string, PATH: string): ChildProcessWithoutNullStreams {
 
 async function serving(
   PATH: string,
-  { lifeS = 60, address = '127.0.0.1', paths = [file] } = {},
+  { lifeS = 60, address = '127.0.0.1' } = {},
 ): Promise<{ child: ChildProcess; port: number }> {
   secret = randomBytes(8).toString('hex');
-  const child = run(serveScript(address, paths, secret, lifeS).text, PATH);
+  const child = run(serveScript(address, file, secret, lifeS).text, PATH);
   const port = Number((await untilSaid(child, child.stdout, /^port (\d+)\n/))[1]);
   return { child, port };
 }
@@ -102,19 +101,6 @@ describe.each(servers)('a file served by %s', (tool) => {
       expect((await fetch(`http://127.0.0.1:${port}/${path}`)).ok, path).toBe(false);
     }
     expect((await fetch(`http://127.0.0.1:${port}/${secret}`)).ok).toBe(true);
-  });
-
-  it('is served although it is moved, before or after the server starts', async () => {
-    const [staged, installed] = [join(folder, `${tool} staged`), join(folder, `${tool} installed`)];
-    const paths = [staged, installed];
-    const fetched = async (port: number) => (await fetch(`http://127.0.0.1:${port}/${secret}`)).text();
-    expect(await untilEnded(run(serveScript('127.0.0.1', paths, secret, 5).text, pathOf(tool)))).toBe(1);
-    writeFileSync(staged, 'new');
-    writeFileSync(installed, 'old');
-    const { port } = await serving(pathOf(tool), { paths });
-    renameSync(staged, installed);
-    expect(await fetched(port)).toBe('new');
-    expect(await fetched((await serving(pathOf(tool), { paths })).port)).toBe('new');
   });
 
   it('is served at one IPv6 address only', async () => {
@@ -169,7 +155,7 @@ describe.each(clients)('a file fetched by %s', (tool) => {
 });
 
 it('a host without a download program exits with its own status code', async () => {
-  expect(await untilEnded(run(serveScript('127.0.0.1', [file], secret, 5).text, pathOf()))).toBe(noToolExit);
+  expect(await untilEnded(run(serveScript('127.0.0.1', file, secret, 5).text, pathOf()))).toBe(noToolExit);
   expect(await untilEnded(run(`part=x; ${fetchScript('127.0.0.1', 1, secret).text}`, pathOf()))).toBe(
     noToolExit,
   );

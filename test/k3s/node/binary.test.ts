@@ -268,23 +268,6 @@ describe('a staged binary', () => {
     expect(await whatOf({ broken: 'Exec format error' })).toEqual([]);
   });
 
-  it.each([
-    [['s1'], []],
-    [['s1', 's2', 's3'], ['begin to unpack it']],
-  ])('on a new agent of the servers %j: %j', async (servers, actions) => {
-    const { stage } = await planned({ on: 'a1', nodes: { servers, agents: ['a1'] } });
-    expect(stage.verdict).toBe('change');
-    expect(actionsIn(stage).slice(2)).toEqual(actions);
-  });
-
-  it('can still be passed on to other nodes once it is installed', async () => {
-    const { stage } = await planned({
-      nodes: { vars: { airgap_dir: '/srv/airgap' } },
-      airgap: [file('k3s')],
-    });
-    expect(stage).toMatchObject({ actions: [{}, { spread: { movesTo: '/usr/local/bin/k3s' } }, {}] });
-  });
-
   it('is installed by a rename with a new timestamp, without a transfer', async () => {
     const { plan, stage, view } = await planned({
       version: 'v1.33.1+k3s1',

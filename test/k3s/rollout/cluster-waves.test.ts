@@ -446,18 +446,6 @@ describe('what is to be done', () => {
     ]);
   });
 
-  it('only the first server of a new cluster starts before all nodes have their files', async () => {
-    const absent = { state: 'absent', data: 'none' } as const;
-    const previews = { s1: restarts, s2: restarts };
-    const overlaps = async (situation: Parameters<typeof decided>[0]) =>
-      ((await decided(situation)) as Rollout).waves.map((wave) => wave.overlapsStaging);
-    expect(await overlaps({ servers: ['s1', 's2'], hosts: { s1: absent, s2: absent }, previews })).toEqual([
-      true,
-      false,
-    ]);
-    expect(await overlaps({ ...whole, previews })).toEqual([false, false]);
-  });
-
   it('asks /readyz after each server, but for the first, whose kubelet has started only after it', async () => {
     const absent = { state: 'absent', data: 'none' } as const;
     const previews = { s1: restarts, s2: restarts };
