@@ -1,11 +1,11 @@
 /** The requests that a Service loses during an upgrade of a real k3s, by fleet and by k3s-ansible. */
-import { airgapFolder, k3sArtifacts, realReleases, testedReleases } from '../test/fleet/k3s-artifacts.ts';
+import { realReleases, testedReleases } from '../test/fleet/k3s-artifacts.ts';
 import type { FakeFleet } from '../test/fleet/nodes.ts';
 import { deployWebService, WebClient } from '../test/up/web-service.ts';
 import { seconds, table, times } from './figures.ts';
 import { playbookCommand, provideAnsible } from './k3s-ansible.ts';
 import { type Command, timeOf } from './measure.ts';
-import { fleetUp, nodesForCluster } from './running-cluster.ts';
+import { fleetUp, nodesForCluster, writeUpgrade } from './running-cluster.ts';
 import type { Workbench } from './workbench.ts';
 
 const startS = 45;
@@ -46,8 +46,7 @@ async function measured(
   version: string,
   drain = 'minor',
 ): Promise<{ readonly sent: number; readonly failed: number; readonly wallMs: number }> {
-  const airgap = await airgapFolder(await k3sArtifacts([version]), version);
-  await nodes.writeInventory({ k3s_version: version, airgap_dir: airgap, drain });
+  await writeUpgrade(nodes, version, drain);
   await deployWebService(nodes, startS);
   const client = new WebClient(nodes.node('server-1'));
   const wallMs = await timeOf(command);

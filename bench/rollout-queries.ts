@@ -1,11 +1,11 @@
 /** The time of a rollout with drains in which only fleet's queries run, on a real k3s. */
 import type { StampedEvent } from '../src/engine/event.ts';
-import { airgapFolder, k3sArtifacts, realReleases, testedReleases } from '../test/fleet/k3s-artifacts.ts';
+import { realReleases, testedReleases } from '../test/fleet/k3s-artifacts.ts';
 import { deployWebService } from '../test/up/web-service.ts';
 import { median, seconds, table } from './figures.ts';
 import { measure, turned } from './measure.ts';
 import type { PackedFleet } from './packed-fleet.ts';
-import { fleetUp, runningCluster } from './running-cluster.ts';
+import { fleetUp, runningCluster, writeUpgrade } from './running-cluster.ts';
 import type { Workbench } from './workbench.ts';
 
 const phases = ['between waves', 'before the restart', 'after the restart'] as const;
@@ -20,8 +20,7 @@ export async function rolloutQueries(workbench: Workbench, rounds: number): Prom
   let version = testedReleases.first;
   const rollOut = async (packed: PackedFleet): Promise<{ wallMs: number; queries: QueryTimes }> => {
     version = version === testedReleases.first ? testedReleases.patch : testedReleases.first;
-    const airgap = await airgapFolder(await k3sArtifacts([version]), version);
-    await nodes.writeInventory({ k3s_version: version, airgap_dir: airgap, drain: 'all' });
+    await writeUpgrade(nodes, version, 'all');
     await deployWebService(nodes, 1);
     const up = fleetUp({ packed }, nodes);
     const { code, stdout, wallMs } = await measure({ ...up, argv: [...up.argv, '--output', 'json'] });

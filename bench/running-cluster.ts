@@ -24,6 +24,11 @@ export async function nodesForCluster(
   return startNodes({ servers, agents: count - servers, vars, ...more });
 }
 
+export async function writeUpgrade(nodes: FakeFleet, version: string, drain: string): Promise<void> {
+  const airgap = await airgapFolder(await k3sArtifacts([version]), version);
+  await nodes.writeInventory({ k3s_version: version, airgap_dir: airgap, drain });
+}
+
 export function fleetUp(
   { packed }: Pick<Workbench, 'packed'>,
   { inventoryPath, directory }: FakeFleet,
