@@ -21,6 +21,8 @@ export interface Fact<Value> {
    * that only writes files.
    */
   readonly volatile?: true | 'cluster';
+  /** The query mostly waits for a server, so it runs at the same time as the others of a round trip without actions. */
+  readonly overlaps?: true;
   /** How a guard finds out whether a result is still valid. Default, and for `undefined`: `sh` must print exactly the same again. */
   readonly recheck?: (answer: Answer) => Recheck | undefined;
   /**

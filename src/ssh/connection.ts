@@ -29,6 +29,11 @@ export interface Item {
   readonly mustSucceed?: boolean;
   /** Skipped after a failed `mustSucceed` script, but its own failure skips nothing. */
   readonly needsSuccess?: true;
+  /**
+   * Runs at the same time as the items before it, except for a first item without this flag. Its result keeps its place. Only for a
+   * batch of queries.
+   */
+  readonly overlaps?: true;
 }
 
 export interface BatchOptions {

@@ -3,7 +3,7 @@ import { oncePer } from '../core/once-per.ts';
 import { type AskedOfMany, quote, type ShellScript } from '../core/shell.ts';
 import type { Item } from './connection.ts';
 
-type BatchItem = Pick<Item, 'script' | 'ofMany' | 'mustSucceed' | 'needsSuccess'>;
+type BatchItem = Pick<Item, 'script' | 'ofMany' | 'mustSucceed' | 'needsSuccess' | 'overlaps'>;
 
 /** Maximum length in bytes of a header, `<nonce> <index> <status>\n`. A longer one is passed on as data. */
 const LONGEST_HEADER = 80;
@@ -97,38 +97,77 @@ export class FrameSplitter {
 export function batchScript(nonce: string, items: readonly BatchItem[], gathered = false): string {
   const half = nonce.length / 2;
   const halves = `${nonce.slice(0, half)} ${nonce.slice(half)}`;
-  const parts = [
+  const commands: string[] = [];
+  const firstOverlapped = items[0]?.overlaps ? 0 : 1;
+  for (let index = 0; index < items.length; ) {
+    const item = items[index] as BatchItem;
+    const alike = sameQueriesFrom(items, index);
+    const command =
+      item.ofMany !== undefined && alike.length > 1
+        ? sharedCommand(item.ofMany, alike, index, halves)
+        : itemCommand(item, index, halves);
+    const earlier = item.overlaps ? commands.splice(firstOverlapped) : [];
+    commands.push(earlier.length === 0 ? command : overlapped(earlier.join('\n'), command));
+    index += Math.max(1, alike.length);
+  }
+  return [
     'fleet_batch() {',
     'fleet_go=1',
     `printf '%s%s start\\n' ${halves}; printf '%s%s start\\n' ${halves} >&2`,
+    ...commands,
+    '}',
+    gathered ? GATHERED : 'fleet_batch',
+    // Emptied at the end, so that no item of a later batch can read the scripts of this one.
+    'fleet_batch() { :; }',
+    '',
+  ].join('\n');
+}
+
+function itemCommand(
+  { script, mustSucceed, needsSuccess }: BatchItem,
+  index: number,
+  halves: string,
+): string {
+  const run = [
+    `( eval ${quoted(script)} ) </dev/null; fleet_code=$?`,
+    ...(mustSucceed ? ['[ "$fleet_code" = 0 ] || fleet_go=0'] : []),
   ];
-  for (let index = 0; index < items.length; index += 1) {
-    const item = items[index] as BatchItem;
-    const alike = sameQueriesFrom(items, index);
-    if (item.ofMany !== undefined && alike.length > 1) {
-      parts.push(
-        `( fleet_index=${index}; set -- ${alike.map(({ about }) => quote(about)).join(' ')}`,
-        ...(item.ofMany.before === undefined ? [] : [`eval ${quoted(item.ofMany.before)}`]),
-        'for p; do',
-        `eval ${quoted(item.ofMany.each)}`,
-        `fleet_code=$?; printf '%s%s %s %s\\n' ${halves} "$fleet_index" "$fleet_code"; printf '%s%s %s\\n' ${halves} "$fleet_index" >&2`,
-        'fleet_index=$((fleet_index + 1)); done ) </dev/null',
-      );
-      index += alike.length - 1;
-      continue;
-    }
-    const guarded = item.mustSucceed === true || item.needsSuccess === true;
-    if (guarded) parts.push('if [ "$fleet_go" = 1 ]; then');
-    parts.push(`( eval ${quoted(item.script)} ) </dev/null; fleet_code=$?`);
-    if (item.mustSucceed === true) parts.push('[ "$fleet_code" = 0 ] || fleet_go=0');
-    if (guarded) parts.push('else fleet_code=skipped; fi');
-    parts.push(
-      `printf '%s%s ${index} %s\\n' ${halves} "$fleet_code"; printf '%s%s ${index}\\n' ${halves} >&2`,
-    );
-  }
-  // Emptied at the end, so that no item of a later batch can read the scripts of this one.
-  parts.push('}', gathered ? GATHERED : 'fleet_batch', 'fleet_batch() { :; }', '');
-  return parts.join('\n');
+  return [
+    ...(mustSucceed || needsSuccess
+      ? ['if [ "$fleet_go" = 1 ]; then', ...run, 'else fleet_code=skipped; fi']
+      : run),
+    `printf '%s%s ${index} %s\\n' ${halves} "$fleet_code"; printf '%s%s ${index}\\n' ${halves} >&2`,
+  ].join('\n');
+}
+
+function sharedCommand(
+  { before, each }: AskedOfMany,
+  alike: readonly AskedOfMany[],
+  index: number,
+  halves: string,
+): string {
+  return [
+    `( fleet_index=${index}; set -- ${alike.map(({ about }) => quote(about)).join(' ')}`,
+    ...(before === undefined ? [] : [`eval ${quoted(before)}`]),
+    'for p; do',
+    `eval ${quoted(each)}`,
+    `fleet_code=$?; printf '%s%s %s %s\\n' ${halves} "$fleet_index" "$fleet_code"; printf '%s%s %s\\n' ${halves} "$fleet_index" >&2`,
+    'fleet_index=$((fleet_index + 1)); done ) </dev/null',
+  ].join('\n');
+}
+
+/**
+ * Runs two commands at once, with the output of one after the other. Each stream of the later one waits in a pipe for a line on
+ * descriptor 6, so a full or read-only disk does not matter.
+ */
+function overlapped(earlier: string, later: string): string {
+  const inTurn = '{ read -r fleet_turn <&6; cat; }';
+  // `exec`, because BusyBox ash undoes the redirections of a group before an item's EXIT trap.
+  return `{ { ( exec >&5 5>&-
+${earlier}
+); printf '\\n\\n'; } | { { ( exec 2>&1 >&5 5>&- 6<&-
+${later}
+) | ${inTurn} >&2; } 5>&1 | ${inTurn}; } 6<&0; } 5>&1`;
 }
 
 /** Many hosts get the same scripts. */

@@ -153,6 +153,7 @@ interface Scripted {
   readonly script: string;
   readonly mustSucceed?: boolean;
   readonly ofMany?: AskedOfMany;
+  readonly overlaps?: true;
 }
 
 function runBatchIn(shell: readonly string[], gathered: boolean, scripts: readonly Scripted[]) {
@@ -171,13 +172,14 @@ function runBatchIn(shell: readonly string[], gathered: boolean, scripts: readon
       script: raw(one.script),
       ...(one.mustSucceed === true ? { mustSucceed: true } : {}),
       ofMany: one.ofMany,
+      overlaps: one.overlaps,
     })),
     gathered,
   );
   const [file, ...args] = shell as [string, ...string[]];
   // The shell must read the line after the batch; an item that reads it has the wrong stdin.
   const behind = '# not for you\n'.repeat(20_000);
-  const done = spawnSync(file, args, { input: `${input}${behind}`, maxBuffer: 1e9 });
+  const done = spawnSync(file, args, { input: `${input}${behind}`, maxBuffer: 1e9, timeout: 20_000 });
   reader.stdout(done.stdout);
   reader.stderr(done.stderr);
   return { answers, complete: reader.complete };
@@ -210,10 +212,30 @@ describe.each(
     ['a backslash at its end', 'echo b \\', /^b \\?\n$/],
     ['a script that prints all it knows', 'set; echo; export', /[\s\S]*/],
   ])('%s ends the item and nothing else', (_name, script, stdout) => {
-    const { answers, complete } = runBatch([{ script }, { script: 'echo fine; echo too >&2' }]);
-    expect(complete).toBe(true);
-    expect(answers[0]?.stdout).toMatch(stdout);
-    expect(answers[1]).toEqual({ stdout: 'fine\n', stderr: 'too\n', code: 0 });
+    for (const overlaps of [undefined, true] as const) {
+      const fine = 'echo fine; echo too >&2';
+      const { answers, complete } = runBatch([fine, script, fine].map((one) => ({ script: one, overlaps })));
+      expect(complete).toBe(true);
+      expect(answers[1]?.stdout).toMatch(stdout);
+      expect([answers[0], answers[2]]).toEqual(Array(2).fill({ stdout: 'fine\n', stderr: 'too\n', code: 0 }));
+    }
+  });
+
+  test('overlapping items keep their places, also with more output than a pipe holds', () => {
+    const codes = [0, 1, 2, 3, 4];
+    const { answers } = runBatch(
+      codes.map((code) => ({
+        script: `cat; yes e${code} | head -n 50000 >&2; yes o${code} | head -n 50000; printf end; exit ${code}`,
+        overlaps: code === 2 || code === 3 || undefined,
+      })),
+    );
+    expect(answers).toEqual(
+      codes.map((code) => ({
+        stdout: `${`o${code}\n`.repeat(50_000)}end`,
+        stderr: `e${code}\n`.repeat(50_000),
+        code,
+      })),
+    );
   });
 
   test('answers are exact: no newline added, none lost, both streams, the status', () => {

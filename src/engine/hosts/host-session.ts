@@ -99,7 +99,10 @@ export class HostSession {
     const facts = new Map<string, Fact<unknown>>();
     const known = this.#lastRoundTrip.then(async () => {
       this.#next = undefined;
-      const sorted = sortedByKind([...facts.values()], (fact) => fact);
+      // An overlapping query would delay those after it.
+      const sorted = sortedByKind([...facts.values()], (fact) => fact).toSorted(
+        (one, other) => Number(one.overlaps ?? false) - Number(other.overlaps ?? false),
+      );
       const results = await this.#query(sorted);
       return new Map(sorted.map(({ key }, index) => [key, results[index] as Known]));
     });
@@ -111,7 +114,12 @@ export class HostSession {
     // Taken before sending: an action that ends meanwhile may have come after the query.
     const stamp = this.clock.stamp();
     try {
-      const items = facts.map((fact) => this.queryItem(fact));
+      const items = facts.map(
+        (fact): Item =>
+          fact.overlaps && !this.options.oneByOne
+            ? { script: fact.sh, overlaps: true }
+            : this.queryItem(fact),
+      );
       const answers = await this.#withReconnect(() =>
         this.batch(items, { deadlineMs: queryDeadlineMs, gathered: items.length >= gatheredFromQueries }),
       );

@@ -36,6 +36,7 @@ ${listWorkloads}`,
       return { kind: 'pending', because, pod };
     },
     volatile: true,
+    overlaps: true,
   };
 }
 

@@ -63,6 +63,7 @@ printf '%s\\n' "$list" | grep -o ${`"${key}": *"1 [^"]*"`}; true`,
           }),
         ),
   volatile: 'cluster',
+  overlaps: true,
 };
 
 /** The source of the new tokens of a run, because steps are pure. */

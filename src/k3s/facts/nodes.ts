@@ -179,6 +179,7 @@ ${wholeNodes(sh`[ -z "\${KUBECONFIG-}" ] && ${apiGet(`${defaultDataFolder}/serve
 ${nodesScript(raw(''))}`,
   parse: nodesIn,
   volatile: 'cluster',
+  overlaps: true,
 };
 
 /**

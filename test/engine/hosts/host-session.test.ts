@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { raw } from '../../../src/core/shell.ts';
 import { Sessions } from '../../../src/engine/hosts/sessions.ts';
 import { LocalConnection } from '../../../src/ssh/local-connection.ts';
+import { here } from '../run-here.ts';
 
 /** Whether a query writes to the stdout of the session's shell, without a process in between. */
 const writesDirectly = (key: string) => ({
@@ -22,5 +23,31 @@ test.runIf(process.platform === 'linux').for([
     const facts = Array.from({ length: count }, (_, index) => writesDirectly(String(index)));
     const answers = await sessions.of('a', undefined).ask(facts);
     expect([...answers.values()]).toMatchObject(facts.map(() => ({ value: isDirect })));
+  },
+);
+
+test.runIf(process.platform === 'linux')(
+  'overlapping queries run beside each other and all others but the first',
+  async ({ onTestFinished }) => {
+    const { folder } = await here();
+    const connection = new LocalConnection('a');
+    onTestFinished(() => connection.close());
+    const sessions = new Sessions({ connect: async () => connection, becomeOf: () => undefined }, () => {});
+    const query = (key: string, script: string, overlaps?: true) => ({
+      key,
+      sh: raw(`cd '${folder}' && timeout 5 sh -c '${script}'`),
+      parse: ({ stdout }: { stdout: string }) => stdout,
+      overlaps,
+    });
+    // A FIFO opens only when it has both a reader and a writer.
+    const answers = await sessions
+      .of('a', undefined)
+      .ask([
+        query('lock', 'mkfifo one two'),
+        query('nodes', 'cat one', true),
+        query('file', 'echo through both > two'),
+        query('tokens', 'cat two > one', true),
+      ]);
+    expect(answers.get('nodes')).toMatchObject({ value: 'through both\n' });
   },
 );

@@ -85,6 +85,7 @@ done; [ $? != 9 ]`,
       withSecurityLevel: enforcing.rows(answer.stdout).map(({ name }) => name),
     }),
     volatile: true,
+    overlaps: true,
   };
 }
 
