@@ -229,13 +229,12 @@ describe.each(
         overlaps: code === 2 || code === 3 || undefined,
       })),
     );
-    expect(answers).toEqual(
-      codes.map((code) => ({
-        stdout: `${`o${code}\n`.repeat(50_000)}end`,
-        stderr: `e${code}\n`.repeat(50_000),
-        code,
-      })),
-    );
+    // Shortened, because a diff of so many lines takes minutes.
+    const short = (text: string | undefined, line: string) =>
+      text?.replace(line.repeat(50_000), 'all ').slice(0, 20);
+    expect(
+      answers.map((one, at) => [one?.code, short(one?.stdout, `o${at}\n`), short(one?.stderr, `e${at}\n`)]),
+    ).toEqual(codes.map((code) => [code, 'all end', 'all ']));
   });
 
   test('answers are exact: no newline added, none lost, both streams, the status', () => {

@@ -39,11 +39,11 @@ test.runIf(process.platform === 'linux')(
       parse: ({ stdout }: { stdout: string }) => stdout,
       overlaps,
     });
-    // A FIFO opens only when it has both a reader and a writer.
+    // A FIFO opens only when it has both a reader and a writer. A query that overtakes the slow first one finds none.
     const answers = await sessions
       .of('a', undefined)
       .ask([
-        query('lock', 'mkfifo one two'),
+        query('lock', 'sleep 0.2; mkfifo one two'),
         query('nodes', 'cat one', true),
         query('file', 'echo through both > two'),
         query('tokens', 'cat two > one', true),
