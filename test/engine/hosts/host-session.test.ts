@@ -39,15 +39,18 @@ test.runIf(process.platform === 'linux')(
       parse: ({ stdout }: { stdout: string }) => stdout,
       overlaps,
     });
-    // A FIFO opens only when it has both a reader and a writer. A query that overtakes the slow first one finds none.
+    // In a pipeline with other queries, its parent would not be the session's shell.
+    const printIfAlone = 'read -r _ _ _ parent _ < /proc/self/stat; [ $parent = $$ ] && echo alone';
+    // A FIFO opens only when it has both a reader and a writer.
     const answers = await sessions
       .of('a', undefined)
       .ask([
-        query('lock', 'sleep 0.2; mkfifo one two'),
+        { ...query('lock', ''), sh: raw(`cd '${folder}' && mkfifo one two; ${printIfAlone}`) },
         query('nodes', 'cat one', true),
         query('file', 'echo through both > two'),
         query('tokens', 'cat two > one', true),
       ]);
+    expect(answers.get('lock')).toMatchObject({ value: 'alone\n' });
     expect(answers.get('nodes')).toMatchObject({ value: 'through both\n' });
   },
 );
