@@ -1,5 +1,5 @@
 import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { chunkLayers } from './chunk-layers.ts';
@@ -26,27 +26,38 @@ const nativeBinding: Plugin = {
  * Lists that are drawn from all steps, variables or errors: the bundle has the result, so that completion at a Tab need not load what they are
  * drawn from.
  */
-const listsAsData: Plugin = {
-  name: 'lists-as-data',
-  setup: ({ onLoad }) => {
-    onLoad(
-      { filter: /[\\/]cli[\\/](?:step-texts|variable-texts|error-catalogue)\.ts$/ },
-      async ({ path }) => {
-        const outfile = join(root, '.cache/lists', `${process.pid}-${basename(path)}.mjs`);
-        await build({ ...common, entryPoints: [path], outfile, plugins: [nativeBinding] });
-        try {
-          const lists: Readonly<Record<string, unknown>> = await import(pathToFileURL(outfile).href);
-          const parts = Object.entries(lists).map(
-            ([name, list]) => `export const ${name} = ${JSON.stringify(list)};`,
-          );
-          return { contents: parts.join('\n'), loader: 'js' };
-        } finally {
-          rmSync(outfile);
-        }
-      },
-    );
-  },
-};
+function listsAsData(): Plugin {
+  // Each list needs a build of nearly all sources, and both passes of `bundle` ask for it.
+  const texts = new Map<string, Promise<string>>();
+  return {
+    name: 'lists-as-data',
+    setup: ({ onLoad }) => {
+      onLoad(
+        { filter: /[\\/]cli[\\/](?:step-texts|variable-texts|error-catalogue)\.ts$/ },
+        async ({ path }) => {
+          // The path of a module that `chunkLayers` has resolved is relative.
+          const file = resolve(root, path);
+          const text = texts.get(file) ?? exportsAsData(file);
+          texts.set(file, text);
+          return { contents: await text, loader: 'js' };
+        },
+      );
+    },
+  };
+}
+
+async function exportsAsData(path: string): Promise<string> {
+  const outfile = join(root, '.cache/lists', `${process.pid}-${basename(path)}.mjs`);
+  await build({ ...common, entryPoints: [path], outfile, plugins: [nativeBinding] });
+  try {
+    const lists: Readonly<Record<string, unknown>> = await import(pathToFileURL(outfile).href);
+    return Object.entries(lists)
+      .map(([name, list]) => `export const ${name} = ${JSON.stringify(list)};`)
+      .join('\n');
+  } finally {
+    rmSync(outfile);
+  }
+}
 
 /** The script of the page over all clusters is built here, because an installed fleet has no esbuild. */
 const prebuiltPageScript: Plugin = {
@@ -121,7 +132,7 @@ export async function bundle(dist: string): Promise<{ readonly files: number; re
     chunkNames: 'chunks/[name]-[hash]',
     metafile: true,
   } as const satisfies BuildOptions;
-  const plugins = [nativeBinding, listsAsData, prebuiltPageScript];
+  const plugins = [nativeBinding, listsAsData(), prebuiltPageScript];
   const { metafile: imports } = await build({ ...options, plugins, write: false });
   const { metafile } = await build({
     ...options,
