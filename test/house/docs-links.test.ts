@@ -58,3 +58,10 @@ test('every page that a message or comment names exists, with its heading', () =
   expect(named.length).toBeGreaterThan(20);
   expect(named.filter((target) => !exists(target))).toEqual([]);
 });
+
+test('the index of the manual leads to every page', () => {
+  const pages = filesIn('docs', /\.md$/).map((page) => path.relative('docs', page));
+  // The steps have an index of their own.
+  const listed = pages.filter((page) => page !== 'README.md' && !/^reference\/steps\/(?!README)/.test(page));
+  expect(listed.filter((page) => !read('docs/README.md').includes(`](${page})`))).toEqual([]);
+});
