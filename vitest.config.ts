@@ -1,19 +1,36 @@
-import { defineConfig } from 'vitest/config';
+import path from 'node:path';
+import { defineConfig, type TestUserConfig } from 'vitest/config';
+import { testsOfFeatures } from './test/fleet/features.ts';
 import { LongestFiles, LongestFirst } from './test/fleet/file-durations.ts';
 import { testsForLinux } from './test/fleet/needs-linux.ts';
-import { mainJobTests, packagingTests, variantTests } from './test/fleet/tiers.ts';
+import { type Kind, kindOf, testFiles } from './test/fleet/test-files.ts';
+import { testsOfTier } from './test/fleet/tiers.ts';
 
 const isLinux = process.platform === 'linux' && process.env.FLEET_TEST_PORTABLE === undefined;
 
-/** 1: what `npm test` runs. 2: the rest of `.ci/run`. 3: packaging and other control nodes. Unset: all, also the variants. */
-const tier = process.env.FLEET_TEST_TIER;
-const testsOfTier = tier === '1' ? mainJobTests : tier === '3' ? packagingTests : undefined;
+const { FLEET_TEST_TIER: tier, FLEET_TEST_FEATURES: names = '' } = process.env;
+const { files, tagsFilter } = testsOfTier(tier, testsOfFeatures(names.match(/\S+/g) ?? [], testFiles()));
 
-const setupFiles = ['test/fleet/guard-tests.ts', 'test/fleet/problem-equality.ts'];
+const sources = path.join(import.meta.dirname, 'src/').replaceAll(path.sep, '/');
+
+function project(name: Kind): TestUserConfig {
+  return {
+    name,
+    include: files.filter((file) => kindOf(file) === name),
+    tagsFilter,
+    setupFiles: ['test/fleet/guard-tests.ts', 'test/fleet/problem-equality.ts'],
+    // Node imports the 1,600 sources itself, as for `npm run fleet`. Through Vite each worker takes four times as long.
+    server: { deps: { external: [new RegExp(`^${sources.replace(/[^\w/]/g, '\\$&')}`)] } },
+    execArgv: ['--import', 'tsx'],
+  };
+}
 
 export default defineConfig({
   test: {
     globalSetup: ['test/cli/build-command.ts'],
+    tags: [{ name: 'variant', description: 'A further case of what a test of .ci/run shows.' }],
+    // Vite does not see which tests import a source.
+    forceRerunTriggers: ['**/package.json', '**/vitest.config.ts', `${sources}**`],
     sequence: { sequencer: LongestFirst },
     reporters: [
       'default',
@@ -23,10 +40,8 @@ export default defineConfig({
     projects: [
       {
         test: {
-          name: 'unit',
-          setupFiles,
-          include: tier === '2' || tier === '3' ? [] : ['test/**/*.test.ts'],
-          exclude: ['test/**/*.{e2e,real}.test.ts', ...(isLinux ? [] : testsForLinux())],
+          ...project('unit'),
+          exclude: isLinux ? [] : [...testsForLinux()],
           // Far more than any test needs, here and below: tests must also pass on a busy machine.
           testTimeout: 120_000,
           hookTimeout: 120_000,
@@ -38,10 +53,7 @@ export default defineConfig({
       },
       {
         test: {
-          name: 'e2e',
-          setupFiles,
-          include: [...(testsOfTier ?? ['test/**/*.e2e.test.ts'])],
-          exclude: tier === '2' ? [...mainJobTests, ...packagingTests, ...Object.keys(variantTests)] : [],
+          ...project('e2e'),
           testTimeout: 1_200_000,
           hookTimeout: 1_200_000,
           // Five keep two processors busy. More would only keep more clusters running, each with its heartbeats and polls.
@@ -56,9 +68,7 @@ export default defineConfig({
       },
       {
         test: {
-          name: 'real',
-          setupFiles,
-          include: ['test/**/*.real.test.ts'],
+          ...project('real'),
           // A real k3s under software emulation needs minutes for each start.
           testTimeout: 3_600_000,
           hookTimeout: 3_600_000,

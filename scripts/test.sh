@@ -1,40 +1,45 @@
 #!/bin/sh
 # Runs tests, and installs what they need.
 #
-#   test.sh [ARGUMENT…]               unit tests and the main job on containers; with arguments, what vitest takes them for
-#   test.sh --all [ARGUMENT…]         all tests that need no real k3s
-#   test.sh --packaging [ARGUMENT…]   of these, the tests of packaging and of other control nodes
-#   test.sh --real [ARGUMENT…]        those that need a real k3s, or hours
+#   test.sh                                     most unit tests, and the main job on containers
+#   test.sh ARGUMENT…                           what vitest takes the arguments for
+#   test.sh --all [FEATURE…] [ARGUMENT…]        all tests that need no real k3s
+#   test.sh --variants [FEATURE…] [ARGUMENT…]   of these, what .ci/run leaves out
+#   test.sh --real [FEATURE…] [ARGUMENT…]       those that need a real k3s, or hours
+#
+# test/fleet/features.ts has the features. The first ARGUMENT is a flag of vitest, or a part of a path with "/" or ".".
 set -eu
 cd "$(dirname "$0")/.."
 
+prepare=
+projects='--project unit --project e2e'
 case ${1-} in
 '')
   export FLEET_TEST_TIER=1
   prepare='prepare --main-job'
-  set -- --project unit --project e2e
   ;;
---all)
+--all | --variants | --real)
+  mode=$1
   shift
-  prepare=prepare
-  set -- --project unit --project e2e "$@"
+  [ $# -gt 0 ] || [ "$mode" = --real ] || prepare=prepare
+  export FLEET_TEST_FEATURES=
+  while [ $# -gt 0 ]; do
+    case $1 in -* | *[/.]*) break ;; esac
+    FLEET_TEST_FEATURES="$FLEET_TEST_FEATURES $1"
+    shift
+  done
+  if [ "$mode" = --variants ]; then export FLEET_TEST_TIER=3 FLEET_TEST_REUSE_PROCESS="${FLEET_TEST_REUSE_PROCESS-1}"; fi
+  if [ "$mode" = --real ]; then
+    projects='--project real'
+    [ -d "${FLEET_TEST_K3S_DIR-}" ] || {
+      echo 'Set FLEET_TEST_K3S_DIR to a directory of k3s releases: see "Real releases of k3s" in test/fleet/README.md.' >&2
+      exit 64
+    }
+  fi
+  # A feature need not have variants, nor tests on a real k3s.
+  if [ -n "$FLEET_TEST_FEATURES" ] && [ $# -eq 0 ]; then set -- --passWithNoTests; fi
   ;;
---packaging)
-  shift
-  export FLEET_TEST_TIER=3
-  prepare=
-  set -- --project e2e "$@"
-  ;;
---real)
-  shift
-  prepare=
-  set -- --project real "$@"
-  [ -d "${FLEET_TEST_K3S_DIR-}" ] || {
-    echo 'Set FLEET_TEST_K3S_DIR to a directory of k3s releases: see "Real releases of k3s" in test/fleet/README.md.' >&2
-    exit 64
-  }
-  ;;
-*) prepare= ;;
+*) projects= ;;
 esac
 
 sh scripts/prepare.sh
@@ -87,4 +92,5 @@ fi
 # shellcheck disable=SC2086
 if [ -n "$prepare" ]; then npm run --silent nodes -- $prepare < /dev/null & fi
 
-exec npx vitest run "$@"
+# shellcheck disable=SC2086
+exec npx vitest run $projects "$@"

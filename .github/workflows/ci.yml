@@ -4,7 +4,7 @@ on:
     branches: [main]
   pull_request:
 jobs:
-  # All tests, with the variants and the packaging that .ci/run leaves out, on the Node.js that the executable contains.
+  # All tests, with the variants that .ci/run leaves out, on the Node.js that the executable contains.
   # Without FLEET_TEST_REUSE_PROCESS, so that each command of a test starts a new process.
   test:
     name: ${{ matrix.name }}

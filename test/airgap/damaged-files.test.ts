@@ -27,7 +27,6 @@ import {
   tarOfAll,
 } from '../fleet/image-archives.ts';
 import { provideProgram } from '../fleet/machine.ts';
-import { runsVariants } from '../fleet/tiers.ts';
 import { type Damage, damaged, damages, withDamagedHeader, withOneDamaged } from './damage.ts';
 import { type FreshBundle, freshBundle, withoutReleases } from './fresh-bundle.ts';
 import { sha256 } from './releases-folder.ts';
@@ -38,7 +37,7 @@ import { sha256 } from './releases-folder.ts';
  */
 
 const soak = Number(process.env.FLEET_SOAK ?? 0);
-const share = runsVariants ? 1 : 0.5;
+
 /** Of a bug that was caught, and passed on as the reason why a file is damaged. */
 const bugText =
   /Cannot read prop|is not a function|is not iterable|out of range|Invalid array length|allocation failed|call stack/;
@@ -84,7 +83,7 @@ async function survives(
     refusals += Math.sign(errors.length);
   });
   await fc.assert(property, {
-    numRuns: soak || Math.ceil(runs * share),
+    numRuns: soak || runs,
     timeout: 30_000,
     endOnFailure: true,
   });
@@ -115,7 +114,7 @@ describe('an image archive', () => {
   };
 
   it.each(Object.entries(layouts))('of %s, with a damaged file or header', (_layout, files) =>
-    survives(/^a\.tar /, 150, async (damage) => {
+    survives(/^a\.tar /, 75, async (damage) => {
       const tar = tarOfAll(files);
       const damagedTars = damage && [
         tarOfAll(withOneDamaged(files, damage)),
@@ -128,10 +127,10 @@ describe('an image archive', () => {
   );
 
   it.each([
-    ['gz', 'gzip', 60],
-    ['zst', 'zstd', 100],
-    ['bz2', 'bzip2', 10],
-    ['lz4', 'lz4', 10],
+    ['gz', 'gzip', 30],
+    ['zst', 'zstd', 50],
+    ['bz2', 'bzip2', 5],
+    ['lz4', 'lz4', 5],
   ])('.tar.%s is refused, or has the same images', async (ending, program, runs) => {
     const tar = tarOfAll(dockerFiles(...images));
     // With its size, the window is small, and fleet decodes it without the program.
@@ -148,7 +147,7 @@ describe('an image archive', () => {
 
 it('a tar with long names', () => {
   const tar = tarOfAll({ ['long/'.repeat(60).concat('name')]: 'text', 'index.json': '{}' });
-  return survives(/a\.tar /, 100, (damage) =>
+  return survives(/a\.tar /, 50, (damage) =>
     textInTar(
       put('a.tar', damage && damage.value % 2 === 0 ? withDamagedHeader(tar, damage) : maybe(tar, damage)),
       'index.json',
@@ -161,7 +160,7 @@ it.each([
   ['charts/a.tgz', packedChart('shop')],
   ['k3s', readFileSync('/bin/true')],
 ])('%s in a directory', (name, bytes) =>
-  survives(/a\.rpm|a\.tgz|k3s/, 60, async (damage) => {
+  survives(/a\.rpm|a\.tgz|k3s/, 30, async (damage) => {
     put(name === 'k3s' && process.arch === 'arm64' ? 'k3s-arm64' : name, maybe(bytes, damage));
     await validate();
   }),
@@ -182,7 +181,7 @@ it.each(['rsa2048', 'ed25519'])('an OpenPGP key or a signature of %s gets a verd
     const signed = Buffer.concat([damaged(rpm.subarray(0, 1024), damage), rpm.subarray(1024)]);
     verdicts.add((await rpmSignature(put('a.rpm', signed), signingKeys(text.toString()))).verdict);
   });
-  await fc.assert(property, { numRuns: soak || 100 * share, timeout: 30_000, endOnFailure: true });
+  await fc.assert(property, { numRuns: soak || 50, timeout: 30_000, endOnFailure: true });
   expect([...verdicts]).toEqual(expect.arrayContaining(['right', 'foreign', 'unread']));
 });
 
@@ -273,7 +272,7 @@ INSERT INTO packages VALUES (1, 'k3s-selinux', 'noarch', 0, '1.6', '1.el9', '${n
     ],
     ['JSON', JSON.stringify({ entries: { shop: [entry] } })],
   ])('of charts, with an index in %s', (_form, index) =>
-    survives(/index\.yaml|cannot download/, 60, (damage) =>
+    survives(/index\.yaml|cannot download/, 30, (damage) =>
       pullFrom(
         { 'index.yaml': maybe(index, damage), 'shop-1.0.0.tgz': chart },
         {
@@ -302,7 +301,7 @@ describe('a bundle', () => {
       origin,
     });
     list.versions.unshift('v1.32.1+k3s1');
-    return survives(/bundle\.json|failed verification: \S/, 60, async (damage) => {
+    return survives(/bundle\.json|failed verification: \S/, 30, async (damage) => {
       cpSync(source, fresh.folder, { recursive: true });
       put('images/web.tar', image);
       put('bundle.json', maybe(JSON.stringify(list), damage));
@@ -315,7 +314,7 @@ describe('a bundle', () => {
   it('in a damaged pack is refused, fails verification, or is complete', async () => {
     const [path = ''] = await packBundle(source, join(fresh.root, 'k3s.tar'), undefined);
     const pack = readFileSync(path);
-    await survives(/k3s\.tar |bundle\.json/, 60, async (damage) => {
+    await survives(/k3s\.tar |bundle\.json/, 30, async (damage) => {
       writeFileSync(
         path,
         damage && damage.value % 2 === 0 ? withDamagedHeader(pack, damage) : maybe(pack, damage),

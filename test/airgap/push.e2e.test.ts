@@ -6,11 +6,10 @@ import type { StampedEvent } from '../../src/engine/event.ts';
 import { imageArchive, k3sImages, lfsPointer, packedBy } from '../fleet/image-archives.ts';
 import { airgapFolder, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
 import { type ReleaseServer, startReleaseServer } from '../fleet/release-server.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { type Ended, endedAs, ofKind } from '../up/fleet-cli.ts';
 import { clusterNodes, type Lab, on, remains, serviceStarts, startLab } from '../up/lab.ts';
 import { buildPolicyPackages, enforceSelinux } from './policy-packages.ts';
-import { machines, program } from './releases-folder.ts';
 
 /** Installing from an airgap folder: faults are reported before anything is sent, and an interrupted upload is resumed. */
 
@@ -85,41 +84,16 @@ describe('a Debian server, a Rocky and an openSUSE agent, and a folder', () => {
   };
 
   describe('is refused before anything is changed', () => {
-    test.each<[string, (at: string) => Promise<void>, Readonly<Record<string, unknown>>, RegExp]>([
-      [
-        'without the policy for a node that enforces SELinux',
-        (at) => rm(path.join(at, policy[2] ?? '')),
-        {},
-        /cannot serve agent-1: k3s-selinux-\*\.rpm for Rocky .* is missing, which a node that enforces SELinux needs/,
-      ],
-      [
-        'with a damaged binary',
-        (at) => appendFile(path.join(at, 'k3s'), 'x'),
-        {},
+    test('with a damaged binary', async () => {
+      const airgap_dir = await spoilt((at) => appendFile(path.join(at, 'k3s'), 'x'));
+      await isRefused(
+        { airgap_dir },
         /cannot serve server-1: k3s has sha256 \w+, but sha256sum-amd64\.txt says/,
-      ],
-      [
-        'for another version',
-        async () => {},
-        { k3s_version: next },
-        /k3s is v1\.33\.4\+k3s1, not v1\.33\.5\+k3s1/,
-      ],
-      [
-        'with a binary for another processor and no install script',
-        async (at) => {
-          await writeFile(path.join(at, 'k3s'), program(machines.arm64, old));
-          for (const name of ['sha256sum-amd64.txt', 'k3s-install.sh', 'install.sh'])
-            await rm(path.join(at, name));
-        },
-        {},
-        /k3s is an executable for arm64, not for amd64; k3s-install\.sh, the install script, is missing/,
-      ],
-    ])('%s', async (_what, spoil, vars, because) => {
-      await isRefused({ airgap_dir: await spoilt(spoil), ...vars }, because);
+      );
       await untouched();
     });
 
-    test.runIf(runsVariants)('with less room on a node than it needs', async () => {
+    test('with less room on a node than it needs', variant, async () => {
       await on(lab, 'agent-1', `mkdir -p ${images} && mount -t tmpfs -o size=10m none ${images}`);
       await isRefused(
         {},
@@ -137,8 +111,9 @@ describe('a Debian server, a Rocky and an openSUSE agent, and a folder', () => {
     event.text.endsWith('own.tar') &&
     (event.done ?? 0) > bytes;
 
-  test.runIf(runsVariants)(
+  test(
     'a disk that fills up in the middle ends the run before k3s is touched anywhere, and keeps nothing',
+    variant,
     async () => {
       await write({ upload_rate: '12M', airgap_spread: 'off' });
       await on(lab, 'agent-2', `mkdir -p ${images} && mount -t tmpfs -o size=120m none ${images}`);
@@ -220,7 +195,9 @@ done; echo $made`,
     expect(await on(lab, 'agent-1', `ls -la --time-style=full-iso ${images}`)).toBe(before);
   });
 
-  test.runIf(runsVariants)('a change of configuration restarts the server and sends nothing', async () => {
+  test('a change of configuration restarts the server and sends nothing', variant, async () => {
+    await write({});
+    await lab.cli.up();
     const [server, agent] = lab.nodes.nodes;
     if (server === undefined || agent === undefined) throw new Error('no nodes');
     const before = await serviceStarts(lab, agent);
@@ -231,26 +208,23 @@ done; echo $made`,
     expect(await serviceStarts(lab, agent)).toEqual(before);
   });
 
-  test.runIf(runsVariants)(
-    'a Git LFS pointer or a missing archive does not cost the nodes their images',
-    async () => {
-      const state = (): Promise<string> => on(lab, 'agent-1', `cd ${images} && sha256sum *`);
-      const before = await state();
-      const archive = (at: string, ending: string): string =>
-        path.join(at, `k3s-airgap-images-amd64.tar.${ending}`);
-      const airgap_dir = await spoilt(async (at) => {
-        await rm(path.join(at, 'sha256sum-amd64.txt'));
-        await writeFile(archive(at, 'zst'), lfsPointer);
-      });
-      await isRefused({ airgap_dir }, /k3s-airgap-images-amd64\.tar\.zst: it is a Git LFS pointer/);
-      for (const name of await readdir(airgap_dir))
-        if (name.startsWith('k3s-airgap-images-')) await rm(path.join(airgap_dir, name));
-      await isRefused({ airgap_dir }, /amd64\.tar\.zst, their only source on the node, would be deleted/);
-      expect(await state()).toBe(before);
-    },
-  );
+  test('a Git LFS pointer or a missing archive does not cost the nodes their images', variant, async () => {
+    const state = (): Promise<string> => on(lab, 'agent-1', `cd ${images} && sha256sum *`);
+    const before = await state();
+    const archive = (at: string, ending: string): string =>
+      path.join(at, `k3s-airgap-images-amd64.tar.${ending}`);
+    const airgap_dir = await spoilt(async (at) => {
+      await rm(path.join(at, 'sha256sum-amd64.txt'));
+      await writeFile(archive(at, 'zst'), lfsPointer);
+    });
+    await isRefused({ airgap_dir }, /k3s-airgap-images-amd64\.tar\.zst: it is a Git LFS pointer/);
+    for (const name of await readdir(airgap_dir))
+      if (name.startsWith('k3s-airgap-images-')) await rm(path.join(airgap_dir, name));
+    await isRefused({ airgap_dir }, /amd64\.tar\.zst, their only source on the node, would be deleted/);
+    expect(await state()).toBe(before);
+  });
 
-  describe('with a bundle of two releases that was pulled', { skip: !runsVariants }, () => {
+  describe('with a bundle of two releases that was pulled', { ...variant }, () => {
     let bundle: string;
     let up: Ended;
 

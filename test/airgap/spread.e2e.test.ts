@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { imageArchive } from '../fleet/image-archives.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { endedAs } from '../up/fleet-cli.ts';
 import { doorOn, type Lab, on, remains, startLab, waitAtDoor } from '../up/lab.ts';
 
@@ -97,9 +97,11 @@ describe('four nodes', () => {
     expect(await broughtAnew()).toBeLessThan(1.3 * ownBytes + 4 * 8e6);
   });
 
-  test.runIf(runsVariants)(
+  test(
     'a node that has nothing to serve or fetch with is sent it by this machine, and the others are not',
+    variant,
     async () => {
+      await lab.cli.up();
       const programs = 'perl busybox systemd-socket-activate curl';
       await on(
         lab,
@@ -113,7 +115,7 @@ describe('four nodes', () => {
     },
   );
 
-  test.runIf(runsVariants)('nodes that cannot reach each other get the file from this machine', async () => {
+  test('nodes that cannot reach each other get the file from this machine', variant, async () => {
     const block =
       'iptables -I INPUT -p tcp --syn ! --dport 22 -j REJECT && iptables -I INPUT -p tcp --dport 6443 -j ACCEPT';
     for (const node of lab.nodes.nodes) {

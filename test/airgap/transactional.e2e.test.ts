@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StampedEvent } from '../../src/engine/event.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { endedAs, ofKind } from '../up/fleet-cli.ts';
 import { clusterNodes, type Lab, on, startLab } from '../up/lab.ts';
 import { makeTransactional, rollBack } from './transactional-system.ts';
@@ -47,30 +47,18 @@ describe('a server and an agent whose packages come into the next boot', () => {
       .join('\n');
   const all = ['container-selinux 2.232.1', 'k3s-selinux 1.6', 'selinux-policy 38.1.45'];
 
-  test('are refused before anything is sent where nobody has allowed a reboot', async () => {
-    await write({});
+  test('are not rebooted where the transaction cannot be made, and say what rpm said', variant, async () => {
+    const boots = await bootsOf();
+    await write({ allow_reboot: true });
+    const [, container = ''] = packages;
+    await rm(path.join(folder, container));
     const { events } = await lab.cli.up({ expect: 1 });
-    expect(saysWhy(events)).toMatch(/cannot serve server-1: its root file system is read-only.*allow_reboot/);
-    expect(endedAs(events, 'changed')).toEqual([]);
+    expect(saysWhy(events)).toMatch(/container-selinux is needed by k3s-selinux/);
+    expect(await bootsOf()).toEqual(boots);
+    expect(await on(lab, 'server-1', 'ls -d /var/cache/fleet* /run/fleet/k3s* 2>/dev/null || true')).toBe('');
+    const bytes = await on(lab, 'server-1', `base64 -w 0 ${repository}/${container}`);
+    await writeFile(path.join(folder, container), Buffer.from(bytes, 'base64'));
   });
-
-  test.runIf(runsVariants)(
-    'are not rebooted where the transaction cannot be made, and say what rpm said',
-    async () => {
-      const boots = await bootsOf();
-      await write({ allow_reboot: true });
-      const [, container = ''] = packages;
-      await rm(path.join(folder, container));
-      const { events } = await lab.cli.up({ expect: 1 });
-      expect(saysWhy(events)).toMatch(/container-selinux is needed by k3s-selinux/);
-      expect(await bootsOf()).toEqual(boots);
-      expect(await on(lab, 'server-1', 'ls -d /var/cache/fleet* /run/fleet/k3s* 2>/dev/null || true')).toBe(
-        '',
-      );
-      const bytes = await on(lab, 'server-1', `base64 -w 0 ${repository}/${container}`);
-      await writeFile(path.join(folder, container), Buffer.from(bytes, 'base64'));
-    },
-  );
 
   test('get the policy with a reboot before k3s starts, and keep what waited for the next boot already', async () => {
     await write({ allow_reboot: true });

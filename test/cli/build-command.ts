@@ -96,7 +96,9 @@ async function buildGuard(outfile: string, dialLog: string): Promise<void> {
     bundle: true,
     format: 'esm',
     platform: 'node',
-    define: { TESTS: JSON.stringify({ dialLog, networkNamespace }) },
+    define: {
+      TESTS: JSON.stringify({ dialLog, networkNamespace, commandLog: process.env.FLEET_TEST_COMMAND_LOG }),
+    },
   });
 }
 

@@ -9,8 +9,11 @@ export const endMarker = '\0end of command ';
 /** How long the connections and timers of a finished command may take to close. */
 const closeWithinMs = 1_000;
 
-/** @param dist the directory of the build */
-export async function commandLoop(dist: URL): Promise<void> {
+/**
+ * @param dist the directory of the build
+ * @param onEnd is called while `process.argv` still has the command
+ */
+export async function commandLoop(dist: URL, onEnd: (code: number) => void): Promise<void> {
   const chunks = new URL('chunks/', dist);
   const chunk = readdirSync(chunks).find((name) => name.startsWith('run-command-line-'));
   if (chunk === undefined) throw new Error(`${chunks} has no chunk of src/cli/run-command-line.ts`);
@@ -20,6 +23,7 @@ export async function commandLoop(dist: URL): Promise<void> {
   process.on('message', async (argv: string[]) => {
     process.argv.splice(2, process.argv.length, ...argv);
     const code = await runCommandLine(argv);
+    onEnd(code);
     await untilIdle(() => process.exit(code));
     // Each command adds its own.
     process.removeAllListeners('uncaughtException').removeAllListeners('unhandledRejection');

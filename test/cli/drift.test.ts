@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import type { ClusterDrift } from '../../src/gitops/drift/cluster-drift.ts';
 import { isSameCluster } from '../../src/gitops/drift/detect.ts';
 import { readReport } from '../../src/gitops/drift/report-file.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { emptyFolder, fleet } from './run-fleet.ts';
 
 /** As the first release with `fleet drift` wrote it. Never change it: users keep such files. */
@@ -111,8 +111,9 @@ describe('--all', () => {
       ({ name }: { readonly name: string }) => name,
     );
 
-  test.runIf(runsVariants)(
+  test(
     'keeps the part of clusters that are not looked at, and names one that left the folder once',
+    variant,
     () => {
       const cwd = folderWith({ 'clusters/one.yml': shop(1, 'one'), 'clusters/two.yml': shop(2, 'two') });
       expect(line(cwd)).toMatchObject({ code: 1, out: '2 clusters: 2 failed (one, two)\n' });
@@ -137,7 +138,7 @@ describe('--all', () => {
     },
   );
 
-  test.runIf(runsVariants)('refuses a report of other clusters, also if theirs have the same names', () => {
+  test('refuses a report of other clusters, also if theirs have the same names', variant, () => {
     const files = { 'clusters/one.yml': shop(1, 'one'), 'drift.json': stored };
     const before = folderWith(files);
     expect(line(before)).toMatchObject({

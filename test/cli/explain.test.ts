@@ -3,7 +3,7 @@ import { parse } from 'yaml';
 import { errorCodes } from '../../src/cli/error-catalogue.ts';
 import { variableInfo } from '../../src/k3s/inventory/variables.ts';
 import { explanations } from '../../src/k3s/preflight/all-checks.ts';
-import { variants } from '../fleet/tiers.ts';
+import { withVariants } from '../fleet/variants.ts';
 import { fleet } from './run-fleet.ts';
 
 test.each(['maintenance_window', 'pause_after', 'server_config_yaml', 'token'])(
@@ -37,9 +37,11 @@ test('the words that a variable takes beside true and false are named', () => {
   expect(fleet(['explain', 'drain']).out).toContain('true or false or one of minor, servers, agents, all');
 });
 
-test.each(['rolled_back', ...variants('ROLLED_BACK', 'HOST_KEY_ACCEPTED', 'CONTEXT_TAKEN')])(
-  '%s has the texts of the reference page',
-  (name) => {
+for (const [names, options] of withVariants(
+  ['rolled_back'],
+  ['ROLLED_BACK', 'HOST_KEY_ACCEPTED', 'CONTEXT_TAKEN'],
+))
+  test.each(names)('%s has the texts of the reference page', options, (name) => {
     const known = errorCodes.find(({ code }) => code === name.toUpperCase());
     const { code, out } = fleet(['explain', name]);
     expect(code).toBe(0);
@@ -48,8 +50,7 @@ test.each(['rolled_back', ...variants('ROLLED_BACK', 'HOST_KEY_ACCEPTED', 'CONTE
     for (const text of texts) expect(out.replace(/\s+/g, ' ')).toContain(text);
     expect(out.split('\n').filter((line) => line.length > 80)).toEqual([]);
     expect(JSON.parse(fleet(['explain', name, '-o', 'json']).out)).toEqual(known);
-  },
-);
+  });
 
 test('a check is found by the code that `check --all` reports for it', () => {
   expect(fleet(['explain', 'PATH_MTU']).out).toBe(fleet(['explain', 'path-mtu']).out);

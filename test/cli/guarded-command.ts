@@ -6,6 +6,8 @@ import { commandLoop, commandLoopFlag } from './command-loop.ts';
 /** Set by build-command.ts. */
 declare const TESTS: {
   readonly dialLog: string;
+  /** For untested-commands.ts. */
+  readonly commandLog: string | undefined;
   readonly networkNamespace: string | undefined;
 };
 
@@ -19,5 +21,19 @@ if (TESTS.networkNamespace === undefined || readlinkSync('/proc/self/ns/net') ==
   });
 }
 
-if (process.argv[2] === commandLoopFlag) await commandLoop(new URL('.', import.meta.url));
-else await import(new URL('fleet.js', import.meta.url).href);
+function logSuccess(code: number): void {
+  const args = process.argv.slice(2);
+  const isOnlyLook = args.some((arg) => /^(?:--help|-h|--check|--list-\w+)$/.test(arg));
+  if (TESTS.commandLog === undefined || code !== 0 || isOnlyLook) return;
+  try {
+    appendFileSync(TESTS.commandLog, `${args.slice(0, 2).join(' ')}\n`);
+  } catch {
+    // Some tests run fleet as another user, or with a limit on the size of files.
+  }
+}
+
+if (process.argv[2] === commandLoopFlag) await commandLoop(new URL('.', import.meta.url), logSuccess);
+else {
+  process.on('exit', logSuccess);
+  await import(new URL('fleet.js', import.meta.url).href);
+}

@@ -8,7 +8,7 @@ import { parse } from 'yaml';
 import { version } from '../../src/core/fleet-version.ts';
 import { firstInventory, parseMachine } from '../../src/k3s/inventory/first-inventory.ts';
 import { inventorySchema } from '../../src/k3s/inventory/inventory-schema.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { emptyFolder, fleet, startFleet } from './run-fleet.ts';
 
 /** Nothing listens there. */
@@ -65,7 +65,7 @@ describe('fleet init', () => {
     );
   });
 
-  test.runIf(runsVariants)('never makes the same token twice', () => {
+  test('never makes the same token twice', variant, () => {
     const tokens = [1, 2].map(() => {
       const cwd = emptyFolder();
       fleet([...init, '--server', '10.0.0.1'], { cwd });

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { completions } from '../../src/cli/commands/complete.ts';
 import { Secret } from '../../src/core/secret.ts';
 import { encryptVault } from '../ansible/inventory/encrypt-vault.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { emptyFolder, fleet } from './run-fleet.ts';
 
 const token = 'correct-horse-battery-staple';
@@ -69,7 +69,7 @@ describe('an inventory', () => {
     });
   });
 
-  test.runIf(runsVariants)('that cannot be read still shows its warnings', () => {
+  test('that cannot be read still shows its warnings', variant, () => {
     const cwd = folderWith('all: {hosts: [a, b]}\n');
     writeFileSync(join(cwd, 'doubtful.yml'), 'server: {hosts: {agent: {}}}\nagent: {hosts: {a1: {}}}\n');
     const sources = ['-i', 'doubtful.yml', '-i', 'inventory.yml'];
@@ -84,7 +84,7 @@ describe('an inventory', () => {
     expect(fleet(['inventory', ...sources], { cwd }).err).toContain('warning[INVENTORY_NAME_SHARED]');
   });
 
-  test.runIf(runsVariants)('warns where files of one inventory mean two machines by one name', () => {
+  test('warns where files of one inventory mean two machines by one name', variant, () => {
     const cwd = emptyFolder();
     const shop = (address: string) => `server:\n  hosts:\n    server1: {ansible_host: ${address}}\n`;
     mkdirSync(join(cwd, 'clusters'));

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { doorAt, untilSaid, untilThere } from '../fleet/awaited.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { emptyFolder, fleet, startFleet } from './run-fleet.ts';
 
 // Runs on this very machine, whose lock only root can take.
@@ -25,8 +25,9 @@ const filePlaybook = `- name: Files
 `;
 
 describe.skipIf(!isRoot)('fleet play', () => {
-  test.runIf(runsVariants)(
+  test(
     'does not copy a large ansible-vault file as ciphertext, unless the task asks for that',
+    variant,
     () => {
       const cwd = folderWith(`- hosts: a
   gather_facts: false
@@ -68,7 +69,7 @@ describe.skipIf(!isRoot)('fleet play', () => {
     expect(readdirSync(cwd)).toContain('yet-to-come.invalid.txt');
   });
 
-  test.runIf(runsVariants)('runs tasks as --become-user, unless they name a user themselves', () => {
+  test('runs tasks as --become-user, unless they name a user themselves', variant, () => {
     const cwd = folderWith(`- hosts: all
   gather_facts: false
   tasks:
@@ -198,7 +199,7 @@ describe.skipIf(!isRoot)('fleet run', () => {
     expect(out).toContain('[secret]');
   });
 
-  test.runIf(runsVariants)('of the hosts in a file that --limit names, one a line', () => {
+  test('of the hosts in a file that --limit names, one a line', variant, () => {
     const cwd = emptyFolder();
     writeFileSync(join(cwd, 'site.retry'), '# failed the last time\nb\n\n');
     const run = (limit: string) => fleet(['run', ...local, '--limit', limit, '--', 'echo here'], { cwd });
@@ -216,7 +217,7 @@ describe.skipIf(!isRoot)('fleet run', () => {
     expect(run('@empty.retry')).toMatchObject({ code: 64, out: '' });
   });
 
-  test.runIf(runsVariants)('takes any step', () => {
+  test('takes any step', variant, () => {
     const cwd = emptyFolder();
     const { code } = fleet(['run', ...local, 'a', '-m', 'directory', '-a', `path=${cwd}/d`], { cwd });
     expect(code).toBe(0);

@@ -16,6 +16,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { version } from '../../src/core/fleet-version.ts';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
+import { variant } from '../fleet/variants.ts';
 import { statusThroughWorker } from '../queue/queue-lab.ts';
 import { startUpgradeLab, type UpgradeLab } from '../up/upgrade-lab.ts';
 import { withOwnLock } from './run-fleet.ts';
@@ -111,7 +112,7 @@ describe('the packed file', () => {
     expect(existsSync(join(prefix, 'bin/fleet'))).toBe(false);
   });
 
-  test('runs through npx', async () => {
+  test('runs through npx', variant, async () => {
     // An absolute path is a program to npx.
     const path = `../${basename(tarball)}`;
     const answer = await npm(newFolder('npx'), 'exec', '--yes', ...fromNothing, '--', path, '--version');
@@ -124,7 +125,7 @@ describe('the packed file', () => {
   });
 });
 
-describe('a git URL', () => {
+describe('a git URL', variant, () => {
   let url: string;
 
   beforeAll(() => {

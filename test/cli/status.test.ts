@@ -3,7 +3,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { fleet } from './run-fleet.ts';
 
 describe('fleet status', () => {
@@ -41,7 +41,7 @@ describe('fleet status', () => {
     expect(code).toBe(1);
   });
 
-  it.runIf(runsVariants)('--timeout takes a unit, and limits the whole of --wait', () => {
+  it('--timeout takes a unit, and limits the whole of --wait', variant, () => {
     const { code, err } = fleet(['status', '--wait', '--timeout', '1s', '-i', inventory], { cwd: folder });
     expect(err).toMatch(
       /error\[NOT_WELL\] the cluster is still unhealthy after 1s:\n +hangs does not answer\n/,

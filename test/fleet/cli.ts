@@ -28,7 +28,7 @@ import {
 import { keptLabel, removeLabelled } from './leftovers.ts';
 import { untilBooted } from './node-container.ts';
 import { startNodes } from './nodes.ts';
-import { mainJobFamilies } from './tiers.ts';
+
 import { startVirtualNode } from './virtual-node.ts';
 
 const [name = '', ...rest] = process.argv.slice(2);
@@ -244,7 +244,7 @@ async function prepare(args: string[]): Promise<void> {
   const all = [...nodeFamilies, 'databases', 'keepalived', 'ansible', 'downloads'] as const;
   const images = async (): Promise<void> => {
     // One after the other: most stand on another one, and the builds take turns anyway.
-    for (const image of values['main-job'] ? mainJobFamilies : all) await nodeImage(image);
+    for (const image of values['main-job'] ? (['debian'] as const) : all) await nodeImage(image);
   };
   // A folder of real releases may lack some.
   const releases = Object.values(testedReleases).filter((release) => release !== '');

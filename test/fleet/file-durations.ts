@@ -1,10 +1,12 @@
 /**
- * How long each test file takes: the longest are listed at the end of a run. `FLEET_TEST_RECORD=1 npm run test:all` also records them in
- * `file-durations.json`, from which `vitest.config.ts` takes the order of the files and their shards.
+ * How long each test file takes: the longest are listed at the end of a run. `FLEET_TEST_RECORD=1 sh .ci/run` also records them in
+ * `file-durations.json`, from which `vitest.config.ts` takes the order of the files, their shards, and the tier of a unit file.
  */
+
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { BaseSequencer, type Reporter, type TestModule, type TestSpecification } from 'vitest/node';
+import { hasOnlyVariants } from './test-files.ts';
 
 const record = path.join(import.meta.dirname, 'file-durations.json');
 const root = path.resolve(import.meta.dirname, '../..');
@@ -24,15 +26,17 @@ export class LongestFiles implements Reporter {
     const lines = seconds.slice(0, listed).map(([file, each]) => `${String(each).padStart(5)} s  ${file}`);
     process.stdout.write(`\nLongest test files:\n${lines.join('\n')}\n`);
     if (process.env.FLEET_TEST_RECORD !== '1') return;
-    // A run of one tier keeps the durations of the others.
-    const recorded = Object.entries({ ...recordedSeconds(), ...Object.fromEntries(seconds) })
+    // A run of one tier keeps the durations of the others. A file has one duration, so its variants are recorded only if it has no other tests.
+    const own =
+      process.env.FLEET_TEST_TIER === '3' ? seconds.filter(([file]) => hasOnlyVariants(file)) : seconds;
+    const recorded = Object.entries({ ...recordedSeconds(), ...Object.fromEntries(own) })
       .filter(([file, each]) => each >= worthRecording && existsSync(path.join(root, file)))
       .sort(([a], [b]) => (a < b ? -1 : 1));
     writeFileSync(record, `${JSON.stringify(Object.fromEntries(recorded), null, 2)}\n`);
   }
 }
 
-function recordedSeconds(): Readonly<Record<string, number>> {
+export function recordedSeconds(): Readonly<Record<string, number>> {
   return JSON.parse(readFileSync(record, 'utf8'));
 }
 

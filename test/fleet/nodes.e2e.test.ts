@@ -10,7 +10,7 @@ import { airgapFolder, defaultK3sVersion, k3sArtifacts } from './k3s-artifacts.t
 import { fleetLabel, ownerLabels } from './leftovers.ts';
 import { type FakeFleet, type FakeNode, startNodes } from './nodes.ts';
 import { startReleaseServer } from './release-server.ts';
-import { runsVariants } from './tiers.ts';
+import { variant } from './variants.ts';
 
 const megabyte = 1024 * 1024;
 
@@ -180,8 +180,9 @@ describe('three fake nodes', () => {
     expect(await fleet.activeEnter(server, 'no-such.service')).toBe(0);
   });
 
-  test.runIf(runsVariants)(
+  test(
     'come back from a reboot and from a power cut: same address, same disk, another boot',
+    variant,
     async () => {
       await fleet.exec(server, 'echo kept >/root/file');
       const first = await fleet.bootId(server);
@@ -200,7 +201,7 @@ describe('three fake nodes', () => {
     },
   );
 
-  test.runIf(runsVariants)('can be frozen, and cut off from the network', async () => {
+  test('can be frozen, and cut off from the network', variant, async () => {
     const agent = fleet.node('agent-1');
     await fleet.pause(agent);
     expect(await answers(agent)).toBe(false);
@@ -251,7 +252,7 @@ describe('three fake nodes', () => {
   });
 });
 
-test.runIf(runsVariants)('stop() leaves no container, no network and no file', async () => {
+test('stop() leaves no container, no network and no file', variant, async () => {
   await using fleet = await startNodes(['one']);
   expect(await remains(fleet.id)).toEqual({ containers: 1, networks: 1 });
   await fleet.pause(fleet.node('one'));
@@ -261,8 +262,9 @@ test.runIf(runsVariants)('stop() leaves no container, no network and no file', a
   await fleet.stop();
 });
 
-test.runIf(runsVariants).each(['SIGINT', 'SIGTERM', 'SIGKILL'] as const)(
+test.each(['SIGINT', 'SIGTERM', 'SIGKILL'] as const)(
   'a process ended by %s leaves nothing behind',
+  variant,
   async (signal) => {
     const directory = await mkdtemp(path.join(tmpdir(), 'fleet-test-signal-'));
     onTestFinished(() => rm(directory, { recursive: true, force: true }));
@@ -280,7 +282,7 @@ test.runIf(runsVariants).each(['SIGINT', 'SIGTERM', 'SIGKILL'] as const)(
   },
 );
 
-test.runIf(runsVariants)('a node that cannot start takes the others and the network with it', async () => {
+test('a node that cannot start takes the others and the network with it', variant, async () => {
   const { [fleetLabel]: _, ...ours } = ownerLabels('', undefined);
   const filters = { label: Object.entries(ours).map(([name, value]) => `${name}=${value}`) };
   const docker = (await dockerClient()).container.dockerode;

@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/up.e2e.test.ts
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { fleetTestDirectory, runCommand } from './docker.ts';

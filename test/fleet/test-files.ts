@@ -15,6 +15,16 @@ export function textOf(file: string): string {
   return readFileSync(path.join(root, file), 'utf8');
 }
 
+export type Kind = 'unit' | 'e2e' | 'real';
+
+export function kindOf(file: string): Kind {
+  return file.endsWith('.e2e.test.ts') ? 'e2e' : file.endsWith('.real.test.ts') ? 'real' : 'unit';
+}
+
+export function hasOnlyVariants(file: string): boolean {
+  return textOf(file).startsWith('// @module-tag variant');
+}
+
 /** The files that have a sign in their own text, or in a module below `test/` that they import, however indirectly. */
 export function filesReaching(sign: RegExp, files: readonly string[]): readonly string[] {
   const known = new Map<string, boolean>();

@@ -23,6 +23,7 @@ const compared = [
 const stepTests = [
   compared,
   read('test/k3s/charts/host-helm.test.ts'),
+  read('test/up/up.e2e.test.ts'),
   read('test/ansible/oracle/cases/apt-sources.yml'),
   ...['test/ansible/compat', 'test/ansible/steps'].flatMap((folder) =>
     readdirSync(join(root, folder))

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { bundleProgram } from '../../scripts/bundle.ts';
 import { untilEnded } from '../fleet/awaited.ts';
 import { repositoryRoot } from '../fleet/docker.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { git } from '../gitops/pipelines/repository.ts';
 import { FleetProcess } from '../up/fleet-cli.ts';
 import { QueueLab, type Started, shops } from './queue-lab.ts';
@@ -126,29 +126,29 @@ test.concurrent('a killed worker is replaced by another, which waits for its loc
   expect(await lab.leftovers()).toEqual([]);
 });
 
-test
-  .runIf(runsVariants)
-  .concurrent(
-    'the worker of a site is preferred, and one for all clusters continues when it dies',
-    async () => {
-      await using all = await setUp();
-      const { crew, upgrade } = all;
-      const [site, general] = [await crew.add('site=north'), await crew.add()];
-      const command = upgrade();
-      await crew.untilRunning('a', 'b');
-      expect([...crew.running.values()]).toEqual([site, site]);
-      await crew.kill(site);
-      await crew.untilRunning('a', 'b');
-      expect([...crew.running.values()]).toEqual([general, general]);
-      await crew.end('changed', ...'abcde');
-      expect(await command.ended).toMatchObject({ code: 0 });
-      expect(crew.overlaps).toEqual([]);
-    },
-  );
+test.concurrent(
+  'the worker of a site is preferred, and one for all clusters continues when it dies',
+  variant,
+  async () => {
+    await using all = await setUp();
+    const { crew, upgrade } = all;
+    const [site, general] = [await crew.add('site=north'), await crew.add()];
+    const command = upgrade();
+    await crew.untilRunning('a', 'b');
+    expect([...crew.running.values()]).toEqual([site, site]);
+    await crew.kill(site);
+    await crew.untilRunning('a', 'b');
+    expect([...crew.running.values()]).toEqual([general, general]);
+    await crew.end('changed', ...'abcde');
+    expect(await command.ended).toMatchObject({ code: 0 });
+    expect(crew.overlaps).toEqual([]);
+  },
+);
 
-test
-  .runIf(runsVariants)
-  .concurrent('when the only worker is killed, its clusters are named and fail at the deadline', async () => {
+test.concurrent(
+  'when the only worker is killed, its clusters are named and fail at the deadline',
+  variant,
+  async () => {
     await using all = await setUp();
     const { lab, crew, upgrade } = all;
     const only = await crew.add();
@@ -159,7 +159,8 @@ test
     expect(code, stderr).toBe(3);
     expect(stderr).toMatch(/NO_WORKER.*for upgrade on [ab] in clusters\/[ab].yml was there within 3s/);
     expect(await lab.leftovers()).toEqual([]);
-  });
+  },
+);
 
 test.concurrent('after the command is killed, workers finish its wave and no other; run again, it continues', async () => {
   await using all = await setUp();
@@ -201,34 +202,33 @@ test.concurrent('the stop rule holds without the command, and the next one names
   expect(crew.started).toBe('aa');
 });
 
-test
-  .runIf(runsVariants)
-  .concurrent(
-    'a second command is refused while the first lives, and waits for its clusters once it is dead',
-    async () => {
-      await using all = await setUp();
-      const { lab, crew, upgrade } = all;
-      await crew.add();
-      const first = upgrade();
-      await crew.untilRunning('a', 'b');
-      const [refused, status] = await Promise.all([
-        upgrade().ended,
-        lab.run(['status', '--all', '--cluster', 'a', '--queue-timeout', '1']),
-      ]);
-      expect(refused).toMatchObject({
-        code: 1,
-        stderr: expect.stringMatching(/ROLLOUT_RUNNING.*is changing a, b, c, d/),
-      });
-      expect(status).toMatchObject({ code: 1, stdout: expect.stringContaining('CLUSTER_BUSY') });
+test.concurrent(
+  'a second command is refused while the first lives, and waits for its clusters once it is dead',
+  variant,
+  async () => {
+    await using all = await setUp();
+    const { lab, crew, upgrade } = all;
+    await crew.add();
+    const first = upgrade();
+    await crew.untilRunning('a', 'b');
+    const [refused, status] = await Promise.all([
+      upgrade().ended,
+      lab.run(['status', '--all', '--cluster', 'a', '--queue-timeout', '1']),
+    ]);
+    expect(refused).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/ROLLOUT_RUNNING.*is changing a, b, c, d/),
+    });
+    expect(status).toMatchObject({ code: 1, stdout: expect.stringContaining('CLUSTER_BUSY') });
 
-      first.kill('SIGKILL');
-      const second = upgrade();
-      await second.untilSaid(/Waiting for the clusters that .* left running: [ab], [ab]\./);
-      await crew.end('changed', ...'abcde');
-      expect(await second.ended).toMatchObject({ code: 0 });
-      expect(crew).toMatchObject({ started: 'abcde', overlaps: [], mostAtOnce: 2 });
-    },
-  );
+    first.kill('SIGKILL');
+    const second = upgrade();
+    await second.untilSaid(/Waiting for the clusters that .* left running: [ab], [ab]\./);
+    await crew.end('changed', ...'abcde');
+    expect(await second.ended).toMatchObject({ code: 0 });
+    expect(crew).toMatchObject({ started: 'abcde', overlaps: [], mostAtOnce: 2 });
+  },
+);
 
 test.concurrent('with persistence, a killed Redis costs only time', async () => {
   await using all = await setUp();
@@ -247,35 +247,34 @@ test.concurrent('with persistence, a killed Redis costs only time', async () => 
   expect(crew).toMatchObject({ started: 'abcde', overlaps: [], mostAtOnce: 2 });
 });
 
-test
-  .runIf(runsVariants)
-  .concurrent(
-    'without persistence, the loss is reported, the jobs are made anew, and the stop rule holds',
-    async () => {
-      await using all = await setUp(['appendonly no']);
-      const { lab, crew, upgrade } = all;
-      await Promise.all([crew.add(), crew.add()]);
-      const command = upgrade();
-      await crew.end('changed', 'a');
-      await crew.untilRunning('b', 'c');
-      await lab.redis.kill();
-      await lab.redis.restart();
-      // The workers cannot renew their locks.
-      await crew.untilAborted('b', 'c');
-      await command.untilSaid(/warning\[QUEUE_DATA_LOST\]/);
-      await crew.end('interrupted', 'b', 'c');
-      await crew.untilRunning('b', 'c');
-      await crew.end('BROKEN', 'b');
-      await command.untilSaid(/stopping because 1 cluster has failed/);
-      await crew.end('changed', 'c');
-      const { code, stderr } = await command.ended;
-      expect(code, stderr).toBe(3);
-      expect(stderr).toContain('warning[QUEUE_NOT_PERSISTENT]');
-      expect(crew).toMatchObject({ started: 'abbcc', overlaps: [] });
-    },
-  );
+test.concurrent(
+  'without persistence, the loss is reported, the jobs are made anew, and the stop rule holds',
+  variant,
+  async () => {
+    await using all = await setUp(['appendonly no']);
+    const { lab, crew, upgrade } = all;
+    await Promise.all([crew.add(), crew.add()]);
+    const command = upgrade();
+    await crew.end('changed', 'a');
+    await crew.untilRunning('b', 'c');
+    await lab.redis.kill();
+    await lab.redis.restart();
+    // The workers cannot renew their locks.
+    await crew.untilAborted('b', 'c');
+    await command.untilSaid(/warning\[QUEUE_DATA_LOST\]/);
+    await crew.end('interrupted', 'b', 'c');
+    await crew.untilRunning('b', 'c');
+    await crew.end('BROKEN', 'b');
+    await command.untilSaid(/stopping because 1 cluster has failed/);
+    await crew.end('changed', 'c');
+    const { code, stderr } = await command.ended;
+    expect(code, stderr).toBe(3);
+    expect(stderr).toContain('warning[QUEUE_NOT_PERSISTENT]');
+    expect(crew).toMatchObject({ started: 'abbcc', overlaps: [] });
+  },
+);
 
-test.runIf(runsVariants).concurrent('a Redis that stays away ends the command at the deadline', async () => {
+test.concurrent('a Redis that stays away ends the command at the deadline', variant, async () => {
   await using all = await setUp();
   const { lab, crew, upgrade } = all;
   await crew.add();
@@ -287,9 +286,10 @@ test.runIf(runsVariants).concurrent('a Redis that stays away ends the command at
   expect(stderr).toMatch(/error\[QUEUE_UNREACHABLE\].*has not answered for 2s/);
 });
 
-test
-  .runIf(runsVariants)
-  .concurrent('SIGTERM lets a worker finish its running actions, and another one does the rest', async () => {
+test.concurrent(
+  'SIGTERM lets a worker finish its running actions, and another one does the rest',
+  variant,
+  async () => {
     await using all = await setUp();
     const { crew, upgrade } = all;
     const first = await crew.add();
@@ -304,11 +304,13 @@ test
     await crew.end('changed', ...'acde');
     expect(await command.ended).toMatchObject({ code: 0 });
     expect(crew).toMatchObject({ started: 'aabcde', overlaps: [] });
-  });
+  },
+);
 
-test
-  .runIf(runsVariants)
-  .concurrent('the first Ctrl-C starts no other cluster, and the second stops the running ones', async () => {
+test.concurrent(
+  'the first Ctrl-C starts no other cluster, and the second stops the running ones',
+  variant,
+  async () => {
     await using all = await setUp();
     const { lab, crew, upgrade } = all;
     await crew.add('all', 1);
@@ -322,21 +324,20 @@ test
     expect(await command.ended).toMatchObject({ code: 130 });
     expect(crew.started).toBe('a');
     expect(await lab.leftovers()).toEqual([]);
-  });
+  },
+);
 
-test
-  .runIf(runsVariants)
-  .concurrent('a cluster without a worker is named, and done when one comes', async () => {
-    await using all = await setUp();
-    const { crew, upgrade } = all;
-    await crew.add('site=north:!gone');
-    const command = upgrade();
-    await crew.end('changed', ...'abcd');
-    await command.untilSaid(/Waiting up to 5m for a worker for 1 cluster: e\./);
-    await crew.add('e');
-    await crew.end('changed', 'e');
-    expect(await command.ended).toMatchObject({ code: 0 });
-  });
+test.concurrent('a cluster without a worker is named, and done when one comes', variant, async () => {
+  await using all = await setUp();
+  const { crew, upgrade } = all;
+  await crew.add('site=north:!gone');
+  const command = upgrade();
+  await crew.end('changed', ...'abcd');
+  await command.untilSaid(/Waiting up to 5m for a worker for 1 cluster: e\./);
+  await crew.add('e');
+  await crew.end('changed', 'e');
+  expect(await command.ended).toMatchObject({ code: 0 });
+});
 
 test.concurrent('a job that has lost the lock on its cluster fails, and is not repeated', async () => {
   await using all = await setUp();
@@ -349,9 +350,10 @@ test.concurrent('a job that has lost the lock on its cluster fails, and is not r
   expect(await command.ended).toMatchObject({ code: 3, stderr: expect.stringContaining('LOCK_LOST') });
 });
 
-test
-  .runIf(runsVariants)
-  .concurrent('a worker that wakes up does not fail the cluster that another one continues', async () => {
+test.concurrent(
+  'a worker that wakes up does not fail the cluster that another one continues',
+  variant,
+  async () => {
     await using all = await setUp();
     const { lab, crew, upgrade } = all;
     const sleeper = await crew.add();
@@ -367,30 +369,30 @@ test
     expect((await lab.leftovers()).filter((key) => key.endsWith(':failed'))).toEqual([]);
     await crew.end('changed', 'a');
     expect(await command.ended).toMatchObject({ code: 0 });
-  });
+  },
+);
 
-test
-  .runIf(runsVariants)
-  .concurrent(
-    'two branches roll out clusters of the same names side by side, each on its workers',
-    async () => {
-      await using all = await setUp();
-      const { lab, crew, upgrade } = all;
-      const cwd = await lab.newClone();
-      await git(cwd, 'checkout', '--quiet', '-b', 'staging');
-      await git(cwd, 'push', '--quiet', 'origin', 'staging');
-      const staging = new Crew(lab);
-      await Promise.all([crew.add(), staging.add('all', 10, { cwd })]);
-      const ofMain = upgrade();
-      await crew.untilRunning('a', 'b');
-      const ofStaging = lab.start(['upgrade', '--all', '--yes'], { cwd });
-      await Promise.race([staging.end('changed', ...'abcde'), ofStaging.ended]);
-      expect(await ofStaging.ended).toMatchObject({ code: 0 });
-      await crew.end('changed', ...'abcde');
-      expect(await ofMain.ended).toMatchObject({ code: 0 });
-      expect([crew.started, staging.started]).toEqual(['abcde', 'abcde']);
-    },
-  );
+test.concurrent(
+  'two branches roll out clusters of the same names side by side, each on its workers',
+  variant,
+  async () => {
+    await using all = await setUp();
+    const { lab, crew, upgrade } = all;
+    const cwd = await lab.newClone();
+    await git(cwd, 'checkout', '--quiet', '-b', 'staging');
+    await git(cwd, 'push', '--quiet', 'origin', 'staging');
+    const staging = new Crew(lab);
+    await Promise.all([crew.add(), staging.add('all', 10, { cwd })]);
+    const ofMain = upgrade();
+    await crew.untilRunning('a', 'b');
+    const ofStaging = lab.start(['upgrade', '--all', '--yes'], { cwd });
+    await Promise.race([staging.end('changed', ...'abcde'), ofStaging.ended]);
+    expect(await ofStaging.ended).toMatchObject({ code: 0 });
+    await crew.end('changed', ...'abcde');
+    expect(await ofMain.ended).toMatchObject({ code: 0 });
+    expect([crew.started, staging.started]).toEqual(['abcde', 'abcde']);
+  },
+);
 
 test.concurrent('an updated worker finishes the jobs that were left in the queue of an earlier fleet', async () => {
   await using all = await setUp();

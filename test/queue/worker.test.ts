@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { makeCertificate } from '../fleet/release-server.ts';
-import { runsVariants, variants } from '../fleet/tiers.ts';
+import { variant, withVariants } from '../fleet/variants.ts';
 import { git } from '../gitops/pipelines/repository.ts';
 import type { FleetProcess } from '../up/fleet-cli.ts';
 import { QueueLab, shops } from './queue-lab.ts';
@@ -32,9 +32,8 @@ describe('a worker for one site that only looks', () => {
 
   afterAll(() => lab?.[Symbol.asyncDispose]());
 
-  test.each([...variants('status', 'drift'), 'plan'])(
-    '%s prints what it prints without a queue',
-    async (command) => {
+  for (const [commands, options] of withVariants(['plan'], ['status', 'drift']))
+    test.each(commands)('%s prints what it prints without a queue', options, async (command) => {
       const args = [command, ...north, '--output', 'json', ...(command === 'drift' ? ['--report'] : [])];
       const report = (name: string): string[] => (command === 'drift' ? [path.join(lab.folder, name)] : []);
       const [local, queued] = await Promise.all([
@@ -50,10 +49,9 @@ describe('a worker for one site that only looks', () => {
       expect([queued.code, comparable(queued.stdout)]).toEqual([local.code, comparable(local.stdout)]);
       expect(worker.stderr).toContain(`one: ${command} at `);
       expect(await lab.leftovers()).toEqual([]);
-    },
-  );
+    });
 
-  test.runIf(runsVariants)('an unreadable inventory fails as it does without a queue', async () => {
+  test('an unreadable inventory fails as it does without a queue', variant, async () => {
     const clean = files['clusters/two.yml'] ?? '';
     await lab.repository.commit('main', { 'clusters/two.yml': 'server:\n  hosts:\n    "a[3:1]":\n' });
     onTestFinished(async () => void (await lab.repository.commit('main', { 'clusters/two.yml': clean })));
@@ -81,8 +79,9 @@ describe('a worker for one site that only looks', () => {
       for (const secret of [token, redisPassword.slice(-10)]) expect(text).not.toContain(secret);
   });
 
-  test.runIf(runsVariants)(
+  test(
     'a cluster or an operation without a worker is named, and fails at the deadline',
+    variant,
     async () => {
       const [status, up] = await Promise.all([
         lab.run(['status', '--all', '--cluster', 'far', '--queue-timeout', '3']),
@@ -174,29 +173,26 @@ describe('a worker for one site that only looks', () => {
   });
 });
 
-test.runIf(runsVariants)(
-  'works over TLS with a private CA, and shows no password in the list of processes',
-  async () => {
-    const folder = await mkdtemp(path.join(tmpdir(), 'fleet-queue-tls-'));
-    onTestFinished(() => rm(folder, { recursive: true }));
-    const certificate = await makeCertificate(folder, ['127.0.0.1']);
-    await using lab = await QueueLab.start(files, (port) => [
-      ...['port 0', `tls-port ${port}`, 'tls-auth-clients no'],
-      ...[`tls-cert-file ${folder}/server.crt`, `tls-key-file ${folder}/server.key`],
-    ]);
-    const queue = ['--queue', lab.redis.url('127.0.0.1', 'rediss')];
-    const env = { NODE_EXTRA_CA_CERTS: certificate.caFile };
-    const worker = await lab.worker(queue, { env });
-    expect(await readFile(`/proc/${worker.pid}/cmdline`, 'utf8')).not.toContain('w0rd');
-    const [trusted, untrusted] = await Promise.all([
-      lab.run(['status', ...north, ...queue], { env }),
-      lab.run(['status', ...north, ...queue]),
-    ]);
-    expect(trusted.stdout).toMatch(/one +failed.*UNREACHABLE/);
-    expect(untrusted).toMatchObject({
-      code: 1,
-      stderr: expect.stringMatching(/QUEUE_UNREACHABLE.*NODE_EXTRA_CA_CERTS/s),
-    });
-    expect(untrusted.stderr + worker.stderr).not.toContain('w0rd');
-  },
-);
+test('works over TLS with a private CA, and shows no password in the list of processes', async () => {
+  const folder = await mkdtemp(path.join(tmpdir(), 'fleet-queue-tls-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const certificate = await makeCertificate(folder, ['127.0.0.1']);
+  await using lab = await QueueLab.start(files, (port) => [
+    ...['port 0', `tls-port ${port}`, 'tls-auth-clients no'],
+    ...[`tls-cert-file ${folder}/server.crt`, `tls-key-file ${folder}/server.key`],
+  ]);
+  const queue = ['--queue', lab.redis.url('127.0.0.1', 'rediss')];
+  const env = { NODE_EXTRA_CA_CERTS: certificate.caFile };
+  const worker = await lab.worker(queue, { env });
+  expect(await readFile(`/proc/${worker.pid}/cmdline`, 'utf8')).not.toContain('w0rd');
+  const [trusted, untrusted] = await Promise.all([
+    lab.run(['status', ...north, ...queue], { env }),
+    lab.run(['status', ...north, ...queue]),
+  ]);
+  expect(trusted.stdout).toMatch(/one +failed.*UNREACHABLE/);
+  expect(untrusted).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/QUEUE_UNREACHABLE.*NODE_EXTRA_CA_CERTS/s),
+  });
+  expect(untrusted.stderr + worker.stderr).not.toContain('w0rd');
+});

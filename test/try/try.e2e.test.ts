@@ -14,7 +14,7 @@ import { airgapFolder, k3sArtifacts, testedReleases } from '../fleet/k3s-artifac
 import { guard, unguard } from '../fleet/leftovers.ts';
 import { provideProgram } from '../fleet/machine.ts';
 import { makeRoomFor, workingFreedom } from '../fleet/node-container.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { pathWithClosedDocker } from './closed-docker.ts';
 import { resolveFromPodScript } from './pod-network.ts';
 
@@ -118,22 +118,24 @@ test('every other command works with its inventory', () => {
   expect(plan).toMatchObject({ code: 0 });
 });
 
-test.runIf(runsVariants)("other numbers add machines, and the user's own lines of the inventory stay", () => {
+test("other numbers add machines, and the user's own lines of the inventory stay", variant, () => {
+  expect(tryOut(...source)).toMatchObject({ code: 0 });
   writeFileSync(inventory, readFileSync(inventory, 'utf8').replace('  vars:', '  # mine\n  vars:'));
   expect(tryOut('--agents', '1', ...source)).toMatchObject({ code: 0 });
   expect(readFileSync(inventory, 'utf8')).toContain('# mine');
   expect(nodes()).toEqual(['agent-1', 'server-1']);
 });
 
-test.runIf(runsVariants)('fewer machines than there are is an error that changes nothing', () => {
+test('fewer machines than there are is an error that changes nothing', variant, () => {
   const fewer = tryOut('--agents', '0');
   expect(fewer).toMatchObject({ code: 64 });
   expect(fewer.err).toContain('TOO_MANY_MACHINES');
   expect(nodes()).toEqual(['agent-1', 'server-1']);
 });
 
-test.runIf(runsVariants)(
+test(
   'a machine that was killed is started again at the same address, however long its services take',
+  variant,
   () => {
     onServer(`cd /etc/systemd/system; mkdir -p k3s.service.d
     printf '[Service]\\nEnvironment=K3S_STANDIN_START_DELAY_SECONDS=4\\n' > k3s.service.d/slow.conf; touch -d 2020-01-01 k3s.service.d k3s.service.d/slow.conf
@@ -147,7 +149,7 @@ test.runIf(runsVariants)(
   },
 );
 
-test.runIf(runsVariants)('more servers and agents join side by side', () => {
+test('more servers and agents join side by side', variant, () => {
   const grown = tryOut('--servers', '3', '--agents', '2', '--verbose', ...source);
   expect(grown).toMatchObject({
     code: 0,
@@ -181,7 +183,7 @@ test('down works from any folder, and removes all that try has made and nothing 
   expect(readFileSync(join(home, 'mine.txt'), 'utf8')).toBe('stays');
 });
 
-test.runIf(runsVariants)('down leaves a network that another container uses, and says so', () => {
+test('down leaves a network that another container uses, and says so', variant, () => {
   const own = `${name}-own`;
   expect(fleet(['try', 'down', '--name', own], { cwd: home })).toMatchObject({ code: 0 });
   docker('network', 'create', '--label', `fleet-try=${own}`, own);

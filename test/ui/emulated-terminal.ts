@@ -1,4 +1,4 @@
-import xterm from '@xterm/headless';
+import { Terminal } from '@xterm/headless';
 import { expect, vi } from 'vitest';
 
 /** xterm.js without a window: what a user would see after the bytes that were written. */
@@ -6,10 +6,10 @@ export class EmulatedTerminal {
   /** All bytes, with their escape sequences. */
   written = '';
   readonly stream: NodeJS.WriteStream;
-  readonly #terminal: xterm.Terminal;
+  readonly #terminal: Terminal;
 
   constructor(columns = 80, rows = 24) {
-    this.#terminal = new xterm.Terminal({
+    this.#terminal = new Terminal({
       cols: columns,
       rows,
       convertEol: true,

@@ -5,7 +5,7 @@ import type { ErrorCode } from '../../src/core/declare-error.ts';
 import type { StampedEvent } from '../../src/engine/event.ts';
 import { asHtml, asText, fenced, table } from '../../src/ui/markdown.ts';
 import { planComment } from '../../src/ui/plan-comment.ts';
-import { variants } from '../fleet/tiers.ts';
+import { withVariants } from '../fleet/variants.ts';
 import { changeOf, numbered, plannedUpgrade } from './planned-rollout.ts';
 import { recordedPlan, stamp } from './recorded-run.ts';
 
@@ -138,15 +138,16 @@ describe('the length of a comment', () => {
       ),
     );
 
-  test.each([...variants('x', '`'), '😀'])('is within what servers allow, with %s', (letter) => {
-    const one = planComment([{ name: 'lab', events: large('a', letter) }]);
-    const many = planComment(numbered(letter, 60).map((name) => ({ name, events: large('a', letter) })));
-    for (const text of [one, many]) {
-      expect(Buffer.byteLength(text)).toBeLessThanOrEqual(65_536);
-      expect(text).toMatch(/\n\n\*\*Left out to fit the comment size limit:\*\* .*\.$/);
-      expect(text.split('<details>').length).toBe(text.split('</details>').length);
-    }
-    for (const task of numbered('Task', 40)) expect(one).toContain(`- ⚠️ Remove /srv/${task} on a`);
-    expect(one).toMatch(/Left out.*Task-40|Left out.* more\.$/);
-  });
+  for (const [letters, options] of withVariants(['😀'], ['x', '`']))
+    test.each(letters)('is within what servers allow, with %s', options, (letter) => {
+      const one = planComment([{ name: 'lab', events: large('a', letter) }]);
+      const many = planComment(numbered(letter, 60).map((name) => ({ name, events: large('a', letter) })));
+      for (const text of [one, many]) {
+        expect(Buffer.byteLength(text)).toBeLessThanOrEqual(65_536);
+        expect(text).toMatch(/\n\n\*\*Left out to fit the comment size limit:\*\* .*\.$/);
+        expect(text.split('<details>').length).toBe(text.split('</details>').length);
+      }
+      for (const task of numbered('Task', 40)) expect(one).toContain(`- ⚠️ Remove /srv/${task} on a`);
+      expect(one).toMatch(/Left out.*Task-40|Left out.* more\.$/);
+    });
 });

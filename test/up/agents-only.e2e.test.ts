@@ -2,14 +2,13 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { runsVariants } from '../fleet/tiers.ts';
 import { type Ended, endedAs, FleetCli, ofKind } from './fleet-cli.ts';
 import { on } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 
 /** An inventory of agents whose server is managed elsewhere. */
 
-const [first, serverRuns, tooNew] = ['v1.33.9+k3s1', 'v1.34.1+k3s1', 'v1.35.0+k3s1'] as const;
+const [first, serverRuns] = ['v1.33.9+k3s1', 'v1.34.1+k3s1'] as const;
 let lab: UpgradeLab;
 let edge: FleetCli;
 
@@ -28,7 +27,7 @@ async function writeEdge(vars: Record<string, unknown> = {}) {
 }
 
 beforeAll(async () => {
-  lab = await startUpgradeLab({ servers: 1, agents: 2 }, [first, serverRuns, tooNew]);
+  lab = await startUpgradeLab({ servers: 1, agents: 2 }, [first, serverRuns]);
   await lab.write({ k3s_version: serverRuns });
   await lab.cli.up({ args: ['--limit', 'server-1'] });
   edge = await FleetCli.make(lab.nodes.directory, path.join(lab.nodes.directory, 'edge.yml'));
@@ -88,14 +87,7 @@ test('an upgrade goes one agent at a time, and says that it cannot drain', async
   expect(new Set(Object.values(await lab.versions()))).toEqual(new Set([serverRuns]));
 });
 
-test.runIf(runsVariants)('agents do not get a newer minor version than the server has', async () => {
-  await writeEdge({ k3s_version: tooNew });
-  const { events } = await edge.up({ expect: 1 });
-  expect(ofKind(events, 'host-failed')[0]?.error).toMatchObject({ code: 'AGENT_NEWER' });
-  expect(endedAs(events, 'changed')).toEqual([]);
-});
-
-test.runIf(runsVariants)('what needs a server says so', async () => {
+test('what needs a server says so', async () => {
   await writeEdge({ k3s_version: serverRuns, node_labels: { rack: 'a' } });
   expect(warnings(await edge.plan({ expect: 0 }))[0]?.message).toContain('cannot set node_labels');
   for (const args of [

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { endedAs, ofKind } from './fleet-cli.ts';
 import { on } from './lab.ts';
 import { onTerminal } from './terminal.ts';
@@ -46,11 +46,19 @@ test('after a channel has gone back the nodes stay, and a new node gets their ve
   expect(Object.values(await lab.versions())).toEqual([newer, newer, newer]);
 });
 
-test.runIf(runsVariants).each([
+/** For variants. */
+async function installNewer(): Promise<void> {
+  await lab.write();
+  await lab.cli.up();
+}
+
+test.each([
   ['plan', 'v1.33'],
   ['plan', 'v1.32'],
   ['upgrade', 'stable'],
-])('fleet %s does not go back with k3s_version: %s', async (command, version) => {
+])('fleet %s does not go back with k3s_version: %s', variant, async (command, version) => {
+  await installNewer();
+  channels.stable = older;
   await lab.write({ k3s_version: version });
   const args = command === 'plan' ? [command] : [command, '--yes'];
   const { events } = await lab.cli.run([...args, '--output', 'json'], { expect: 0 });
@@ -68,7 +76,8 @@ test('an exact version goes back, and that is called a downgrade', async () => {
   expect(stdout).not.toMatch(/Upgrade k3s|, upgrade|upgrade:|pods run on/);
 });
 
-test.runIf(runsVariants)('upgrade --all names the version and the drains before its question', async () => {
+test('upgrade --all names the version and the drains before its question', variant, async () => {
+  await installNewer();
   await lab.write({ k3s_version: nextMinor });
   const { code, before, after } = await onTerminal(lab.cli, ['upgrade', '--all'], () => 'n');
   expect(before).toContain(`Upgrade k3s ${newer} → ${nextMinor} on server-1`);
@@ -121,7 +130,8 @@ test('a saved plan names its deletion before it runs, and in the result', async 
   expect(dangers(result(stderr)).sort()).toEqual(dangers(planned.stdout).sort());
 });
 
-test.runIf(runsVariants)('a stopped agent is started, not restarted', async () => {
+test('a stopped agent is started, not restarted', variant, async () => {
+  await installNewer();
   await lab.cli.run(['stop', '--yes', '--limit', 'agent-1'], { expect: 0 });
   const { stdout } = await lab.cli.run(['plan'], { expect: 2 });
   expect(stdout).toContain('Start k3s on agent-1.');

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { vipConfigPath } from '../../src/k3s/facts/keepalived.ts';
 import type { FakeNode } from '../fleet/nodes.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { apiAccess, askApi } from './api-client.ts';
 import { endedAs } from './fleet-cli.ts';
 import { type Lab, on, startLab } from './lab.ts';
@@ -73,7 +73,7 @@ const starts = (): Promise<readonly number[]> =>
     ),
   );
 
-test.runIf(runsVariants)('a running cluster gets the address, and its agents are left alone', async () => {
+test('a running cluster gets the address, and its agents are left alone', variant, async () => {
   await lab.cli.up();
   const before = await starts();
   await lab.nodes.writeInventory({ api_vip: virtual });
@@ -84,8 +84,9 @@ test.runIf(runsVariants)('a running cluster gets the address, and its agents are
   expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
 });
 
-test.runIf(runsVariants)(
+test(
   'the plan names what an agent loses that becomes a server and still needs keepalived',
+  variant,
   async () => {
     const inventory = parse(lab.nodes.inventoryText({ api_vip: virtual }));
     const { server, agent } = inventory.k3s_cluster.children;
@@ -115,7 +116,7 @@ test('it leaves a server whose k3s was killed, and does not return', async () =>
   expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
 });
 
-test.runIf(runsVariants)('it leaves a dead server, and stays on the last one without a quorum', async () => {
+test('it leaves a dead server, and stays on the last one without a quorum', variant, async () => {
   const first = await settledHolder();
   const rest = lab.nodes.servers.filter((node) => node !== first);
   await lab.nodes.kill(first);
@@ -135,8 +136,9 @@ test.runIf(runsVariants)('it leaves a dead server, and stays on the last one wit
     await until(async () => (await on(lab, node, 'systemctl is-active k3s.service')) === 'active');
 });
 
-test.runIf(runsVariants)(
+test(
   'flannel cannot prefer it to a leased address, and k3s with flannel_iface starts beside it',
+  variant,
   async () => {
     const owner = await settledHolder();
     const rest = lab.nodes.servers.filter((node) => node !== owner);
@@ -158,17 +160,14 @@ test.runIf(runsVariants)(
   },
 );
 
-test.runIf(runsVariants)(
-  'a server that has lost it does not get it back from a late notify script',
-  async () => {
-    const owner = await settledHolder();
-    const other = lab.nodes.servers.find((node) => node !== owner) ?? owner;
-    await on(lab, other, `eval "$(sed -n 's/^ *notify_master "\\(.*\\)"$/\\1/p' ${vipConfigPath})"`);
-    expect(await holders()).toEqual([owner]);
-  },
-);
+test('a server that has lost it does not get it back from a late notify script', variant, async () => {
+  const owner = await settledHolder();
+  const other = lab.nodes.servers.find((node) => node !== owner) ?? owner;
+  await on(lab, other, `eval "$(sed -n 's/^ *notify_master "\\(.*\\)"$/\\1/p' ${vipConfigPath})"`);
+  expect(await holders()).toEqual([owner]);
+});
 
-test.runIf(runsVariants)('an address that cannot be shared is found before anything is changed', async () => {
+test('an address that cannot be shared is found before anything is changed', variant, async () => {
   const before = await starts();
   for (const [address, evidence] of [
     [lab.nodes.network.gateway, 'is taken by another machine'],
@@ -185,7 +184,7 @@ test.runIf(runsVariants)('an address that cannot be shared is found before anyth
   expect(await starts()).toEqual(before);
 });
 
-test.runIf(runsVariants)('another address takes its place, and nothing is left without one', async () => {
+test('another address takes its place, and nothing is left without one', variant, async () => {
   const next = virtual.replace(/\d+$/, '251');
   await lab.nodes.writeInventory({ api_vip: next });
   await lab.cli.up();
@@ -199,7 +198,7 @@ test.runIf(runsVariants)('another address takes its place, and nothing is left w
   expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
 });
 
-test.runIf(runsVariants)('a reset removes it from the servers, also if keepalived was killed', async () => {
+test('a reset removes it from the servers, also if keepalived was killed', variant, async () => {
   await lab.nodes.writeInventory({ api_vip: virtual });
   await lab.cli.up();
   // What a keepalived leaves that was killed.

@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import { type Lab, on, startLab } from './lab.ts';
 
@@ -119,21 +119,20 @@ test('a failed upgrade loses nothing, tells the reason of Helm, and is repaired 
   expect(await get(uids)).toBe(before);
 });
 
-test.runIf(runsVariants)(
-  'a template that cannot be rendered ends the run at once with the reason of Helm',
-  async () => {
-    await wanted(web({ motto: 'third', deep: true }), rules);
-    const failed = await lab.cli.run(['up', '--yes', '--output', 'json', '--tags', 'charts'], { expect: 1 });
-    const reason = expect.stringContaining('nil pointer evaluating');
-    expect(faults(failed)).toMatchObject([{ code: 'CHART_FAILED', message: reason }]);
-    const status = await lab.cli.run(['status', '--output', 'json'], { expect: 1 });
-    expect(JSON.parse(status.stdout).errors).toMatchObject([{ code: 'CHART_FAILED', message: reason }]);
-    await wanted(web({ motto: 'third' }), rules);
-    await lab.cli.up();
-  },
-);
+test('a template that cannot be rendered ends the run at once with the reason of Helm', variant, async () => {
+  await wanted(web({ motto: 'third' }), rules);
+  await lab.cli.up();
+  await wanted(web({ motto: 'third', deep: true }), rules);
+  const failed = await lab.cli.run(['up', '--yes', '--output', 'json', '--tags', 'charts'], { expect: 1 });
+  const reason = expect.stringContaining('nil pointer evaluating');
+  expect(faults(failed)).toMatchObject([{ code: 'CHART_FAILED', message: reason }]);
+  const status = await lab.cli.run(['status', '--output', 'json'], { expect: 1 });
+  expect(JSON.parse(status.stdout).errors).toMatchObject([{ code: 'CHART_FAILED', message: reason }]);
+  await wanted(web({ motto: 'third' }), rules);
+  await lab.cli.up();
+});
 
-test.runIf(runsVariants)('what somebody has edited on the cluster is drift, and is corrected', async () => {
+test('what somebody has edited on the cluster is drift, and is corrected', variant, async () => {
   await on(
     lab,
     'server-1',

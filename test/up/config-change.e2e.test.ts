@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/day2.e2e.test.ts
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runCommand } from '../fleet/docker.ts';
@@ -211,5 +212,31 @@ describe('three servers and an agent', () => {
       const again = await lab.cli.plan({ expect: 0 });
       expect(endedAs(again.events, 'would-change')).toEqual([]);
     });
+  });
+
+  test('reboot: every node once, servers one at a time with the quorum kept, then the agent', async () => {
+    const before = new Map<string, string | undefined>();
+    for (const node of lab.nodes.nodes) before.set(node.name, await lab.nodes.bootId(node));
+    const watch = await ReadyzWatch.start(lab.nodes.servers, lab.cli.kubeconfig);
+    let reboot: Ended;
+    try {
+      reboot = await lab.cli.run(['reboot', '--yes', '--output', 'json'], { expect: 0 });
+    } finally {
+      await watch.stop();
+    }
+    for (const node of lab.nodes.nodes) {
+      expect(await lab.nodes.bootId(node), node.name).not.toBe(before.get(node.name));
+    }
+    const order = ofKind(reboot.events, 'task-finished')
+      .filter(({ status, step }) => status === 'changed' && step === 'reboot')
+      .map(({ host }) => host);
+    expect(order.slice(0, 3)).toEqual(['server-1', 'server-2', 'server-3']);
+    expect(order.slice(3)).toEqual(['agent-1']);
+    expect(watch.mostAway).toBeLessThanOrEqual(1);
+    const nodes = await clusterNodes(lab.cli);
+    expect(Object.values(nodes).map(({ ready, cordoned }) => ready && !cordoned)).toEqual(
+      Array(4).fill(true),
+    );
+    await lab.cli.plan({ expect: 0 });
   });
 });

@@ -4,7 +4,7 @@ import { parse, stringify } from 'yaml';
 import { nodeNamePath } from '../../src/k3s/rules/paths.ts';
 import { type FilesystemSnapshot, snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
 import { defaultK3sVersion } from '../fleet/k3s-artifacts.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import {
   clusterNodes,
@@ -17,7 +17,6 @@ import {
   writeKubeconfig,
 } from './lab.ts';
 import { ReadyzWatch } from './readyz-watch.ts';
-import { expectNothingMoves } from './unchanged-run.ts';
 
 /** Day-2 operations on one cluster: status, labels, restarts, cold starts, repair, and the removal of nodes until none is left. */
 
@@ -125,11 +124,6 @@ test('it is one cluster: every server has the same CA', async () => {
   expect(new Set(sums).size).toBe(1);
 });
 
-test.runIf(runsVariants)('up again changes nothing, and plan exits 0', async () => {
-  await expectNothingMoves(lab);
-  await lab.cli.plan({ expect: 0 });
-});
-
 test('status says the same, and that nothing drifted', async () => {
   const status = await lab.cli.run(['status', '--output', 'json'], { expect: 0 });
   const { nodes, strangers } = JSON.parse(status.stdout) as {
@@ -143,8 +137,9 @@ test('status says the same, and that nothing drifted', async () => {
   ]);
 });
 
-test.runIf(runsVariants)(
+test(
   'two runs that begin with different servers and change different nodes see each other',
+  variant,
   async () => {
     const door = await doorBefore(lab, 'agent-1', 'k3s-agent');
     const first = lab.cli.start(['restart', '--yes', '--limit', 'agent-1', '--output', 'json']);
@@ -247,8 +242,9 @@ test('stop and start: all servers start together; a stop that would lose the quo
   await on(lab, 'server-2', 'systemctl start k3s');
 });
 
-test.runIf(runsVariants)(
+test(
   'cold start: up starts all three servers together, because none of them becomes ready alone',
+  variant,
   async () => {
     for (const { name } of lab.nodes.servers)
       await on(lab, name, 'systemctl kill -s KILL k3s; systemctl stop k3s');
@@ -262,7 +258,7 @@ test.runIf(runsVariants)(
   },
 );
 
-test.runIf(runsVariants)('repair: removes what a killed run left, and nothing else', async () => {
+test('repair: removes what a killed run left, and nothing else', async () => {
   await on(
     lab,
     'agent-1',

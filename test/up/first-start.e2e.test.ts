@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/advice.e2e.test.ts
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { endedAs } from './fleet-cli.ts';
 import { clusterNodes, type Lab, on, startLab } from './lab.ts';

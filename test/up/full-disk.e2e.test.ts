@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/upgrade.e2e.test.ts
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { k3sArtifacts, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { clusterNodes, type Lab, on, restartServers, serviceStarts, startLab } from './lab.ts';

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { repositoryRoot } from '../fleet/docker.ts';
 import { airgapFolder, k3sArtifacts, realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { doneOnce, variant } from '../fleet/variants.ts';
 import { endedAs } from './fleet-cli.ts';
 import { clusterNodes, kubectl, type Lab, on, restartServers, startLab } from './lab.ts';
 
@@ -39,7 +39,7 @@ describe('a hardened server', () => {
       cluster_context: 'k3s-ansible',
       k3s_files: { ...example.k3s_files, 'old.csv': credential },
     };
-    lab = await startLab({ servers: 1, agents: runsVariants ? 1 : 0, user: 'root', vars });
+    lab = await startLab({ servers: 1, agents: realReleases() === undefined ? 0 : 1, user: 'root', vars });
     await lab.cli.up();
     installed = await files();
   });
@@ -83,7 +83,7 @@ describe('a hardened server', () => {
     expect(await files()).toBe(installed);
   });
 
-  test('is backed up without plain text', async () => {
+  const backUp = doneOnce(async () => {
     await lab.nodes.writeInventory({});
     const identity = await generateIdentity();
     await writeFile(path.join(lab.cli.folder, 'key.txt'), identity);
@@ -98,7 +98,10 @@ describe('a hardened server', () => {
     await onServer(`rm /var/lib/rancher/k3s/server/db/snapshots/${name}`);
   });
 
-  test.runIf(runsVariants)('is upgraded, and rolled back to the backup', async () => {
+  test('is backed up without plain text', backUp);
+
+  test('is upgraded, and rolled back to the backup', variant, async () => {
+    await backUp();
     const { first, minor } = testedReleases;
     const airgap = await airgapFolder(await k3sArtifacts([minor]), minor);
     await lab.nodes.writeInventory({

@@ -2,7 +2,6 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { recordPath } from '../../src/k3s/workloads/facts/rollout-record.ts';
 import { realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
-import { runsVariants } from '../fleet/tiers.ts';
 import { type Ended, errorsOf, FleetCli, ofKind, wavesOf } from './fleet-cli.ts';
 import { on } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
@@ -131,29 +130,26 @@ describe.skipIf(realReleases() !== undefined)('a server and two agents', () => {
     expect(await available('web')).toBe('2');
   });
 
-  test.runIf(runsVariants)(
-    'a plan names a budget that protects a pod which is not ready, and --prune waits for the replicas',
-    async () => {
-      await kubectl('uncordon server-1');
-      await kubectl('create poddisruptionbudget single --selector app=single --max-unavailable 1');
-      const { inventoryPath } = lab.nodes;
-      await writeFile(
-        inventoryPath,
-        (await readFile(inventoryPath, 'utf8')).replace(/^ +agent-\d:\n.*\n/gm, ''),
-      );
-      const planned = await lab.cli.up({ args: ['--prune', '--check'], expect: 2 });
-      expect(ofKind(planned.events, 'warning')).toContainEqual(
-        expect.objectContaining({
-          code: 'BUDGET_BLOCKS_DRAIN',
-          message: expect.stringMatching(/single-\S+ is not ready/),
-        }),
-      );
-      await kubectl('delete poddisruptionbudget single');
-      const { events } = await lab.cli.up({ args: ['--prune'] });
-      expect(ofKind(events, 'task-waiting').map(({ what }) => what)).toContain(
-        'replicas to leave agent-2 one at a time',
-      );
-      expect([Object.keys(await lab.versions()), await available('web')]).toEqual([['server-1'], '2']);
-    },
-  );
+  test('a plan names a budget that protects a pod which is not ready, and --prune waits for the replicas', async () => {
+    await kubectl('uncordon server-1');
+    await kubectl('create poddisruptionbudget single --selector app=single --max-unavailable 1');
+    const { inventoryPath } = lab.nodes;
+    await writeFile(
+      inventoryPath,
+      (await readFile(inventoryPath, 'utf8')).replace(/^ +agent-\d:\n.*\n/gm, ''),
+    );
+    const planned = await lab.cli.up({ args: ['--prune', '--check'], expect: 2 });
+    expect(ofKind(planned.events, 'warning')).toContainEqual(
+      expect.objectContaining({
+        code: 'BUDGET_BLOCKS_DRAIN',
+        message: expect.stringMatching(/single-\S+ is not ready/),
+      }),
+    );
+    await kubectl('delete poddisruptionbudget single');
+    const { events } = await lab.cli.up({ args: ['--prune'] });
+    expect(ofKind(events, 'task-waiting').map(({ what }) => what)).toContain(
+      'replicas to leave agent-2 one at a time',
+    );
+    expect([Object.keys(await lab.versions()), await available('web')]).toEqual([['server-1'], '2']);
+  });
 });

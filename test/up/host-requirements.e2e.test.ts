@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/families.e2e.test.ts
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Finding } from '../../src/k3s/preflight/finding.ts';
 import { endedAs } from './fleet-cli.ts';

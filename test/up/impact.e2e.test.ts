@@ -71,8 +71,12 @@ test('the plan of an upgrade names what is known to break, and a plan without ch
     'agent-1',
     `mkdir -p /etc/rancher/k3s && echo 'kubelet-arg: feature-gates=KMSv2=true' > /etc/rancher/k3s/config.yaml`,
   );
+  await on(lab, 'server-1', `${kube} get flowschemas.v1beta3.flowcontrol.apiserver.k8s.io`);
   await lab.write({ k3s_version: withTraefik3 });
   expect(await warnings(2)).toMatchObject({
+    REMOVED_API: expect.stringMatching(
+      /v1\.32 does not serve .*flowcontrol\.apiserver\.k8s\.io\/v1beta3 flowschemas, removed in v1\.32 \(now flowcontrol\.apiserver\.k8s\.io\/v1\), requested from server-1$/,
+    ),
     TRAEFIK_ROUTES: expect.stringMatching(/default\/old \(the API group.*default\/two \(Host takes/),
     UPGRADE_CONTROLLER: expect.stringContaining('default/servers asks for v1.31.9+k3s1'),
     DEFAULT_STORAGE_CLASS: expect.stringContaining('beside nfs'),

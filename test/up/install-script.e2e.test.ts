@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/techno-tim.e2e.test.ts
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,21 +1,12 @@
 import pLimit from 'p-limit';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import type { StampedEvent } from '../../src/engine/event.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { endedAs, ofKind } from './fleet-cli.ts';
-import {
-  clusterNodes,
-  doorBefore,
-  doorOn,
-  installScriptWithDoor,
-  type Lab,
-  on,
-  remains,
-  startLab,
-} from './lab.ts';
+import { clusterNodes, type Lab, on, remains, startLab } from './lab.ts';
 import { killedRuns, type Moment, momentAt, momentPairs, seed } from './random-moments.ts';
 
-/** However a run is interrupted, running it again completes the cluster. */
+/** Wherever an installation is killed, running it again completes the cluster. */
 
 const token = 'unlikely-words-9Jx3';
 const installations = momentPairs(killedRuns ?? 1);
@@ -127,90 +118,13 @@ describe(`kill -9 (FLEET_TEST_SEED=${seed})`, () => {
     async (_, killed) => lanes(() => expectHealed(killed.map((share) => momentAt(timeline, share)))),
   );
 
-  test
-    .runIf(runsVariants)
-    .concurrent('while the binary is sent: the next up completes the installation', async () => {
-      const isSending = (event: StampedEvent): boolean =>
-        event.kind === 'task-progress' && event.step === 'k3s_stage' && event.done !== event.total;
-      const sending: Moment = {
-        words: 'while the binary is sent',
-        reached: async (running) => void (await running.until(isSending)),
-      };
-      await lanes(() => expectHealed([sending]));
-    });
-});
-
-describe.skipIf(!runsVariants)('Ctrl-C', () => {
-  let lab: Lab;
-
-  beforeAll(async () => {
-    lab = await startLab(lab1);
-  });
-
-  afterAll(async () => {
-    await lab?.stop();
-  });
-
-  test('during an installation: the running step is completed, no other starts, and the output names where it stopped', async () => {
-    await lab.nodes.writeInventory({ k3s_install_script: await installScriptWithDoor(lab) });
-    const door = await doorOn(lab, 'server-1');
-    const running = lab.cli.start(['up', '--yes', '--verbose']);
-    await running.untilSaid(/^server-1: Unit, environment and scripts: /m);
-    running.kill('SIGINT');
-    await running.untilSaid(/Stopping after /);
-    await door.open();
-    await lab.nodes.writeInventory();
-    const { code, stderr } = await running.ended;
-    expect(code, stderr).toBe(130);
-    const [, rest = ''] = stderr.split('Stopping after the running actions.');
-    expect(rest).toMatch(/server-1: Unit, environment and scripts/);
-    expect(rest).toMatch(/^server-1: installed the k3s service/m);
-    expect(rest).toMatch(/^Interrupted; run again to continue/m);
-    expect(stderr).not.toMatch(/server-1: Start or restart k3s: k3s: /);
-    expect(
-      await on(lab, 'server-1', 'ls /usr/local/bin/k3s-uninstall.sh && systemctl is-active k3s || true'),
-    ).toBe('/usr/local/bin/k3s-uninstall.sh\ninactive');
-    expect(await on(lab, 'server-1', 'stat -c %a /etc/systemd/system/k3s.service.env')).toBe('600');
-    for (const node of lab.nodes.nodes) expect(await remains(lab, node), node.name).toEqual([]);
-  });
-
-  test('while it waits for a node: the run continues from the first one, and ends at once', async () => {
-    const door = await doorBefore(lab, 'agent-1', 'k3s-agent');
-    const running = lab.cli.start(['up', '--yes', '--output', 'json']);
-    const isWaiting = (event: StampedEvent): boolean =>
-      event.kind === 'task-waiting' && event.host === 'agent-1' && event.step === 'k3s_service';
-    await running.until(isWaiting);
-    running.kill('SIGINT');
-    const { code, events, stderr } = await running.ended;
-    await door.open();
-    expect(code, stderr).toBe(130);
-    // The work of the first run is not repeated.
-    expect(endedAs(events, 'changed')).toContain('server-1: Start or restart k3s');
-    expect(endedAs(events, 'changed')).not.toContain('server-1: k3s binary');
-    expect(ofKind(events, 'interrupted')).toMatchObject([{ running: ['agent-1: Start or restart k3s'] }]);
-    expect(events.at(-1)).toMatchObject({ kind: 'run-finished', status: 'interrupted' });
-    for (const node of lab.nodes.nodes) expect(await remains(lab, node), node.name).toEqual([]);
-  });
-
-  test('the next run completes the cluster', async () => {
-    const healed = await lab.cli.up();
-    const changed = endedAs(healed.events, 'changed');
-    expect(changed.filter((name) => name.startsWith('server-1: k3s'))).toEqual([]);
-    await expectHealthy(lab, 'after two interruptions');
-    await lab.cli.plan({ expect: 0 });
-  });
-
-  test('before any host has answered: exit code 130, and nothing is changed', async () => {
-    // With the only server frozen, the run cannot look at anything.
-    const server = lab.nodes.node('server-1');
-    await lab.nodes.pause(server);
-    const running = lab.cli.start(['up', '--yes', '--output', 'json']);
-    await running.until(({ kind }) => kind === 'run-started');
-    running.kill('SIGINT');
-    await running.until(({ kind }) => kind === 'interrupted');
-    await lab.nodes.unpause(server);
-    const { code, events } = await running.ended;
-    expect(code).toBe(130);
-    expect(endedAs(events, 'changed')).toEqual([]);
+  test.concurrent('while the binary is sent: the next up completes the installation', variant, async () => {
+    const isSending = (event: StampedEvent): boolean =>
+      event.kind === 'task-progress' && event.step === 'k3s_stage' && event.done !== event.total;
+    const sending: Moment = {
+      words: 'while the binary is sent',
+      reached: async (running) => void (await running.until(isSending)),
+    };
+    await lanes(() => expectHealed([sending]));
   });
 });

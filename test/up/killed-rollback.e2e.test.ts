@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/life/life.e2e.test.ts
 import { setTimeout as after } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { realReleases } from '../fleet/k3s-artifacts.ts';

@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/charts.e2e.test.ts
 import { cp, mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/own-disk.e2e.test.ts
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { keptFolder } from '../../src/k3s/rules/paths.ts';
 import { endedAs } from './fleet-cli.ts';

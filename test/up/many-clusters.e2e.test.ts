@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, inject, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { dockerClient } from '../fleet/docker.ts';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { git } from '../gitops/pipelines/repository.ts';
 import { QueueLab } from '../queue/queue-lab.ts';
 import type { Ended } from './fleet-cli.ts';
@@ -69,9 +69,11 @@ describe('three clusters in one folder', () => {
     expect([...page.matchAll(/<summary><b>([^<]*)/g)].map(([, name]) => name).sort()).toEqual([...names]);
   });
 
-  test.runIf(runsVariants)(
+  test(
     'a broken one stops the upgrade by the rule; once mended, the same command continues',
+    variant,
     async () => {
+      await fleet(0, 'up', '--yes');
       await writeFile(
         path.join(clusters, 'waves.yml'),
         'at_once: 1\nstop_after: 1\nwaves:\n  - {clusters: tier=canary, pause: 1s}\n  - clusters: all\n',

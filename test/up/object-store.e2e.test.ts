@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ObjectStore, startObjectStore } from '../fleet/object-store.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { doneOnce, variant } from '../fleet/variants.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { ofKind } from './fleet-cli.ts';
 import { clusterNodes, kubectl, type Lab, on, restartServers, startLab } from './lab.ts';
@@ -60,10 +60,15 @@ describe('a server and an object store', () => {
     return found.snapshots.map((one) => `${one.on} ${one.location}`).sort();
   };
 
-  test('save and ls: on the disk and in the store, and no key in any argument', async () => {
-    const watch = await ArgvWatch.start(lab, lab.nodes.node('server-1'));
+  const save = doneOnce(async () => {
     const done = await lab.cli.run(['snapshot', 'save', 'nightly'], { expect: 0 });
     saved = done.stdout.trim().split('\n').at(-1) ?? '';
+    return done;
+  });
+
+  test('save and ls: on the disk and in the store, and no key in any argument', async () => {
+    const watch = await ArgvWatch.start(lab, lab.nodes.node('server-1'));
+    const done = await save();
     expect(done.stderr).toContain(`as s3://backups/lab/one/${saved} in the object store`);
     expect([...store.objects.keys()]).toEqual([`lab/one/${saved}`]);
     expect(await listed()).toEqual([`s3 s3://backups/lab/one/${saved}`, `server-1 ${snapshots}/${saved}`]);
@@ -80,7 +85,9 @@ describe('a server and an object store', () => {
     );
   });
 
-  test.runIf(runsVariants)('get: by the proxy of k3s', async () => {
+  test('get: by the proxy of k3s', variant, async () => {
+    await save();
+    await on(lab, 'server-1', `rm -f ${snapshots}/${saved}`);
     const asked: string[] = [];
     const proxy = createServer((request, response) => {
       asked.push(`${request.method} ${request.url?.split('?', 1)[0]}`);
@@ -130,8 +137,9 @@ describe('a server and an object store', () => {
     await restartServers(lab);
   });
 
-  test.runIf(runsVariants)(
+  test(
     'settings in a Secret of the cluster: k3s and get read them there; a restore cannot, and is refused',
+    variant,
     async () => {
       const settings = {
         'etcd-s3-endpoint': store.endpoint,
@@ -168,7 +176,7 @@ describe('a server and an object store', () => {
     expect((await listed()).filter((line) => line.endsWith(saved))).toEqual([]);
   });
 
-  test.runIf(runsVariants)('a wrong key: k3s says what the store said', async () => {
+  test('a wrong key: k3s says what the store said', variant, async () => {
     await write({ 'etcd-s3-secret-key': 'not-this-one' });
     await lab.cli.up();
     const failed = await lab.cli.run(['snapshot', 'save', 'broken'], { expect: 1 });

@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/upgrade.e2e.test.ts
 import { cp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/rotate.e2e.test.ts
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Lab, notedToken, on, restartServers, startLab } from './lab.ts';
 

@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/gitops/pipelines/flows.test.ts
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, inject, test } from 'vitest';
 import { parse, stringify } from 'yaml';

@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/families.e2e.test.ts
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { checkNames as checks } from '../../src/k3s/preflight/all-checks.ts';
 import type { Finding } from '../../src/k3s/preflight/finding.ts';
@@ -597,7 +598,7 @@ test('they are of every kind that containers can have', () => {
   // have faults of etcd. IPv6 matters only to clusters with IPv6 networks: ipv6.e2e.test.ts has one.
   const ofKernel = ['cgroup-v1', 'cgroups', 'fapolicyd', 'kernel', 'kernel-modules', 'selinux'];
   const others = [...ofKernel, 'etcd-data', 'etcd-space', 'init', 'ipv6', 'moved-server', 'product-uuid'];
-  // These are in agent-token.e2e.test.ts, host-requirements.e2e.test.ts and takes-effect.e2e.test.ts.
+  // These are in advice.e2e.test.ts, host-requirements.e2e.test.ts and takes-effect.e2e.test.ts.
   const ofSettings = [
     'address',
     'binary-path',

@@ -1,14 +1,24 @@
 /** Random moments at which a test interrupts a run. They are the same each time, unless `FLEET_TEST_SEED` is set. */
+
 import { setTimeout as after } from 'node:timers/promises';
 import type { StampedEvent } from '../../src/engine/event.ts';
+import { withVariants } from '../fleet/variants.ts';
 import type { FleetProcess } from './fleet-cli.ts';
 
 /** The seed of the random moments. Tests have it in their titles, so that every report contains it. */
 export const seed = Number(process.env.FLEET_TEST_SEED ?? 20_261_121);
 
-/** The seeds of scenarios that `FLEET_TEST_SEEDS` names, such as `7,31` or `1-200`. */
-export function seedsOr(usual: readonly number[]): readonly number[] {
-  return (process.env.FLEET_TEST_SEEDS ?? usual.join()).split(',').flatMap((range) => {
+/** The seeds of scenarios that `FLEET_TEST_SEEDS` names, such as `7,31` or `1-200`, or else these, of which the further ones are variants. */
+export function seedsOr(
+  usual: readonly number[],
+  further: readonly number[],
+): ReturnType<typeof withVariants<number>> {
+  const named = process.env.FLEET_TEST_SEEDS;
+  return named === undefined ? withVariants(usual, further) : withVariants(seedsIn(named), []);
+}
+
+function seedsIn(ranges: string): readonly number[] {
+  return ranges.split(',').flatMap((range) => {
     const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
     if (first === undefined)
       throw new Error(`FLEET_TEST_SEEDS has ${range}, which is neither like 7 nor like 1-200`);

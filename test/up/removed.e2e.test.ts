@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import { type Lab, on, startLab } from './lab.ts';
 
@@ -101,7 +101,7 @@ test('a manifest that k3s cannot apply is an error with the reason of k3s, until
   await lab.cli.up();
 });
 
-test.runIf(runsVariants)('a part that leaves the file is deleted by k3s, but not data', async () => {
+test('a part that leaves the file is deleted by k3s, but not data', variant, async () => {
   const file = path.join(lab.nodes.directory, 'manifests/app.yml');
   await writeFile(file, `${manifest.split('---')[0]}data: {a: b}\n`);
   expect(warnings(await lab.cli.up())).toEqual(['MANIFEST_DATA_KEPT']);
@@ -141,7 +141,9 @@ test('then they are deleted, but not data, nor what others have made', async () 
   }
 });
 
-test.runIf(runsVariants)('data is named in every run until somebody deletes it', async () => {
+test('data is named in every run until somebody deletes it', variant, async () => {
+  await lab.nodes.writeInventory({});
+  await lab.cli.up();
   const again = await lab.cli.up();
   expect(endedAs(again.events, 'changed')).toEqual([]);
   expect(ofKind(again.events, 'warning').map(({ fix }) => fix)).toContain(

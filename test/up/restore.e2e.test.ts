@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/rotate.e2e.test.ts
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

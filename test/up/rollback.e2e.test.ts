@@ -1,7 +1,7 @@
+// @module-tag variant: further cases of test/up/life/life.e2e.test.ts
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { recordPath } from '../../src/k3s/workloads/facts/rollout-record.ts';
 import { k3sArtifacts, realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
-import { runsVariants } from '../fleet/tiers.ts';
 import { errorsOf } from './fleet-cli.ts';
 import { clusterNodes, type Lab, notedToken, on, restartServers, startLab } from './lab.ts';
 import { onTerminal } from './terminal.ts';
@@ -109,22 +109,19 @@ describe.skipIf(realReleases() !== undefined)('a server on SQLite and an agent, 
     undo = /k3s_version: (\S+) and run: fleet rollback --snapshot (\S+)\s*$/.exec(after)?.slice(1) ?? [];
   });
 
-  test.runIf(runsVariants)(
-    'a restore refuses the newer snapshot, and the last line of the rollback returns to it',
-    async () => {
-      const [version, snapshot = ''] = undo;
-      const listed = JSON.parse((await lab.cli.run(['snapshot', 'ls', '--output', 'json'])).stdout).snapshots;
-      expect([listed[0], listed.at(-1)]).toMatchObject([
-        { k3sVersion: old },
-        { name: snapshot, k3sVersion: next },
-      ]);
-      expect(
-        (await lab.cli.run(['snapshot', 'restore', snapshot, ...confirmed], { expect: 1 })).stderr,
-      ).toContain('SNAPSHOT_NEWER');
-      await lab.nodes.writeInventory({ k3s_version: version });
-      await rollback(0, '--snapshot', snapshot);
-      expect([...(await state()), await notedToken(lab)]).toEqual([next, next, 'made-after', token]);
-      await restartServers(lab);
-    },
-  );
+  test('a restore refuses the newer snapshot, and the last line of the rollback returns to it', async () => {
+    const [version, snapshot = ''] = undo;
+    const listed = JSON.parse((await lab.cli.run(['snapshot', 'ls', '--output', 'json'])).stdout).snapshots;
+    expect([listed[0], listed.at(-1)]).toMatchObject([
+      { k3sVersion: old },
+      { name: snapshot, k3sVersion: next },
+    ]);
+    expect(
+      (await lab.cli.run(['snapshot', 'restore', snapshot, ...confirmed], { expect: 1 })).stderr,
+    ).toContain('SNAPSHOT_NEWER');
+    await lab.nodes.writeInventory({ k3s_version: version });
+    await rollback(0, '--snapshot', snapshot);
+    expect([...(await state()), await notedToken(lab)]).toEqual([next, next, 'made-after', token]);
+    await restartServers(lab);
+  });
 });

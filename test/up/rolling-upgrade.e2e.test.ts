@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StampedEvent } from '../../src/engine/event.ts';
 import { channelOf, k3sArtifacts, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { type ReleaseServer, startReleaseServer } from '../fleet/release-server.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import { clusterNodes, doorBefore, kubectl, on, remains, serviceStarts } from './lab.ts';
 import { ObjectWriter } from './object-writer.ts';
@@ -116,8 +116,9 @@ echo 'level=fatal msg="this build cannot start"' >&2; exit 1
     await lab.cli.plan({ expect: 0 });
   });
 
-  test.runIf(runsVariants)(
+  test(
     'a disruption budget that blocks the drain: the pod and the budget are named, and the node takes pods again',
+    variant,
     async () => {
       await apply(`apiVersion: apps/v1
 kind: Deployment
@@ -154,8 +155,9 @@ spec:
     },
   );
 
-  test.runIf(runsVariants)(
+  test(
     'killed between cordon and uncordon: the next up removes this cordon, but not one of the user',
+    variant,
     async () => {
       await kubectl(lab.cli, 'cordon', 'agent-2');
       await write({ k3s_version: patch, drain: 'all' });
@@ -181,7 +183,7 @@ spec:
     },
   );
 
-  test.runIf(runsVariants)('a full disk on one node: the node is named, and no node is changed', async () => {
+  test('a full disk on one node: the node is named, and no node is changed', variant, async () => {
     const before = await Promise.all(lab.nodes.nodes.map((node) => serviceStarts(lab, node)));
     // Moves /usr/local to a small file system without room for another release.
     await on(

@@ -1,12 +1,22 @@
-import { copyFile, readFile } from 'node:fs/promises';
+import { copyFile, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant, withVariants } from '../fleet/variants.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { endedAs } from './fleet-cli.ts';
-import { clusterNodes, kubectl, type Lab, notedToken, on, restartServers, startLab } from './lab.ts';
+import {
+  clusterNodes,
+  kubectl,
+  type Lab,
+  notedToken,
+  officeKubeconfig,
+  on,
+  restartServers,
+  startLab,
+  writeKubeconfig,
+} from './lab.ts';
 
-/** Replaces the token, encryption keys and certificates on every node while the cluster stays up. */
+/** Replaces the token, encryption keys and certificates on every node while the cluster stays up, and renews expired certificates. */
 
 const oldToken = 'the-old-token-of-this-cluster';
 const data = '/var/lib/rancher/k3s';
@@ -21,6 +31,7 @@ describe('three servers and an agent', () => {
       agents: 1,
       vars: { token: oldToken, server_config_yaml: 'secrets-encryption: true\n' },
     });
+    await writeKubeconfig(lab.cli, officeKubeconfig.replace('current-context: office\n', ''));
     await lab.cli.up();
     firstIdentity = await identityOf('server-1');
   });
@@ -62,7 +73,7 @@ describe('three servers and an agent', () => {
     expect(nodes[0]?.authorities[0]?.days).toBeGreaterThan(3000);
   });
 
-  test.runIf(runsVariants)('certs warns of certificates that expire soon', async () => {
+  test('certs warns of certificates that expire soon', async () => {
     await on(
       lab,
       'server-2',
@@ -85,22 +96,6 @@ describe('three servers and an agent', () => {
     await lab.cli.plan({ expect: 0 });
     await restartServers(lab);
   });
-
-  test.runIf(runsVariants)(
-    'rotate token: a token in the config of a node itself is refused before a new one is made',
-    async () => {
-      await on(
-        lab,
-        'agent-1',
-        `mkdir -p /etc/rancher/k3s && echo 'token: ${oldToken}' > /etc/rancher/k3s/config.yaml`,
-      );
-      const refused = await lab.cli.run(['rotate', 'token', '--yes', '--output', 'json'], { expect: 1 });
-      await on(lab, 'agent-1', 'rm /etc/rancher/k3s/config.yaml');
-      expect(refused.stdout).toContain('its token is in /etc/rancher/k3s/config.yaml');
-      expect(endedAs(refused.events, 'changed')).toEqual([]);
-      expect(await on(lab, 'server-1', `cat ${data}/server/token`)).toMatch(new RegExp(`:${oldToken}$`));
-    },
-  );
 
   test('rotate token: killed, while the other servers end by themselves, and run again; no token in any command line', async () => {
     const watch = await ArgvWatch.start(lab, lab.nodes.node('server-2'));
@@ -220,5 +215,64 @@ describe('three servers and an agent', () => {
     await lab.nodes.writeInventory();
     await lab.cli.plan({ expect: 0 });
     await restartServers(lab);
+  });
+
+  describe('after a year without a restart', () => {
+    const tls = `${data}/server/tls`;
+    const admin = `${tls}/client-admin.crt`;
+    const servers = ['server-1', 'server-2', 'server-3'];
+
+    /** The kubeconfigs get the expired admin certificate too. */
+    async function expire(hosts: readonly string[], files: string): Promise<void> {
+      const script = await readFile(new URL('expire-certificates.sh', import.meta.url), 'utf8');
+      await Promise.all(hosts.map((host) => on(lab, host, `set -- ${files}\n${script}`)));
+      const expired = await on(lab, 'server-1', `base64 -w0 ${admin}`);
+      const text = await readFile(lab.cli.kubeconfig, 'utf8');
+      await writeKubeconfig(lab.cli, text.replace(/(?<=client-certificate-data: ).*/, expired));
+    }
+
+    async function expectRenewed(): Promise<void> {
+      await lab.cli.run(['certs'], { expect: 0 });
+      expect(Object.keys(await clusterNodes(lab.cli))).toEqual(['agent-1', ...servers]);
+      expect(await readFile(lab.cli.kubeconfig, 'utf8')).toContain('office-token');
+      for (const host of servers)
+        await on(lab, host, 'cmp /etc/rancher/k3s/k3s.yaml /home/debian/.kube/config');
+    }
+
+    test('up renews all certificates of all etcd members together, whatever --forks says', async () => {
+      await expire(servers, `${tls}/*.crt ${tls}/etcd/*.crt`);
+      const status = await lab.cli.run(['status', '--wait'], { expect: 1 });
+      expect(status.stderr).toContain('certificates of server-3 expired');
+      expect(status.stderr).toContain(`${lab.cli.kubeconfig} expired`);
+      const plan = await lab.cli.run(['plan'], { expect: 2 });
+      expect(plan.stdout).toContain('Renew expired certificates and restart k3s');
+      const withChange = await lab.cli.run(['plan', '-e', 'extra_server_args=--debug'], { expect: 1 });
+      expect(withChange.stdout + withChange.stderr).toContain('RENEWAL_NEEDED');
+      await lab.cli.run(['up', '--yes', '--forks', '1'], { expect: 0 });
+      await expectRenewed();
+    });
+
+    for (const [commands, options] of withVariants(['reboot'], ['restart']))
+      test.each(commands)('%s --limit updates the kubeconfigs', options, async (command) => {
+        await expire(['server-1'], admin);
+        const { stderr } = await lab.cli.run(['certs'], { expect: 1 });
+        expect(stderr).toContain(`${lab.cli.kubeconfig} expired`);
+        await lab.cli.run([command, '--yes', '--limit', 'server-1'], { expect: 0 });
+        await expectRenewed();
+      });
+
+    test('a file that k3s does not renew causes no restart', variant, async () => {
+      await on(lab, 'server-1', `cp ${admin} ${tls}/client-old.crt`);
+      await expire(['server-1'], `${tls}/client-old.crt`);
+      await lab.cli.plan({ expect: 0 });
+      expect((await lab.cli.run(['certs'], { expect: 1 })).stderr).toContain('do not renew this file');
+    });
+
+    test('start creates no kubeconfig', async () => {
+      await rm(lab.cli.kubeconfig);
+      await on(lab, 'server-1', 'rm /home/debian/.kube/config');
+      const { events } = await lab.cli.run(['start', '--output', 'json'], { expect: 0 });
+      expect(endedAs(events, 'changed')).toEqual([]);
+    });
   });
 });

@@ -3,9 +3,10 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { type Ended, endedAs } from './fleet-cli.ts';
 import { clusterNodes, kubectl, on, remains, serviceStarts } from './lab.ts';
+import { windowIn } from './maintenance-window.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 
 /** `plan --out` and `up FILE`: what was reviewed is what runs, or nothing. */
@@ -15,16 +16,11 @@ const password = 'Xq7-registry-Vw2';
 const registries = (secret: string): string =>
   `configs:\n  registry.invalid:\n    auth: {username: lab, password: "${secret}"}\n`;
 
-function windowInThreeDays(): string {
-  const days = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'];
-  return `${days[(new Date().getUTCDay() + 3) % 7]} 10:00-12:00 UTC`;
-}
-
-describe('a server and two agents', () => {
+describe('a server and an agent', () => {
   let lab: UpgradeLab;
 
   beforeAll(async () => {
-    lab = await startUpgradeLab({ servers: 1, agents: 2 }, [old, next]);
+    lab = await startUpgradeLab({ servers: 1, agents: 1 }, [old, next]);
     await want();
   });
 
@@ -87,9 +83,9 @@ describe('a server and two agents', () => {
     });
 
     test('it does not fit while a node is down, and runs once the node is back', async () => {
-      const agent = lab.nodes.node('agent-2');
+      const agent = lab.nodes.node('agent-1');
       await lab.nodes.kill(agent);
-      expect(await refused()).toMatch(/- agent-2 has failed: /);
+      expect(await refused()).toMatch(/- agent-1 has failed: /);
       for (const node of lab.nodes.nodes.filter((one) => one !== agent))
         expect(await remains(lab, node)).toEqual([]);
 
@@ -101,9 +97,9 @@ describe('a server and two agents', () => {
         ['Start or restart k3s', 'Start or restart k3s'],
       ]) {
         expect(planned.stdout).toContain(sentence);
-        expect(endedAs(done.events, 'changed')).toContain(`agent-2: ${name}`);
+        expect(endedAs(done.events, 'changed')).toContain(`agent-1: ${name}`);
       }
-      expect(Object.keys(await clusterNodes(lab.cli)).sort()).toEqual(['agent-1', 'agent-2', 'server-1']);
+      expect(Object.keys(await clusterNodes(lab.cli)).sort()).toEqual(['agent-1', 'server-1']);
     });
 
     test('it does not fit a second time', async () => {
@@ -111,22 +107,22 @@ describe('a server and two agents', () => {
     });
   });
 
-  describe('with the plan of an upgrade', { skip: !runsVariants }, () => {
+  describe('with the plan of an upgrade', { ...variant }, () => {
     beforeAll(async () => {
       await want();
       await lab.cli.up();
       await want({
         k3s_version: next,
         registries_config_yaml: registries('After-review-5x'),
-        maintenance_window: windowInThreeDays(),
+        maintenance_window: windowIn(72),
       });
       await save();
     });
 
     test('it fits after a restart of k3s, and of a machine', async () => {
-      await on(lab, 'agent-1', 'systemctl restart k3s-agent');
-      await lab.nodes.restart(lab.nodes.node('agent-2'));
-      await on(lab, 'agent-2', 'systemctl start k3s-agent');
+      await on(lab, 'server-1', 'systemctl restart k3s');
+      await lab.nodes.restart(lab.nodes.node('agent-1'));
+      await on(lab, 'agent-1', 'systemctl start k3s-agent');
       await fits();
     });
 
@@ -153,30 +149,27 @@ describe('a server and two agents', () => {
 
     test('it runs as it was saved', async () => {
       await up(0, '--now');
-      expect(await lab.versions()).toEqual({ 'server-1': next, 'agent-1': next, 'agent-2': next });
+      expect(await lab.versions()).toEqual({ 'server-1': next, 'agent-1': next });
     });
   });
 
-  test.runIf(runsVariants)('a plan without changes is saved, and has nothing to do', async () => {
+  test('a plan without changes is saved, and has nothing to do', variant, async () => {
     await lab.cli.up({ args: ['--now'] });
     await save(0);
     expect((await up(0)).stderr).toContain('Nothing to change.');
   });
 
-  test.runIf(runsVariants)(
-    'a plan in which a host failed is not saved, unless hosts may be down',
-    async () => {
-      const agent = lab.nodes.node('agent-2');
-      await lab.nodes.kill(agent);
-      const file = path.join(lab.cli.folder, 'lab.plan');
-      const before = await readFile(file, 'utf8');
-      expect((await save(1)).stderr).toContain('PLAN_NOT_SAVED');
-      expect(await readFile(file, 'utf8')).toBe(before);
-      await lab.cli.run(['plan', '--out', 'lab.plan', '--tolerate-down'], { expect: 0 });
-      await up(0);
-      await lab.nodes.start(agent);
-    },
-  );
+  test('a plan in which a host failed is not saved, unless hosts may be down', variant, async () => {
+    const agent = lab.nodes.node('agent-1');
+    await lab.nodes.kill(agent);
+    const file = path.join(lab.cli.folder, 'lab.plan');
+    const before = await readFile(file, 'utf8');
+    expect((await save(1)).stderr).toContain('PLAN_NOT_SAVED');
+    expect(await readFile(file, 'utf8')).toBe(before);
+    await lab.cli.run(['plan', '--out', 'lab.plan', '--tolerate-down'], { expect: 0 });
+    await up(0);
+    await lab.nodes.start(agent);
+  });
 });
 
 interface Inventory {
@@ -186,7 +179,7 @@ interface Inventory {
   };
 }
 
-describe.skipIf(!runsVariants)('two clusters', () => {
+describe('two clusters', variant, () => {
   const names = ['east', 'west'] as const;
   let lab: UpgradeLab;
   let clusters: string;

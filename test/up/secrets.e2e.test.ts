@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runCommand } from '../fleet/docker.ts';
 import { nodePasswords } from '../fleet/image.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { ArgvWatch, argvBelow } from './argv-watch.ts';
 import type { Ended } from './fleet-cli.ts';
 import { clusterNodes, type Lab, on, startLab } from './lab.ts';
@@ -173,7 +173,7 @@ describe('a token, a registry password and a sudo password', () => {
   });
 });
 
-describe.skipIf(!runsVariants)('a token that the first server makes', () => {
+describe('a token that the first server makes', variant, () => {
   let lab: Lab;
 
   beforeAll(async () => {

@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/life/recover.e2e.test.ts
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { armor, Decrypter, Encrypter } from 'age-encryption';

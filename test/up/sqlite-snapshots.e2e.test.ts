@@ -1,10 +1,12 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { keepOnlyListedPrograms } from '../fleet/bare-node.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { doneOnce, variant } from '../fleet/variants.ts';
+import { etcdSnapshot } from '../k3s/snapshots/etcd-snapshot.ts';
 import { endedAs } from './fleet-cli.ts';
 import { clusterNodes, kubectl, type Lab, on, remains, restartServers, startLab } from './lab.ts';
+import { onTerminal } from './terminal.ts';
 
 /** Snapshots of one server on SQLite, which k3s does not make itself. The nodes have no tar, nor any other program that the manual does not ask for. */
 
@@ -21,6 +23,8 @@ describe('one server on SQLite and an agent', () => {
   beforeAll(async () => {
     const vars = {
       cluster_context: 'k3s-ansible',
+      // The agent then has the token that opens the snapshots.
+      agent_bootstrap_token: false,
       server_config_yaml: `etcd-snapshot-schedule-cron: ${cron}`,
     };
     lab = await startLab({ servers: 1, agents: 1, vars });
@@ -49,7 +53,7 @@ describe('one server on SQLite and an agent', () => {
     });
   };
 
-  test('save, ls and get, while k3s runs', async () => {
+  const saveAndFetch = doneOnce(async () => {
     await note('kept');
     const started = 'systemctl show -p ActiveEnterTimestampMonotonic k3s';
     const before = await on(lab, 'server-1', started);
@@ -61,6 +65,8 @@ describe('one server on SQLite and an agent', () => {
     expect(JSON.parse(listed.stdout)).toMatchObject({ snapshots: [{ name: saved, on: 'server-1' }] });
     await lab.cli.run(['snapshot', 'get', saved, '--to', 'backup'], { env, expect: 0 });
   });
+
+  test('save, ls and get, while k3s runs', saveAndFetch);
 
   test('the schedule saves snapshots, and keeps as many as the settings say', async () => {
     const shown = await lab.cli.run(['snapshot', 'schedule', '--output', 'json'], { expect: 0 });
@@ -94,7 +100,8 @@ describe('one server on SQLite and an agent', () => {
     await restartServers(lab);
   });
 
-  test.runIf(runsVariants)('a damaged file is refused, and the cluster runs on', async () => {
+  test('a damaged file is refused, and the cluster runs on', variant, async () => {
+    await saveAndFetch();
     const file = path.join(lab.cli.folder, 'backup', saved);
     const damaged = path.join(lab.cli.folder, 'damaged.sqlite.tar');
     const bytes = await readFile(file);
@@ -106,7 +113,8 @@ describe('one server on SQLite and an agent', () => {
     expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
   });
 
-  test.runIf(runsVariants)('empty machines with another token get the old cluster back', async () => {
+  test('empty machines with another token get the old cluster back', variant, async () => {
+    await saveAndFetch();
     await lab.cli.run(['reset', ...confirmed], { expect: 0 });
     expect(await on(lab, 'server-1', 'ls /etc/systemd/system /usr/local/lib')).not.toContain('fleet');
     const other = ['-e', 'token=another'];
@@ -121,10 +129,93 @@ describe('one server on SQLite and an agent', () => {
     await restartServers(lab);
   });
 
-  test.runIf(runsVariants)('on a server that has etcd it is refused', async () => {
-    await lab.cli.up({ args: ['-e', JSON.stringify({ server_config_yaml: 'cluster-init: true' })] });
-    const refused = await lab.cli.run(['snapshot', 'restore', saved, ...confirmed]);
-    expect(refused.stderr).toContain('is a SQLite snapshot, but server-1 uses etcd');
-    await areWell();
+  describe('the only server is lost, and its agent lives', () => {
+    let authority: string;
+
+    beforeAll(async () => {
+      await lab.nodes.writeInventory({ token: null });
+      authority = await on(lab, 'server-1', `cat ${data}/tls/server-ca.crt`);
+      await note('lost');
+    });
+
+    /** Fetches a new snapshot, and wipes the server. */
+    async function fetchAndLose(): Promise<string> {
+      const name = (await lab.cli.run(['snapshot', 'save'], { expect: 0 })).stdout.trim();
+      await lab.cli.run(['snapshot', 'get', name, '--to', lab.cli.folder], { env, expect: 0 });
+      await on(lab, 'server-1', 'k3s-uninstall.sh 2> /dev/null; rm -rf /etc/rancher /usr/local/lib/fleet');
+      return path.join(lab.cli.folder, name);
+    }
+
+    async function expectTheOldCluster(): Promise<void> {
+      await areWell();
+      expect(await kubectl(lab.cli, 'get', 'configmap', 'note-lost')).toMatchObject({ code: 0 });
+      expect(await on(lab, 'agent-1', 'cat /var/lib/rancher/k3s/agent/server-ca.crt')).toBe(authority);
+      await lab.cli.plan({ expect: 0 });
+    }
+
+    test('SQLite: a wrong token installs nothing, and the agent has the right one', async () => {
+      const file = await fetchAndLose();
+      await rm(`${file}.token.age`);
+      const wrong = path.join(lab.cli.folder, 'wrong');
+      await writeFile(wrong, 'the-token-of-another-cluster\n');
+      const refused = await lab.cli.run(['snapshot', 'restore', file, '--token', wrong, ...confirmed], {
+        expect: 1,
+      });
+      expect(refused.stderr).toContain('made with another token');
+      expect(refused.stderr).not.toContain('[secret]');
+      await on(lab, 'server-1', '[ ! -e /usr/local/bin/k3s ]');
+      // As if the lost machine had had another address.
+      await on(
+        lab,
+        'agent-1',
+        `sed -i 's,^K3S_URL=.*,K3S_URL=https://127.0.0.9:6443,' /etc/systemd/system/k3s-agent.service.env`,
+      );
+      const { code, before, after } = await onTerminal(
+        lab.cli,
+        ['snapshot', 'restore', file],
+        () => 'k3s-ansible',
+      );
+      expect(code, before + after).toBe(0);
+      expect(before).toMatch(/! Reset the cluster to on-demand/);
+      await expectTheOldCluster();
+      await restartServers(lab);
+    });
+
+    test('a server that has etcd refuses a snapshot of SQLite', variant, async () => {
+      await lab.nodes.writeInventory({ token: null, server_config_yaml: 'cluster-init: true' });
+      await lab.cli.up();
+      const file = path.join(lab.cli.folder, 'backup', saved);
+      const refused = await lab.cli.run(['snapshot', 'restore', file, ...confirmed], { env });
+      expect(refused.stderr).toContain('is a SQLite snapshot, but server-1 uses etcd');
+      await areWell();
+    });
+
+    test(
+      'etcd: a damaged file begins no cluster, also not at a boot, and the sealed token opens the right one',
+      variant,
+      async () => {
+        const file = await fetchAndLose();
+        const damaged = path.join(lab.cli.folder, 'damaged');
+        await writeFile(damaged, etcdSnapshot('no snapshot'));
+        await lab.cli.run(['snapshot', 'restore', damaged, ...confirmed], { expect: 1 });
+        const back = await onTerminal(lab.cli, ['snapshot', 'restore', '--back'], () => 'k3s-ansible');
+        expect(back.code, back.before + back.after).toBe(0);
+        expect(await on(lab, 'server-1', 'systemctl is-enabled k3s; systemctl is-active k3s; true')).toBe(
+          'disabled\ninactive',
+        );
+        await lab.cli.run(['snapshot', 'restore', file, ...confirmed], { env, expect: 0 });
+        await expectTheOldCluster();
+        // Once more, now that the server has data: the plan names all that the run does.
+        await rm(file);
+        const again = await onTerminal(
+          lab.cli,
+          ['snapshot', 'restore', path.basename(file)],
+          () => 'k3s-ansible',
+        );
+        expect(again.code, again.before + again.after).toBe(0);
+        await lab.cli.run(['reset', ...confirmed], { expect: 0 });
+        await on(lab, 'server-1', '[ ! -e /var/lib/rancher ]');
+      },
+    );
   });
 });

@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/advice.e2e.test.ts
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { endedAs, ofKind } from './fleet-cli.ts';
 import { clusterNodes, doorBefore, type Lab, on, startLab } from './lab.ts';

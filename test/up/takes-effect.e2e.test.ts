@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ClusterDrift } from '../../src/gitops/drift/cluster-drift.ts';
 import type { StatusReport } from '../../src/k3s/status/status.ts';
 import { testedReleases } from '../fleet/k3s-artifacts.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { endedAs, ofKind } from './fleet-cli.ts';
 import { on } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
@@ -54,7 +54,9 @@ describe('a server and an agent that were changed by hand', () => {
     expect(await invocation()).toBe(before);
   });
 
-  test.runIf(runsVariants)('a rollback keeps the name', async () => {
+  test('a rollback keeps the name', variant, async () => {
+    await on(lab, 'server-1', 'hostname nas');
+    await lab.cli.up();
     await lab.write({ ...vars, extra_server_args: '--kube-apiserver-arg=no-such-flag=1' });
     const { events } = await lab.cli.up({ expect: 1 });
     expect(endedAs(events, 'changed')).toContain('server-1: Restore the previous state');
@@ -76,11 +78,13 @@ describe('a server and an agent that were changed by hand', () => {
     expect(await lab.versions()).toEqual(upgraded);
   });
 
-  test.runIf(runsVariants)('a start keeps the names while the API is down', async () => {
-    await on(lab, 'agent-1', `systemctl stop k3s-agent; rm ${pin}`);
-    await on(lab, 'server-1', `systemctl stop k3s; rm ${pin}`);
+  test('a start keeps the names while the API is down', variant, async () => {
+    const before = await lab.versions();
+    await on(lab, 'agent-1', 'hostname pi');
+    await on(lab, 'agent-1', `systemctl stop k3s-agent; rm -f ${pin}`);
+    await on(lab, 'server-1', `systemctl stop k3s; rm -f ${pin}`);
     await lab.cli.run(['start'], { expect: 0 });
-    expect(await lab.versions()).toEqual(upgraded);
+    expect(await lab.versions()).toEqual(before);
   });
 
   test('a drop-in that undoes a new flag stops the run, and is drift', async () => {

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import { clusterNodes, type Lab, on, serviceStarts, startLab } from './lab.ts';
 import { ReadyzWatch } from './readyz-watch.ts';
@@ -117,9 +117,49 @@ test('back to three servers: one is removed, one becomes an agent again; the clu
   for (const server of ['server-1', 'server-2', 'server-3']) expect(await caOf(server), server).toBe(ca);
 });
 
-test.runIf(runsVariants)(
+test('a wiped first server joins the others again, and does not form a second cluster', async () => {
+  const first = 'server-1';
+  // It starts again before it is repaired, without the settings that made it join.
+  await on(
+    lab,
+    first,
+    'systemctl kill -s KILL k3s; systemctl stop k3s; rm -rf /var/lib/rancher /etc/rancher; systemctl start k3s',
+  );
+  const status = await lab.cli.run(['status'], { expect: 1 });
+  expect(status.stdout).toMatch(/^server-2 +server +ready .* voter /m);
+  expect(status.stderr).toContain('server-1 is not ready: it belongs to a separate cluster.');
+  const refused = await lab.cli.run(['up', '--yes', '--output', 'json'], { expect: 1 });
+  expect(endedAs(refused.events, 'changed')).toEqual([]);
+  for (const { stdout, stderr } of [status, refused])
+    expect(stdout + stderr).toContain('Take the other servers out of the inventory.');
+  await on(
+    lab,
+    first,
+    `systemctl kill -s KILL k3s; systemctl disable --now k3s 2> /dev/null
+       rm -rf /var/lib/rancher /etc/rancher /etc/systemd/system/k3s* /usr/local/bin/*; systemctl daemon-reload`,
+  );
+  const plan = await lab.cli.run(['plan', '--diff'], { expect: 2 });
+  expect(plan.stdout).not.toContain('cluster-init');
+  await lab.cli.up();
+  for (const server of ['server-1', 'server-2', 'server-3']) expect(await caOf(server), server).toBe(ca);
+  const nodes = await clusterNodes(lab.cli);
+  expect(Object.keys(nodes).sort()).toEqual(['agent-1', 'agent-2', 'server-1', 'server-2', 'server-3']);
+  for (const [name, { ready, voter }] of Object.entries(nodes)) {
+    expect({ ready, voter }, name).toEqual({
+      ready: true,
+      voter: name.startsWith('server') ? true : undefined,
+    });
+  }
+  await lab.cli.plan({ expect: 0 });
+});
+
+test(
   'from three servers to one: one is removed by command, one by the inventory; the last keeps the data and the agents',
+  variant,
   async () => {
+    await inventory(['server-1', 'server-2', 'server-3'], ['agent-1', 'agent-2']);
+    await lab.cli.up();
+    ca = await caOf('server-1');
     await lab.cli.run(['remove', 'server-3', '--yes'], { expect: 0 });
     await inventory(['server-1'], ['agent-1', 'agent-2']);
     const pruned = await lab.cli.up({ args: ['--prune'] });

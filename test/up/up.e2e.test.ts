@@ -1,11 +1,11 @@
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Fact } from '../../src/engine/fact.ts';
 import { agentNode, apiReady, k3sNodes } from '../../src/k3s/facts/nodes.ts';
 import { binaryPath, defaultDataFolder } from '../../src/k3s/rules/paths.ts';
 import { defaultK3sVersion, realReleases } from '../fleet/k3s-artifacts.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import {
   clusterNodes,
@@ -191,11 +191,53 @@ printf '%s\\n--\\n%s' "$answer" "$after"`,
     const trips = Object.values(finished?.hosts ?? {}).map(({ roundTrips }) => roundTrips);
     expect(Math.max(...trips)).toBeLessThanOrEqual(3);
   });
+
+  test('a playbook applies objects once through a server, from any host; they can be read and removed', async () => {
+    const book = path.join(lab.nodes.directory, 'objects.yml');
+    await writeFile(
+      book,
+      `- hosts: agent-1
+  become: true
+  gather_facts: false
+  tasks:
+    - kubernetes.core.k8s: {kind: Namespace, name: web, state: present}
+    - kubectl:
+        namespace: web
+        definition:
+          - {apiVersion: v1, kind: ConfigMap, metadata: {name: greeting}, data: {hello: "it's {{ inventory_hostname }}"}}
+          - {apiVersion: v1, kind: Secret, metadata: {name: hidden}, stringData: {password: not-to-be-seen}}
+    - k8s_info: {kind: ConfigMap, name: greeting, namespace: web}
+      register: found
+    - assert: {that: "found.resources[0].data.hello is search('s agent-1')"}
+    - k8s_info: {kind: Node, wait: true, wait_timeout: 60}
+`,
+    );
+    const first = await lab.cli.run(['play', book, '--diff']);
+    expect(first.code, first.stderr).toBe(0);
+    expect(`${first.stdout}${first.stderr}`).not.toContain('not-to-be-seen');
+    const again = await lab.cli.run(['play', book, '--check']);
+    expect({ code: again.code, said: again.stdout }).toMatchObject({ code: 0 });
+    expect(await on(lab, 'server-1', 'k3s kubectl get cm -n web greeting -o jsonpath={.data.hello}')).toBe(
+      "it's agent-1",
+    );
+    const removed = await lab.cli.run([
+      'run',
+      '-b',
+      '-m',
+      'k8s',
+      '-a',
+      'kind=Namespace name=web state=absent',
+      'server',
+    ]);
+    expect(removed.code, removed.stderr).toBe(0);
+    expect(await on(lab, 'server-1', 'k3s kubectl get ns web --ignore-not-found')).toBe('');
+  });
 });
 
 /** Agents of k3s v1.34 and later can work for five minutes before they notify systemd. */
-test.skipIf(!runsVariants || realReleases() !== undefined)(
+test.skipIf(realReleases() !== undefined)(
   'an agent that works is up, whatever systemd says',
+  variant,
   async () => {
     await using lab = await startLab({ servers: 1, agents: 1 });
     const unit = 'k3s-agent.service';

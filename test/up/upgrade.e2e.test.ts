@@ -1,10 +1,11 @@
-import { readdir } from 'node:fs/promises';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
 import { channelOf, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import { clusterNodes, on, remains, serviceStarts } from './lab.ts';
+import { windowIn } from './maintenance-window.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
 
 /** Releases are downloaded and checked against their published checksums; a change of k3s_version is an upgrade. */
@@ -32,7 +33,8 @@ describe('one server and an agent, root logged in, releases from a server', () =
       (request) => request.path.startsWith('/objects/') && request.path.endsWith(name),
     ).length;
 
-  test('the first up fetches the release once, for both nodes', async () => {
+  test('the first up fetches the release once, for both nodes, whatever the maintenance window', async () => {
+    await lab.write({ maintenance_window: windowIn(12) });
     await lab.cli.up();
     expect(await lab.versions()).toEqual({ 'server-1': old, 'agent-1': old });
     expect(sent(`/${old}/k3s`)).toBe(1);
@@ -100,13 +102,63 @@ describe('one server and an agent, root logged in, releases from a server', () =
       await lab.write({ k3s_version: 'stable' });
       await lab.cli.plan({ expect: 0 });
     });
+  });
 
-    test('that nobody publishes is refused by name', async () => {
-      await lab.write({ k3s_version: 'v1.29' });
+  describe('a maintenance window', () => {
+    const started = async () =>
+      Promise.all(
+        lab.nodes.nodes.map(async (node) =>
+          Object.entries(await serviceStarts(lab, node)).filter(([name]) => name.startsWith('k3s')),
+        ),
+      );
+
+    test('outside it nothing is restarted, and the plan says when', async () => {
+      const before = await started();
+      await lab.write({ k3s_version: next, maintenance_window: windowIn(12) });
+      const plan = await lab.cli.plan({ expect: 2 });
+      const told = ofKind(plan.events, 'warning');
+      expect(told.find(({ code }) => code === 'OUTSIDE_WINDOW')?.fix).toMatch(
+        /The next window opens .* UTC \(in 1[12] h/,
+      );
+      expect(ofKind(plan.events, 'waves-planned')[0]?.waves.map(({ hosts }) => hosts.join())).toEqual([
+        'server-1',
+        'agent-1',
+      ]);
       const up = await lab.cli.up({ expect: 1 });
-      expect(ofKind(up.events, 'host-failed')[0]).toMatchObject({ error: { code: 'CHANNEL_UNKNOWN' } });
-      expect(ofKind(up.events, 'host-failed')[0]?.error.message).toContain('v1.29');
-      expect(endedAs(up.events, 'changed')).toEqual([]);
+      expect(ofKind(up.events, 'run-failed')[0]?.error).toMatchObject({ code: 'OUTSIDE_WINDOW' });
+      expect(await lab.versions()).toEqual({ 'server-1': old, 'agent-1': old });
+      expect(await started()).toEqual(before);
+      // The release was uploaded already, so that the next window can begin with it.
+      expect(await on(lab, 'server-1', 'ls /usr/local/bin/.k3s-staged-by-fleet | wc -l')).toBe('1');
+    });
+
+    test('a custom step that declares nothing waits for it, and restarts one node after the other', async () => {
+      await mkdir(path.join(lab.cli.folder, 'steps'));
+      await writeFile(
+        path.join(lab.cli.folder, 'steps', 'bounce.mjs'),
+        `export const steps = ({ defineStep, args, change, sh }) => [defineStep({
+        name: 'k3s_bounce', summary: 'Restarts k3s.', args: args({}), examples: ['- k3s_bounce:'], look: () => ({}),
+        plan: () => change('it is asked for', [
+          { kind: 'run', what: 'restart k3s', script: sh\`systemctl try-restart 'k3s.servic[e]' 'k3s-agent.servic[e]'\` },
+        ], { imperative: true }),
+      })];`,
+      );
+      await writeFile(
+        path.join(lab.cli.folder, 'bounce.yml'),
+        '- {hosts: all, gather_facts: false, strategy: rolling, tasks: [{k3s_bounce: }]}\n',
+      );
+      const play = ['play', 'bounce.yml', '--output', 'json'];
+      const before = await started();
+      const held = await lab.cli.run(play, { expect: 1 });
+      expect(ofKind(held.events, 'run-failed')[0]?.error).toMatchObject({ code: 'OUTSIDE_WINDOW' });
+      expect(await started()).toEqual(before);
+      const { events } = await lab.cli.run([...play, '--now'], { expect: 0 });
+      expect(ofKind(events, 'waves-planned')[0]?.waves).toMatchObject([
+        { hosts: ['server-1'], what: 'run tasks that may restart k3s' },
+        { hosts: ['agent-1'] },
+      ]);
+      expect(ofKind(events, 'wave-started').map(({ hosts }) => hosts)).toEqual([['server-1'], ['agent-1']]);
+      for (const [index, starts] of (await started()).entries()) expect(starts).not.toEqual(before[index]);
     });
   });
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { recordPath } from '../../src/k3s/workloads/facts/rollout-record.ts';
 import { repositoryRoot } from '../fleet/docker.ts';
 import { realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
-import { runsVariants } from '../fleet/tiers.ts';
+import { variant } from '../fleet/variants.ts';
 import { errorsOf, FleetCli, ofKind, wavesOf } from './fleet-cli.ts';
 import { on } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
@@ -116,21 +116,26 @@ spec:
     expect(await lab.versions()).toEqual({ 'server-1': next, 'agent-1': next, 'agent-2': old });
   });
 
-  test.runIf(runsVariants)(
-    'it holds back a reboot and fails the cluster under --all, but holds back no start, repair or restart',
-    async () => {
+  describe('while the rollout is held', variant, () => {
+    beforeAll(async () => {
+      if (await isOpen()) return;
+      await want(next);
+      await killedUpgrade();
+    });
+
+    test('it holds back a reboot and fails the cluster under --all, but holds back no start, repair or restart', async () => {
       const reboot = await lab.cli.run(['reboot', '--all', '--yes', ...soon], { expect: 1 });
       expect(reboot.stdout + reboot.stderr).toContain('WORKLOAD_UNAVAILABLE');
       for (const command of ['start', 'repair', 'restart'])
         await lab.cli.run([command, '--yes', '--limit', 'agent-1'], { expect: 0 });
       expect(await isOpen()).toBe(true);
-    },
-  );
+    });
 
-  test.runIf(runsVariants)('a plan with nothing to change does not end with "is ready"', async () => {
-    await lab.cli.run(['plan', '--out', 'none.plan', '--limit', 'agent-1', ...soon], { expect: 0 });
-    const { stderr } = await lab.cli.run(['up', 'none.plan', ...soon], { expect: 1 });
-    expect(stderr).toContain('WORKLOAD_UNAVAILABLE');
+    test('a plan with nothing to change does not end with "is ready"', async () => {
+      await lab.cli.run(['plan', '--out', 'none.plan', '--limit', 'agent-1', ...soon], { expect: 0 });
+      const { stderr } = await lab.cli.run(['up', 'none.plan', ...soon], { expect: 1 });
+      expect(stderr).toContain('WORKLOAD_UNAVAILABLE');
+    });
   });
 
   test('going back brings the workload back', async () => {
@@ -148,9 +153,12 @@ spec:
     expect([await pods(), await isOpen(), await snapshots()]).toEqual(['2/2', false, 2]);
   });
 
-  test.runIf(runsVariants)(
+  test(
     'a drain stops at its deadline with a replica left, and the flag accepts the loss',
+    variant,
     async () => {
+      await writeApp('v9');
+      await lab.cli.up();
       // Both replicas are on agent-1. Without the label they fit no node any more.
       await kubectl('label node agent-1 agent-2 tier-');
       const reboot = ['reboot', '--yes', '--output', 'json', '--limit', 'agent-1'];

@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/ansible/oracle/oracle.e2e.test.ts
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startNodesWithPython } from '../../../bench/nodes-with-python.ts';
 import { type FakeFleet, type FakeNode, startNodes } from '../../fleet/nodes.ts';

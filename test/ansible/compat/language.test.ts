@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
 import { type Ended, emptyFolder, fleet } from '../../cli/run-fleet.ts';
-import { runsVariants } from '../../fleet/tiers.ts';
+import { variant } from '../../fleet/variants.ts';
 import { encryptVault } from '../inventory/encrypt-vault.ts';
 
 // The hosts are this machine, and only root can take its lock.
@@ -36,7 +36,7 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
     expect(code).toBe(0);
   });
 
-  test.runIf(runsVariants)('ends only the current run of a role at meta: end_role', () => {
+  test('ends only the current run of a role at meta: end_role', variant, () => {
     const cwd = project({
       'site.yml': `- hosts: all
   gather_facts: false
@@ -59,7 +59,7 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
     expect(readFileSync(join(cwd, 'heard'), 'utf8').split('\n').filter(Boolean).sort()).toEqual(['a', 'b']);
   });
 
-  test.runIf(runsVariants)('a loop continues after an item that failed, and fails at its end', () => {
+  test('a loop continues after an item that failed, and fails at its end', variant, () => {
     const cwd = project({
       'site.yml': `- hosts: all
   gather_facts: false
@@ -89,11 +89,9 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
     expect(err).toContain('1 of 1 host failed');
   });
 
-  test.runIf(runsVariants)(
-    'a rescue can read the result that failed, and the host does not count as failed',
-    () => {
-      const cwd = project({
-        'site.yml': `- hosts: all
+  test('a rescue can read the result that failed, and the host does not count as failed', variant, () => {
+    const cwd = project({
+      'site.yml': `- hosts: all
   gather_facts: false
   tasks:
     - block:
@@ -102,13 +100,12 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
       rescue:
         - assert: {that: "said is failed and said.rc == 3 and ansible_failed_result.stdout == 'oh'"}
 `,
-      });
-      const { code, err } = play(cwd);
-      expect(code).toBe(0);
-      expect(err).toContain('Nothing to change on 2 hosts');
-      expect(err).not.toMatch(/\d of 2 hosts failed/);
-    },
-  );
+    });
+    const { code, err } = play(cwd);
+    expect(code).toBe(0);
+    expect(err).toContain('Nothing to change on 2 hosts');
+    expect(err).not.toMatch(/\d of 2 hosts failed/);
+  });
 
   test('a plan does not count steps that never change anything, and waits for run_once on all hosts', () => {
     const cwd = project({
@@ -128,7 +125,7 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
     expect(play(cwd).code).toBe(0);
   });
 
-  test.runIf(runsVariants)('any_errors_fatal stops the other hosts before their next step', () => {
+  test('any_errors_fatal stops the other hosts before their next step', variant, () => {
     const book = (word: string): string => `- hosts: all
   gather_facts: false
   ${word}
@@ -148,8 +145,9 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
     expect(readFileSync(join(goesOn, 'reached-b'), 'utf8')).toBe('');
   });
 
-  test.runIf(runsVariants)(
+  test(
     'runs handlers of other hosts after a failure, and with force_handlers those of the failed host',
+    variant,
     () => {
       const book = (word: string): string => `- hosts: all
   gather_facts: false
@@ -265,7 +263,7 @@ describe.skipIf(!isRoot)('the language of playbooks', () => {
 });
 
 describe.skipIf(!isRoot)('ad hoc', () => {
-  test.runIf(runsVariants)('a step with its arguments in one text, and its documentation', () => {
+  test('a step with its arguments in one text, and its documentation', variant, () => {
     const cwd = emptyFolder();
     const run = (...words: readonly string[]): Ended =>
       fleet(['run', ...words, '-i', 'a,', ...local], { cwd });

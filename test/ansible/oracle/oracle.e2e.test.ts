@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { runsVariants } from '../../fleet/tiers.ts';
+import { variant, withVariants } from '../../fleet/variants.ts';
 import { describeDifference, differencesFrom, type Reference } from './compare.ts';
 import { playbookOf } from './generator/playbook.ts';
 import { OracleNode } from './oracle-node.ts';
@@ -10,41 +10,62 @@ import { RecordedOutcomes } from './recorded-outcomes.ts';
 
 const cases = path.join(import.meta.dirname, 'cases');
 const recorded = new RecordedOutcomes();
-const isRecording = process.env.FLEET_TEST_RECORD === '1' && runsVariants;
+const isRecording = process.env.FLEET_TEST_RECORD === '1';
 
 let node: OracleNode;
 beforeAll(async () => {
   node = await OracleNode.start();
 });
 afterAll(async () => {
-  if (isRecording) recorded.save();
   await node.stop();
 });
 
-async function expectAgreement(playbook: string, references: readonly Reference[]): Promise<Outcome> {
+async function outcomeOf(playbook: string): Promise<Outcome> {
   const outcome = await node.run('fleet', playbook);
   expect(outcome.result, outcome.errors.join('\n')).not.toBe('refused');
-  for (const reference of references) {
-    if (reference === 'ansible' && !runsVariants && recorded.agreesWith(playbook, outcome)) continue;
-    const differences = await differencesFrom(reference, node, playbook, outcome);
-    expect(differences.map(describeDifference), `compared with ${reference}:\n${playbook}`).toEqual([]);
-  }
   return outcome;
+}
+
+async function expectAgreement(reference: Reference, playbook: string, outcome: Outcome): Promise<void> {
+  const differences = await differencesFrom(reference, node, playbook, outcome);
+  expect(differences.map(describeDifference), `compared with ${reference}:\n${playbook}`).toEqual([]);
 }
 
 describe('fleet agrees with Ansible', () => {
   test.each(readdirSync(cases))('on %s', async (name) => {
     const playbook = readFileSync(path.join(cases, name), 'utf8');
-    const outcome = await expectAgreement(playbook, ['ansible']);
+    const outcome = await outcomeOf(playbook);
+    if (!recorded.agreesWith(playbook, outcome)) await expectAgreement('ansible', playbook, outcome);
+  });
+});
+
+describe('fleet agrees with Ansible itself, instead of its record', variant, () => {
+  afterAll(() => {
+    if (isRecording) recorded.save();
+  });
+
+  test.each(readdirSync(cases))('on %s', async (name) => {
+    const playbook = readFileSync(path.join(cases, name), 'utf8');
+    const outcome = await outcomeOf(playbook);
+    await expectAgreement('ansible', playbook, outcome);
     if (isRecording) await recorded.record(node, playbook, outcome);
   });
 });
 
 describe('on generated playbooks', () => {
-  const seeds = Array.from({ length: runsVariants ? 15 : 1 }, (_, index) => index + 1);
-  test.each(seeds)('fleet agrees with Ansible and with itself one by one: seed %i', async (seed) => {
-    await expectAgreement(playbookOf(seed), ['ansible', 'one-by-one']);
-  });
+  const furtherSeeds = Array.from({ length: 14 }, (_, index) => index + 2);
+
+  for (const [seeds, options] of withVariants([1], furtherSeeds))
+    test.each(seeds)(
+      'fleet agrees with Ansible and with itself one by one: seed %i',
+      options,
+      async (seed) => {
+        const playbook = playbookOf(seed);
+        const outcome = await outcomeOf(playbook);
+        for (const reference of ['ansible', 'one-by-one'] as const)
+          await expectAgreement(reference, playbook, outcome);
+      },
+    );
 });
 
 test('fleet batches its tasks on this node, and one by one it does not', async () => {

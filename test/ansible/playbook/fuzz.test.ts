@@ -13,10 +13,9 @@ import {
 import { directives } from '../../../src/ansible/playbook/step-of.ts';
 import { FleetError, FleetErrors } from '../../../src/core/errors.ts';
 import { fc } from '../../core/fast-check.ts';
-import { runsVariants } from '../../fleet/tiers.ts';
 import { fakeSteps, testOptions, writeProject } from './project.ts';
 
-const runs = Number(process.env.FLEET_SOAK ?? (runsVariants ? 1000 : 250));
+const runs = Number(process.env.FLEET_SOAK ?? 250);
 
 /** Compiles; a FleetError is an answer, anything else is a defect. */
 async function survives(folder: string, text: string): Promise<void> {

@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/families.e2e.test.ts
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parseHostFacts } from '../../../src/ansible/facts/host.ts';
 import { systemUpgrades } from '../../../src/ansible/facts/system-upgrades.ts';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { runsVariants } from '../../fleet/tiers.ts';
+import { variant } from '../../fleet/variants.ts';
 import { StepNode } from './on-node.ts';
 
 /** Steps with real tools in a Debian container with systemd. */
@@ -153,7 +153,7 @@ describe('services', () => {
 });
 
 describe('programs from Debian packages', () => {
-  test.runIf(runsVariants)('cron', async () => {
+  test('cron', variant, async () => {
     await using host = await StepNode.start({ ansible: true });
     await host.lands('cron', { name: 'snapshot', job: 'echo "100%" >/dev/null', minute: '0', hour: '3' });
     await host.lands('cron', { name: 'snapshot', job: 'true', special_time: 'daily' });
@@ -162,7 +162,7 @@ describe('programs from Debian packages', () => {
     await host.lands('cron', { name: 'file', job: 'true', cron_file: 'fleet', user: 'root' });
   });
 
-  test.runIf(runsVariants)('firewalld, running and not', async () => {
+  test('firewalld, running and not', async () => {
     await using host = await StepNode.start({ family: 'rocky' });
     await host.run('systemctl start firewalld');
     await host.lands('firewalld', { port: '6443/tcp', permanent: true, immediate: true, state: 'enabled' });
@@ -195,7 +195,7 @@ describe('programs from Debian packages', () => {
     await host.lands('firewalld', { port: '6443/tcp', permanent: true, state: 'disabled' });
   });
 
-  test.runIf(runsVariants)('ufw', async () => {
+  test('ufw', variant, async () => {
     await using host = await StepNode.start({ family: 'ubuntu' });
     await host.lands('ufw', { rule: 'allow', port: 22, proto: 'tcp' });
     await host.lands('ufw', { rule: 'allow', port: 6443, proto: 'tcp', from: '10.0.0.0/24', comment: 'API' });
@@ -244,7 +244,7 @@ describe('programs from Debian packages', () => {
     await host.lands('ufw', { state: 'disabled' });
   });
 
-  test.runIf(runsVariants)('nftables', async () => {
+  test('nftables', async () => {
     await using host = await StepNode.start({ family: 'ubuntu' });
     const content =
       'flush ruleset\ntable inet fleet {\n  chain input { type filter hook input priority 0; policy accept; }\n}\n';
@@ -276,7 +276,7 @@ rm -rf /var/lib/apt/lists/* /var/lib/apt/periodic/update-success-stamp`);
     expect(made.stderr.replace(/dpkg-deb: warning.*\n/g, '')).toBe('');
   });
 
-  test.runIf(runsVariants)('the lists are downloaded after another apt-get that has their lock', async () => {
+  test('the lists are downloaded after another apt-get that has their lock', variant, async () => {
     await on('touch /run/held');
     const other = on(
       "apt-get update -o APT::Update::Pre-Invoke::='touch /run/begun; while [ -e /run/held ]; do sleep 0.1; done'",
@@ -355,8 +355,9 @@ describe('the system', () => {
     expect(await plan('sysctl', { name: 'net.no.such', value: 1 })).toMatchObject({ verdict: 'refuse' });
   });
 
-  test.runIf(runsVariants)(
+  test(
     'a kernel parameter is kept over a reboot, also where systemd does not read /etc/sysctl.conf',
+    variant,
     async () => {
       const name = 'net.ipv4.ip_forward';
       const value = await says('cat /proc/sys/net/ipv4/ip_forward');

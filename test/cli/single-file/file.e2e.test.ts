@@ -19,6 +19,7 @@ import { releasesIn } from '../../airgap/releases-folder.ts';
 import { runCommand } from '../../fleet/docker.ts';
 import { nodeImage } from '../../fleet/image.ts';
 import { startReleaseServer } from '../../fleet/release-server.ts';
+import { variant } from '../../fleet/variants.ts';
 import { statusThroughWorker } from '../../queue/queue-lab.ts';
 import { type Ended, emptyFolder, withOwnLock } from '../run-fleet.ts';
 import { builtFile } from './built-file.ts';
@@ -78,7 +79,7 @@ const itsVersion = { code: 0, out: `${about.version}\n`, err: '' };
 const programsOf = ({ folder }: Person): string => join(folder, 'home', '.cache', 'fleet', 'programs');
 
 describe('fleet as one file', () => {
-  it('starts several times at once when it is new', async () => {
+  it('starts several times at once when it is new', variant, async () => {
     const { folder, env } = newPerson();
     const starts = Array.from({ length: 4 }, async () => {
       const child = spawn(file, ['doc', 'service'], { cwd: folder, env });
@@ -131,7 +132,7 @@ describe('fleet as one file', () => {
     expect(run(newPerson(), ['licenses', '-o', 'json']).out).toBe(readFileSync(`${file}.cdx.json`, 'utf8'));
   });
 
-  it('is a worker, and hands out jobs', async () => {
+  it('is a worker, and hands out jobs', variant, async () => {
     const codes = await statusThroughWorker([file], { PATH: join(place, 'bin') });
     expect(codes).toEqual(['one: HOST_UNREACHABLE', 'two: HOST_UNREACHABLE']);
   });
@@ -144,7 +145,7 @@ describe('fleet as one file', () => {
     });
   });
 
-  it('mends what was damaged in its folder', () => {
+  it('mends what was damaged in its folder', variant, () => {
     const person = newPerson();
     expect(run(person, ['init', '--server', '127.0.0.1', '--k3s-version', 'v1.35.0+k3s1'])).toMatchObject({
       code: 0,

@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/cli/single-file/file.e2e.test.ts
 /** The file without Node where nothing else of fleet is: on arm64 through QEMU, and on Windows through Wine. */
 
 import { createHash } from 'node:crypto';

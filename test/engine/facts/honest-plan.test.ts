@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { runsVariants } from '../../fleet/tiers.ts';
 import { applied, here, onHost, only, planned, play } from '../run-here.ts';
 
 /** `via` is a link to `real`, `soft` one to `real/a`, and `hard` is a hard link to `real/b`. */
@@ -42,7 +41,7 @@ const task = fc.oneof(
 /** FLEET_SOAK searches longer, from a random seed. */
 const search =
   process.env.FLEET_SOAK === undefined
-    ? { seed: 1, numRuns: runsVariants ? 40 : 15 }
+    ? { seed: 1, numRuns: 15 }
     : { numRuns: Number(process.env.FLEET_SOAK) };
 
 it('check mode predicts the status of a file task as the run has it, or says that it cannot', async () => {

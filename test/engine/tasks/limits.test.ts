@@ -1,7 +1,7 @@
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { variants } from '../../fleet/tiers.ts';
+import { withVariants } from '../../fleet/variants.ts';
 import { applied, here, messagesIn, only, play, type Told } from '../run-here.ts';
 
 const count = '- set_fact: {n: "{{ n | default(0) | int + 1 }}"}\n';
@@ -15,9 +15,9 @@ function errorOf({ events }: Told): unknown {
 
 describe('retries by recursion have room for 300 rounds', () => {
   const until = '  when: n | int < 300\n';
-  test.each<readonly [string, string, Record<string, string>]>([
-    ['in a file', again, { 't.yml': count + again + until }],
-    ...variants(
+  const tables = withVariants<readonly [string, string, Record<string, string>]>(
+    [['in a file', again, { 't.yml': count + again + until }]],
+    [
       ['in a role', inRole, { 'roles/r/tasks/main.yml': count + inRole + until }],
       [
         'in a rescue',
@@ -25,11 +25,13 @@ describe('retries by recursion have room for 300 rounds', () => {
         { 't.yml': `- block:\n${indented(`${count}- fail:\n${until}`)}  rescue:\n  ${again}` },
       ],
       ['through an import', again, { 't.yml': '- import_tasks: u.yml\n', 'u.yml': count + again + until }],
-    ),
-  ])('%s', async (_name, first, files) => {
-    const { events } = await applied(await here(files), play(`${first}- debug: msg={{ n }}`));
-    expect(messagesIn(events)).toEqual(['a: 300']);
-  });
+    ],
+  );
+  for (const [rows, options] of tables)
+    test.each(rows)('%s', options, async (_name, first, files) => {
+      const { events } = await applied(await here(files), play(`${first}- debug: msg={{ n }}`));
+      expect(messagesIn(events)).toEqual(['a: 300']);
+    });
 
   test('on hosts in lockstep, which need different numbers of rounds', async () => {
     const where = await here({ 't.yml': `${count}${again}  when: n | int < rounds[inventory_hostname]\n` });

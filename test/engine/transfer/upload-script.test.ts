@@ -8,11 +8,10 @@ import { lines, sh } from '../../../src/core/shell.ts';
 import type { Upload } from '../../../src/engine/action.ts';
 import { exits, receiveScript, stagedBeside } from '../../../src/engine/transfer/upload-script.ts';
 import { hasProgram } from '../../fleet/programs.ts';
-import { variants } from '../../fleet/tiers.ts';
 
 /** The script that receives a file, in every shell that this machine has, as a node's `sh` may be any of them. */
 
-const shells = [['dash'], ['bash', '--posix'], ['busybox', 'sh'], ...variants(['mksh'], ['ksh'])].filter(
+const shells = [['dash'], ['bash', '--posix'], ['busybox', 'sh'], ['mksh'], ['ksh']].filter(
   ([program = '']) => hasProgram(program),
 );
 const takesIn = sh`cat >> "$part" || { rm -f -- "$part"; exit 1; }`;

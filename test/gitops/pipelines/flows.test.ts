@@ -1,7 +1,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { variants } from '../../fleet/tiers.ts';
+import { variant } from '../../fleet/variants.ts';
 import { newKey, PipelineLab } from './lab.ts';
 import { git } from './repository.ts';
 
@@ -52,8 +52,9 @@ const change = (version: number) =>
   lab.repository.commit('change', { 'clusters/a.yml': `version: ${version}\n` });
 const commentText = () => lab.host.comments[0]?.body ?? '';
 
-describe.each(['github', ...variants('gitlab', 'gitea')] as const)('on %s', (platform) => {
+describe.each(['github', 'gitlab', 'gitea'] as const)('on %s', (platform) => {
   beforeEach(() => start(platform));
+  const further = platform === 'github' ? {} : variant;
 
   test('the plan of the approved commit is shown once, and runs after the merge', async () => {
     const first = await change(2);
@@ -71,27 +72,31 @@ describe.each(['github', ...variants('gitlab', 'gitea')] as const)('on %s', (pla
     expect(await asked()).toEqual(['up plan.json --refuse-older-commit KEY', 'version: 3']);
   });
 
-  test('what was pushed after the approval does not run, until a maintainer approves its plan', async () => {
-    await lab.ask(`fleet plan ${await change(2)}`);
-    await change(666);
-    await asked();
-    const before = await git(lab.repository.clone, 'rev-parse', 'main');
-    expect(await lab.merge('change')).toMatchObject({ outcome: 'failure' });
-    expect(await asked()).toEqual([
-      `plan --all --since ${before} --skip-tags kubeconfig KEY --out plan.json --output markdown`,
-    ]);
-    const [, command = ''] = /`(fleet up .*?)`/.exec(commentText()) ?? [];
-    endsWith('up', 4);
-    expect(await lab.ask(command)).toMatchObject({ outcome: 'failure' });
-    // Nobody knows any more since when to look: all clusters are planned.
-    const again = 'plan --all --skip-tags kubeconfig KEY --out plan.json --output markdown';
-    expect(await asked()).toEqual(['up plan.json --refuse-older-commit KEY', 'version: 666', again]);
-    endsWith('up', 0);
-    expect(await lab.ask(command)).toMatchObject({ outcome: 'success' });
-    expect(await asked()).toEqual(['up plan.json --refuse-older-commit KEY', 'version: 666']);
-  });
+  test(
+    'what was pushed after the approval does not run, until a maintainer approves its plan',
+    further,
+    async () => {
+      await lab.ask(`fleet plan ${await change(2)}`);
+      await change(666);
+      await asked();
+      const before = await git(lab.repository.clone, 'rev-parse', 'main');
+      expect(await lab.merge('change')).toMatchObject({ outcome: 'failure' });
+      expect(await asked()).toEqual([
+        `plan --all --since ${before} --skip-tags kubeconfig KEY --out plan.json --output markdown`,
+      ]);
+      const [, command = ''] = /`(fleet up .*?)`/.exec(commentText()) ?? [];
+      endsWith('up', 4);
+      expect(await lab.ask(command)).toMatchObject({ outcome: 'failure' });
+      // Nobody knows any more since when to look: all clusters are planned.
+      const again = 'plan --all --skip-tags kubeconfig KEY --out plan.json --output markdown';
+      expect(await asked()).toEqual(['up plan.json --refuse-older-commit KEY', 'version: 666', again]);
+      endsWith('up', 0);
+      expect(await lab.ask(command)).toMatchObject({ outcome: 'success' });
+      expect(await asked()).toEqual(['up plan.json --refuse-older-commit KEY', 'version: 666']);
+    },
+  );
 
-  test('its own comment is found among hundreds, and nobody else’s is changed', async () => {
+  test('its own comment is found among hundreds, and nobody else’s is changed', further, async () => {
     const others = Array.from(
       { length: 150 },
       (_, n) => lab.host.write('mallory', `<!-- fleet plan -->\n${n}`).body,
@@ -102,14 +107,18 @@ describe.each(['github', ...variants('gitlab', 'gitea')] as const)('on %s', (pla
     expect(lab.host.comments.map(({ body }) => body)).toEqual([...others, own.body]);
   });
 
-  test('drift is compared with the report of the last night, and known drift is no failure', async () => {
-    endsWith('drift', 2);
-    expect(await lab.night()).toMatchObject({ outcome: 'failure' });
-    endsWith('drift', 5);
-    expect(await lab.night()).toMatchObject({ outcome: 'success' });
-    const command = 'drift --all --report drift.json --output line KEY';
-    expect(await asked()).toEqual([command, command, 'last: report 2']);
-  });
+  test(
+    'drift is compared with the report of the last night, and known drift is no failure',
+    further,
+    async () => {
+      endsWith('drift', 2);
+      expect(await lab.night()).toMatchObject({ outcome: 'failure' });
+      endsWith('drift', 5);
+      expect(await lab.night()).toMatchObject({ outcome: 'success' });
+      const command = 'drift --all --report drift.json --output line KEY';
+      expect(await asked()).toEqual([command, command, 'last: report 2']);
+    },
+  );
 });
 
 test.each(['github', 'gitea'] as const)('on %s only maintainers give the keys', async (platform) => {

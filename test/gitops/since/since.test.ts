@@ -3,7 +3,7 @@ import { chownSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } fr
 import { join } from 'node:path';
 import { describe, expect, it, test } from 'vitest';
 import { emptyFolder, fleet } from '../../cli/run-fleet.ts';
-import { runsVariants, variants } from '../../fleet/tiers.ts';
+import { variant, withVariants } from '../../fleet/variants.ts';
 import { chosenSince, commit, type Files, gitIn, repository, shop, write } from './repository.ts';
 
 const shops: Files = {
@@ -27,15 +27,17 @@ const { 'clusters/manifests.d': _noInventory, ...project } = shops;
 
 describe('--since chooses the clusters that use a changed file:', () => {
   const all = ['one', 'three', 'two'];
-  const cases: readonly (readonly [file: string, clusters: readonly string[]])[] = [
-    ['clusters/one.yml', ['one']],
-    ['clusters/three/group_vars/server.yml', ['three']],
-    ['clusters/group_vars/all.yml', all],
-    ['clusters/host_vars/two-a.yml', ['two']],
-    ['manifests/app.yaml', ['one']],
-    ['manifests/other.yaml', []],
-    ['two-a.token', ['two']],
-    ...variants(
+  const tables = withVariants<readonly [file: string, clusters: readonly string[]]>(
+    [
+      ['clusters/one.yml', ['one']],
+      ['clusters/three/group_vars/server.yml', ['three']],
+      ['clusters/group_vars/all.yml', all],
+      ['clusters/host_vars/two-a.yml', ['two']],
+      ['manifests/app.yaml', ['one']],
+      ['manifests/other.yaml', []],
+      ['two-a.token', ['two']],
+    ],
+    [
       ['clusters/three/hosts.yml', ['three']],
       ['clusters/group_vars/north.yml', ['one']],
       ['clusters/group_vars/unknown.yml', []],
@@ -44,21 +46,22 @@ describe('--since chooses the clusters that use a changed file:', () => {
       ['bundle/k3s', ['three']],
       ['README.md', []],
       ['clusters/three/README.md', []],
-    ),
-  ];
-  it('each kind of file', () => {
-    const cwd = repository(project);
-    for (const [file, clusters] of cases) {
-      gitIn(cwd, 'reset', '--quiet', '--hard', 'main');
-      commit(cwd, { [file]: `${project[file] ?? ''}# changed\n` });
-      const { touched, untouched, checked } = chosenSince(cwd);
-      expect.soft({ touched, checked: checked.toSorted(), untouched: untouched.toSorted() }, file).toEqual({
-        touched: Object.fromEntries(clusters.map((name) => [name, file])),
-        checked: clusters,
-        untouched: all.filter((name) => !clusters.includes(name)),
-      });
-    }
-  }, 600_000);
+    ],
+  );
+  for (const [cases, options] of tables)
+    it(`${cases.length} kinds of files`, { ...options, timeout: 600_000 }, () => {
+      const cwd = repository(project);
+      for (const [file, clusters] of cases) {
+        gitIn(cwd, 'reset', '--quiet', '--hard', 'main');
+        commit(cwd, { [file]: `${project[file] ?? ''}# changed\n` });
+        const { touched, untouched, checked } = chosenSince(cwd);
+        expect.soft({ touched, checked: checked.toSorted(), untouched: untouched.toSorted() }, file).toEqual({
+          touched: Object.fromEntries(clusters.map((name) => [name, file])),
+          checked: clusters,
+          untouched: all.filter((name) => !clusters.includes(name)),
+        });
+      }
+    });
 
   it('a file that was deleted', () => {
     const cwd = repository(project);
@@ -68,7 +71,7 @@ describe('--since chooses the clusters that use a changed file:', () => {
     expect(chosenSince(cwd).checked.toSorted()).toEqual(['one', 'three']);
   });
 
-  it.runIf(runsVariants)('the playbook that decides which variables count, and variables beside it', () => {
+  it('the playbook that decides which variables count, and variables beside it', variant, () => {
     const files = {
       'inventories/lab.yml': shop('one', 1),
       'site.yml': '- hosts: server\n  tasks: []\n',
@@ -81,7 +84,7 @@ describe('--since chooses the clusters that use a changed file:', () => {
     }
   });
 
-  it.runIf(runsVariants)('any file, if the inventory is a program', () => {
+  it('any file, if the inventory is a program', variant, () => {
     const cwd = repository({ ...project, 'clusters/four.sh': `#!/bin/sh\ncat data/four.json\n` });
     execFileSync('chmod', ['+x', join(cwd, 'clusters/four.sh')]);
     commit(cwd, { 'data/four.json': '{"server": ["four-a"]}' });
@@ -90,7 +93,7 @@ describe('--since chooses the clusters that use a changed file:', () => {
     expect(chosenSince(cwd).touched).toEqual({ four: 'data/four.json' });
   });
 
-  it.runIf(runsVariants)('the target of a link, and the link', () => {
+  it('the target of a link, and the link', variant, () => {
     const cwd = repository({ 'common/shop.yml': shop('one', 1), 'common/other.yml': shop('one', 1) });
     mkdirSync(join(cwd, 'clusters'));
     symlinkSync('../common/shop.yml', join(cwd, 'clusters/one.yml'));
@@ -105,7 +108,7 @@ describe('--since chooses the clusters that use a changed file:', () => {
   });
 });
 
-test.runIf(runsVariants)('a value that can be no path is none', () => {
+test('a value that can be no path is none', variant, () => {
   const cwd = repository(project);
   const vars = `    extra_service_envs: {ODD: "a\\0b/c", LONG: "${'x/'.repeat(3000)}"}\n`;
   commit(cwd, { 'clusters/four.yml': shop('four', 4, vars) });
@@ -137,35 +140,27 @@ test('what others changed on the main branch meanwhile does not count', () => {
   expect(chosenSince(cwd).touched).toEqual({ one: 'clusters/one.yml' });
 });
 
-test.runIf(runsVariants)(
-  'a new cluster on the machine of an old one is found, whichever is read first',
-  () => {
-    for (const name of ['clusters/a-copy.yml', 'clusters/z-copy.yml']) {
-      const cwd = repository(project);
-      commit(cwd, { [name]: shop('copy', 1) });
-      const { code, err } = fleet(['validate', '--all', '-i', 'clusters', '--since', 'main'], { cwd });
-      expect({ code, err }).toMatchObject({ code: 64, err: expect.stringContaining('error[MACHINE_TWICE]') });
-    }
-  },
-);
+test('a new cluster on the machine of an old one is found, whichever is read first', variant, () => {
+  for (const name of ['clusters/a-copy.yml', 'clusters/z-copy.yml']) {
+    const cwd = repository(project);
+    commit(cwd, { [name]: shop('copy', 1) });
+    const { code, err } = fleet(['validate', '--all', '-i', 'clusters', '--since', 'main'], { cwd });
+    expect({ code, err }).toMatchObject({ code: 64, err: expect.stringContaining('error[MACHINE_TWICE]') });
+  }
+});
 
-test.runIf(runsVariants)(
-  'inventories may lie in a subfolder of the repository, and fleet may run elsewhere',
-  () => {
-    const cwd = repository(
-      Object.fromEntries(
-        Object.entries(project).map(([name, text]) => [`infra/größere Läden/${name}`, text]),
-      ),
-    );
-    const project2 = join(cwd, 'infra/größere Läden');
-    commit(project2, { 'clusters/one.yml': shop('one', 11), 'manifests/other.yaml': 'x: 1\n' });
-    expect(chosenSince(project2).touched).toEqual({ one: 'clusters/one.yml' });
-    const link = join(emptyFolder(), 'link');
-    symlinkSync(project2, link);
-    const { touched } = chosenSince(emptyFolder(), 'main', '-i', join(link, 'clusters'));
-    expect(Object.keys(touched)).toEqual(['one']);
-  },
-);
+test('inventories may lie in a subfolder of the repository, and fleet may run elsewhere', variant, () => {
+  const cwd = repository(
+    Object.fromEntries(Object.entries(project).map(([name, text]) => [`infra/größere Läden/${name}`, text])),
+  );
+  const project2 = join(cwd, 'infra/größere Läden');
+  commit(project2, { 'clusters/one.yml': shop('one', 11), 'manifests/other.yaml': 'x: 1\n' });
+  expect(chosenSince(project2).touched).toEqual({ one: 'clusters/one.yml' });
+  const link = join(emptyFolder(), 'link');
+  symlinkSync(project2, link);
+  const { touched } = chosenSince(emptyFolder(), 'main', '-i', join(link, 'clusters'));
+  expect(Object.keys(touched)).toEqual(['one']);
+});
 
 describe('an inventory that is gone', () => {
   it('is reported, and nothing is done to its cluster', () => {
@@ -190,8 +185,9 @@ describe('an inventory that is gone', () => {
     });
   });
 
-  it.runIf(runsVariants)(
+  it(
     'is no longer gone under a new name, unless it has become the inventory of another cluster',
+    variant,
     () => {
       const cwd = repository(project);
       renameSync(join(cwd, 'clusters/one.yml'), join(cwd, 'clusters/Eins.yml'));
@@ -206,7 +202,7 @@ describe('an inventory that is gone', () => {
     },
   );
 
-  it.runIf(runsVariants)('may have been the last one', () => {
+  it('may have been the last one', variant, () => {
     const cwd = repository({
       'clusters/one.yml': shop('one', 1),
       'clusters/waves.yml': 'waves: [{clusters: one}]\n',
@@ -218,7 +214,7 @@ describe('an inventory that is gone', () => {
   });
 });
 
-test.runIf(runsVariants)('files in a submodule are not compared: whoever uses them is chosen', () => {
+test('files in a submodule are not compared: whoever uses them is chosen', variant, () => {
   const charts = repository({ 'app.yaml': 'kind: ConfigMap\n' });
   const cwd = repository({
     'clusters/one.yml': shop('one', 1, '    extra_manifests: [vendor/charts/app.yaml]\n'),
@@ -245,18 +241,24 @@ describe('in a shallow clone', () => {
     return cwd;
   };
 
-  it.each<readonly [string, string]>([
-    ['origin/main', 'origin/main'],
-    ...variants(['main', 'FETCH_HEAD'], ['v1', 'FETCH_HEAD'], ['HEAD~1', 'HEAD~1']),
-  ])('a missing commit %s comes with the command that the error names', (ref, next) => {
-    const cwd = clone();
-    const args = ['validate', '--all', '-i', 'clusters', '--since', ref];
-    const { code, err } = fleet(args, { cwd });
-    expect({ code, err }).toMatchObject({ code: 64, err: expect.stringContaining('error[GIT_COMMIT]') });
-    const [, command = ''] = /: (git -C .*? fetch .*?)(?:, then use .*)?$/m.exec(err) ?? [];
-    execFileSync('sh', ['-c', command], { cwd, stdio: 'pipe' });
-    expect(chosenSince(cwd, next).touched).toEqual({ one: 'clusters/one.yml' });
-  });
+  const tables = withVariants<readonly [string, string]>(
+    [['origin/main', 'origin/main']],
+    [
+      ['main', 'FETCH_HEAD'],
+      ['v1', 'FETCH_HEAD'],
+      ['HEAD~1', 'HEAD~1'],
+    ],
+  );
+  for (const [rows, options] of tables)
+    it.each(rows)('a missing commit %s comes with the command that the error names', options, (ref, next) => {
+      const cwd = clone();
+      const args = ['validate', '--all', '-i', 'clusters', '--since', ref];
+      const { code, err } = fleet(args, { cwd });
+      expect({ code, err }).toMatchObject({ code: 64, err: expect.stringContaining('error[GIT_COMMIT]') });
+      const [, command = ''] = /: (git -C .*? fetch .*?)(?:, then use .*)?$/m.exec(err) ?? [];
+      execFileSync('sh', ['-c', command], { cwd, stdio: 'pipe' });
+      expect(chosenSince(cwd, next).touched).toEqual({ one: 'clusters/one.yml' });
+    });
 });
 
 describe('without --all', () => {
@@ -284,7 +286,7 @@ describe('without --all', () => {
     });
   });
 
-  it.runIf(runsVariants)('a deleted inventory is reported, and a typing error is still one', () => {
+  it('a deleted inventory is reported, and a typing error is still one', variant, () => {
     const cwd = repository(files);
     rmSync(join(cwd, 'inventory.yml'));
     for (const named of [[], ['-i', 'inventory.yml']])
@@ -308,7 +310,7 @@ describe('what prevents a comparison is one error:', () => {
   };
   const files = { 'inventory.yml': shop('one', 1) };
 
-  it.runIf(runsVariants)('a commit that would be a flag, is empty or does not exist', () => {
+  it('a commit that would be a flag, is empty or does not exist', variant, () => {
     const cwd = repository(files);
     for (const ref of ['--output=x', '-p', '', ' ', 'nowhere', 'main..change', '0'.repeat(40)])
       expect(codeFor(cwd, ref), ref).toBe('GIT_COMMIT');
@@ -338,16 +340,13 @@ describe('what prevents a comparison is one error:', () => {
   });
 });
 
-test.runIf(runsVariants)(
-  'a hook of git, which names the repository by variables, gets the same answer',
-  () => {
-    const cwd = repository(project);
-    write(cwd, { 'clusters/one.yml': shop('one', 11) });
-    gitIn(cwd, 'add', '--all');
-    const { out } = fleet(['plan', '--all', '-i', 'clusters', '--since', 'HEAD', '-o', 'json'], {
-      cwd,
-      env: { GIT_DIR: '.git', GIT_INDEX_FILE: '.git/index', GIT_PREFIX: '' },
-    });
-    expect(JSON.parse(out.split('\n')[0] ?? '')).toMatchObject({ touched: { one: 'clusters/one.yml' } });
-  },
-);
+test('a hook of git, which names the repository by variables, gets the same answer', variant, () => {
+  const cwd = repository(project);
+  write(cwd, { 'clusters/one.yml': shop('one', 11) });
+  gitIn(cwd, 'add', '--all');
+  const { out } = fleet(['plan', '--all', '-i', 'clusters', '--since', 'HEAD', '-o', 'json'], {
+    cwd,
+    env: { GIT_DIR: '.git', GIT_INDEX_FILE: '.git/index', GIT_PREFIX: '' },
+  });
+  expect(JSON.parse(out.split('\n')[0] ?? '')).toMatchObject({ touched: { one: 'clusters/one.yml' } });
+});

@@ -1,10 +1,10 @@
+// @module-tag variant: further cases of test/up/firewalls.e2e.test.ts
 import { writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { NodeFamily } from '../../fleet/image.ts';
 import { type FakeNode, startNodes } from '../../fleet/nodes.ts';
-import { runsVariants } from '../../fleet/tiers.ts';
 import { endedAs, FleetCli, ofKind } from '../../up/fleet-cli.ts';
 import { type Lab, on } from '../../up/lab.ts';
 
@@ -216,7 +216,7 @@ describe('firewalld', () => {
     expect(await everywhere(traces)).toEqual(before);
   });
 
-  test.runIf(runsVariants)('forwards from nodes to pods once the backend is host-gw', async () => {
+  test('forwards from nodes to pods once the backend is host-gw', async () => {
     const limit = ['--limit', 'agent-1'];
     const hostGw = { server_config_yaml: 'flannel-backend: host-gw' };
     const checked = async (): Promise<string | undefined> => {

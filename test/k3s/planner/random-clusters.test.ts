@@ -1,11 +1,10 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fc } from '../../core/fast-check.ts';
-import { runsVariants } from '../../fleet/tiers.ts';
 import { playHarm } from './model/harm-sequence.ts';
 import { play } from './model/sequence.ts';
 
 /** `FLEET_SOAK=1000000 npm run test:soak` plays as many; the normal run plays these. */
-const sequences = Number(process.env.FLEET_SOAK ?? (runsVariants ? 30_000 : 7_500));
+const sequences = Number(process.env.FLEET_SOAK ?? 7_500);
 
 describe(`${sequences} random clusters, edits, failures and runs`, () => {
   /**

@@ -5,7 +5,7 @@ import { recordPath } from '../../../src/k3s/workloads/facts/rollout-record.ts';
 import { workloadsFact } from '../../../src/k3s/workloads/facts/workloads.ts';
 import { ControlPlane, controlPlaneNeeds, provideKubernetes } from '../../fleet/control-plane.ts';
 import { defaultK3sVersion, realReleases } from '../../fleet/k3s-artifacts.ts';
-import { runsVariants } from '../../fleet/tiers.ts';
+import { variant, withVariants } from '../../fleet/variants.ts';
 import { type Ended, errorsOf, ofKind } from '../../up/fleet-cli.ts';
 import { type Lab, on, startLab } from '../../up/lab.ts';
 import { seed } from '../../up/random-moments.ts';
@@ -21,7 +21,11 @@ const needs = controlPlaneNeeds();
 if (needs !== undefined)
   process.stderr.write(`The tests with Kubernetes' control plane are skipped. ${needs}\n`);
 
-const clusters = Number(process.env.FLEET_TEST_CLUSTERS ?? (runsVariants ? 2 : 1));
+const clusterCount = Number(process.env.FLEET_TEST_CLUSTERS ?? 2);
+const clusters = Array.from(
+  { length: clusterCount },
+  (_, index) => [seed + 1 + index, index % 2 === 0] as const,
+);
 /** An agent asks the stand-in whether it is Ready, so after a reboot that starts only when this file says that the test has reported the boot. */
 const reported = '/run/boot-reported';
 const slowly = { timeout: 120_000, interval: 200 };
@@ -141,27 +145,30 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
     const incomplete = (apps: readonly App[]) =>
       apps.filter(({ name, replicas }) => kubelets.serving(name) < replicas);
 
-    test.each(Array.from({ length: clusters }, (_, index) => [seed + 1 + index, index % 2 === 0] as const))(
-      'keeps a replica of every workload that allows it (seed %i, pods that never return: %s)',
-      async (own, isDoomed) => {
-        const { apps, batch } = drawCluster(own, isDoomed);
-        await deploy(apps);
-        const ended = await reboot({ agent_batch: batch, ...(isDoomed ? { workload_timeout: 30 } : {}) });
-        const drawn = JSON.stringify({ batch, apps });
-        expect(takenDown(apps), drawn).toEqual([]);
-        if (isDoomed) {
-          const message = expect.stringMatching(
-            `default/${apps[0]?.name} has \\d of \\d replicas.*it exits with code 1`,
-          );
-          expect(errorsOf(ended), drawn).toMatchObject([{ code: 'WORKLOAD_UNAVAILABLE', message }]);
-        } else expect([ended.code, errorsOf(ended), incomplete(apps)], drawn).toEqual([0, [], []]);
-        const { items } = await api.send('GET', '/api/v1/nodes?fieldSelector=spec.unschedulable=true');
-        expect(items).toEqual([]);
-      },
-    );
+    for (const [rows, options] of withVariants(clusters.slice(0, 1), clusters.slice(1)))
+      test.each(rows)(
+        'keeps a replica of every workload that allows it (seed %i, pods that never return: %s)',
+        options,
+        async (own, isDoomed) => {
+          const { apps, batch } = drawCluster(own, isDoomed);
+          await deploy(apps);
+          const ended = await reboot({ agent_batch: batch, ...(isDoomed ? { workload_timeout: 30 } : {}) });
+          const drawn = JSON.stringify({ batch, apps });
+          expect(takenDown(apps), drawn).toEqual([]);
+          if (isDoomed) {
+            const message = expect.stringMatching(
+              `default/${apps[0]?.name} has \\d of \\d replicas.*it exits with code 1`,
+            );
+            expect(errorsOf(ended), drawn).toMatchObject([{ code: 'WORKLOAD_UNAVAILABLE', message }]);
+          } else expect([ended.code, errorsOf(ended), incomplete(apps)], drawn).toEqual([0, [], []]);
+          const { items } = await api.send('GET', '/api/v1/nodes?fieldSelector=spec.unschedulable=true');
+          expect(items).toEqual([]);
+        },
+      );
 
-    test.runIf(runsVariants)(
+    test(
       'moves replicas that share a node one at a time, and names what must be interrupted',
+      variant,
       async () => {
         const annotations = { 'starts-in': '1000' };
         const apps: App[] = [
@@ -190,19 +197,17 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
       },
     );
 
-    test.runIf(runsVariants)(
-      'does not believe the status that pods had before a reboot without a drain',
-      async () => {
-        const apps: App[] = [
-          { name: 'stays', replicas: 3, placement: 'apart', annotations: { 'starts-in': '4000' } },
-        ];
-        await deploy(apps);
-        expect([errorsOf(await reboot({ drain: false }, ['agent-2'])), incomplete(apps)]).toEqual([[], []]);
-      },
-    );
+    test('does not believe the status that pods had before a reboot without a drain', variant, async () => {
+      const apps: App[] = [
+        { name: 'stays', replicas: 3, placement: 'apart', annotations: { 'starts-in': '4000' } },
+      ];
+      await deploy(apps);
+      expect([errorsOf(await reboot({ drain: false }, ['agent-2'])), incomplete(apps)]).toEqual([[], []]);
+    });
 
-    test.runIf(runsVariants)(
+    test(
       'is not blocked by what was broken before, has no replicas, or is changed by somebody else',
+      variant,
       async () => {
         const annotations = { fails: 'replaced' };
         const lost = (name: string, more: Partial<App> = {}): App => ({
@@ -330,8 +335,9 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
       }
     });
 
-    test.runIf(runsVariants)(
+    test(
       'protects the pods of an Argo Rollout that has the name of a Deployment without replicas',
+      variant,
       async () => {
         await createApp(api, { name: 'argo', replicas: 0 });
         const owner = {
@@ -362,8 +368,9 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
       },
     );
 
-    test.runIf(runsVariants)(
+    test(
       'reads Longhorn’s volumes where that resource exists, with a request for each resource',
+      variant,
       async () => {
         const fact = workloadsFact([], true);
         const read = async () => fact.parse(await lab.nodes.exec(lab.nodes.node('server-1'), fact.sh.text));

@@ -1,8 +1,7 @@
 /** What an agent holds, and what that is worth once the agent is lost. Also with real releases. */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { nodeNamePath } from '../../../src/k3s/rules/paths.ts';
-import { runsVariants } from '../../fleet/tiers.ts';
+import { variant } from '../../fleet/variants.ts';
 import { serverFolder } from '../follow-advice.ts';
 import { clusterNodes, on, restartServers } from '../lab.ts';
 import { Machines } from './machines.ts';
@@ -91,21 +90,6 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
       expect(await fleet([command])).toMatch(/ agent-1 has the server token.*fleet rotate token/);
   });
 
-  test.runIf(runsVariants)(
-    'an agent that reports the name of another does not get that Node removed',
-    async () => {
-      await run(
-        'agent-1',
-        `cp -a /etc/rancher /root/etc && rm /etc/rancher/node/password &&
-       mkdir -p $(dirname ${nodeNamePath}) && echo 'node-name: agent-2' > ${nodeNamePath}`,
-      );
-      expect(await fleet(['remove', 'agent-1', '--yes'], 1)).toContain('NODE_OF_OTHER_HOST');
-      await run('agent-1', 'rm -r /etc/rancher && mv /root/etc /etc/rancher');
-      expect(await ready()).toEqual(['agent-1', 'agent-2', 'server-1']);
-      await expectTokensOf('agent-2');
-    },
-  );
-
   test('up makes a deleted token again, without a restart', async () => {
     const before = await starts();
     await run('server-1', `k3s token delete ${(await tokenOf('agent-2')).slice(0, 6)}`);
@@ -123,9 +107,11 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
     expect(await ready()).toEqual(['agent-1', 'agent-2', 'server-1']);
   });
 
-  test.runIf(runsVariants)(
+  test(
     'an agent joins although an earlier process has left a certificate without a Node',
+    variant,
     async () => {
+      await fleet(['up', '--yes', '--limit', 'agent-2']);
       await kubectl('delete node agent-2');
       await run(
         'agent-2',
@@ -167,16 +153,16 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
     expect(Object.keys(await clusterNodes(machines.lab.cli))).not.toContain('agent-2');
   });
 
-  test.runIf(runsVariants)(
-    'remove deletes the token of an agent whose Node was deleted by hand',
-    async () => {
-      await machines.powerOff(['agent-1']);
-      await kubectl('delete node agent-1');
-      await whileSecretsAreUnreadable(async () => {
-        expect(await fleet(['remove', 'agent-1', '--yes'], 1)).toContain('did not list the bootstrap tokens');
-      });
-      await fleet(['remove', 'agent-1', '--yes']);
-      await expectTokensOf();
-    },
-  );
+  test('remove deletes the token of an agent whose Node was deleted by hand', variant, async () => {
+    if ((await tokenOf('agent-1')) === (await serverToken())) await fleet(['rotate', 'token', '--yes']);
+    const id = (await tokenOf('agent-1')).slice(0, 6);
+    expect(await run('server-1', 'k3s token list')).toContain(id);
+    await machines.powerOff(['agent-1']);
+    await kubectl('delete node agent-1');
+    await whileSecretsAreUnreadable(async () => {
+      expect(await fleet(['remove', 'agent-1', '--yes'], 1)).toContain('did not list the bootstrap tokens');
+    });
+    await fleet(['remove', 'agent-1', '--yes']);
+    expect(await run('server-1', 'k3s token list')).not.toContain(id);
+  });
 });

@@ -177,7 +177,7 @@ export class Machines implements AsyncDisposable {
   /** `undefined` if its API does not answer. */
   async objectsOn(server: string): Promise<Objects | undefined> {
     const { nodes } = this.lab;
-    const { code, stdout } = await nodes.exec(nodes.node(server), `${kubectl} get namespaces -o name`);
+    const { code, stdout } = await nodes.exec(nodes.node(server), `${kubectl} get --raw /api/v1/namespaces`);
     return code === 0 ? objectsIn(stdout) : undefined;
   }
 

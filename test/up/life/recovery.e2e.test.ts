@@ -1,3 +1,4 @@
+// @module-tag variant: further cases of test/up/life/recover.e2e.test.ts
 /** Fixed stories of the later life of a cluster. They also run on a real k3s. */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -68,19 +69,6 @@ describe('three servers and an agent', () => {
     await failingRestore('server-1', 'a2');
     await succeeds('snapshot restore --back');
     for (const server of machines.servers) expect(await machines.objectsOn(server)).toEqual(before);
-  });
-
-  test('a failed restore refuses other commands and boots, and another snapshot supersedes it', async () => {
-    await failingRestore('server-2', 'b');
-    await machines.boot(['server-1']);
-    await expect
-      .poll(() => on(machines.lab, 'server-1', 'journalctl -b -u k3s -o cat'), { timeout: 60_000 })
-      .toContain('a restore or a rollback is replacing the data of this server');
-    for (const command of ['status', 'start', 'restart', 'reboot', 'remove agent-1', 'up'])
-      await fails(command, `the restore of ${saved.b} on server-2 is not finished`);
-    await succeeds(`snapshot restore ${saved.a}`);
-    await succeeds('up');
-    await fails('snapshot restore --back', 'error[');
   });
 
   test('a restore that was killed after the servers had joined is done anew', async () => {

@@ -1,91 +1,103 @@
 import { readFile } from 'node:fs/promises';
-import { expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { realReleases } from '../../fleet/k3s-artifacts.ts';
-import { variants } from '../../fleet/tiers.ts';
+import { withVariants } from '../../fleet/variants.ts';
 import { endedAs } from '../fleet-cli.ts';
 import { confirmed } from '../follow-advice.ts';
-import { on } from '../lab.ts';
+import { type Lab, on } from '../lab.ts';
 import { Machines, mountPoint } from './machines.ts';
 
 const files = '/etc/rancher/k3s/fleet-cluster.json /etc/rancher/k3s/fleet-guard.sh';
 const hooks = '/etc/systemd/system/k3s.service.d /etc/conf.d/k3s';
 
-test.each(
-  realReleases() === undefined ? (['debian', ...variants('alpine')] as const) : (['debian'] as const),
-)('on %s, k3s creates no cluster while the disk with its data is not mounted', async (family) => {
-  await using machines = await Machines.start({ servers: 1, family });
-  const { lab } = machines;
-  const server = (script: string) => on(lab, 'server-1', script);
-  const objects = () => machines.objectsOn('server-1');
-  const patience = { timeout: 180_000, interval: 500 };
-  await lab.cli.up();
-  await machines.write('server-1', 1);
-  const kubeconfig = await readFile(lab.cli.kubeconfig, 'utf8');
+for (const [families, options] of withVariants(['debian'], realReleases() === undefined ? ['alpine'] : []))
+  describe.each(families)('on %s', options, (family) => {
+    let machines: Machines;
+    let lab: Lab;
+    const server = (script: string) => on(lab, 'server-1', script);
 
-  // As a cluster of an earlier release.
-  const process = () => server("pgrep -of '^/usr/local/bin/k3s server'");
-  const running = await process();
-  await server(`rm -rf ${files} ${hooks}; ! command -v systemctl || systemctl daemon-reload`);
-  await lab.cli.plan({ expect: 0 });
-  expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
-  await server(`ls ${files}`);
-  await lab.cli.plan({ expect: 0 });
-  expect(await process()).toBe(running);
+    beforeAll(async () => {
+      machines = await Machines.start({ servers: 1, family });
+      lab = machines.lab;
+      await lab.cli.up();
+      await machines.write('server-1', 1);
+    });
 
-  await machines.mountAtBoot(['server-1'], false);
-  for (const args of [
-    ['reboot', '--yes'],
-    ['status'],
-    ['up', '--yes'],
-    ['start', '--yes'],
-    ['snapshot', 'save'],
-  ]) {
-    const { stdout, stderr } = await lab.cli.run(args, { expect: 1 });
-    expect(stdout + stderr, args[0]).toContain(`nothing is mounted at ${mountPoint}`);
-  }
-  expect(await server(family === 'alpine' ? 'cat /var/log/k3s.log' : 'journalctl -b -u k3s')).toContain(
-    'To start anyway, delete',
-  );
-  expect(await server(`find ${mountPoint} -name 'state.db*'`)).toBe('');
-  expect(await readFile(lab.cli.kubeconfig, 'utf8')).toBe(kubeconfig);
+    afterAll(() => lab?.stop());
 
-  await server(`mount ${mountPoint}`);
-  if (family === 'alpine') await lab.cli.run(['start', '--yes'], { expect: 0 });
-  await expect.poll(objects, patience).toEqual([1]);
+    test('k3s creates no cluster while the disk with its data is not mounted', async () => {
+      const objects = () => machines.objectsOn('server-1');
+      const patience = { timeout: 180_000, interval: 500 };
+      const kubeconfig = await readFile(lab.cli.kubeconfig, 'utf8');
 
-  await server('rm /etc/rancher/k3s/fleet-guard.sh');
-  await server(family === 'alpine' ? 'rc-service k3s restart > /dev/null 2>&1' : 'systemctl restart k3s');
-  await expect.poll(objects, patience).toEqual([1]);
+      // As a cluster of an earlier release.
+      const process = () => server("pgrep -of '^/usr/local/bin/k3s server'");
+      const running = await process();
+      await server(`rm -rf ${files} ${hooks}; ! command -v systemctl || systemctl daemon-reload`);
+      await lab.cli.plan({ expect: 0 });
+      expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
+      await server(`ls ${files}`);
+      await lab.cli.plan({ expect: 0 });
+      expect(await process()).toBe(running);
 
-  await lab.cli.run(['reset', ...confirmed], { expect: 0 });
-  expect(await server(`ls -d ${files} ${hooks} 2> /dev/null; true`)).toBe('');
-});
+      await machines.mountAtBoot(['server-1'], false);
+      for (const args of [
+        ['reboot', '--yes'],
+        ['status'],
+        ['up', '--yes'],
+        ['start', '--yes'],
+        ['snapshot', 'save'],
+      ]) {
+        const { stdout, stderr } = await lab.cli.run(args, { expect: 1 });
+        expect(stdout + stderr, args[0]).toContain(`nothing is mounted at ${mountPoint}`);
+      }
+      expect(await server(family === 'alpine' ? 'cat /var/log/k3s.log' : 'journalctl -b -u k3s')).toContain(
+        'To start anyway, delete',
+      );
+      expect(await server(`find ${mountPoint} -name 'state.db*'`)).toBe('');
+      expect(await readFile(lab.cli.kubeconfig, 'utf8')).toBe(kubeconfig);
 
-test('an old copy of the database beneath the mount point is not taken for the cluster', async () => {
-  await using machines = await Machines.start({ servers: 1 });
-  const { lab } = machines;
-  const screenOf = async (...args: string[]) => {
-    const { stdout, stderr } = await lab.cli.run(args, { expect: 1 });
-    return stdout + stderr;
-  };
-  await lab.cli.up();
-  await machines.copyBeneathMount('server-1');
-  await machines.write('server-1', 1);
-  await machines.mountAtBoot(['server-1'], false);
+      await server(`mount ${mountPoint}`);
+      if (family === 'alpine') await lab.cli.run(['start', '--yes'], { expect: 0 });
+      await expect.poll(objects, patience).toEqual([1]);
 
-  const screen = await screenOf('reboot', '--yes');
-  expect(await machines.objectsOn('server-1')).toEqual([]);
-  for (const args of [['status'], ['up', '--yes'], ['snapshot', 'save'], ['kubeconfig']])
-    expect(await screenOf(...args), args[0]).toContain(`nothing is mounted at ${mountPoint}`);
-  await on(lab, 'server-1', /on server-1 run `(.+?)`/.exec(screen)?.[1] ?? 'false');
-  await lab.cli.run(['start', '--yes'], { expect: 0 });
-  expect(await machines.objectsOn('server-1')).toEqual([1]);
+      await server('rm /etc/rancher/k3s/fleet-guard.sh');
+      await server(family === 'alpine' ? 'rc-service k3s restart > /dev/null 2>&1' : 'systemctl restart k3s');
+      await expect.poll(objects, patience).toEqual([1]);
+    });
 
-  // The same files, for a person who has given up the disk.
-  await machines.boot(['server-1']);
-  await on(lab, 'server-1', `rm ${/delete (\S+) on/.exec(screen)?.[1]}`);
-  await lab.cli.up();
-  expect(await on(lab, 'server-1', 'cat /etc/rancher/k3s/fleet-cluster.json')).not.toContain(
-    `"${mountPoint}"`,
-  );
-});
+    test.runIf(family === 'debian')(
+      'an old copy of the database beneath the mount point is not taken for the cluster',
+      async () => {
+        const screenOf = async (...args: string[]) => {
+          const { stdout, stderr } = await lab.cli.run(args, { expect: 1 });
+          return stdout + stderr;
+        };
+        await lab.cli.up();
+        await machines.copyBeneathMount('server-1');
+        await machines.write('server-1', 2);
+        await machines.mountAtBoot(['server-1'], false);
+
+        const screen = await screenOf('reboot', '--yes');
+        expect(await machines.objectsOn('server-1')).toEqual([1]);
+        for (const args of [['status'], ['up', '--yes'], ['snapshot', 'save'], ['kubeconfig']])
+          expect(await screenOf(...args), args[0]).toContain(`nothing is mounted at ${mountPoint}`);
+        await on(lab, 'server-1', /on server-1 run `(.+?)`/.exec(screen)?.[1] ?? 'false');
+        await lab.cli.run(['start', '--yes'], { expect: 0 });
+        expect(await machines.objectsOn('server-1')).toEqual([1, 2]);
+
+        // The same files, for a person who has given up the disk.
+        await machines.boot(['server-1']);
+        await on(lab, 'server-1', `rm ${/delete (\S+) on/.exec(screen)?.[1]}`);
+        await lab.cli.up();
+        expect(await on(lab, 'server-1', 'cat /etc/rancher/k3s/fleet-cluster.json')).not.toContain(
+          `"${mountPoint}"`,
+        );
+      },
+    );
+
+    test('a reset removes the guard', async () => {
+      await lab.cli.run(['reset', ...confirmed], { expect: 0 });
+      expect(await server(`ls -d ${files} ${hooks} 2> /dev/null; true`)).toBe('');
+    });
+  });

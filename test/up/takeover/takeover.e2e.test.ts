@@ -4,7 +4,6 @@
  */
 
 import { afterAll, describe, test } from 'vitest';
-import { variants } from '../../fleet/tiers.ts';
 import { seedsOr } from '../random-moments.ts';
 import { takeoversOf, violationsOf } from './check-history.ts';
 import { type History, historyText } from './history.ts';
@@ -12,7 +11,7 @@ import { scenarioOf, scenarioText } from './scenario.ts';
 import { TakeoverLab } from './takeover-lab.ts';
 
 /** A killed run, one that is cut off while it restarts the servers, and a paused one. Each is taken over. */
-const seeds = seedsOr([...variants(11, 57), 67]);
+const tables = seedsOr([67], [11, 57]);
 const isUsual = process.env.FLEET_TEST_SEEDS === undefined;
 
 /** Labs whose last scenario ended without a violation. */
@@ -33,25 +32,26 @@ function summaryOf(history: History): string {
 }
 
 describe('runs that are paused, cut off and killed', { concurrent: !isUsual }, () => {
-  test.for(seeds)('FLEET_TEST_SEEDS=%i', async (seed, { expect, onTestFinished }) => {
-    const lab = idleLabs.pop() ?? (await TakeoverLab.start());
-    const scenario = scenarioOf(seed);
-    // In a hook, so that a scenario that hangs prints its history too.
-    onTestFinished(async ({ task }) => {
-      const { history } = lab;
-      const hasPassed = task.result?.state === 'pass';
-      const lines = [
-        `seed ${seed}: ${hasPassed ? 'ok' : 'FAILED'} | ${summaryOf(history)} | ${scenarioText(scenario)}`,
-      ];
-      if (!hasPassed || process.env.FLEET_TEST_HISTORY === '1')
-        lines.push(...violationsOf(history), historyText(history));
-      process.stdout.write(`${lines.join('\n')}\n`);
-      if (hasPassed) idleLabs.push(lab);
-      else await lab.stop();
+  for (const [seeds, options] of tables)
+    test.for(seeds)('FLEET_TEST_SEEDS=%i', options, async (seed, { expect, onTestFinished }) => {
+      const lab = idleLabs.pop() ?? (await TakeoverLab.start());
+      const scenario = scenarioOf(seed);
+      // In a hook, so that a scenario that hangs prints its history too.
+      onTestFinished(async ({ task }) => {
+        const { history } = lab;
+        const hasPassed = task.result?.state === 'pass';
+        const lines = [
+          `seed ${seed}: ${hasPassed ? 'ok' : 'FAILED'} | ${summaryOf(history)} | ${scenarioText(scenario)}`,
+        ];
+        if (!hasPassed || process.env.FLEET_TEST_HISTORY === '1')
+          lines.push(...violationsOf(history), historyText(history));
+        process.stdout.write(`${lines.join('\n')}\n`);
+        if (hasPassed) idleLabs.push(lab);
+        else await lab.stop();
+      });
+      const hasConverged = await lab.play(scenario);
+      expect(violationsOf(lab.history)).toEqual([]);
+      expect(hasConverged, 'the last, undisturbed run succeeds').toBe(true);
+      if (isUsual) expect(takeoversOf(lab.history)).not.toEqual([]);
     });
-    const hasConverged = await lab.play(scenario);
-    expect(violationsOf(lab.history)).toEqual([]);
-    expect(hasConverged, 'the last, undisturbed run succeeds').toBe(true);
-    if (isUsual) expect(takeoversOf(lab.history)).not.toEqual([]);
-  });
 });
