@@ -2,7 +2,10 @@ import { createHash, generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { emptyFolder, fleet } from './run-fleet.ts';
+import { freshBundle } from '../airgap/fresh-bundle.ts';
+import { releasesIn } from '../airgap/releases-folder.ts';
+import { startReleaseServer } from '../fleet/release-server.ts';
+import { emptyFolder, fleet, startFleet } from './run-fleet.ts';
 
 describe('fleet airgap pull', () => {
   it.each<[string, readonly string[], RegExp]>([
@@ -62,4 +65,34 @@ describe('fleet airgap verify', () => {
     const { code, err } = fleet(['airgap', 'verify', folder, '--verify-key', key]);
     expect({ code, err }).toEqual({ code: 1, err: expect.stringContaining('not signed by that key') });
   });
+});
+
+it('a bundle is pruned, packed and unpacked, and lists the release that stayed', async () => {
+  const { root: cwd } = freshBundle();
+  const [older, newer] = ['v1.33.4+k3s1', 'v1.33.5+k3s1'];
+  await using server = await startReleaseServer({
+    artifacts: releasesIn(join(cwd, 'releases'), [older, newer], 1000),
+  });
+  const sources = [
+    '--artifact-url',
+    `${server.releasesUrl}/download`,
+    '--install-script',
+    server.installScriptUrl,
+  ];
+  // Not `fleet`, which would keep this process from serving the releases.
+  const pulled = await startFleet(['airgap', 'pull', '--version', `${older},${newer}`, ...sources], cwd)
+    .ended;
+  expect(pulled).toMatchObject({ code: 0 });
+  const airgap = (...args: string[]): string => {
+    const ended = fleet(['airgap', ...args], { cwd });
+    expect(ended).toMatchObject({ code: 0 });
+    return ended.out;
+  };
+  expect(airgap('ls')).toContain(`${older}/k3s`);
+  airgap('prune', '--keep', '1');
+  airgap('pack', 'airgap', '--out', 'k3s.tar');
+  airgap('unpack', 'k3s.tar', '--out', 'carried');
+  const listed = airgap('ls', 'carried');
+  expect(listed).toContain(`${newer}/k3s`);
+  expect(listed).not.toContain(older);
 });

@@ -8,7 +8,7 @@ import { parse } from 'yaml';
 import lock from '../../package-lock.json' with { type: 'json' };
 import { type BundledPackage, bundledFiles, packagesOf } from '../../scripts/licenses/bundled-packages.ts';
 import { documentsOf, readDocuments, withNode } from '../../scripts/licenses/documents.ts';
-import { emptyFolder } from '../cli/run-fleet.ts';
+import { emptyFolder, fleet } from '../cli/run-fleet.ts';
 
 const validator = new JsonStrictValidator(Version.v1dot6);
 
@@ -20,6 +20,11 @@ describe('the build', () => {
   const listed = components.map(
     ({ group, name, version }) => `${group === undefined ? '' : `${group}/`}${name} ${version}`,
   );
+
+  test('is what fleet licenses prints', () => {
+    expect(fleet(['licenses'])).toEqual({ code: 0, out: built.text, err: '' });
+    expect(fleet(['licenses', '--output', 'json']).out).toBe(built.sbom);
+  });
 
   test('writes valid CycloneDX, also with Node', async () => {
     expect(await validator.validate(built.sbom)).toBeNull();

@@ -20,7 +20,7 @@ const changes = (ended: Ended, status: Finished['status']): ReadonlyMap<string, 
       .map((event) => [taskName(event), event]),
   );
 
-describe('two servers and an agent, never touched before', () => {
+describe('three servers and an agent, never touched before', () => {
   let lab: Lab;
   let plan: Ended;
   let planWithPreparation: Ended;
@@ -38,7 +38,7 @@ describe('two servers and an agent, never touched before', () => {
 
   beforeAll(async () => {
     lab = await startLab({
-      servers: 2,
+      servers: 3,
       agents: 1,
       vars: { extra_agent_args: '--node-ip={{ ansible_default_ipv4.address }}' },
     });
