@@ -19,7 +19,7 @@ function project(name: Kind): TestUserConfig {
     include: files.filter((file) => kindOf(file) === name),
     tagsFilter,
     setupFiles: ['test/fleet/guard-tests.ts', 'test/fleet/problem-equality.ts'],
-    // Node imports the 1,600 sources itself, as for `npm run fleet`. Through Vite each worker takes four times as long.
+    // Node imports the 1,600 sources itself, as for `npm run fleet`. Through Vite each worker takes three times as long.
     server: { deps: { external: [new RegExp(`^${sources.replace(/[^\w/]/g, '\\$&')}`)] } },
     execArgv: ['--import', 'tsx'],
   };

@@ -34,7 +34,7 @@ describe('a server and an agent', () => {
       ),
     );
 
-  test('inside it the rollout pauses after the servers, and the next run goes on', async () => {
+  test('inside the window the rollout pauses after the servers, and the next run goes on', async () => {
     await lab.write({
       k3s_version: next,
       maintenance_window: windowIn(-1),
