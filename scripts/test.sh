@@ -6,10 +6,16 @@
 #   test.sh --all [FEATURE…] [ARGUMENT…]        all tests that need no real k3s
 #   test.sh --variants [FEATURE…] [ARGUMENT…]   of these, what .ci/run leaves out
 #   test.sh --real [FEATURE…] [ARGUMENT…]       those that need a real k3s, or hours
+#   test.sh --packaging [ARGUMENT…]             short for --all packaging
 #
 # test/fleet/features.ts has the features. The first ARGUMENT is a flag of vitest, or a part of a path with "/" or ".".
 set -eu
 cd "$(dirname "$0")/.."
+
+if [ "${1-}" = --packaging ]; then
+  shift
+  set -- --all packaging "$@"
+fi
 
 prepare=
 projects='--project unit --project e2e'
