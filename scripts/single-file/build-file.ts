@@ -1,12 +1,13 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { copyFileSync, createReadStream, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { brotliCompressSync, constants } from 'node:zlib';
 import { build } from 'esbuild';
 import { bytesAsset, type Program, programAsset } from '../../src/cli/single-file/program.ts';
+import { fileChunks } from '../../src/core/file-chunks.ts';
 import { type FleetPlatform, fleetFileName, localFleetPlatform } from '../../src/core/fleet-file.ts';
 import { version } from '../../src/core/fleet-version.ts';
 import { licenseFiles } from '../../src/core/license-files.ts';
@@ -109,7 +110,7 @@ interface PackageFile {
 
 async function filesIn(npmPackage: string): Promise<PackageFile[]> {
   const files: PackageFile[] = [];
-  for await (const { name, mode, content } of filesInTar(unpacked(createReadStream(npmPackage))))
+  for await (const { name, mode, content } of filesInTar(unpacked(fileChunks(npmPackage))))
     files.push({ path: name.replace(/^package\//, ''), mode, content: await buffer(content) });
   return files;
 }

@@ -1,15 +1,9 @@
 import { createHash } from 'node:crypto';
-import {
-  createReadStream,
-  createWriteStream,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  renameSync,
-} from 'node:fs';
+import { createWriteStream, existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { fileChunks } from '../../src/core/file-chunks.ts';
 import { filesInTar } from '../../src/core/tar.ts';
 import { unpacked } from '../../src/core/unpacked.ts';
 import { linuxBuilders, type NodePackage } from './nodes.ts';
@@ -36,10 +30,10 @@ async function stockFile({ name, version, integrity }: NodePackage, inPackage: s
   mkdirSync(folder, { recursive: true });
   await packedByNpm(`${name}@${version}`, [], async (file) => {
     const sum = createHash('sha512');
-    await pipeline(createReadStream(file), sum);
+    await pipeline(fileChunks(file), sum);
     const found = `sha512-${sum.digest('base64')}`;
     if (found !== integrity) throw new Error(`${name}@${version} is not the expected file: it has ${found}`);
-    for await (const entry of filesInTar(unpacked(createReadStream(file)))) {
+    for await (const entry of filesInTar(unpacked(fileChunks(file)))) {
       if (entry.name !== `package/${inPackage}`) continue;
       const temporary = `${path}.${process.pid}`;
       await pipeline(Readable.from(entry.content), createWriteStream(temporary, { mode: 0o755 }));

@@ -1,8 +1,8 @@
-import { createReadStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { invalidTar } from './error-codes.ts';
 import { FleetError } from './errors.ts';
+import { fileChunks } from './file-chunks.ts';
 
 /** A regular file in a tar. */
 export interface FileInTar {
@@ -123,7 +123,7 @@ export async function* filesInTar(
 /** The text of one file in a tar; `undefined` if it is not there. Reads no further than that file. */
 export async function textInTar(path: string, fileName: string): Promise<string | undefined> {
   try {
-    for await (const { name, content } of filesInTar(createReadStream(path)))
+    for await (const { name, content } of filesInTar(fileChunks(path)))
       if (name === fileName) return (await buffer(content)).toString('utf8');
     return undefined;
   } catch (error) {

@@ -124,8 +124,20 @@ describe('reading a tar', () => {
     }
     expect(names).toEqual(['large', 'TAR_WRONG', 'usr/bin/helm']);
   });
+});
 
-  it('passes on an error of the source', async () => {
-    await expect(textInTar(join(place, 'missing'), 'a')).rejects.toMatchObject({ code: 'ENOENT' });
-  });
+// In a new process, where the file fails to open while tar-stream is still being loaded.
+it.each([
+  ['core/tar.ts', "textInTar(path, 'a')"],
+  ['k3s/airgap/facts/archived-images.ts', 'filesInArchive(path).next()'],
+])('%s rejects for a file that cannot be opened, and the process lives', (source, call) => {
+  const program = `const [source, path] = process.argv.slice(1);
+await (await import(source)).${call}.catch((error) => console.log(error.code));`;
+  const args = [new URL(`../../src/${source}`, import.meta.url).href, join(place, 'missing')];
+  const { status, stdout, stderr } = spawnSync(
+    process.execPath,
+    ['--import', 'tsx', '--input-type=module', '-e', program, ...args],
+    { encoding: 'utf8' },
+  );
+  expect({ status, stdout, stderr }).toEqual({ status: 0, stdout: 'ENOENT\n', stderr: '' });
 });

@@ -1,5 +1,6 @@
-import { createReadStream, existsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { FleetError, usageError } from '../../core/errors.ts';
+import { fileChunks } from '../../core/file-chunks.ts';
 import { Secret } from '../../core/secret.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { sourceUnreadable } from '../../engine/transfer/error-codes.ts';
@@ -50,7 +51,7 @@ export async function unlockSnapshot({
  */
 export async function* readLocalSnapshot(path: string, key?: Secret): AsyncGenerator<Buffer> {
   try {
-    yield* key === undefined ? createReadStream(path) : decrypted(path, key);
+    yield* key === undefined ? fileChunks(path) : decrypted(path, key);
   } catch (cause) {
     if (key !== undefined && (cause as NodeJS.ErrnoException).syscall === undefined) throw damaged(path);
     throw new FleetError({
@@ -65,7 +66,7 @@ async function* decrypted(path: string, key: Secret): AsyncGenerator<Buffer> {
   const { Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
   decrypter.addIdentity({ unwrapFileKey: () => Buffer.from(key.reveal(), 'hex') });
-  for await (const chunk of await decrypter.decrypt(ReadableStream.from(createReadStream(path))))
+  for await (const chunk of await decrypter.decrypt(ReadableStream.from(fileChunks(path))))
     yield Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
 }
 

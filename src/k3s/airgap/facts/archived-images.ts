@@ -1,7 +1,7 @@
 import { createHash, type Hash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
 import { posix } from 'node:path';
 import pLimit from 'p-limit';
+import { fileChunks } from '../../../core/file-chunks.ts';
 import { orElse } from '../../../core/or-else.ts';
 import { headOf, placeholderProblem } from '../../../core/placeholder-file.ts';
 import { whyFailed } from '../../../core/system-failure.ts';
@@ -183,8 +183,7 @@ export function filesInArchive(
   path: string,
   onSymlink?: (name: string, target: string) => void,
 ): ReturnType<typeof filesInTar> {
-  const packed = createReadStream(path, { highWaterMark: readSize });
-  return filesInTar(unpacked(packed, largestZstdWindowBytes), { onSymlink });
+  return filesInTar(unpacked(fileChunks(path, readSize), largestZstdWindowBytes), { onSymlink });
 }
 
 /** The references of images, by tag and by digest. */
