@@ -184,18 +184,23 @@ describe('a token that the first server makes', variant, () => {
     await lab?.stop();
   });
 
-  test('is passed on to the agent, and shown to nobody', async () => {
+  test('stays on the server, and is shown to nobody; nor is the bootstrap token of the agent', async () => {
     const up = await lab.cli.up();
     const again = await lab.cli.run(['up', '--yes', '--verbose', '--diff'], { expect: 0 });
     const facts = await lab.cli.run(['facts', '--output', 'json'], { expect: 0 });
     const made = await on(lab, 'server-1', 'cat /var/lib/rancher/k3s/server/token');
     const password = made.split('::server:')[1] ?? '';
     expect(password.length).toBeGreaterThan(16);
-    expect(await filesWith(lab, 'agent-1', [password])).toEqual([
-      '600 root /etc/systemd/system/k3s-agent.service.env',
-      `600 root ${keptFiles}/etc/systemd/system/k3s-agent.service.env`,
+    expect(await filesWith(lab, 'agent-1', formsOf(password))).toEqual([]);
+    const env = '/etc/systemd/system/k3s-agent.service.env';
+    // A bootstrap token ends with its public id, a dot and its secret.
+    const ofAgent = await on(lab, 'agent-1', `. ${env}; echo "\${K3S_TOKEN##*.}"`);
+    expect(ofAgent).toMatch(/^[a-z0-9]{16}$/);
+    expect(await filesWith(lab, 'agent-1', formsOf(ofAgent))).toEqual([
+      `600 root ${env}`,
+      `600 root ${keptFiles}${env}`,
     ]);
     const said = [up, again, facts].flatMap(({ stdout, stderr }) => [stdout, stderr]);
-    expect(leaks([...said, ...(await lab.cli.journals())], formsOf(password))).toEqual([]);
+    expect(leaks([...said, ...(await lab.cli.journals())], [password, ofAgent].flatMap(formsOf))).toEqual([]);
   });
 });
