@@ -35,7 +35,7 @@ describe('a second fault during a rotation', () => {
   test('the recovery is killed while the remaining servers are stopped', async () => {
     await killAt("Use the cluster's token", ['rotate', 'token', '--yes']);
     await machines.loseDatabase(['server-2']);
-    await killAt('Wait for k3s to start', ['recover', ...confirmed]);
+    await killAt('Start stopped servers together', ['recover', ...confirmed]);
     await machines.onEach(machines.servers, 'systemctl stop k3s');
     await ends(0, 'recover');
     await ends(0, 'rotate token');

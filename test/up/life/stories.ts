@@ -40,6 +40,7 @@ export async function recoverWithPlan(gone: string[] = []): ReturnType<typeof re
   return recover(cluster, { gone, clusterName: 'k3s-ansible', confirm: () => true });
 }
 
+/** @param task one that has work in every run: a task without any never starts */
 export async function killAt(task: string, args: string[]): Promise<void> {
   const running = machines.lab.cli.start([...args, '--output', 'json']);
   await running.until((event) => event.kind === 'task-started' && event.task === task);
