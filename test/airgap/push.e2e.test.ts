@@ -18,6 +18,8 @@ const next = 'v1.33.5+k3s1';
 const bad = 'v1.33.6+k3s1';
 const images = '/var/lib/rancher/k3s/agent/images';
 const ownBytes = 24 * 1024 * 1024;
+/** More than the pipes between sshd and the file hold. */
+const inPipesBytes = 512 * 1024;
 
 const sha256 = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex');
 
@@ -149,15 +151,16 @@ describe('a Debian server, a Rocky and an openSUSE agent, and a folder', () => {
     const made = await on(
       lab,
       'agent-1',
-      `size=0 made=0
+      `size=0 made=0 sshd='^sshd: (debian|root)'
+measure() { size=$(stat -c %s ${images}/.fleet-own.tar-*.part 2> /dev/null) || size=0; }
 for cut in ${cuts.map(Math.round).join(' ')}; do
-  [ "$cut" -gt $((size + 1048576)) ] || cut=$((size + 1048576))
-  until [ "$size" -ge "$cut" ] || [ -e ${images}/own.tar ]; do
-    sleep 0.02; size=$(stat -c %s ${images}/.fleet-own.tar-*.part 2> /dev/null) || size=0
-  done
-  # A busy machine may notice the last ones only after the end.
-  [ ! -e ${images}/own.tar ] || break
-  pkill -KILL -f '^sshd: (debian|root)' && made=$((made + 1))
+  # Only a new connection brings that much, so no cut hits a login.
+  [ "$cut" -gt $((size + ${inPipesBytes})) ] || cut=$((size + ${inPipesBytes}))
+  until [ "$size" -ge "$cut" ] || [ -e ${images}/own.tar ]; do sleep 0.02; measure; done
+  # The size must still hold at the cut, however busy the machine is.
+  pkill -STOP -f "$sshd"; measure
+  if [ -e ${images}/own.tar ] || [ "$size" -gt ${ownBytes - inPipesBytes} ]; then pkill -CONT -f "$sshd"; break; fi
+  pkill -KILL -f "$sshd" && made=$((made + 1))
 done; echo $made`,
     );
     expect(Number(made)).toBeGreaterThan(5);
