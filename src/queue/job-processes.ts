@@ -42,6 +42,8 @@ export class JobProcesses {
     clearTimeout(started.idleTimer);
     const result = await started.perform(job, context);
     if (started.isIdle && this.#processes.get(key) === started) {
+      // Jobs that end together all find the process idle. A second timer would kill it during a later job.
+      clearTimeout(started.idleTimer);
       if (started.hasFailed) this.#close(key);
       else started.idleTimer = setTimeout(() => this.#close(key), IDLE_MS);
       this.#spare ??= this.startProcess();
