@@ -9,7 +9,15 @@ import { variant, withVariants } from '../../fleet/variants.ts';
 import { type Ended, errorsOf, ofKind } from '../../up/fleet-cli.ts';
 import { type Lab, on, startLab } from '../../up/lab.ts';
 import { seed } from '../../up/random-moments.ts';
-import { type App, agents, createApp, drawCluster, mustBeInterrupted, urlOf } from './kubernetes/apps.ts';
+import {
+  type App,
+  agents,
+  createApp,
+  drawCluster,
+  mustBeInterrupted,
+  slowly,
+  urlOf,
+} from './kubernetes/apps.ts';
 import { Kubelets } from './kubernetes/kubelets.ts';
 
 /**
@@ -28,7 +36,6 @@ const clusters = Array.from(
 );
 /** An agent asks the stand-in whether it is Ready, so after a reboot that starts only when this file says that the test has reported the boot. */
 const reported = '/run/boot-reported';
-const slowly = { timeout: 120_000, interval: 200 };
 
 describe.skipIf(needs !== undefined || realReleases() !== undefined)(
   'a rollout, judged by Kubernetes',
@@ -96,7 +103,7 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
           const { status } = await api.send('GET', urlOf(app));
           return status.availableReplicas ?? status.numberAvailable;
         };
-        await expect.poll(available, slowly).toBe(app.replicas);
+        await expect.poll(available, { ...slowly, message: JSON.stringify(app) }).toBe(app.replicas);
       }
     }
 

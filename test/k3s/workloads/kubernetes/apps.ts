@@ -1,7 +1,9 @@
 import fc from 'fast-check';
+import { expect } from 'vitest';
 import type { ControlPlane } from '../../../fleet/control-plane.ts';
 
 export const agents = ['agent-1', 'agent-2', 'agent-3'] as const;
+export const slowly = { timeout: 120_000, interval: 200 };
 
 /** A workload in the namespace `default`. */
 export interface App {
@@ -56,13 +58,23 @@ export async function createApp(api: ControlPlane, app: App): Promise<void> {
   if (placement === 'volume') {
     const [accessModes, size] = [['ReadWriteOnce'], { storage: '1Gi' }];
     const nodeAffinity = { required: { nodeSelectorTerms: [onNode] } };
-    await api.send('POST', '/api/v1/persistentvolumes', {
-      metadata,
-      spec: { accessModes, capacity: size, local: { path: '/data' }, nodeAffinity },
+    // The binder retries a claim whose volume it has not seen only after 15 s, and the scheduler a refused pod after up to 5 minutes.
+    const createUntil = async (phase: string, collection: string, spec: object): Promise<void> => {
+      await api.send('POST', collection, { metadata, spec });
+      await expect
+        .poll(async () => (await api.send('GET', `${collection}/${name}`)).status.phase, slowly)
+        .toBe(phase);
+    };
+    await createUntil('Available', '/api/v1/persistentvolumes', {
+      accessModes,
+      capacity: size,
+      local: { path: '/data' },
+      nodeAffinity,
     });
-    await api.send('POST', '/api/v1/namespaces/default/persistentvolumeclaims', {
-      metadata,
-      spec: { accessModes, resources: { requests: size }, volumeName: name },
+    await createUntil('Bound', '/api/v1/namespaces/default/persistentvolumeclaims', {
+      accessModes,
+      resources: { requests: size },
+      volumeName: name,
     });
   }
   const template = {
