@@ -15,7 +15,7 @@ export function preflightPage(): string {
       'sh',
     ),
     '## How the network is tested',
-    'Only nodes without k3s test the network: running nodes already use it. All tests run at once and take three seconds, or about six if large packets are lost. A test is left out if the host has no program for it: without bash, no UDP port is tested.',
+    'Only nodes without k3s test the network: running nodes already use it. All tests run at once and take three seconds, or about six if a port is silent or large packets are lost. A test is left out if the host has no program for it: without bash, no UDP port is tested.',
     table(
       ['What', 'From where to where', 'How'],
       [

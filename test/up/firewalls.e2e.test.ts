@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { parseReached, reachOf } from '../../src/k3s/preflight/facts/reach.ts';
 import type { Finding } from '../../src/k3s/preflight/finding.ts';
 import { endedAs, errorsOf } from './fleet-cli.ts';
 import { clusterNodes, type Lab, on, startLab } from './lab.ts';
@@ -17,6 +18,21 @@ async function findings(...args: string[]): Promise<Finding[]> {
   return JSON.parse((await lab.cli.run(['check', '--output', 'json', ...args])).stdout).findings;
 }
 const everywhere = (script: string) => Promise.all(lab.nodes.nodes.map((node) => on(lab, node, script)));
+
+test('an open UDP port is found on a host that has used up its ICMP errors, as after an earlier check', async () => {
+  const { address } = lab.nodes.node('server-1');
+  const { text } = reachOf({
+    tcp: [],
+    udp: [{ address, port: 8472 }],
+    paths: [],
+    names: [],
+    resolvConf: '/dev/null',
+    circle: { addresses: [], skip: [], ports: [] },
+  }).sh;
+  const useUp = `bash -c 'for i in {1..10}; do echo >/dev/udp/${address}/9; done'`;
+  const { ways } = parseReached(await on(lab, 'agent-1', `${useUp}\n${text}`));
+  expect(ways?.get(`udp ${address} 8472`)).toBe('refused');
+});
 
 test('plain iptables: the advised rules open every path', async () => {
   await everywhere(`iptables -A INPUT -m state --state ESTABLISHED,RELATED -j ACCEPT; iptables -A INPUT -i lo -j ACCEPT

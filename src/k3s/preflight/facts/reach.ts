@@ -77,7 +77,7 @@ const rootQuery = 'fl\\001\\000\\000\\001\\000\\000\\000\\000\\000\\000\\000\\00
 /**
  * Tests whether a host reaches the other nodes and its DNS servers, also with large packets. Hosts with k3s are skipped, because their
  * cluster already uses the network; only their names are tested. All tests run at the same time and take three seconds at most, or about
- * six if a port times out or large packets are lost.
+ * six if a port is silent or large packets are lost.
  * Source: bash's /dev/tcp and /dev/udp, or else nc and nslookup; getent; ping, or else datagrams; `ip route get`; resolv.conf.
  */
 export function reachOf(targets: ReachTargets): Fact<Reached> {
@@ -91,7 +91,7 @@ const factsByRing = oncePer((_addresses: readonly string[]) => new Map<string, F
 /** Resolvers wait 5 s for a DNS server before they ask the next, for each family of addresses. */
 export const lookupS = 12;
 
-/** Defines `try PROTOCOL ADDRESS PORT`, which prints its arguments and a `Reach`. */
+/** Defines `try PROTOCOL ADDRESS PORT [DATAGRAMS]`, which prints its first three arguments and a `Reach`. */
 const tryFunction = sh`if command -v bash >/dev/null 2>&1 && command -v timeout >/dev/null 2>&1; then bash=yes; else bash=; fi
 ended() {
   case $1:$2 in
@@ -101,8 +101,8 @@ ended() {
     *) echo silent ;;
   esac
 }
-# Three times, because hosts limit their answers to unexpected packets.
-datagrams='exec 3<>"/dev/udp/$0/$1" || exit 1; for i in 1 2 3; do dd if=/dev/zero bs="$2" count=1 2>&1 >&3 || exit 1; sleep 0.3; done'
+# At least three times, because hosts limit their answers to unexpected packets.
+datagrams='exec 3<>"/dev/udp/$0/$1" || exit 1; for ((i = \${3:-3}; i > 0; i--)); do dd if=/dev/zero bs="$2" count=1 2>&1 >&3 || exit 1; sleep 0.3; done'
 try() {
   case $2 in *:*) lookup=0 ;; *[!0-9.]*) lookup=${scaled(lookupS)} ;; *) lookup=0 ;; esac
   if [ -n "$bash" ] && [ "$1" = tcp ]; then
@@ -112,8 +112,8 @@ try() {
       [ "$end" = silent ] || break
     done
   elif [ -n "$bash" ]; then
-    # It ends by itself within a second, except on a busy host.
-    said=$(timeout ${scaled(6)} bash -c "$datagrams" "$2" "$3" 1 2>&1); end=$(ended $? "$said" silent)
+    # It ends by itself after 0.3 s for each datagram, except on a busy host.
+    said=$(timeout ${scaled(6)} bash -c "$datagrams" "$2" "$3" 1 "\${4:-}" 2>&1); end=$(ended $? "$said" silent)
   elif [ "$1" = tcp ] && command -v nc >/dev/null 2>&1; then
     # The nc of BusyBox may lack -z. Without input the connection ends anyway.
     if nc -h 2>&1 | grep -q -e '-z'; then z=-z; else z=; fi
@@ -203,25 +203,38 @@ path() {
   if [ "\${told:-$size}" -lt "$size" ]; then end=$told; fi
   echo "path $1 $size $end $by"
 }
-for way in ${ways}; do try $way & done
-for address in ${targets.paths}; do path "$address" & done
-# Resolvers on the host itself are skipped, because they depend on other servers.
-for server in $(awk '$1 == "nameserver" && $2 !~ /^127\\./ && $2 != "::1" && ++n <= 3 { print $2 }' ${targets.resolvConf} 2>/dev/null); do serves "$server" & done
-mine=" $(ip -o addr show 2>/dev/null | awk '{ sub("/.*", "", $4); printf "%s ", $4 }')"
-found= next= first=
-for address in ${circle.addresses}; do
-  first=\${first:-$address}
-  if [ -n "$found" ]; then next=$address; break; fi
-  case $mine in *" $address "*) found=yes ;; esac
+test_all() {
+  for way in ${ways}; do try $way & done
+  for address in ${targets.paths}; do path "$address" & done
+  # Resolvers on the host itself are skipped, because they depend on other servers.
+  for server in $(awk '$1 == "nameserver" && $2 !~ /^127\\./ && $2 != "::1" && ++n <= 3 { print $2 }' ${targets.resolvConf} 2>/dev/null); do serves "$server" & done
+  mine=" $(ip -o addr show 2>/dev/null | awk '{ sub("/.*", "", $4); printf "%s ", $4 }')"
+  found= next= first=
+  for address in ${circle.addresses}; do
+    first=\${first:-$address}
+    if [ -n "$found" ]; then next=$address; break; fi
+    case $mine in *" $address "*) found=yes ;; esac
+  done
+  next=\${next:-\${found:+$first}}
+  for address in ${circle.skip}; do [ "$address" != "$next" ] || next=; done
+  if [ -n "$next" ]; then for port in ${circle.ports}; do try "\${port% *}" "$next" "\${port#* }" & done; fi
+  wait
+}
+results=$(test_all); wait; printf '%s\\n' "$results"
+# Linux sends a peer six ICMP errors, and then one a second (icmp_ratelimit). The other tests or an earlier run may have used them up,
+# so a silent UDP port is tested again, for long enough that two ports get an answer. A host with an open TCP port runs k3s, which
+# does not answer; one with a silent TCP port has a firewall.
+for way in $(printf '%s\\n' "$results" | awk '$1 == "tcp" && $4 ~ /^(open|silent)$/ { explained[$2] }
+  $1 == "udp" && $4 == "silent" { silent[$2 "/" $3] = $2 }
+  END { for (way in silent) if (!(silent[way] in explained)) print way }'); do
+  try udp "\${way%/*}" "\${way#*/}" 9 &
 done
-next=\${next:-\${found:+$first}}
-for address in ${circle.skip}; do [ "$address" != "$next" ] || next=; done
-if [ -n "$next" ]; then for port in ${circle.ports}; do try "\${port% *}" "$next" "\${port#* }" & done; fi
 wait`,
     parse: ({ stdout }) => parseReached(stdout),
   };
 }
 
+/** Of two results for one way, the later one counts. */
 export function parseReached(stdout: string): Reached {
   const ways = new Map<string, Reach>();
   for (const [, way = '', end = ''] of stdout.matchAll(/^((?:tcp|udp|name|dns) .+) (\w+)$/gm))
