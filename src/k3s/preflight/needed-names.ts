@@ -5,6 +5,7 @@ import { addressOf, type K3sNodeView } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { configOf } from '../rules/config-text.ts';
 import type { Role } from '../rules/paths.ts';
+import { isMirrored } from '../rules/registry-endpoints.ts';
 import { datastoreEndpoint } from './rules/datastore-endpoint.ts';
 
 /** A name that k3s on a node must resolve. */
@@ -59,11 +60,15 @@ export function neededNames(node: K3sNodeView, server: K3sNodeView): readonly Ne
 }
 
 function registryHosts(node: K3sNodeView): readonly string[] {
-  const { mirrors, configs } = configOf(node.settings.registriesConfigYaml);
-  const endpoints = Object.values(asDict(mirrors)).flatMap((mirror) => [asDict(mirror).endpoint].flat());
-  return [k3sSetting(node, 'system-default-registry'), ...endpoints, ...Object.keys(asDict(configs))].map(
-    hostIn,
+  const registries = configOf(node.settings.registriesConfigYaml);
+  const endpoints = Object.values(asDict(registries.mirrors)).flatMap((mirror) =>
+    [asDict(mirror).endpoint].flat(),
   );
+  const named = [
+    k3sSetting(node, 'system-default-registry') ?? '',
+    ...Object.keys(asDict(registries.configs)),
+  ];
+  return [...named.filter((name) => !isMirrored(registries, name)), ...endpoints].map(hostIn);
 }
 
 /** The host of `https://registry.lan:5000/v2` or `registry.lan:5000`; empty for anything else. */

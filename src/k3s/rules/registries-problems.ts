@@ -1,6 +1,8 @@
 import { isAlias, isMap, isScalar, isSeq, type Node, Scalar } from 'yaml';
 import { readYaml } from '../../ansible/jinja/yaml-read.ts';
 import { nearest } from '../../core/nearest.ts';
+import { configOf } from './config-text.ts';
+import { misplacedConfigs } from './registry-endpoints.ts';
 import type { SettingProblem } from './setting-problem.ts';
 import { typographicIn } from './typographic.ts';
 
@@ -54,11 +56,25 @@ const registries: Shape = {
 
 /**
  * Finds errors in registries.yaml that stop k3s from starting. k3s ignores unknown keys, which are warnings unless they look like
- * a typo. Messages name keys and never values, because these can be passwords.
+ * a typo. Messages name keys and hosts but no other values, because these can be passwords.
  */
 export function registriesProblems(written: string): readonly SettingProblem[] {
   const { root, findings } = readYaml(written);
-  return root === null || findings.length > 0 ? [] : problemsIn(root, registries, []);
+  if (root === null || findings.length > 0) return [];
+  const problems = problemsIn(root, registries, []);
+  return problems.some(({ isFatal }) => isFatal) ? problems : [...problems, ...keyProblems(root, written)];
+}
+
+/** Warnings, because the entry does apply if containerd falls back to the registry itself. */
+function keyProblems(root: Node, written: string): readonly SettingProblem[] {
+  const configs = isMap(root) ? root.get('configs', true) : undefined;
+  const keys = isMap(configs) ? configs.items.map(({ key }) => key).filter(isScalar) : [];
+  return misplacedConfigs(configOf(written)).map(({ written: name, sections, endpoint }) => ({
+    ...located(['configs', name], keys.find(({ value }) => value === name) ?? root),
+    because: `does not apply to the endpoint ${endpoint}, which is contacted without its ${sections.join(' and ')} settings`,
+    fix: `Its key must be "${endpoint}": k3s looks up configs by the host and port of each endpoint.`,
+    isFatal: false,
+  }));
 }
 
 function problemsIn(node: Node | null, shape: Shape, path: readonly string[]): readonly SettingProblem[] {

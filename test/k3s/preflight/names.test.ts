@@ -94,6 +94,14 @@ describe('the names that k3s must resolve', () => {
       ['hub.local: a registry for nodes, not vital'],
     ],
     [
+      {
+        extra_server_args: '--system-default-registry=reg.local',
+        registries_config_yaml:
+          'mirrors:\n  reg.local:\n    endpoint: ["https://10.0.0.9:5000"]\nconfigs:\n  reg.local: {}\n  other.local: {}\n',
+      },
+      ['other.local: a registry for nodes, not vital'],
+    ],
+    [
       { extra_server_args: '--system-default-registry=reg.ldap:5000' },
       ['reg.ldap: a registry for nodes, not vital'],
     ],

@@ -166,6 +166,39 @@ describe('registries with a wrong shape', () => {
   });
 });
 
+describe('an entry of configs', () => {
+  const ca = '{tls: {ca_file: /ca.crt}}';
+  const login = '{auth: {username: me, password: hunter2}}';
+  const registries = (mirror: string, endpoints: string, configs: string): readonly string[] =>
+    ofRegistries(`mirrors:\n  "${mirror}": {endpoint: [${endpoints}]}\nconfigs: {${configs}}\n`);
+
+  it.each([
+    ['r.lan', 'https://10.0.0.9:5000', `r.lan: ${ca}`, '10.0.0.9:5000'],
+    ['r.lan', 'http://10.0.0.9:5000/v2', `r.lan: ${login}`, '10.0.0.9:5000'],
+    ['r.lan', '10.0.0.9:5000', `r.lan: ${login}, "10.0.0.9:5000": ${ca}`, '10.0.0.9:5000'],
+    ['docker.io', 'https://r.lan:5000', `r.lan: ${ca}`, 'r.lan:5000'],
+    ['docker.io', 'https://r.lan', `"https://r.lan": ${ca}`, 'r.lan'],
+    ['docker.io', 'https://me:hunter2@r.lan', `docker.io: ${ca}`, 'r.lan'],
+    ['*', 'https://r.lan', `"*": ${ca}`, 'r.lan'],
+  ])('does not apply to the mirror %s at %s: %s', (mirror, endpoints, configs, key) => {
+    const found = registries(mirror, endpoints, configs);
+    expect(found).toEqual([expect.stringMatching(/^warning configs\..* does not apply to the endpoint/)]);
+    expect(found[0]).toContain(`Its key must be "${key}"`);
+    expect(found[0]).not.toContain('hunter2');
+  });
+
+  it.each([
+    ['r.lan', 'https://10.0.0.9:5000', `"10.0.0.9:5000": ${ca}`],
+    ['r.lan', 'https://10.0.0.9:5000', `r.lan: ${ca}, "10.0.0.9:5000": ${ca}`],
+    ['r.lan', 'https://cache.lan, https://r.lan', `r.lan: ${login}`],
+    ['r.lan', 'http://10.0.0.9:5000, localhost:5000', `r.lan: ${ca}`],
+    ['docker.io', 'https://cache.lan', `docker.io: ${login}`],
+    ['docker.io', 'https://cache.lan', `other.lan: ${ca}`],
+  ])('fits the mirror %s at %s: %s', (mirror, endpoints, configs) => {
+    expect(registries(mirror, endpoints, configs)).toEqual([]);
+  });
+});
+
 describe.each(['v1.36.40+k3s1', 'v1.37.40+k3s1', 'v1.99.0+k3s1'])(
   '%s, which is newer than fleet knows,',
   (version) => {
