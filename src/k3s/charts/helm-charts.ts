@@ -27,16 +27,17 @@ import { ChartWork, noCharts } from './chart-work.ts';
 import { type DesiredChart, desiredChart } from './desired-chart.ts';
 import { chartsKept, helmControllerDisabled } from './error-codes.ts';
 import { type InstalledCharts, installedCharts } from './facts/installed-charts.ts';
+import { askNetwork, type ObservedNetwork, whyNotBootstrap } from './missing-bootstrap.ts';
 import { needsPrivilegedNamespace } from './pod-security.ts';
 
 const args = argumentsOf([], {
   state: choice(
     ['present', 'checked'],
-    'With `checked` the cluster is neither queried nor changed: the step fails if a chart or a file that it needs is missing or wrong. Default present.',
+    'With `checked` nothing is changed: the step fails if a chart or a file that it needs is missing or wrong, or if the network plugin cannot be installed. Default present.',
   ),
 });
 
-interface Observed {
+interface Observed extends ObservedNetwork {
   readonly installed: InstalledCharts;
   readonly files: ChartFiles;
   readonly folder: readonly AirgapFile[];
@@ -67,7 +68,7 @@ export const k3sHelmChartsStep = k3sStep<typeof args, Partial<Observed>>({
       folder: askAirgapFolder(server),
       ...(isOfTechnoTim(host.vars) ? { served: ask(playbookServices) } : {}),
     };
-    if (args.state === 'checked') return local;
+    if (args.state === 'checked') return { ...local, ...askNetwork(server) };
     const usesSecrets = present.some(hasSecrets);
     return {
       ...local,
@@ -81,7 +82,11 @@ export const k3sHelmChartsStep = k3sStep<typeof args, Partial<Observed>>({
       ),
     };
   },
-  plan({ installed, files = new Map(), folder = [], served = [] }, args, host): Plan<Partial<Observed>> {
+  plan(
+    { installed, files = new Map(), folder = [], served = [], ...network },
+    args,
+    host,
+  ): Plan<Partial<Observed>> {
     const server = firstServerOf(k3sNode(host));
     const charts = server.settings.charts.filter(({ name }) => !isAlreadyProvided(name, served));
     const present = charts.filter(({ state }) => state === 'present');
@@ -89,6 +94,8 @@ export const k3sHelmChartsStep = k3sStep<typeof args, Partial<Observed>>({
     const desired = present.map((chart) => desiredChart(chart, { files, airgap }, host));
     const off = present.length > 0 && k3sSetting(server, 'disable-helm-controller') === 'true';
     if (off) return refuseWith(helmControllerDisabled());
+    const refusal = args.state === 'checked' ? whyNotBootstrap(server, network) : undefined;
+    if (refusal !== undefined) return refusal;
     if (args.state === 'checked' || installed === undefined)
       return unchanged(
         present.length === 0 ? 'the inventory has no charts' : 'all files for the charts are present',

@@ -22,17 +22,21 @@ export function runsOtherVersion(own: K3sNode, { version }: InstalledBinary, the
   return compareVersions(running, version) !== 0 && installedUnit(there).program === binaryPath;
 }
 
+/** The flags and config files with which k3s last started; `undefined` if its Node does not show them. */
+export function reportedSettings({ args }: K3sNode): SettingSources | undefined {
+  const joined = args && withJoinedSwitches(args.slice(1));
+  return joined === undefined || readFlags(joined).ignored.length > 0
+    ? undefined
+    : { args: joined, env: new Map(), configs: [] };
+}
+
 /** Only a warning, because k3s updates the annotation some time after a start: a restart could not be verified by it. */
-export function staleFlagsNotice(
-  host: string,
-  { args }: K3sNode,
-  onDisk: SettingSources,
-): Notice | undefined {
-  if (args === undefined || readsOtherConfig(onDisk)) return undefined;
-  const running: SettingSources = { args: withJoinedSwitches(args.slice(1)), env: new Map(), configs: [] };
-  const read = readFlags(running.args);
-  if (read.ignored.length > 0) return undefined;
-  const names = new Set([...read.flags, ...readFlags(onDisk.args).flags].map(({ name }) => name));
+export function staleFlagsNotice(host: string, own: K3sNode, onDisk: SettingSources): Notice | undefined {
+  const running = reportedSettings(own);
+  if (running === undefined || readsOtherConfig(onDisk)) return undefined;
+  const names = new Set(
+    [running, onDisk].flatMap(({ args }) => readFlags(args).flags.map(({ name }) => name)),
+  );
   const stale = [...names].filter((name) => {
     if (isSet(name, running) !== isSet(name, onDisk)) return true;
     // k3s converts values of config files and masks secrets, and systemd substitutes specifiers and escapes.

@@ -22,6 +22,7 @@ import {
   scriptsIn,
   shownOf,
 } from '../rules/inventory-of.ts';
+import { member, noData, serverNode } from '../rules/seen-of.ts';
 
 const web = { name: 'web', repository: 'https://charts.example.org', version: '1.2.0', namespace: 'shop' };
 
@@ -362,5 +363,36 @@ describe('what a chart is made of', () => {
 
   it('has times as Go prints them', () => {
     expect([45, 300, 3600, 5430].map(durationOf)).toEqual(['45s', '5m0s', '1h0m0s', '1h30m30s']);
+  });
+});
+
+describe('a network plugin without bootstrap', () => {
+  const api = (more: Parameters<typeof serverNode>[1]) => ({
+    nodes: [serverNode('s1', { args: ['server', '--flannel-backend', 'none'], ...more })],
+  });
+  const down = { unavailable: 'connection refused' };
+
+  it.each([
+    ['a new cluster', down, noData, 'refuse'],
+    [
+      'nodes without a network',
+      api({ ready: false, readyMessage: 'NetworkPluginNotReady' }),
+      member,
+      'refuse',
+    ],
+    ['a cluster that still has flannel', api({ args: ['server'] }), member, 'refuse'],
+    ['a cluster in which it runs', api({}), member, 'unchanged'],
+    ['a stopped cluster', down, member, 'unchanged'],
+  ])('in %s', async (_name, nodes, data, verdict) => {
+    const host = await hostWith([{ ...web, name: 'cilium' }], {
+      extra_server_args: '--flannel-backend=none',
+    });
+    const observed = {
+      files: new Map(),
+      folder: [],
+      nodes: new Map([['s1', nodes]]),
+      data: new Map([['s1', data]]),
+    };
+    expect(decided(k3sHelmChartsStep, observed, host, { state: 'checked' }).verdict).toBe(verdict);
   });
 });

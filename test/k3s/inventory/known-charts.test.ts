@@ -321,3 +321,34 @@ describe('the check of an inventory', () => {
     expect(await found(charts, vars), stringify(charts)).toEqual(desired);
   });
 });
+
+describe('a network plugin', () => {
+  const noFlannel = { server_config_yaml: 'flannel-backend: none' };
+  const plugin = (chart: string, more: object = {}) => ({
+    name: 'cni',
+    chart,
+    repository: 'https://charts.example.org',
+    version: '1.0.0',
+    ...more,
+  });
+  const web = { ...plugin('web'), name: 'web' };
+
+  test.each([
+    plugin('cilium'),
+    plugin('tigera-operator'),
+    plugin('kube-ovn', { repository: 'oci://registry.example.org/charts' }),
+    { name: 'cni', chart: 'https://charts.example.org/flannel-v0.28.4.tgz' },
+  ])('needs bootstrap without flannel: %j', async (chart) => {
+    expect(await found([chart], noFlannel)).toEqual([
+      expect.stringMatching(/^warning: the chart cni is a network plugin without bootstrap: true/),
+    ]);
+    expect(await found([chart])).toEqual([]);
+    expect(await found([{ ...chart, bootstrap: true }, web], noFlannel)).toEqual([]);
+  });
+
+  test('comes before the charts that need a network', async () => {
+    expect(await found([web, plugin('cilium', { bootstrap: true })], noFlannel)).toEqual([
+      expect.stringMatching(/^warning: the chart web comes before the network plugin cni/),
+    ]);
+  });
+});

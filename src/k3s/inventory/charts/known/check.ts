@@ -15,6 +15,7 @@ import { settingOf } from '../../variables.ts';
 import { nodeIpOf, sourcesOf, type WrittenNode } from '../../written-node.ts';
 import type { Chart } from '../chart.ts';
 import { chartConflict, chartNotDict, chartsNotList } from '../error-codes.ts';
+import { bootstrapProblem } from './network-plugin.ts';
 import { bgpProblems, chartProblems, type TakenNetwork } from './problems.ts';
 
 /**
@@ -44,6 +45,7 @@ export function checkCharts(
   });
   for (const { severity, because, fix } of [
     ...problems,
+    ...[bootstrapProblem(charts, effectiveSetting('flannel-backend', sourcesOf(server))) ?? []].flat(),
     ...(asksHosts ? [] : bgpProblems(charts, release)),
   ]) {
     const problem = chartConflict({ reason: because, correction: fix });
