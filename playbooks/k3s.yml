@@ -14,6 +14,8 @@
     - name: Keep the previous state for a rollback
       k3s_keep:
         unchecked: false
+    - name: Settings that agents fetch from the servers
+      k3s_fetched_settings:
     - name: Container images
       k3s_images:
     - name: Stage the k3s release
@@ -51,6 +53,8 @@
       k3s_service:
     - name: Node is ready
       k3s_ready:
+    - name: Clean up after the earlier flannel backend
+      k3s_flannel_leftovers:
     - name: Node runs pods
       k3s_node_check:
     - name: Uncordon the node

@@ -52,6 +52,8 @@ export interface K3sTraits {
     readonly explainsWave?: true;
     /** The planner foresees its refusals for all servers together: a lost quorum, and several clusters. */
     readonly isRefusalForeseen?: true;
+    /** On an agent, its change takes effect only if the servers have changed first. */
+    readonly followsServers?: true;
     /** It tests a node after its restart, if the record of the rollout asks for that. */
     readonly checksNode?: true;
     /** It runs after the waves, and may bring a workload back. */

@@ -21,7 +21,7 @@ export interface Intent {
   /** The step's reason for its change; absent if it is undecided. */
   readonly because?: string | undefined;
   /** Absent if it is undecided. */
-  readonly change?: Pick<AnyChange, 'diff' | 'shortDiff'> | undefined;
+  readonly change?: Pick<AnyChange, 'diff' | 'shortDiff' | 'dangers'> | undefined;
 }
 
 /** What a host's tasks would do if they ran now, as far as that can be predicted. */

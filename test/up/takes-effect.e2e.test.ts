@@ -54,6 +54,21 @@ describe('a server and an agent that were changed by hand', () => {
     expect(await invocation()).toBe(before);
   });
 
+  test('another flannel-backend restarts the agent too, also after --limit', async () => {
+    const agentStart = (): Promise<string> => on(lab, 'agent-1', 'systemctl show -p InvocationID k3s-agent');
+    const before = await agentStart();
+    await set({ server_config_yaml: `${vars.server_config_yaml}flannel-backend: host-gw\n` });
+    const { stdout } = await lab.cli.run(['plan', '--diff'], { expect: 2 });
+    expect(stdout).toMatch(/! Change flannel-backend to host-gw: pod traffic between nodes is cut/);
+    expect(stdout).toMatch(/server-1.*agent-1.*its settings from the servers change/s);
+    await lab.cli.run(['up', '--yes', '--limit', 'server-1'], { expect: 0 });
+    expect((await status()).nodes.map(({ drift }) => Boolean(drift))).toEqual([false, true]);
+    expect(await agentStart()).toBe(before);
+    await lab.cli.up();
+    expect(await agentStart()).not.toBe(before);
+    await lab.cli.run(['plan'], { expect: 0 });
+  });
+
   test('a rollback keeps the name', variant, async () => {
     await on(lab, 'server-1', 'hostname nas');
     await lab.cli.up();

@@ -73,6 +73,8 @@ export { k3sAgentTokenStep } from '../node/agent-admission.ts';
 export { k3sBinaryStep } from '../node/binary.ts';
 export { k3sConfigStep } from '../node/config.ts';
 export { k3sEmptyEtcdStep } from '../node/empty-etcd.ts';
+export { k3sFetchedSettingsStep } from '../node/fetched-settings.ts';
+export { k3sFlannelLeftoversStep } from '../node/flannel-leftovers.ts';
 export { k3sInstallStep } from '../node/install.ts';
 export { k3sKubeletSwapStep } from '../node/kubelet-swap.ts';
 export { k3sMembershipStep } from '../node/membership.ts';

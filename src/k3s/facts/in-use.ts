@@ -6,6 +6,7 @@ import {
   binaryPath,
   configFolder,
   configPath,
+  fetchedSettingsPath,
   orFormerUnit,
   type Role,
   registriesPath,
@@ -73,7 +74,7 @@ else
   set -- "/etc/init.d/$unit" ${`${configFolder}/${unit}.env`}
 fi
 if [ -e "$started" ] || [ -L "$started" ]; then
-  set -- ${binaryPath} ${configPath} ${`${configFolder}/config.yaml.d`} ${registriesPath} "$@"
+  set -- ${binaryPath} ${configPath} ${`${configFolder}/config.yaml.d`} ${registriesPath} ${fetchedSettingsPath} "$@"
   ${addStartupFiles}
   find -L "$@" -newer "$started" 2> /dev/null
   for path; do [ ! -L "$path" ] || find "$path" -newer "$started" 2> /dev/null; done

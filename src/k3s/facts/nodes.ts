@@ -50,6 +50,8 @@ export interface K3sNode {
   readonly version: string;
   /** The arguments of the running k3s, including those from config files. k3s masks the secrets that it knows. */
   readonly args?: readonly string[];
+  /** Set if flannel has registered the node, and k3s has not given flannel an external address. */
+  readonly hasInternalFlannelIp?: true;
   readonly unschedulable: boolean;
   /** Whether this run or an interrupted one has cordoned it, so that fleet must uncordon it. */
   readonly cordonedByFleet: boolean;
@@ -243,6 +245,7 @@ function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
     etcdVoter: omitsVoters ? isReady : isUnreported ? false : voter && voter.status === 'True',
     version,
     ...(Array.isArray(args) ? { args: args.map(String) } : {}),
+    ...(hasInternalFlannelIp(annotations) ? { hasInternalFlannelIp: true } : {}),
     unschedulable: row.unschedulable,
     cordonedByFleet: Boolean(annotations[cordonAnnotation]),
     drainedFor: annotations[drainAnnotation] || undefined,
@@ -256,6 +259,12 @@ function nodeOf(row: RowOf<typeof nodeTable>): K3sNode {
       byFleet: managedKeysIn(annotations[marksAnnotation]),
     },
   };
+}
+
+/** Source: `syncAnnotations` in pkg/agent/flannel of k3s, which runs before flannel registers. */
+function hasInternalFlannelIp(annotations: StringMap): boolean {
+  const has = (name: string): boolean => `flannel.alpha.coreos.com/${name}` in annotations;
+  return has('backend-type') && !has('public-ip-overwrite') && !has('public-ipv6-overwrite');
 }
 
 /** The conditions of a Node under which its kubelet evicts and rejects pods: `MemoryPressure`. */

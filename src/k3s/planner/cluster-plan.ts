@@ -68,6 +68,8 @@ export interface ObservedHost {
   readonly effect?: DisruptiveEffect | undefined;
   /** With `pending: 'live'`: its steps change no setting, and only prepare a later change. */
   readonly onlyPrepares?: boolean;
+  /** An agent that restarts to fetch settings from the servers. */
+  readonly followsServers?: boolean;
   /** Why its steps restart k3s, if they can be planned already. */
   readonly restartReason?: string | undefined;
 }

@@ -81,7 +81,9 @@ function convergingWaves(view: ClusterView): readonly ClusterWave[] | RefusedClu
 function inRepairOrder(view: ClusterView, waves: readonly ClusterWave[]): readonly ClusterWave[] {
   const rank = ({ hosts: [host = ''] }: ClusterWave): number => repairRank(view, host);
   const isFree =
-    waves.every(({ kind }) => kind === 'restart') && view.servers.every((one) => isHealthy(view, one));
+    waves.every(({ kind }) => kind === 'restart') &&
+    view.servers.every((one) => isHealthy(view, one)) &&
+    !view.agents.some(({ observed }) => observed?.followsServers);
   return isFree ? waves.toSorted((a, b) => rank(a) - rank(b)) : waves;
 }
 

@@ -29,6 +29,7 @@ import { rejectionIn, waitUnlessBlocked } from '../node/wait-obstacles.ts';
 import type { ClusterWave, DesiredCluster, Gate, ObservedHost, Policy } from '../planner/cluster-plan.ts';
 import { viewOf as clusterView } from '../planner/cluster-view.ts';
 import { planCluster } from '../planner/plan-cluster.ts';
+import { isPodTrafficCut } from '../rules/fetched-settings.ts';
 import type { Disruption } from '../workloads/disruption.ts';
 import { rolloutRecord } from '../workloads/facts/rollout-record.ts';
 import { pressureWatchS } from '../workloads/node-check.ts';
@@ -37,7 +38,7 @@ import { desiredCluster } from './desired.ts';
 import { changesIn, disruptionsIn } from './disruptions.ts';
 import { gatedWaves, noteFailures, stopsRollout } from './gated-waves.ts';
 import { type Observation, observe, observedHosts, queriesFor } from './observe.ts';
-import { converges, inPlaceWork, needsMaintenanceWindow } from './pending-work.ts';
+import { converges, dangersIn, inPlaceWork, needsMaintenanceWindow } from './pending-work.ts';
 import { noticeOf, wordsOf } from './wave-words.ts';
 
 /** Rollout options from the command line. */
@@ -65,6 +66,11 @@ class ClusterWaveSource implements WaveSource {
   /** The last observed state of each host. */
   readonly #lastSeen = new Map<string, ObservedHost>();
   needsFinish = false;
+  /**
+   * Whether this rollout changes a setting that cuts pod traffic until all nodes have restarted. It is known before the first wave,
+   * also in a run that resumes the rollout, and stays true to the end of the run.
+   */
+  cutsPodTraffic = false;
   readonly #gateOf = oncePer(async (run: RolloutRun): Promise<WorkloadGate | undefined> => {
     const { workloads } = this.options;
     const settings = this.#settings;
@@ -106,6 +112,8 @@ class ClusterWaveSource implements WaveSource {
       policy.canary.includes(name) ||
       stopsRollout(run?.failureOf(name));
     const gate = run && (await this.#gateOf(run));
+    this.cutsPodTraffic ||= outlook.previews.some(({ intents }) => dangersIn(intents).some(isPodTrafficCut));
+    if (this.cutsPodTraffic) gate?.notePodTrafficCut();
     const isStarting = [...observed.hosts.values()].some(({ service }) => service === 'activating');
     this.needsFinish = run?.isPlan === true && (gate?.isOpen === true || isStarting);
     if (run !== undefined && gate !== undefined) await noteFailures(gate, outlook, run);

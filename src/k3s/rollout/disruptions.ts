@@ -3,10 +3,12 @@ import { stepsOf } from '../../engine/tasks/entries.ts';
 import type { Intent, RolloutInput, Wave } from '../../engine/waves.ts';
 import { type ClusterView, hostsOf, type NodeView } from '../planner/cluster-view.ts';
 import { etcdMinorOf } from '../rules/etcd-path.ts';
+import { isFlannelRemoval } from '../rules/fetched-settings.ts';
+import { inputsChange } from '../rules/startup-inputs.ts';
 import { compareVersions } from '../rules/version.ts';
 import type { Disruption, DownNode } from '../workloads/disruption.ts';
 import { type Edit, editOf, editsIn, filesEdit } from '../workloads/edits.ts';
-import { checksNode, inPlaceWork } from './pending-work.ts';
+import { checksNode, dangersIn, inPlaceWork } from './pending-work.ts';
 
 const disruptiveKinds: ReadonlySet<string> = new Set([
   'restart',
@@ -28,7 +30,9 @@ export function changesIn(
     previews.map(({ host, intents }) => [host.name, intents.filter(({ changes }) => changes)]),
   );
   const versions = new Set<string | undefined>(view.nodes?.map(({ version }) => version));
-  const isChecked = stepsOf(play).some(checksNode);
+  // Without flannel a node is not Ready until a later play has installed its network plugin.
+  const isChecked =
+    stepsOf(play).some(checksNode) && !dangersIn([...intents.values()].flat()).some(isFlannelRemoval);
   const editsOn = oncePer((one: NodeView) => editsOf(one, intents.get(one.host) ?? []));
   return ({ kind, hosts }) =>
     hosts
@@ -69,6 +73,8 @@ function editsOf({ version, target, observed }: NodeView, intents: readonly Inte
 }
 
 function checkOf({ desired, observed, version, target }: NodeView): Disruption['check'] {
+  // Its own files stay as they are, so `k3s_node_check` has nothing to test or to roll back.
+  if (observed?.restartReason === inputsChange(['settings from the servers'])) return undefined;
   const isIrreversible =
     version !== undefined &&
     target !== undefined &&

@@ -97,10 +97,13 @@ export async function gatedWaves(
       state,
       all.flatMap(({ node, drains }) => (drains === 'no' ? [] : node)),
     );
-  const held = rollout.waves
-    .flatMap(changesOf)
-    .filter((one) => (up.has(one.host) && gate.holdsBack(one)) || refusalOf(one) !== undefined)
-    .map(({ host }) => host);
+  const held = withFollowers(
+    view,
+    rollout.waves
+      .flatMap(changesOf)
+      .filter((one) => (up.has(one.host) && gate.holdsBack(one)) || refusalOf(one) !== undefined)
+      .map(({ host }) => host),
+  );
   const isHeld = ({ hosts }: RolloutWave): boolean => hosts.some((host) => held.includes(host));
   const gated = (wave: RolloutWave): RolloutWave =>
     withGate(wave, disruptionsOf(wave), { gate, all, isChecking });
@@ -135,6 +138,12 @@ export async function gatedWaves(
       after: mayPostpone ? lastCure(run.plays, input.play) : undefined,
     },
   };
+}
+
+/** An agent cannot fetch the new settings of a server that is held. */
+function withFollowers({ servers, agents }: ClusterView, held: readonly string[]): readonly string[] {
+  if (!servers.some(({ host }) => held.includes(host))) return held;
+  return [...held, ...hostsOf(agents.filter(({ observed }) => observed?.followsServers))];
 }
 
 function withoutApi(rollout: Rollout, view: ClusterView, gate: WorkloadGate): Rollout {
@@ -191,7 +200,7 @@ function withGate(
       at,
       0,
       ...(startsTestPod ? ['a test pod and no new pressure'] : []),
-      'workloads as available as before',
+      ...(gate.state.cutsPodTraffic ? [] : ['workloads as available as before']),
     ),
     begin: () => gate.begin(disruptions, all),
     settle: async () => {

@@ -1,4 +1,5 @@
 import { rebootStep } from '../../ansible/steps/reboot.ts';
+import type { Danger } from '../../engine/danger.ts';
 import type { PossibleEffect } from '../../engine/node-effect.ts';
 import type { Play } from '../../engine/play.ts';
 import { type AnyStep, effectsOf } from '../../engine/step.ts';
@@ -42,7 +43,7 @@ export function pendingWork(
   service: InUse,
   play: Play,
   role: Role,
-): Pick<ObservedHost, 'pending' | 'effect' | 'onlyPrepares' | 'restartReason'> {
+): Pick<ObservedHost, 'pending' | 'effect' | 'onlyPrepares' | 'restartReason' | 'followsServers'> {
   if (preview === undefined) return { pending: 'nothing' };
   const changing = preview.intents.filter(({ changes }) => changes);
   const effect = pendingEffect(preview, service, play, role);
@@ -50,6 +51,7 @@ export function pendingWork(
     pending: effect !== undefined ? 'restart' : changing.length > 0 ? 'live' : 'nothing',
     effect: inPlaceWork(play) === undefined ? effect : undefined,
     onlyPrepares: changing.every(({ step }) => step?.k3s?.prepares),
+    followsServers: role === 'agent' && changing.some(({ step }) => step?.k3s?.rollout?.followsServers),
     restartReason: changing.find(
       ({ step, because }) => because !== undefined && step?.k3s?.rollout?.explainsWave === true,
     )?.because,
@@ -78,4 +80,8 @@ export function needsMaintenanceWindow({ play, previews }: RolloutInput): boolea
 
 export function checksNode(step: AnyStep | undefined): boolean {
   return step?.k3s?.rollout?.checksNode === true;
+}
+
+export function dangersIn(intents: readonly Intent[]): readonly Danger[] {
+  return intents.flatMap(({ change }) => change?.dangers ?? []);
 }

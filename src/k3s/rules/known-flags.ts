@@ -183,6 +183,9 @@ const critical: Readonly<Record<string, string>> = {
 /** Settings that k3s does not compare, although each server then treats agents differently. */
 const shouldMatch: Readonly<Record<string, string>> = { 'agent-token': '', 'disable-kube-proxy': 'false' };
 
+/** The defaults of the settings that apply to the whole cluster. */
+export const clusterWideDefaults: Readonly<Record<string, string>> = { ...critical, ...shouldMatch };
+
 /** The settings of one server in the inventory. */
 export interface ServerSettings {
   readonly host: string;
@@ -211,7 +214,7 @@ function asCompared(setting: string, text: string): string {
 export function disagreements(servers: readonly ServerSettings[]): readonly Disagreement[] {
   const valuesBy = (read: (server: ServerSettings) => string): ReadonlyMap<string, string> =>
     new Map(servers.map((server) => [server.host, read(server)]));
-  const found = Object.entries({ ...critical, ...shouldMatch }).map(([setting, byDefault]) => ({
+  const found = Object.entries(clusterWideDefaults).map(([setting, byDefault]) => ({
     setting,
     values: valuesBy(({ args, config }) => {
       const sources = { args, env: new Map(), configs: [config] };

@@ -64,5 +64,9 @@ export const killallPath = '/usr/local/bin/k3s-killall.sh';
 export const fleetFolder = '/usr/local/lib/fleet';
 /** The last working release and configuration of a node, for a rollback. Only root can read it, because it contains secrets. */
 export const keptFolder = `${fleetFolder}/k3s-kept`;
+/** On an agent: the settings that it has fetched from the servers. */
+export const fetchedSettingsPath = `${fleetFolder}/k3s-fetched-settings.json`;
+/** On a server: the settings that agents without their own record have fetched. */
+export const firstSettingsPath = `${fleetFolder}/k3s-first-settings.json`;
 /** Verified binaries of the next release, on the same file system as the binary in use. They are named by a hash of their source. */
 export const stagedFolder = '/usr/local/bin/.k3s-staged-by-fleet';

@@ -1,5 +1,11 @@
 import { listed } from '../../core/words.ts';
-import { binaryPath, formerAgentUnit, registriesPath, startupFilesFolder } from './paths.ts';
+import {
+  binaryPath,
+  fetchedSettingsPath,
+  formerAgentUnit,
+  registriesPath,
+  startupFilesFolder,
+} from './paths.ts';
 
 /** In the order in which messages name them. */
 const startupInputs = [
@@ -12,6 +18,7 @@ const startupInputs = [
   'startup files',
   'token',
   'service definition',
+  'settings from the servers',
 ] as const;
 
 /** Something that k3s reads only when it starts, by its name in messages. */
@@ -23,6 +30,7 @@ export function inputIn(path: string): StartupInput {
   if (path === registriesPath) return 'registries';
   if (path.startsWith(`${startupFilesFolder}/`)) return 'startup files';
   if (path === formerAgentUnit) return 'service definition';
+  if (path === fetchedSettingsPath) return 'settings from the servers';
   if (path.endsWith('.env')) return 'environment';
   if (path.endsWith('.service') || path.startsWith('/etc/init.d/')) return 'arguments';
   return 'configuration';

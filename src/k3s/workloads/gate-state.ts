@@ -67,6 +67,8 @@ export interface GateState extends GateRequest {
   readonly lastWave?: { readonly nodes: readonly string[]; readonly endedAtMs: number };
   /** The gate has opened since the last wave. Without this, a workload that flaps could be awaited again and again. */
   readonly isPassed: boolean;
+  /** Workloads cannot recover before the last wave, so only the end of the run waits for them. */
+  readonly cutsPodTraffic: boolean;
 }
 
 export function initialGate(request: GateRequest, inherited: OpenRollout | undefined): GateState {
@@ -85,6 +87,7 @@ export function initialGate(request: GateRequest, inherited: OpenRollout | undef
     converted: [],
     watchedRoles: [],
     isPassed: false,
+    cutsPodTraffic: false,
   };
 }
 
@@ -168,7 +171,7 @@ export function reviewed(
     pressured,
     losses: short.map(({ expectation }) => atAnyRevision(expectation)),
   };
-  const text = harmText(short, nodes);
+  const text = harmText(resumesCut(gate) && !gate.acceptsLosses ? [] : short, nodes);
   if (text === undefined || gate.inherited === undefined) return { gate: remaining };
   if (gate.acceptsLosses)
     return {
@@ -185,6 +188,11 @@ export function reviewed(
   const held = nodes.length > 0 ? rolloutAwaitsNodes : areStarting(short) ? rolloutAwaitsStart : rolloutHeld;
   const details = { shortfalls: text, upgrade: gate.inherited.upgrade };
   return { gate: remaining, warning: held(details) };
+}
+
+/** Whether the losses of the earlier run come from a cut of pod traffic that this run ends. */
+function resumesCut({ cutsPodTraffic, inherited }: GateState): boolean {
+  return cutsPodTraffic && inherited?.cutsPodTraffic === true;
 }
 
 function returnsToVersion({ previousVersion }: GateState, { upgrade }: Disruption): boolean {
@@ -222,9 +230,11 @@ export function holdOn(
     own === undefined
       ? gate.inherited?.edits === undefined && gate.inherited?.changed.includes(one.host) === true
       : (own.check?.status !== 'failed' || hasStayed) && !own.isReverted;
-  const isHarmed = gate.losses.length > 0 || gate.pressured.length > 0;
+  // Losses from before a cut still hold drains, reboots and upgrades.
+  const hasLosses = gate.losses.length > 0 && !resumesCut(gate) && (!gate.cutsPodTraffic || takesPods(one));
+  const isHarmed = hasLosses || gate.pressured.length > 0;
   if (isHarmed && !hasChange && repeats(gate, one.edits)) return 'same change';
-  return takesPods(one) && gate.losses.length > 0 ? 'takes pods' : undefined;
+  return takesPods(one) && hasLosses ? 'takes pods' : undefined;
 }
 
 /**
@@ -301,7 +311,10 @@ export function begun(
       upgrade: upgrade ?? before.upgrade,
       baseline: mergedBaseline(baseline, gate.losses),
       disrupted: onWave.map(({ uid }) => uid),
-      ignored,
+      // A replica that a drain moves cannot become available during a cut.
+      ignored: gate.cutsPodTraffic ? state.workloads.map(({ uid }) => uid) : ignored,
+      cutsPodTraffic:
+        (gate.cutsPodTraffic && (before.cutsPodTraffic ?? gate.losses.length === 0)) || undefined,
       goesBack: isBack,
       nodes: [...nodes.values()],
       edits: before.edits && [...new Set([...before.edits, ...edits])],

@@ -51,7 +51,7 @@ export function waitBefore(
 ): GateWait | undefined {
   const holds = wave.flatMap((one) => holdOn(gate, one, state) ?? []);
   const wait = {
-    baseline: currentBaseline(gate),
+    baseline: gate.cutsPodTraffic ? [] : currentBaseline(gate),
     hosts: watchedHosts(gate),
     next: wave,
     proves: { isPassed: true },
@@ -72,7 +72,7 @@ export function waitBefore(
 
 /** After a wave whose nodes are Ready and uncordoned. Nothing stops the way back. */
 export function waitAfter(gate: GateState, wave: readonly Disruption[]): GateWait {
-  const baseline = gate.baseline ?? [];
+  const baseline = gate.cutsPodTraffic ? [] : (gate.baseline ?? []);
   if (gate.rollout?.goesBack !== true) return { baseline, hosts: watchedHosts(gate), awaitsOperators: true };
   // The wave has moved no pod there, and only their own revert cures them.
   const excused = wave.some(takesPods)

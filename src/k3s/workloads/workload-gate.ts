@@ -101,6 +101,10 @@ export class WorkloadGate {
     this.#watch.noteDown(new Set([...(this.#state.downBefore ?? []), ...stopped]));
   }
 
+  notePodTrafficCut(): void {
+    this.#state = { ...this.#state, cutsPodTraffic: true };
+  }
+
   noteChecks(outcomeOf: (host: string) => CheckOutcome | undefined): Promise<void> {
     return this.#advance(withOutcomes(this.#state, outcomeOf));
   }
@@ -189,7 +193,8 @@ export class WorkloadGate {
   }
 
   async #load(how: 'ask' | 'askAgain'): Promise<void> {
-    this.#state = initialGate(this.#request, await this.#store.load(how));
+    const { cutsPodTraffic } = this.#state;
+    this.#state = { ...initialGate(this.#request, await this.#store.load(how)), cutsPodTraffic };
     if (this.#state.inherited?.damage !== undefined) this.run.warn(this.#damage().toFault());
   }
 

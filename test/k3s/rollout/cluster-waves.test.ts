@@ -13,6 +13,7 @@ import type { EtcdUse } from '../../../src/k3s/facts/etcd-history.ts';
 import type { K3sNode } from '../../../src/k3s/facts/nodes.ts';
 import { clusterOf } from '../../../src/k3s/inventory/cluster.ts';
 import { clusterWaves } from '../../../src/k3s/rollout/cluster-waves.ts';
+import { podTrafficCuts } from '../../../src/k3s/rules/fetched-settings.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { rolloutRecord } from '../../../src/k3s/workloads/facts/rollout-record.ts';
 import { type Nodes, nodesOf } from '../rules/inventory-of.ts';
@@ -862,6 +863,17 @@ describe('the workload gate', () => {
     expect((await next()).blocked).toBeDefined();
     const repair = await next({ nodes: names.map((name) => member(name, { ready: name !== 'a3' })) });
     expect([repair.waves[0]?.hosts, repair.blocked]).toEqual([['a3'], undefined]);
+  });
+
+  it('holds no node while pod traffic is cut, also once no remaining host shows the cut', async () => {
+    const { next, cluster } = await gated();
+    const dangers = podTrafficCuts([{ setting: 'flannel-backend', from: 'vxlan', to: 'host-gw' }]);
+    const cuts = {
+      intents: [{ ...intent('k3s_fetched_settings'), change: { dangers } }, ...restarts.intents],
+    };
+    await (await next({ previews: { a1: cuts, a2: restarts } })).waves[0]?.begin?.();
+    cluster.objects = app([crashing('a1'), 'a2']);
+    expect((await next()).blocked).toBeUndefined();
   });
 
   it('warns and proceeds if the API is down at the start, but not if it goes down later', async () => {

@@ -520,3 +520,34 @@ it('a rebuild of a Longhorn volume moves the deadline, unless it only starts ove
   });
   expect(progress).toEqual([10, 40, 40, 40, 41]);
 });
+
+describe('a rollout that cuts pod traffic', () => {
+  const edits = [editOf('flannel-backend', 'vxlan', 'host-gw')];
+  const cutGate = async (cluster: Cluster): Promise<WorkloadGate> => {
+    const gate = await cluster.gate();
+    gate.notePodTrafficCut();
+    return gate;
+  };
+
+  it('awaits the workloads only after its last wave', async () => {
+    const cluster = new Cluster();
+    const gate = await cutGate(cluster);
+    await cluster.wave(gate, [restart('a', { edits })], harmed);
+    await cluster.wave(gate, [restart('b', { edits })], harmed);
+    await expect(gate.finish(true)).rejects.toMatchObject(unavailable);
+  });
+
+  it('is resumed without a hold or a warning, also with drains', async () => {
+    const cluster = new Cluster();
+    await cluster.wave(await cutGate(cluster), [restart('a', { edits })], harmed);
+    const gate = await cutGate(cluster);
+    await cluster.wave(gate, [{ ...upgrade('b'), edits }], healthy);
+    await gate.finish(true);
+    expect([cluster.files.size, cluster.warnings]).toEqual([0, []]);
+  });
+
+  it('does not release an upgrade that has done harm before', async () => {
+    const gate = await cutGate(Cluster.afterFailure());
+    expect(gate.admits([upgrade('b')], await gate.observe())).toBe(false);
+  });
+});

@@ -75,6 +75,8 @@ const rolloutSchema = Type.Object({
   nodes: Type.Array(changedNodeSchema),
   /** The `idOf` each edit that the rollout makes, on any node. Absent if they are unknown. */
   edits: Type.Optional(names),
+  /** The rollout has cut pod traffic while no workload was harmed yet, so its losses are expected. */
+  cutsPodTraffic: Type.Optional(Type.Literal(true)),
   /** Why the record that this one has replaced could not be read. */
   damage: Type.Optional(Type.String()),
 });
