@@ -6,11 +6,13 @@ import { effectiveSetting } from '../rules/effective-setting.ts';
 import {
   agreedSettings,
   type FetchedSettings,
+  isFlannelRemoval,
   podTrafficCuts,
   type SettingChange,
   settingChanges,
 } from '../rules/fetched-settings.ts';
 import { fetchedSettingsPath } from '../rules/paths.ts';
+import { answeringServer } from './cluster-nodes.ts';
 import { type Flannel, flannel, isWrittenSince } from './facts/flannel.ts';
 import { type SettingsRecord, settingsRecord, settingsRecordPaths } from './facts/settings-record.ts';
 import { writeJsonRecord } from './json-record.ts';
@@ -63,19 +65,15 @@ function planServer(observed: Observed, node: K3sNodeView): Plan<Observed> {
     servedSettings(node, observed).find(({ server }) => server === node.host) ?? {};
   const changes = settingChanges(running, desired);
   if (changes.length === 0) return unchanged('no setting that agents fetch changes');
+  // Agents may be managed elsewhere.
+  const hasPeers =
+    Math.max(node.cluster.nodes.length, answeringServer(observed.nodes)?.nodes.length ?? 0) > 1;
   const record: SettingsRecord = { format: 1, settings: { ...running, ...firstSettingsIn(observed) } };
   return {
     ...recordChange(node, record, changes),
-    dangers: node.cluster.nodes.length > 1 || hasOtherNodes(observed) ? podTrafficCuts(changes) : [],
+    dangers: podTrafficCuts(changes).filter((cut) => hasPeers || isFlannelRemoval(cut)),
     after: { firstSettings: new Map(observed.firstSettings).set(node.host, record) },
   };
-}
-
-/** Agents may be managed elsewhere. */
-function hasOtherNodes({ nodes }: Observed): boolean {
-  return [...nodes.values()].some(
-    (answer) => answer !== undefined && 'nodes' in answer && answer.nodes.length > 1,
-  );
 }
 
 function planAgent(observed: Observed, node: K3sNodeView, host: HostView): Plan<Observed> {

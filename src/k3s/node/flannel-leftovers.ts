@@ -11,7 +11,6 @@ import { type SettingsRecord, settingsRecord } from './facts/settings-record.ts'
 import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
 import { nodeStep } from './node-step.ts';
 import { askInstallation, askService } from './queries.ts';
-import { usesCustomCni } from './readiness.ts';
 
 interface Observed extends ConfigFiles {
   readonly there: Installation;
@@ -42,13 +41,18 @@ export const k3sFlannelLeftoversStep = nodeStep<Observed>({
     flannel: ask(flannel(node.settings.k3sServerLocation)),
   }),
   plan({ service, record, flannel: found, there, ...files }, node): Plan<Observed> {
-    if (service.state !== 'active' || found.backend === undefined || usesCustomCni(node))
+    if (service.state !== 'active' || found.backend === undefined)
       return unchanged('k3s runs no flannel backend that fleet knows');
     const settings = installedSettings(there, files);
     const setting = (key: string): string | undefined => effectiveSetting(key, settings);
-    // Then net-conf.json is from an earlier start.
-    if (setting('disable-agent') === 'true' || setting('flannel-conf') !== undefined)
-      return unchanged('k3s does not configure flannel');
+    // net-conf.json may be from an earlier start. An agent writes it before it is active, and a server possibly later.
+    const configuresFlannel =
+      node.role === 'agent'
+        ? isWrittenSince(found.configuredAt, service.started)
+        : setting('flannel-backend') !== 'none' &&
+          setting('disable-agent') !== 'true' &&
+          !setting('flannel-conf');
+    if (!configuresFlannel) return unchanged('k3s does not configure flannel');
     const { k3sServerLocation, nodeReadyTimeoutS } = node.settings;
     // Without a recorded change, another MTU is the user's choice.
     const setsMtu = record !== undefined && setting('flannel-cni-conf') === undefined;

@@ -8,6 +8,7 @@ import { noConfigFiles, plainInstallation, running } from '../rules/seen-of.ts';
 import { MovedRoot } from './moved-root.ts';
 
 const dataFolder = '/var/lib/rancher/k3s';
+const restarted = { ...running, started: { at: Date.now() / 1000 + 3600, bootId: 'b' } };
 const record = { format: 1, settings: {} };
 
 /** A node with the interface of vxlan, a route of host-gw, a route of the user, and a pod from before. */
@@ -27,7 +28,7 @@ esac`,
   });
 }
 
-async function planned(node: MovedRoot, more: object = {}, vars: Readonly<Record<string, unknown>> = {}) {
+async function planned(node: MovedRoot, more: object = {}, host = 's1') {
   const observed = {
     ...noConfigFiles,
     there: plainInstallation,
@@ -36,7 +37,7 @@ async function planned(node: MovedRoot, more: object = {}, vars: Readonly<Record
     flannel: node.ask(flannel(dataFolder)),
     ...more,
   };
-  return decided(k3sFlannelLeftoversStep, observed, (await nodesOf({ vars }))('s1'));
+  return decided(k3sFlannelLeftoversStep, observed, (await nodesOf({ agents: ['a1'] }))(host));
 }
 
 describe('what an earlier flannel backend has left', () => {
@@ -53,8 +54,9 @@ describe('what an earlier flannel backend has left', () => {
   });
 
   it('is removed only once the new flannel runs', async () => {
-    const service = { ...running, started: { at: Date.now() / 1000 + 60, bootId: 'b' } };
-    expect(actionsIn(await planned(nodeWith('host-gw'), { service }))[0]).toContain('flannel to start');
+    expect(actionsIn(await planned(nodeWith('host-gw'), { service: restarted }))[0]).toContain(
+      'flannel to start',
+    );
   });
 
   it('does not include an MTU without a recorded change, or the files of a flannel that k3s does not configure', async () => {
@@ -62,7 +64,7 @@ describe('what an earlier flannel backend has left', () => {
     const plans = [
       await planned(nodeWith('vxlan'), { record: undefined }),
       await planned(nodeWith('host-gw'), { there }),
-      await planned(nodeWith('host-gw'), {}, { extra_server_args: '--flannel-backend=none' }),
+      await planned(nodeWith('host-gw'), { service: restarted }, 'a1'),
     ];
     expect(plans.map(({ verdict }) => verdict)).toEqual(['unchanged', 'unchanged', 'unchanged']);
   });

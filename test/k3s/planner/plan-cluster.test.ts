@@ -32,6 +32,7 @@ interface Found {
   expired?: ObservedHost['expired'];
   expiredAuthority?: string;
   isEtcdFull?: boolean;
+  followsServers?: boolean;
   /** `undefined`: the cluster has no such node. */
   node?: Partial<ObservedNode> | undefined;
   wants?: string | undefined;
@@ -120,6 +121,7 @@ function described(situation: Situation): { desired: DesiredCluster; observed: O
       expired: found.expired,
       expiredAuthority: found.expiredAuthority,
       isEtcdFull: found.isEtcdFull,
+      followsServers: found.followsServers,
       runningVersion: running,
       lastVersion: installedRole === undefined ? undefined : (found.version ?? runs),
       caHash: data === 'none' ? undefined : (found.ca ?? 'a').repeat(64),
@@ -652,6 +654,20 @@ describe('agents', () => {
       'have the canary go first, alone',
       { servers: { s1: well }, agents: eight, policy: { canary: ['a5'], agentBatch: 4, maxUnavailable: 4 } },
       ['restart a5', 'restart a1 a2 a3 a4', 'restart a6 a7 a8'],
+    ],
+    [
+      'that were harmed go before the servers',
+      { servers: { s1: busy }, agents: { a1: busy }, policy: { repairOrder: [['a1']] } },
+      ['restart a1', 'restart s1'],
+    ],
+    [
+      'that were harmed stay behind the servers whose settings they fetch',
+      {
+        servers: { s1: busy },
+        agents: { a1: { ...busy, followsServers: true } },
+        policy: { repairOrder: [['a1']] },
+      },
+      ['restart s1', 'restart a1'],
     ],
     [
       'that do not answer are named up front',
