@@ -102,6 +102,9 @@ export interface EachQuery<Value> {
   /** The fact for all hosts, or for the first host if `factFor` is set. */
   readonly fact: Fact<unknown>;
   readonly hosts: readonly string[];
+  /** As in `HostQuery`. */
+  readonly isContext?: true;
+  readonly isStable?: true;
   /** Never set: it only carries the result type, a map from host name to value. */
   readonly valueType?: (value: Value) => void;
 }

@@ -37,6 +37,7 @@ export const features: Readonly<Record<string, Feature>> = {
       ...inK3s('host', 'preflight'),
     ],
   },
+  networks: { pages: ['networks'], tests: [...inUp('networks'), ...inK3s('network')] },
   firewalls: {
     pages: ['firewalls'],
     tests: [...inUp('firewalls', 'virtual-firewalld'), 'k3s/host/firewall', 'k3s/host/closed-paths'],

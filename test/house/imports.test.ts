@@ -39,6 +39,7 @@ const folders = [
   'k3s/history',
   'k3s/checkout',
   'k3s/node',
+  'k3s/network',
   'k3s/planner',
   'k3s/facts',
   'k3s/inventory',

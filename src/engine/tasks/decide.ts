@@ -141,7 +141,18 @@ export class Decider {
 
   /** Lets the step decide on current facts. */
   decide(ready: ReadyTask, options: QueryOptions = {}): Promise<Decision> {
-    return this.#withFacts(ready, options, (facts) => this.#decision(ready, facts));
+    return this.#withFacts(ready, options, (facts) => {
+      const further = this.#withFollowUp(ready, facts);
+      if (further === undefined) return this.#decision(ready, facts);
+      return this.#withFacts(further, {}, (all) => this.#decision(further, all));
+    });
+  }
+
+  /** The task with the queries of its step's `followUp`, if there are any. */
+  #withFollowUp(ready: ReadyTask, facts: TaskFacts): ReadyTask | undefined {
+    const { task, args, view, stepQueries } = ready;
+    const more = task.step.followUp?.(this.#answers(ready, facts), args, view);
+    return more && { ...ready, stepQueries: { ...stepQueries, ...more } as ReadyTask['stepQueries'] };
   }
 
   /** Queries the facts of a task, so that check mode can read them as the last known ones. */
@@ -159,7 +170,7 @@ export class Decider {
   async #withFacts<Result>(
     ready: ReadyTask,
     { observed, queries = [] }: QueryOptions,
-    use: (facts: TaskFacts) => Result,
+    use: (facts: TaskFacts) => Result | Promise<Result>,
   ): Promise<Result> {
     const own = this.sessionFor(ready);
     const known = new Map<string, Map<string, Known>>();
@@ -173,7 +184,7 @@ export class Decider {
       else knownOf(session).set(fact.key, given);
     }
     const controlFacts = controlFactsOf(ready.stepQueries);
-    const result = (control: ReadonlyMap<string, Known>): Result =>
+    const result = (control: ReadonlyMap<string, Known>): Result | Promise<Result> =>
       use({ control, knownOf: (host, key) => known.get(host)?.get(key), shared });
     if (missing.size === 0 && controlFacts.length === 0) return result(noFacts);
     const [control] = await Promise.all([
@@ -186,7 +197,7 @@ export class Decider {
     return result(control);
   }
 
-  /** The step's decision on the last known facts; `undefined` if a fact was never queried, or if the step throws. */
+  /** The step's decision on the last known facts; `undefined` if a fact was never queried, or if the step throws or has a follow-up. */
   async predict(ready: ReadyTask): Promise<Decision | undefined> {
     const control = await this.context.control.ask(controlFactsOf(ready.stepQueries), this.host.name);
     const last = new Map<string, Map<string, Known>>();
@@ -196,7 +207,8 @@ export class Decider {
       kept(last, session.host, () => new Map()).set(fact.key, known);
     }
     try {
-      return this.#decision(ready, { control, knownOf: (host, key) => last.get(host)?.get(key) });
+      const facts: TaskFacts = { control, knownOf: (host, key) => last.get(host)?.get(key) };
+      return this.#withFollowUp(ready, facts) === undefined ? this.#decision(ready, facts) : undefined;
     } catch {
       // An error counts only when the task's turn has come, on current facts.
       return undefined;

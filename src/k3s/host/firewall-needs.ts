@@ -6,11 +6,12 @@ import { type HostView, type Plan, viewOf } from '../../engine/step.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { defaultOf } from '../inventory/variables.ts';
+import { backendIn } from '../network/node-networks.ts';
 import { keptPort, listenPortOf, mayHaveKeptPort, virtualAddresses } from '../node/api-address.ts';
 import { clusterCharts } from '../node/cluster-charts.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { writtenAddresses } from '../node/node-owner.ts';
-import { k3sSetting } from '../node/written-settings.ts';
+import { k3sSetting, writtenSettings } from '../node/written-settings.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import {
   defaultNetworks,
@@ -121,11 +122,7 @@ export function firewallNeeds(
 }
 
 export function flannelBackendOf(server: K3sNodeView): string {
-  // Options may follow: wireguard-native=….
-  return (
-    k3sSetting(server, 'flannel-backend')?.split('=')[0] ??
-    (k3sSetting(server, 'vpn-auth') === undefined ? 'vxlan' : 'tailscale')
-  );
+  return backendIn(writtenSettings(server));
 }
 
 /** Whether a node reaches the pods of other nodes from its own address. With a tunnel of flannel, it uses one in the pod network. */

@@ -1,8 +1,9 @@
 import { firstOf, formatAddress, type Network, parseNetwork } from '../../core/ip.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
+import { writtenNetworkOf } from '../node/addresses.ts';
 import { listenPortOf } from '../node/api-address.ts';
-import { addressOf, k3sNode } from '../node/node.ts';
+import { k3sNode } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import {
   flannelBackendOf,
@@ -97,9 +98,10 @@ function peersAmong(hosts: readonly Host[], fleet: Fleet): readonly Peer[] {
   const chosen = new Set([...hosts.slice(0, peersFromEachEnd), ...hosts.slice(-peersFromEachEnd)]);
   return [...chosen].flatMap((host) => {
     const node = k3sNode(viewOf(host, fleet));
+    const { nodeIps, address } = writtenNetworkOf(node, fleet);
     const hasInterface = ['flannel-iface', 'vpn-auth'].some((key) => k3sSetting(node, key) !== undefined);
-    const addresses = k3sSetting(node, 'node-ip')?.split(',') ?? (hasInterface ? [] : [addressOf(host)]);
-    return addresses.map((address) => ({ name: host.name, address: address.trim() }));
+    const addresses = nodeIps.length > 0 || hasInterface ? nodeIps : [address];
+    return addresses.map((one) => ({ name: host.name, address: one }));
   });
 }
 

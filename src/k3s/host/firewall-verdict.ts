@@ -12,7 +12,8 @@ import { type HostView, type Refuse, refuse, viewOf } from '../../engine/step.ts
 import { hasK3sUnit, type K3sFirewalld, k3sFirewalld, managedPrefix } from '../facts/firewall.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { defaultOf } from '../inventory/variables.ts';
-import { isLoopback, loadBalancerOf } from '../node/api-address.ts';
+import { isLoopback } from '../network/address-kinds.ts';
+import { loadBalancerOf } from '../node/api-address.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import { containsNetwork } from '../rules/network-needs.ts';

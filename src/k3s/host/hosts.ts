@@ -1,10 +1,11 @@
 import { isIP } from 'node:net';
 import { touchesOfPath } from '../../ansible/facts/file.ts';
-import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
 import { argumentsOf, choice } from '../../ansible/steps/arguments.ts';
 import { editFile, editQueries } from '../../ansible/steps/edited-file.ts';
 import type { FileTarget } from '../../ansible/steps/file-write.ts';
-import { ask, askEach } from '../../engine/fact.ts';
+import { oncePer } from '../../core/once-per.ts';
+import { ask } from '../../engine/fact.ts';
+import type { Fleet } from '../../engine/fleet.ts';
 import {
   type Change,
   change,
@@ -13,8 +14,15 @@ import {
   type Unchanged,
   unchanged,
 } from '../../engine/step.ts';
+import { defaultInterfaceFor } from '../network/address-config.ts';
+import { isRemoteIp } from '../network/address-kinds.ts';
+import { interfaceWith } from '../network/choose-address.ts';
+import type { NodeNetwork } from '../network/cluster-network.ts';
+import type { NetworkReport } from '../network/facts/network-report.ts';
+import { askReports, type NetworkReports, networkAround, nodeIn, writtenNetwork } from '../node/addresses.ts';
+import { sshAddressOf } from '../node/api-address.ts';
 import { k3sStep } from '../node/k3s-step.ts';
-import { addressOf, k3sNode } from '../node/node.ts';
+import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import { rootFile } from '../node/root-files.ts';
 import { companions } from './companions.ts';
 import { hostsFileGenerated } from './error-codes.ts';
@@ -29,8 +37,8 @@ const begin = '# Nodes of the k3s cluster, by fleet: begin\n';
 const end = '# Nodes of the k3s cluster, by fleet: end\n';
 
 interface Observed extends FileTarget {
-  /** Gathered only for nodes without an IP address in the inventory. */
-  readonly facts: ReadonlyMap<string, HostFacts | undefined>;
+  /** Of the nodes without an IP address for SSH, and then also of the servers, whose network these use. */
+  readonly reports: NetworkReports;
   readonly template?: HostsTemplate | undefined;
 }
 
@@ -39,20 +47,19 @@ export const k3sHostsStep = k3sStep<typeof args, Observed>({
   name: 'k3s_hosts',
   nodeEffect: 'live',
   summary:
-    'With `hosts_entries: true`, /etc/hosts contains all nodes of the cluster, each with its inventory address or else its default route address. If cloud-init regenerates the file at boot, its template gets the same entries.',
+    'With `hosts_entries: true`, /etc/hosts contains all nodes of the cluster, each with its `node_ip`, its inventory address, or else the node IP that k3s will use. If cloud-init regenerates the file at boot, its template gets the same entries.',
   does: ({ state }) => phraseFor(path, state !== 'absent'),
   args,
   examples: ['- k3s_hosts:\n', '- k3s_hosts: state=absent\n'],
   look(args, host) {
-    const isEnabled = args.state !== 'absent' && k3sNode(host).settings.hostsEntries;
-    const asked = isEnabled ? companions(host).filter((node) => isIP(addressOf(node)) === 0) : [];
+    const node = k3sNode(host);
+    const isEnabled = args.state !== 'absent' && node.settings.hostsEntries;
+    const named = isEnabled ? companions(host).filter((one) => !isRemoteIp(sshAddressOf(one))) : [];
+    const asked = named.length === 0 ? [] : [...node.servers, ...named.map(({ name }) => name)];
     return {
       ...editQueries({ path }),
       template: ask(hostsTemplate),
-      facts: askEach(
-        asked.map(({ name }) => name),
-        hostFacts,
-      ),
+      reports: askReports(node, host.fleet, [...new Set(asked)]),
     };
   },
   plan(observed, args, host): Plan<Observed> {
@@ -113,20 +120,43 @@ function withTemplate(
 }
 
 /** A node that is unreachable or excluded by `--limit` keeps its entry. */
-function entriesOf(host: HostView, { facts }: Observed, text: string): readonly string[] {
-  const before = text.slice(text.indexOf(begin), text.indexOf(end)).split('\n');
-  return k3sNode(host).cluster.nodes.flatMap((node) => {
+function entriesOf(host: HostView, { reports }: Observed, text: string): readonly string[] {
+  const { cluster, peer } = k3sNode(host);
+  const before = new Map(
+    text
+      .slice(text.indexOf(begin), text.indexOf(end))
+      .split('\n')
+      .map((line) => [line.slice(line.indexOf(' ') + 1), line.slice(0, line.indexOf(' '))]),
+  );
+  return cluster.nodes.flatMap((node) => {
     const written = addressOf(node);
     // An inventory name with a blank or `#` would become other names there.
     const names = [...new Set([node.name, written])]
       .filter((name) => isIP(name) === 0 && !/[\s#]/.test(name))
       .join(' ');
-    const own = facts.get(node.name);
-    const address = isIP(written) === 0 ? (own?.defaultIpv4 ?? own?.defaultIpv6)?.address : written;
-    if (names === '') return [];
-    if (address !== undefined) return [`${address} ${names}\n`];
-    return before.filter((line) => line.endsWith(` ${names}`)).map((line) => `${line}\n`);
+    const report = reports.get(node.name);
+    const { hostsAddress } =
+      report === undefined
+        ? nodeIn(writtenNetwork(cluster, host.fleet), node.name)
+        : reportedNetwork(report, peer(node.name), host.fleet, reports);
+    const present = before.get(names);
+    const isKept = present === written || (isIP(written) === 0 && isDefaultAddress(present, report));
+    const address = isKept || isIP(hostsAddress) === 0 ? present : hostsAddress;
+    return names === '' || address === undefined ? [] : [`${address} ${names}\n`];
   });
+}
+
+/** Calculated once for a report, because every node writes the entries of all. */
+const reportedNetwork = oncePer(
+  (_report: NetworkReport, node: K3sNodeView, fleet: Fleet, reports: NetworkReports): NodeNetwork =>
+    nodeIn(networkAround(node, fleet, reports), node.host),
+);
+
+/** Earlier versions of fleet wrote this address, or that of SSH. Without a report, any address may be it. */
+function isDefaultAddress(address: string | undefined, report: NetworkReport | undefined): boolean {
+  if (address === undefined || report === undefined) return address !== undefined;
+  const holder = interfaceWith(report.routes, address);
+  return holder !== undefined && holder === defaultInterfaceFor(report.routes, [address]);
 }
 
 /** Replaces fleet's block, or adds it at the end. Without rows the block is removed. */

@@ -8,6 +8,7 @@ import { loginAndAddress } from '../../engine/hosts/connection-settings.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
 import { defaultOf } from '../inventory/variables.ts';
+import { isLoopback } from '../network/address-kinds.ts';
 import { clusterWithoutServer } from '../planner/error-codes.ts';
 import { normalAddresses } from '../rules/cidr.ts';
 import { configOf } from '../rules/config-text.ts';
@@ -18,18 +19,19 @@ import { k3sSetting } from './written-settings.ts';
 /** The default API port of k3s. */
 const usualPort = defaultOf('api_port');
 
-/**
- * The address at which other nodes reach a host: `ansible_host`, else its inventory name. If SSH goes through a forwarded local
- * port (Docker, Vagrant, a tunnel), that address is loopback, so `node_ip` is used instead.
- */
-export function addressOf(host: Pick<Host, 'name' | 'vars'>): string {
+/** `ansible_host`, else the inventory name. */
+export function sshAddressOf(host: Pick<Host, 'name' | 'vars'>): string {
   const written = host.vars.get('ansible_host');
-  const { address } = loginAndAddress(typeof written === 'string' && written !== '' ? written : host.name);
-  return (isLoopback(address) ? nodeIpsOf(host)[0] : undefined) ?? address;
+  return loginAndAddress(typeof written === 'string' && written !== '' ? written : host.name).address;
 }
 
-export function isLoopback(address: string): boolean {
-  return /^(?:127\.[\d.]+|::1|localhost)$/i.test(address);
+/**
+ * The address at which clients such as kubectl reach a host: that of SSH, or `node_ip` if SSH goes through a forwarded local port
+ * (Docker, Vagrant, a tunnel). `decideNetwork` has the addresses between nodes.
+ */
+export function addressOf(host: Pick<Host, 'name' | 'vars'>): string {
+  const address = sshAddressOf(host);
+  return (isLoopback(address) ? nodeIpsOf(host)[0] : undefined) ?? address;
 }
 
 function nodeIpsOf({ vars }: Pick<Host, 'vars'>): readonly string[] {
@@ -88,7 +90,7 @@ export function listenPortOf(server: K3sNodeView): number {
   return Number(k3sSetting(server, 'https-listen-port') ?? usualPort);
 }
 
-/** The address of the API for new nodes: `api_endpoint`, or else the first server. */
+/** The address of the API for clients: `api_endpoint`, or else the first server. */
 export function endpointUrl(node: K3sNodeView): string {
   const endpoint = balancedEndpoint(node.settings, node.cluster);
   return httpsUrl(endpoint ?? addressOf(firstServer(node)), endpointPort(node));
@@ -114,19 +116,12 @@ export function endpointPort({ settings, cluster, peer }: K3sNodeView): number {
   return server === undefined ? apiPort : listenPortOf(peer(server.name));
 }
 
-/** The address at which nodes join through one server. */
-export function serverUrl(node: K3sNodeView, server: string): string {
-  const host = node.cluster.servers.find(({ name }) => name === server) ?? firstServer(node);
-  const there = node.peer(host.name);
-  return httpsUrl(addressOf(host), Number(k3sSetting(there, 'supervisor-port') ?? listenPortOf(there)));
-}
-
-/** The servers' addresses from the inventory. */
+/** The addresses at which clients reach the servers. */
 export function serverAddresses(node: K3sNodeView): readonly string[] {
   return node.cluster.servers.map((server) => addressOf(server));
 }
 
-function firstServer(node: K3sNodeView): Host {
+export function firstServer(node: K3sNodeView): Host {
   const [first] = node.cluster.servers;
   if (first !== undefined) return first;
   throw new FleetError({ ...clusterWithoutServer(), blame: 'usage' });

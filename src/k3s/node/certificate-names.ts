@@ -1,15 +1,14 @@
 import { commaParts } from '../../core/words.ts';
 import type { HostView } from '../../engine/step.ts';
-import { isLoopback } from './api-address.ts';
-import type { NodeRoutes } from './facts/node-routes.ts';
+import { isLoopback } from '../network/address-kinds.ts';
+import type { NodeNetwork } from '../network/cluster-network.ts';
 import { addressOf, type K3sNodeView } from './node.ts';
 import { k3sSetting } from './written-settings.ts';
 
 /**
  * The values for `tls-san`: the endpoint, the virtual IPs, the addresses in the inventory and in the kubeconfig, and the user's
- * names. k3s itself adds the addresses of the node, so that a server which was installed without this setting, by k3s-ansible or
+ * names. k3s itself adds the addresses of the node, among them the one to join, so that a server which was installed without this setting, by k3s-ansible or
  * by hand, is not restarted for them, nor for names that its flags or config.yaml have.
- * @param chosen the node address settings that fleet writes
  * @param onDisk fleet's existing config drop-in
  */
 export function certificateNames(
@@ -17,13 +16,11 @@ export function certificateNames(
   host: HostView,
   {
     isInstalled,
-    routes,
-    chosen,
+    addresses,
     onDisk,
   }: {
     readonly isInstalled: boolean;
-    readonly routes: NodeRoutes;
-    readonly chosen: Readonly<Record<string, unknown>>;
+    readonly addresses: NodeNetwork;
     readonly onDisk: Readonly<Record<string, unknown>>;
   },
 ): readonly string[] {
@@ -32,14 +29,7 @@ export function certificateNames(
   const forClients = kubeconfigServer === undefined ? '' : hostIn(kubeconfigServer);
   const address = addressOf(host);
   const written = commaParts(k3sSetting(node, 'tls-san') ?? '');
-  const [only, ...others] = routes.candidates;
-  const own = [
-    k3sSetting(node, 'node-ip') ??
-      chosen['node-ip'] ??
-      (routes.usual ?? (others.length === 0 ? only : undefined))?.address,
-    k3sSetting(node, 'node-external-ip'),
-  ];
-  const isAdded = own.flatMap((addresses) => String(addresses ?? '').split(',')).includes(address);
+  const isAdded = [...addresses.nodeIps, ...addresses.externalIps].includes(address);
   const inDropIn = [onDisk['tls-san'], onDisk['tls-san+']].flat();
   const isNeeded = !isInstalled || inDropIn.includes(address) || !isAdded;
   return [

@@ -1,6 +1,7 @@
 import { type HostView, viewOf } from '../../engine/step.ts';
 import type { K3sNode, K3sNodes } from '../facts/nodes.ts';
-import { addressOf, type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf } from './node.ts';
+import { hasAddressOf } from './node-owner.ts';
 
 /** The node list from each server's API; `undefined` for an unreachable server. */
 export type NodesByServer = ReadonlyMap<string, K3sNodes | undefined>;
@@ -58,7 +59,7 @@ export function nodeListWithVotes(
 
 /** Whether a Node belongs to a host, according to the inventory: by its address, or else by its name. */
 export function isNodeOf(host: HostView, node: K3sNode): boolean {
-  return node.addresses.includes(addressOf(host)) || node.name === nodeNameOf(k3sNode(host), host.name);
+  return hasAddressOf(node, host) || node.name === nodeNameOf(k3sNode(host), host.name);
 }
 
 /** The first server of a node's cluster. The node itself if the servers are managed elsewhere. */

@@ -1,13 +1,13 @@
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { commaParts } from '../../core/words.ts';
 import type { Action } from '../../engine/action.ts';
 import type { HostView } from '../../engine/step.ts';
 import { kubeletKubeconfig } from '../facts/api-get.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { kubectl } from '../rules/paths.ts';
-import { addressOf, k3sNode } from './node.ts';
+import { writtenNetworkOf } from './addresses.ts';
+import { k3sNode } from './node.ts';
 import { k3sSetting } from './written-settings.ts';
 
 /** A start takes less. After that, the wait for the start explains the failure. */
@@ -18,7 +18,8 @@ const template = String.raw`jsonpath={.metadata.annotations.k3s\.io/internal-ip}
 /** Whether its Node may have a former address of the host. A server with etcd does not start at all after a move. */
 export function mayHaveMoved(host: HostView, own: K3sNode | undefined, { datastore }: ServerData): boolean {
   if (own === undefined) return datastore !== 'none' && datastore !== 'etcd';
-  const expected = commaParts(k3sSetting(k3sNode(host), 'node-ip') ?? addressOf(host));
+  const { nodeIps, address: first } = writtenNetworkOf(k3sNode(host), host.fleet);
+  const expected = nodeIps.length > 0 ? nodeIps : [first];
   return own.addresses.length > 0 && !expected.every((address) => own.addresses.includes(address));
 }
 

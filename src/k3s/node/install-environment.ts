@@ -12,18 +12,20 @@ import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/
 import { inventoryTokenDiffers } from '../rules/error-codes.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { noProxyNames, proxyVariables } from '../rules/no-proxy.ts';
+import { type NetworkReports, networkAround } from './addresses.ts';
 import { agentNoProxy } from './agent-no-proxy.ts';
 import { type NewTokenFacts, tokenForAgent } from './agent-token.ts';
 import { replacesData } from './coming-releases.ts';
 import { installedUnit } from './effective-unit.ts';
 import { noTokenYet } from './error-codes.ts';
-import { agentJoinUrl } from './join-url.ts';
+import { agentJoinUrl, mayJoinUnreachable } from './join-url.ts';
 import type { K3sNodeView } from './node.ts';
 import { rootFile } from './root-files.ts';
 
 interface Observed extends NewTokenFacts {
   readonly there: Installation;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
+  readonly reports: NetworkReports;
 }
 
 type DesiredEnv = { readonly variables: ReadonlyMap<string, string> } | Refuse;
@@ -34,10 +36,7 @@ export function desiredEnv(node: K3sNodeView, host: HostView, observed: Observed
   if (typeof token === 'object') return token;
   const variables = new Map<string, string>();
   if (token !== undefined) variables.set('K3S_TOKEN', token);
-  if (node.role === 'agent') {
-    const running = [...observed.servers].find(([, server]) => server?.running === true)?.[0];
-    variables.set('K3S_URL', agentJoinUrl(node, host, joinedBy(observed.there), running));
-  }
+  if (node.role === 'agent') variables.set('K3S_URL', desiredUrl(node, host, observed));
   for (const [name, value] of Object.entries(node.settings.extraInstallEnvs)) {
     if (isKeptByInstallScript(name)) variables.set(name, value);
   }
@@ -53,6 +52,14 @@ export function desiredEnv(node: K3sNodeView, host: HostView, observed: Observed
     variables.set(...pair);
   }
   return { variables };
+}
+
+function desiredUrl(node: K3sNodeView, host: HostView, { there, servers, reports }: Observed): string {
+  const network = networkAround(node, host.fleet, reports);
+  const current = joinedBy(there);
+  if (current !== undefined && mayJoinUnreachable(network)) return current;
+  const running = [...servers].find(([, server]) => server?.running === true)?.[0];
+  return agentJoinUrl(node, host, network, current, running);
 }
 
 /** This variable lists the names that came from the inventory, so that a variable deleted there is also removed from the file. */

@@ -27,6 +27,7 @@ import { isKeptByInstallScript } from '../rules/env-file.ts';
 import { binaryPath, configPath, formerAgentUnit, officialInstallUrl, unitName } from '../rules/paths.ts';
 import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
 import type { StartupInput } from '../rules/startup-inputs.ts';
+import { askReports, type NetworkReports } from './addresses.ts';
 import { askNewTokenFacts, type NewTokenFacts } from './agent-token.ts';
 import { replacesData } from './coming-releases.ts';
 import {
@@ -50,6 +51,7 @@ interface Observed extends NewTokenFacts {
   readonly there: Installation;
   readonly inUse: InUse;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
+  readonly reports: NetworkReports;
   readonly airgap: readonly AirgapFile[];
   readonly parts: readonly ConfigPart[];
 }
@@ -78,10 +80,11 @@ export const k3sInstallStep = nodeStep<Observed>({
         : { next: [lostSettingsCheck(host, 'service')] },
     ),
   ],
-  look: (node) => ({
+  look: (node, host) => ({
     there: askInstallation(node),
     inUse: askService(node),
     servers: askServersData(node),
+    reports: askReports(node, host.fleet, node.role === 'agent' ? node.servers : []),
     airgap: askAirgapFolder(node),
     parts: askStable(configParts),
     ...askNewTokenFacts,

@@ -1,20 +1,70 @@
 import type { HostView } from '../../engine/step.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
-import { balancedEndpoint, endpointPort, virtualAddresses } from './api-address.ts';
-import { addressOf, endpointUrl, httpsUrl, type K3sNodeView, serverAddresses, serverUrl } from './node.ts';
+import { isRemoteIp } from '../network/address-kinds.ts';
+import type { ClusterNetwork, NodeNetwork } from '../network/cluster-network.ts';
+import { nodeIn } from './addresses.ts';
+import {
+  balancedEndpoint,
+  endpointPort,
+  firstServer,
+  httpsUrl,
+  listenPortOf,
+  virtualAddresses,
+} from './api-address.ts';
+import type { K3sNodeView } from './node.ts';
+import { k3sSetting } from './written-settings.ts';
+
+/** All addresses and names by which a server is known. */
+export function knownAddresses(server: NodeNetwork): readonly string[] {
+  return [server.join, server.ssh, server.advertised, ...server.nodeIps, ...server.externalIps];
+}
+
+/**
+ * The address at which new agents join, and the server that has it: `api_endpoint`, or else the first server. k3s-ansible's inventories
+ * set `api_endpoint` to the SSH address of a server, which then stands for that server.
+ */
+export function joinEndpoint(
+  node: K3sNodeView,
+  { servers }: ClusterNetwork,
+): { readonly address: string; readonly server: NodeNetwork | undefined } {
+  const endpoint = balancedEndpoint(node.settings, node.cluster);
+  if (endpoint === undefined) return { address: servers[0]?.join ?? '127.0.0.1', server: servers[0] };
+  const server = servers.find((one) => one.name === endpoint || knownAddresses(one).includes(endpoint));
+  return { address: server?.ssh === endpoint && isRemoteIp(endpoint) ? server.join : endpoint, server };
+}
+
+export function joinEndpointUrl(node: K3sNodeView, network: ClusterNetwork): string {
+  return httpsUrl(joinEndpoint(node, network).address, endpointPort(node));
+}
+
+function urlAt(node: K3sNodeView, server: string, address: string): string {
+  const there = node.peer(server);
+  return httpsUrl(address, Number(k3sSetting(there, 'supervisor-port') ?? listenPortOf(there)));
+}
+
+/** The URL at which nodes join through one server; the first server for an unknown name. */
+function serverUrl(node: K3sNodeView, network: ClusterNetwork, server: string | undefined): string {
+  const name = node.servers.find((one) => one === server) ?? firstServer(node).name;
+  return urlAt(node, name, nodeIn(network, name).join);
+}
 
 /**
  * The address at which a server joins its cluster: `api_endpoint`, unless that is the address of a server. A wiped
  * first server must join through another one.
  * @param through a server that runs
  */
-export function serverJoinUrl(node: K3sNodeView, host: HostView, through: string): string {
-  const endpoint = balancedEndpoint(node.settings, node.cluster);
-  const isOneServer =
-    endpoint !== undefined && (serverAddresses(node).includes(endpoint) || endpoint === addressOf(host));
+export function serverJoinUrl(
+  node: K3sNodeView,
+  host: HostView,
+  network: ClusterNetwork,
+  through: string,
+): string {
   const chosen = inputOf(host, 'join_through');
-  if (chosen !== undefined && chosen !== host.name) return serverUrl(node, chosen);
-  return endpoint === undefined || isOneServer ? serverUrl(node, through) : endpointUrl(node);
+  if (chosen !== undefined && chosen !== host.name) return serverUrl(node, network, chosen);
+  const endpoint = balancedEndpoint(node.settings, node.cluster);
+  return endpoint === undefined || network.servers.some((one) => knownAddresses(one).includes(endpoint))
+    ? serverUrl(node, network, through)
+    : joinEndpointUrl(node, network);
 }
 
 /**
@@ -27,17 +77,33 @@ export function serverJoinUrl(node: K3sNodeView, host: HostView, through: string
 export function agentJoinUrl(
   node: K3sNodeView,
   host: HostView,
+  network: ClusterNetwork,
   current: string | undefined,
   running: string | undefined,
 ): string {
-  if (balancedEndpoint(node.settings, node.cluster) !== undefined) return endpointUrl(node);
+  const endpoint = balancedEndpoint(node.settings, node.cluster);
+  const atEndpointPort = (address: string): string => httpsUrl(address, endpointPort(node));
+  if (endpoint !== undefined) {
+    const { server } = joinEndpoint(node, network);
+    const same = server?.ssh === endpoint && isRemoteIp(endpoint) ? knownAddresses(server) : [];
+    return same.map(atEndpointPort).find((url) => url === current) ?? joinEndpointUrl(node, network);
+  }
   const virtual = [host.vars.get('apiserver_endpoint'), ...virtualAddresses(node.cluster)].filter(
     (address): address is string => typeof address === 'string',
   );
   const urls = [
-    ...node.servers.map((server) => serverUrl(node, server)),
-    ...virtual.map((address) => httpsUrl(address, endpointPort(node))),
+    ...network.servers.flatMap((server) =>
+      knownAddresses(server).map((one) => urlAt(node, server.name, one)),
+    ),
+    ...virtual.map(atEndpointPort),
   ];
-  if (current !== undefined && urls.includes(current)) return current;
-  return serverUrl(node, running ?? node.servers[0] ?? '');
+  return urls.find((url) => url === current) ?? serverUrl(node, network, running);
+}
+
+/** Whether an agent's URL may be that of an unreachable server: the others are joined at addresses that only their hosts know. */
+export function mayJoinUnreachable({ servers }: ClusterNetwork): boolean {
+  return (
+    servers.some(({ input, nodeIps }) => input.routes === undefined && nodeIps.length === 0) &&
+    servers.some(({ join, ssh }) => join !== ssh)
+  );
 }

@@ -1,4 +1,3 @@
-import { isIPv4 } from 'node:net';
 import { stringify } from 'yaml';
 import { type Content, contentOf } from '../../ansible/facts/file.ts';
 import { duplicatesRules, type Iptables, iptables } from '../../ansible/facts/iptables.ts';
@@ -6,27 +5,32 @@ import { type SelinuxState, selinuxState } from '../../ansible/facts/selinux.ts'
 import { fileTargetQueries } from '../../ansible/steps/file-write.ts';
 import { ask, askEach, askStable } from '../../engine/fact.ts';
 import { type HostView, problemOf, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import type { Installation } from '../facts/installation.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
+import type { ClusterNetwork } from '../network/cluster-network.ts';
+import type { NetworkReport } from '../network/facts/network-report.ts';
 import { configOf } from '../rules/config-text.ts';
 import { caHashOf, type Membership, membershipOf, type ObservedServer } from '../rules/membership.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
+import { askReports, type NetworkReports, networkAround, nodeIn, reportOf } from './addresses.ts';
 import { askKeptPorts, keptPort } from './api-address.ts';
 import { certificateNames } from './certificate-names.ts';
-import { needsIpv6 } from './cluster-networks.ts';
 import { type ConfigFileObserved, configKeysDiff, landConfigFile } from './config-file.ts';
-import { nodeRoutes } from './facts/node-routes.ts';
 import { serverJoinUrl } from './join-url.ts';
 import { kubeletSwapConfig } from './kubelet-swap.ts';
-import { addressOf, type K3sNodeView, k3sNode } from './node.ts';
-import { type AddressFacts, addressing } from './node-address.ts';
+import type { K3sNodeView } from './node.ts';
 import { nodeStep } from './node-step.ts';
-import { askServersData, askService } from './queries.ts';
+import { askInstallation, askServersData, askService } from './queries.ts';
 import { lostSettingsCheck } from './takeover/lost-settings.ts';
 import { isSetByUser, replacedComponents } from './written-settings.ts';
 
-interface Observed extends ConfigFileObserved, AddressFacts {
+interface Observed extends ConfigFileObserved {
+  readonly report: NetworkReport;
+  readonly reports: NetworkReports;
+  readonly keptConfig: string | undefined;
+  readonly there: Installation;
   readonly selinux: SelinuxState;
   readonly servers: ReadonlyMap<string, ServerData | undefined>;
   readonly ports: ReadonlyMap<string, Content | undefined>;
@@ -54,7 +58,9 @@ export const k3sMembershipStep = nodeStep<Observed>({
     servers: askServersData(node, node.role === 'agent' ? [] : node.servers),
     ports: node.role === 'agent' ? askEach([], contentOf(fleetConfigPath)) : askKeptPorts(node),
     iptables: askStable(iptables),
-    routes: ask(nodeRoutes(otherAddresses(host))),
+    report: askStable(reportOf(node.cluster, host.fleet)),
+    reports: askReports(node, host.fleet, node.servers),
+    there: askStable(askInstallation(node).fact),
     keptConfig: ask(keptFleetConfig),
   }),
   plan(observed, node, host) {
@@ -69,11 +75,12 @@ export const k3sMembershipStep = nodeStep<Observed>({
           );
     if (membership.kind === 'refused') return refuseWith(problemOf(membership));
     const onDisk = configOf(observed.content.text);
-    const address = addressing(node, observed, onDisk, needsIpv6(host));
-    if ('unclear' in address) return refuse(address.unclear, address.fix);
+    const network = networkAround(node, host.fleet, observed.reports, observed);
+    const { config, unclear } = nodeIn(network, host.name);
+    if (unclear !== undefined) return refuse(unclear.evidence, unclear.fix);
     const desired = {
-      ...fleetConfig(node, host, membership, onDisk, observed, address.config),
-      ...address.config,
+      ...fleetConfig(node, host, membership, onDisk, observed, network),
+      ...config,
       ...hostWorkarounds(node, observed, onDisk),
     };
     if (Object.keys(desired).length === 0 && observed.file.self === undefined)
@@ -121,15 +128,6 @@ export function observedServers(
   );
 }
 
-/** The addresses of the other servers; for a single server, those of its agents. */
-function otherAddresses(host: HostView): readonly string[] {
-  const { cluster, role } = k3sNode(host);
-  const servers = cluster.servers.filter(({ name }) => role === 'agent' || name !== host.name);
-  const others =
-    servers.length > 0 ? servers : cluster.agents.filter(({ name }) => name !== host.name).slice(0, 5);
-  return others.map((other) => addressOf(other)).filter((address) => isIPv4(address));
-}
-
 /** Settings that replace a faulty iptables of the host, and that let pods swap. */
 function hostWorkarounds(
   node: K3sNodeView,
@@ -161,9 +159,10 @@ function fleetConfig(
   host: HostView,
   membership: Membership,
   onDisk: Readonly<Record<string, unknown>>,
-  { selinux, inUse, routes, ports }: Observed,
-  chosen: Readonly<Record<string, unknown>>,
+  { selinux, inUse, ports }: Observed,
+  network: ClusterNetwork,
 ): Record<string, unknown> {
+  const addresses = nodeIn(network, host.name);
   const { own, role } = node;
   const isUserSet = (key: string): boolean => isSetByUser(node, key);
   const desired: Record<string, unknown> = {};
@@ -175,19 +174,20 @@ function fleetConfig(
   if (selinux.inUse === 'enforcing' && !isUserSet('selinux')) desired.selinux = true;
   if (role === 'server') add('https-listen-port', own['https-listen-port'] ?? keptPort(ports, host.name));
   // The node's address comes later in the file.
-  for (const key of Object.keys(own)) if (!(key in chosen)) add(key);
+  for (const key of Object.keys(own)) if (!(key in addresses.config)) add(key);
   if (role === 'agent') return desired;
   const replaced = replacedComponents(node, onDisk);
   if (replaced.length > 0) desired[listKey('disable', node, inUse, onDisk)] = replaced;
   const isInstalled = inUse.state !== 'absent';
-  const names = certificateNames(node, host, { isInstalled, routes, chosen, onDisk });
+  const names = certificateNames(node, host, { isInstalled, addresses, onDisk });
   if (names.length > 0) desired[listKey('tls-san', node, inUse, onDisk)] = names;
-  return { ...desired, ...joining(node, host, membership, onDisk, isUserSet) };
+  return { ...desired, ...joining(node, host, network, membership, onDisk, isUserSet) };
 }
 
 function joining(
   node: K3sNodeView,
   host: HostView,
+  network: ClusterNetwork,
   membership: Membership,
   onDisk: Readonly<Record<string, unknown>>,
   isUserSet: (key: string) => boolean,
@@ -196,7 +196,7 @@ function joining(
     case 'init':
       return isUserSet('cluster-init') ? {} : { 'cluster-init': true };
     case 'join':
-      return isUserSet('server') ? {} : { server: serverJoinUrl(node, host, membership.through) };
+      return isUserSet('server') ? {} : { server: serverJoinUrl(node, host, network, membership.through) };
     case 'member': {
       // k3s reads neither of the two once it has data. They stay, so that the file does not change.
       const kept = ['cluster-init', 'server'].filter((key) => key in onDisk);

@@ -6,26 +6,23 @@ import { type HostView, type Refuse, refuseWith, viewOf } from '../../engine/ste
 import type { K3sNode } from '../facts/nodes.ts';
 import { settingOf } from '../inventory/variables.ts';
 import { normalNetwork } from '../rules/network-needs.ts';
+import { writtenNetworkOf } from './addresses.ts';
 import { nodeOfOtherHost } from './error-codes.ts';
 import { addressOf, k3sNode, nodeNameOf } from './node.ts';
-import { k3sSetting } from './written-settings.ts';
 
-/**
- * The addresses of a node in the inventory, in case it is unreachable or is behind NAT. Calculated once, because all other nodes
- * need them.
- */
+/** The IP addresses of a node in the inventory, in case it is unreachable or is behind NAT. */
 export const writtenAddresses = oncePer((host: Host, fleet: Fleet): readonly string[] => {
-  const node = k3sNode(viewOf(host, fleet));
-  const words = [
-    k3sSetting(node, 'node-ip') ?? node.settings.nodeIp ?? '',
-    k3sSetting(node, 'node-external-ip') ?? '',
-    addressOf(host),
-  ].flatMap((text) => text.split(','));
-  return words
-    .map((word) => word.trim())
+  const { nodeIps, externalIps } = writtenNetworkOf(k3sNode(viewOf(host, fleet)), fleet);
+  return [...nodeIps, ...externalIps, addressOf(host)]
     .filter((word) => isIP(word) !== 0)
     .map((word) => normalNetwork(word) ?? word);
 });
+
+/** Whether a Node has an address that the inventory gives a host. */
+export function hasAddressOf(node: Pick<K3sNode, 'addresses'>, host: HostView): boolean {
+  const { nodeIps, externalIps } = writtenNetworkOf(k3sNode(host), host.fleet);
+  return [...nodeIps, ...externalIps, addressOf(host)].some((address) => node.addresses.includes(address));
+}
 
 /** The Node names that the inventory suggests for a host, with and without a domain. */
 const writtenNames = oncePer((host: Host, fleet: Fleet): readonly string[] =>

@@ -23,7 +23,6 @@ export {
   endpointUrl,
   httpsUrl,
   serverAddresses,
-  serverUrl,
 } from './api-address.ts';
 export type { K3sNodeView };
 

@@ -4,8 +4,8 @@ import { change, refuse, unchanged } from '../../engine/step.ts';
 import { hasNodePassword, notJoinedYet } from '../facts/node-password.ts';
 import { answeringServer, withoutNode } from './cluster-nodes.ts';
 import { lacksMemberData } from './member-data.ts';
-import { addressOf, observedNodeName } from './node.ts';
-import { whyNotOwnNode } from './node-owner.ts';
+import { observedNodeName } from './node.ts';
+import { hasAddressOf, whyNotOwnNode } from './node-owner.ts';
 import { deleteNode } from './node-removal.ts';
 import { nodeStep } from './node-step.ts';
 import { askNodes, askServerData } from './queries.ts';
@@ -43,7 +43,7 @@ export const k3sStaleNodeStep = nodeStep({
     const worksWithoutEtcd = observed.data.running || known.etcdVoter === undefined;
     if (observed.hasPassword && observed.data.datastore === 'external' && worksWithoutEtcd)
       return unchanged(`${name} works without an etcd member`);
-    if (known.ready && !known.addresses.includes(addressOf(host))) {
+    if (known.ready && !hasAddressOf(known, host)) {
       return refuse(
         `the cluster has a Ready node called ${name} at ${known.addresses.join(', ')}, which is not this host`,
         'Give this host another name (node-name in its config, or its host name). If that node is this host before it was wiped, wait until it is NotReady.',

@@ -1,7 +1,8 @@
 import type { Upload, UploadPace } from '../../engine/action.ts';
 import type { HostView } from '../../engine/step.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
-import { addressOf, type K3sNodeView } from './node.ts';
+import { writtenNetworkOf } from './addresses.ts';
+import type { K3sNodeView } from './node.ts';
 
 /** The inventory's concurrency and rate limits for uploads from the control node. */
 export function uploadLimits({ uploads, uploadRate }: NodeSettings): UploadPace {
@@ -14,6 +15,9 @@ export function transferOptions(node: K3sNodeView, host: HostView): Pick<Upload,
   if (settings.airgapSpread === 'off') return { pace: uploadLimits(settings) };
   return {
     pace: uploadLimits(settings),
-    spread: { address: addressOf(host), peers: cluster.servers.length + cluster.agents.length },
+    spread: {
+      address: writtenNetworkOf(node, host.fleet).address,
+      peers: cluster.servers.length + cluster.agents.length,
+    },
   };
 }

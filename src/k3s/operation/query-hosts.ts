@@ -60,21 +60,31 @@ export async function queryHosts<Facts extends { readonly [Name in keyof Facts]:
   { asRoot = true, remoteUsers }: Partial<QueryLogin> = {},
 ): Promise<readonly QueriedHost<Facts>[]> {
   if (hosts.length === 0) return [];
+  return withHostQueries(loaded, context, { asRoot, remoteUsers }, (query) =>
+    queryEach(query, hosts, factsOf),
+  );
+}
+
+/** Queries all hosts at once, in one round trip each. */
+export function queryEach<Facts extends { readonly [Name in keyof Facts]: Fact<unknown> | undefined }>(
+  query: HostQueries,
+  hosts: readonly Host[],
+  factsOf: (host: Host) => Facts,
+): Promise<readonly QueriedHost<Facts>[]> {
+  // A wrong setting of any host is reported before the first connection.
   const queries = hosts.map((host) => ({
     host,
     named: Object.entries<Fact<unknown> | undefined>(factsOf(host)),
   }));
-  return withHostQueries(loaded, context, { asRoot, remoteUsers }, (query) =>
-    Promise.all(
-      queries.map(async ({ host, named }) => {
-        const result = await query.host(
-          host.name,
-          named.map(([, fact]) => fact),
-        );
-        const facts = Object.fromEntries(named.map(([name, fact]) => [name, result.of(fact)]));
-        return { host, facts: facts as QueriedHost<Facts>['facts'], result };
-      }),
-    ),
+  return Promise.all(
+    queries.map(async ({ host, named }) => {
+      const result = await query.host(
+        host.name,
+        named.map(([, fact]) => fact),
+      );
+      const facts = Object.fromEntries(named.map(([name, fact]) => [name, result.of(fact)]));
+      return { host, facts: facts as QueriedHost<Facts>['facts'], result };
+    }),
   );
 }
 

@@ -1,12 +1,9 @@
 import { isIP } from 'node:net';
 import { type Network, parseNetwork } from '../../core/ip.ts';
-import { oncePer } from '../../core/once-per.ts';
-import { commaParts } from '../../core/words.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { clusterCidrStrings, clusterNetworks } from '../node/cluster-networks.ts';
-import type { K3sNodeView } from '../node/node.ts';
-import { k3sSetting } from '../node/written-settings.ts';
 import { cidrText } from '../rules/cidr.ts';
+import { isSet } from '../rules/effective-setting.ts';
 import {
   type NetworkProblem,
   type NetworkSettings,
@@ -17,7 +14,7 @@ import { networkProblems } from '../rules/networks.ts';
 import { addressText, clashOf, freeValue, missingFamilies } from '../rules/node-addresses.ts';
 import { isInAllocatedSubnet } from '../rules/pod-networks.ts';
 import type { CheckQueries } from './check-query.ts';
-import { type CheckedHost, configQueries, isFresh, runs } from './checked-host.ts';
+import { addressesOf, type CheckedHost, configQueries, isFresh, runs } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
 import { routesInto } from './facts/routes-into.ts';
 import type { Problem } from './finding.ts';
@@ -67,11 +64,6 @@ export function networkSettingsOf(host: CheckedHost<typeof configQueries>): Netw
   return clusterNetworks(host.node, host.fleet, host.config?.text, host.facts);
 }
 
-/** The node IPs, if the inventory sets them. */
-export const nodeIpsOf = oncePer((node: K3sNodeView): readonly string[] =>
-  commaParts(k3sSetting(node, 'node-ip') ?? node.settings.nodeIp ?? ''),
-);
-
 function clashes(
   host: RoutedHost,
   settings: NetworkSettings,
@@ -97,7 +89,7 @@ function clashes(
       cure: { value: freeValue(networks, setting, taken) },
     });
   };
-  const missing = missingFamilies(settings, nodeFamilies(host));
+  const missing = missingFamilies(settings, nodeFamilies(host, hosts));
   if (missing !== '' && !(missing === 'IPv6' && lacksIpv6(host)))
     problems.set('node-ip', {
       setting: 'cluster-cidr',
@@ -105,7 +97,7 @@ function clashes(
       because: `has an ${missing} network, but the host has no ${missing} address for k3s`,
       cure: { fix: `Give the host one (in node_ip too, if that is set), or remove the ${missing} networks.` },
     });
-  for (const address of nodeAddresses(host))
+  for (const address of nodeAddresses(host, hosts))
     compare(address, (shown) => `contains the host's address ${shown}`);
   // After k3s has run, the host's routes include pod routes, also through other nodes.
   if (!isFresh(host)) return [...problems.values()];
@@ -114,7 +106,7 @@ function clashes(
     compare(gateway, (shown) => `contains the gateway ${shown}: pods cannot reach it`);
   for (const address of nameServers)
     compare(address, (shown) => `contains the DNS server ${shown}: pods cannot reach it`);
-  const nodes = new Set(hosts.flatMap((other) => nodeAddresses(other)));
+  const nodes = new Set(hosts.flatMap((other) => nodeAddresses(other, hosts)));
   for (const { network, interface: name, gateway } of host.routes ?? []) {
     if (isPodInterface(name) || (gateway !== undefined && nodes.has(gateway))) continue;
     compare(network, (shown) => `overlaps the route to ${shown} (${name}): pods cannot reach that network`);
@@ -127,9 +119,10 @@ function isPodInterface(name: string): boolean {
   return isInnerInterface(name) && !/^(?:docker|br-|virbr|podman)/.test(name);
 }
 
-/** The addresses that k3s uses: those in `node-ip`, or else those of the default routes. */
-function nodeAddresses({ node, facts }: RoutedHost): readonly string[] {
-  const nodeIps = nodeIpsOf(node);
+/** The node IPs, or the addresses of the default routes if they are unknown. */
+function nodeAddresses(host: RoutedHost, hosts: readonly RoutedHost[]): readonly string[] {
+  const { facts } = host;
+  const { nodeIps } = addressesOf(host, hosts);
   if (nodeIps.length > 0) return nodeIps;
   const routes = [facts.defaultIpv4?.address, facts.defaultIpv6?.address].filter((one) => one !== undefined);
   const first = facts.addresses.find((one) => one.scope === 'global' && !isInnerInterface(one.interface));
@@ -137,10 +130,10 @@ function nodeAddresses({ node, facts }: RoutedHost): readonly string[] {
 }
 
 /** Without `node-ip`, k3s takes an address of each family that the host has. */
-function nodeFamilies({ node, facts }: RoutedHost): readonly Pick<Network, 'version'>[] {
-  const nodeIps = nodeIpsOf(node);
-  if (nodeIps.length > 0) return nodeIps.flatMap((text) => parseNetwork(text) ?? []);
-  return facts.addresses
+function nodeFamilies(host: RoutedHost, hosts: readonly RoutedHost[]): readonly Pick<Network, 'version'>[] {
+  const { nodeIps } = addressesOf(host, hosts);
+  if (isSet('node-ip', host.setup.desired)) return nodeIps.flatMap((text) => parseNetwork(text) ?? []);
+  return host.facts.addresses
     .filter(({ scope, interface: name }) => scope === 'global' && !isInnerInterface(name))
     .map(({ family }) => ({ version: family === 'ipv6' ? 6 : 4 }));
 }

@@ -15,6 +15,7 @@ import { ipv6Check } from './ipv6-findings.ts';
 import { kernelModulesCheck } from './kernel-findings.ts';
 import { kubeletChecks } from './kubelet-findings.ts';
 import { connectivityChecks, routingChecks } from './network-findings.ts';
+import { nodeAddressChecks } from './node-address-findings.ts';
 import { osChecks } from './os-findings.ts';
 import { otherClusterChecks } from './other-cluster-findings.ts';
 import { portChecks } from './port-findings.ts';
@@ -44,6 +45,7 @@ export const allChecks: CheckList = [
     loopbackChecks,
     ipv6Check,
   ),
+  nodeAddressChecks,
   networksCheck,
   byHost(routingChecks, lookupChecks),
   firewallCheck,

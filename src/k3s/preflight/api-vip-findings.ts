@@ -6,14 +6,15 @@ import { vipSourceAddress } from '../api-vip/source-address.ts';
 import { type VipService, vipService, vipUnneeded } from '../facts/keepalived.ts';
 import { readOnlySystem } from '../facts/preflight.ts';
 import { virtualAddresses } from '../node/api-address.ts';
-import { addressOf, type K3sNodeView } from '../node/node.ts';
+import type { K3sNodeView } from '../node/node.ts';
+import { writtenAddresses } from '../node/node-owner.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { readApiVip } from '../rules/api-vip.ts';
 import { apiVipFix } from '../rules/api-vip-fix.ts';
 import { cidrText, normalAddresses } from '../rules/cidr.ts';
 import { networksOf } from '../rules/network-settings.ts';
 import { addressText, clashOf } from '../rules/node-addresses.ts';
-import { networkSettingsOf, nodeIpsOf } from './address-findings.ts';
+import { networkSettingsOf } from './address-findings.ts';
 import type { CheckQueries } from './check-query.ts';
 import { type CheckedHost, configQueries } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
@@ -84,8 +85,8 @@ function clusterConflict(address: Network, hosts: readonly VipHost[]): string | 
   if (clash !== undefined)
     return `is in the ${clash.setting === 'cluster-cidr' ? 'pod' : 'service'} network (${cidrText(clash.network)})`;
   const owner = hosts.find(
-    ({ inventoryHost, node, facts }) =>
-      [addressOf(inventoryHost), ...nodeIpsOf(node)].some((one) => normalAddresses(one) === text) ||
+    ({ inventoryHost, fleet, facts }) =>
+      writtenAddresses(inventoryHost, fleet).includes(text) ||
       facts.addresses.some((one) => one.address === text && one.prefixLength < 32),
   );
   return owner === undefined ? undefined : `is already the address of ${owner.host}`;

@@ -1,4 +1,5 @@
 import { hostFacts } from '../../ansible/facts/host.ts';
+import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
@@ -8,7 +9,7 @@ import { admit } from '../operation/admit.ts';
 import { connectionsTo } from '../operation/connect.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, selectedNodes } from '../operation/loaded-cluster.ts';
-import { queryHosts } from '../operation/query-hosts.ts';
+import { type QueriedHost, queryEach, withHostQueries } from '../operation/query-hosts.ts';
 import { identifyCluster } from '../planner/cluster-identity.ts';
 import { parseVersion } from '../rules/version.ts';
 import { allChecks } from './all-checks.ts';
@@ -16,6 +17,7 @@ import { type CheckQuery, factOf } from './check-query.ts';
 import { checkedHost, excludedNodes } from './checked-host.ts';
 import { apiFailureOf } from './facts/api-access.ts';
 import type { Finding } from './finding.ts';
+import { retestsOf } from './reach-targets.ts';
 import { queriesOf, runChecks } from './run-checks.ts';
 
 /** Finds problems that would make k3s fail or hang. Changes nothing. */
@@ -31,7 +33,7 @@ export async function checkHosts(
   const identityOf = (host: Host) =>
     servers.includes(host) ? serverIdentity(nodeViewOf(loaded, host).settings) : undefined;
   const [queried, ofControl, release] = await Promise.all([
-    queryHosts(loaded, context, hosts, (host) =>
+    queryWithRetests(loaded, context, hosts, (host) =>
       Object.fromEntries([
         ...queries.flatMap(([name, query]) =>
           'onControl' in query ? [] : [[name, factOf(query, viewOf(host, fleet))]],
@@ -79,6 +81,32 @@ export async function checkHosts(
   });
   const findings = runChecks(allChecks, reachable, unreachable);
   return { hosts: hosts.length, findings: loaded.options.redactor.maskDeep(findings, () => 'own') };
+}
+
+type Facts = Readonly<Record<string, Fact<unknown> | undefined>>;
+
+/** Queries the hosts, and then repeats the connection tests that `retestsOf` names. */
+function queryWithRetests(
+  loaded: LoadedCluster,
+  context: OperationContext,
+  hosts: readonly Host[],
+  factsOf: (host: Host) => Facts,
+): Promise<readonly QueriedHost<Facts>[]> {
+  return withHostQueries(loaded, context, { asRoot: true }, async (query) => {
+    const queried = await queryEach(query, hosts, factsOf);
+    const retests = retestsOf(
+      queried.flatMap(
+        ({ host, facts }) => checkedHost(host, loaded.fleet, facts, { askedMs: 0, release: undefined }) ?? [],
+      ),
+    );
+    return Promise.all(
+      queried.map(async (first) => {
+        const retest = retests.get(first.host.name);
+        const [again] = retest === undefined ? [] : await queryEach(query, [first.host], () => retest);
+        return { ...first, facts: { ...first.facts, ...again?.facts } };
+      }),
+    );
+  });
 }
 
 async function controlResults(

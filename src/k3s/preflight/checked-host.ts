@@ -1,13 +1,23 @@
 import { contentOf } from '../../ansible/facts/file.ts';
 import { type HostFacts, hostFacts } from '../../ansible/facts/host.ts';
+import { oncePer } from '../../core/once-per.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { configParts } from '../facts/config-parts.ts';
 import { type InUse, inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
+import { keptFleetConfig } from '../facts/kept-config.ts';
 import { writtenFiles } from '../facts/written-files.ts';
 import { type Preparation, preparationOf } from '../host/preparation.ts';
+import type { ClusterNetwork, NodeNetwork } from '../network/cluster-network.ts';
+import {
+  clusterNetwork,
+  type NetworkReports,
+  nodeIn,
+  type ObservedNetwork,
+  reportOf,
+} from '../node/addresses.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { configPath, type Role } from '../rules/paths.ts';
 import type { K3sVersion } from '../rules/version.ts';
@@ -30,6 +40,7 @@ interface CommonView {
   readonly service: InUse | undefined;
   /** The k3s settings, from the inventory and from the config files on the host. */
   readonly setup: HostSetup;
+  readonly network: ObservedNetwork;
   /** The desired version; `undefined` if the channel could not be resolved. */
   readonly release: K3sVersion | undefined;
   readonly installed: K3sVersion | undefined;
@@ -37,6 +48,8 @@ interface CommonView {
   readonly askedMs: number;
   /** The nodes of the cluster that `--limit` excludes. */
   readonly excluded?: ReadonlySet<string>;
+  /** The reports of the servers that `--limit` excludes. Only `fleet up` has them. */
+  readonly serverReports?: NetworkReports;
   /** Only `fleet check` tests this before the run. */
   readonly apiFailure?: ApiFailure;
 }
@@ -54,6 +67,8 @@ export const commonQueries = {
   server: ({ settings }) => inUse('server', settings.systemdDir),
   agent: ({ settings }) => inUse('agent', settings.systemdDir),
   binary: installedBinary,
+  report: ({ cluster }, { fleet }) => reportOf(cluster, fleet),
+  keptConfig: keptFleetConfig,
   ...configQueries,
 } satisfies CheckQueries;
 
@@ -62,9 +77,9 @@ export function checkedHost(
   inventoryHost: Host,
   fleet: Fleet,
   results: Partial<ResultsOf<typeof commonQueries>>,
-  run: Pick<CommonView, 'askedMs' | 'release' | 'excluded' | 'apiFailure'>,
+  run: Pick<CommonView, 'askedMs' | 'release' | 'excluded' | 'serverReports' | 'apiFailure'>,
 ): CheckedHost | undefined {
-  const { facts, server, agent, config, parts, written } = results;
+  const { facts, server, agent, config, parts, written, report, keptConfig } = results;
   if (facts === undefined) return undefined;
   const node = k3sNode(viewOf(inventoryHost, fleet));
   const [own, other] = node.role === 'server' ? [server, agent] : [agent, server];
@@ -82,7 +97,31 @@ export function checkedHost(
     service: other?.state === 'active' && own?.state !== 'active' ? other : own,
     setup: hostSetup(node, config && parts && written && { config, parts, written }, results.installation),
     installed: results.binary?.version,
+    network: { report, inUse: own, keptConfig, there: results.installation },
   };
+}
+
+/** The addresses of all nodes of the cluster. */
+export const networkOf = oncePer((hosts: readonly CheckedHost[]): ClusterNetwork => {
+  const [first] = hosts;
+  if (first === undefined) throw new Error('no host was checked');
+  const observed = new Map(hosts.map(({ host, network }) => [host, network]));
+  return clusterNetwork(
+    first.node.cluster,
+    first.fleet,
+    (name) => observed.get(name) ?? { report: first.serverReports?.get(name) },
+  );
+});
+
+/** The addresses of one of the checked hosts. */
+export function addressesOf({ host }: CheckedHost, hosts: readonly CheckedHost[]): NodeNetwork {
+  return nodeIn(networkOf(hosts), host);
+}
+
+/** The interface that carries a host's pod traffic. */
+export function podInterfaceOf(host: CheckedHost, hosts: readonly CheckedHost[]): string | undefined {
+  const { defaultIpv4, defaultIpv6 } = host.facts;
+  return addressesOf(host, hosts).flannelInterface ?? (defaultIpv4 ?? defaultIpv6)?.interface;
 }
 
 export function excludedNodes(all: readonly Host[], selected: readonly Host[]): ReadonlySet<string> {

@@ -1,10 +1,11 @@
 import { listeners } from '../facts/preflight.ts';
 import { componentFlags } from '../rules/component-settings.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
+import { networkOf } from './checked-host.ts';
 import { byRank, defineCheck } from './define-check.ts';
 import { resolvedUpstreams } from './facts/pod-resolver.ts';
 import { error, warning } from './finding.ts';
-import { neededNamesOf, reachQueries } from './reach-targets.ts';
+import { hasLocalBalancer, joinNames, neededNamesOf, reachQueries } from './reach-targets.ts';
 
 const dnsCheck = defineCheck({
   name: 'dns',
@@ -43,11 +44,11 @@ const nameCheck = defineCheck({
   fix: 'Repair its name resolution, set `hosts_entries: true`, or use addresses in the inventory.',
   onRunningNode: 'warning',
   queries: reachQueries,
-  judge: ({ host, role, node, fleet, reached }) =>
+  judge: ({ host, role, node, fleet, reached }, hosts) =>
     [...(reached?.ways ?? [])].flatMap(([probe, end], rank) => {
       const [kind, name = ''] = probe.split(' ');
       if (kind !== 'name' || (end !== 'refused' && end !== 'elsewhere')) return [];
-      const needed = neededNamesOf(node, fleet).find((one) => one.name === name);
+      const needed = neededNamesOf(node, fleet, networkOf(hosts)).find((one) => one.name === name);
       if (needed === undefined || (needed.from !== 'nodes' && needed.from !== role)) return [];
       const report = (evidence: string, fix: string) => [
         { ...(needed.isVital ? error : warning)(host, evidence, fix), rank },
@@ -74,13 +75,10 @@ export const lookupChecks = [dnsCheck, byRank(nameServerCheck, nameCheck)];
 const loopbackNameCheck = nameCheck.situation({
   onRunningNode: 'warning',
   queries: { ...reachQueries, listeners },
-  judge({ host, role, reached, setup, listeners: found = [], apiPort }) {
-    const { names, port } = setup.joinsThrough;
-    const hasLocalBalancer =
-      (role === 'agent' && apiPort === 'open') ||
-      found.some((one) => one.protocol === 'tcp' && one.port === port);
-    if (hasLocalBalancer) return [];
-    return [...new Set(names)]
+  judge(observed, hosts) {
+    const { host, node, reached } = observed;
+    if (hasLocalBalancer(observed)) return [];
+    return [...new Set(joinNames(node, networkOf(hosts)))]
       .filter((name) => reached?.ways?.get(`name ${name}`) === 'loopback')
       .map((name) =>
         error(

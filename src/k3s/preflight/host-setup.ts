@@ -1,5 +1,4 @@
 import type { Installation } from '../facts/installation.ts';
-import { balancedEndpoint, endpointPort, serverAddresses } from '../node/api-address.ts';
 import { type ConfigFiles, desiredSettings, installedSettings } from '../node/host-settings.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { replacedComponents, writtenSettings } from '../node/written-settings.ts';
@@ -20,8 +19,6 @@ export interface HostSetup {
   /** The components that fleet disables because a chart replaces them. */
   readonly replaced: readonly string[];
   readonly hasEtcd: boolean;
-  /** The host names through which the node may join the cluster, with the port of the API. */
-  readonly joinsThrough: { readonly names: readonly string[]; readonly port: number };
 }
 
 /** @param files the config files on the host; without them, only the inventory counts */
@@ -54,7 +51,6 @@ export function hostSetup(node: K3sNodeView, files?: ConfigFiles, installation?:
     ofServer,
     replaced: first === undefined ? [] : replacedComponents(first, {}),
     hasEtcd,
-    joinsThrough: { names: joinNames(node), port: endpointPort(node) },
   };
 }
 
@@ -65,17 +61,4 @@ function filesOfFleet(node: K3sNodeView): readonly string[] {
     ...(registriesConfigYaml.trim() !== '' || embeddedRegistry ? [registriesPath] : []),
     ...k3sFiles.flatMap(({ path }) => [startupFilesFolder, path]),
   ];
-}
-
-/** An agent uses `api_endpoint` if there is one. A server may also join through any other server. */
-function joinNames(node: K3sNodeView): readonly string[] {
-  const endpoint = balancedEndpoint(node.settings, node.cluster);
-  const addresses = serverAddresses(node);
-  if (node.role === 'agent') return endpoint === undefined ? addresses : [endpoint];
-  const position = node.servers.indexOf(node.host);
-  // The first server bootstraps the cluster.
-  if (position <= 0) return [];
-  return [...(endpoint === undefined ? [] : [endpoint]), ...addresses].filter(
-    (name) => name !== addresses[position],
-  );
 }

@@ -8,7 +8,7 @@ import { isSet } from '../rules/effective-setting.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';
 import { nodeNameProblem } from '../rules/node-name.ts';
 import { perNode } from './check-query.ts';
-import { type CheckedHost, configQueries, isFresh } from './checked-host.ts';
+import { type CheckedHost, configQueries, isFresh, podInterfaceOf } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
 import { autoFixed, error, type Problem, warning } from './finding.ts';
 
@@ -86,7 +86,7 @@ const productUuidCheck = defineCheck({
 
 const macCheck = defineCheck({
   name: 'mac',
-  seen: 'The network cards of the default routes of two hosts have the same MAC address. A warning: it is harmless on separate networks, such as the NAT cards of Vagrant machines.',
+  seen: 'The network cards that two hosts use for pod traffic have the same MAC address. A warning: it is harmless on separate networks.',
   why: 'Switches send packets to whichever host they heard last, so connections stall at random.',
   fix: 'Give each virtual machine a network card with its own address.',
   onRunningNode: 'warning',
@@ -94,7 +94,7 @@ const macCheck = defineCheck({
     duplicateFindings(
       hosts,
       'mac',
-      macOf,
+      (host) => macOf(host, hosts),
       'They are clones: give each virtual machine a network card with its own address. On one network, machines with the same address lose packets.',
     ),
 });
@@ -218,7 +218,7 @@ function evidenceOf(what: string, value: string, duplicates: readonly CheckedHos
 }
 
 /** The address of the network card that the node uses. */
-function macOf({ facts }: CheckedHost): string {
-  const mac = facts.macs.get(facts.defaultIpv4?.interface ?? facts.defaultIpv6?.interface ?? '') ?? '';
+function macOf(host: CheckedHost, hosts: readonly CheckedHost[]): string {
+  const mac = host.facts.macs.get(podInterfaceOf(host, hosts) ?? '') ?? '';
   return mac === '00:00:00:00:00:00' ? '' : mac;
 }

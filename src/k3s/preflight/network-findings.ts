@@ -1,24 +1,27 @@
 import { isIP } from 'node:net';
 import type { ControlFact } from '../../engine/fact.ts';
 import { releaseAlternative } from '../../engine/http/download.ts';
-import { viewOf } from '../../engine/step.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { installScriptAlternative } from '../facts/install-script.ts';
 import { hostProxy, listeners } from '../facts/preflight.ts';
 import type { Path } from '../host/firewall-paths.ts';
+import { isPublic } from '../network/address-kinds.ts';
+import { etcdAdvice, sharedNetworkAdvice } from '../network/advice.ts';
+import type { ClusterNetwork } from '../network/cluster-network.ts';
+import { writtenNetwork } from '../node/addresses.ts';
 import { advisedNode } from '../node/advised-node.ts';
 import { listenPortOf } from '../node/api-address.ts';
-import { needsIpv6 } from '../node/cluster-networks.ts';
-import { addressOf, endpointUrl, type K3sNodeView } from '../node/node.ts';
-import { effectiveSetting } from '../rules/effective-setting.ts';
+import { joinEndpoint, joinEndpointUrl } from '../node/join-url.ts';
+import type { K3sNodeView } from '../node/node.ts';
 import { unsetAddressVariables } from '../rules/recovery-advice.ts';
-import { type CheckedHost, runs } from './checked-host.ts';
+import { type CheckedHost, networkOf, podInterfaceOf, runs } from './checked-host.ts';
 import { byHost, byRank, defineCheck } from './define-check.ts';
 import { type SourceReached, sourcesReached } from './facts/sources.ts';
 import { autoFixed, error, type Problem, warning } from './finding.ts';
 import { adviceForPaths, firewallQueries, opensPorts } from './firewall-findings.ts';
+import { hasFatalAddresses, hiddenPeersOf } from './node-address-findings.ts';
 import { proxyCheck } from './proxy-findings.ts';
-import { apiOf, probeTarget, reachQueries } from './reach-targets.ts';
+import { type ProbeTarget, probeTarget, reachQueries } from './reach-targets.ts';
 
 /**
  * Only if a server runs, since nothing answers before the first start. If `api_endpoint` is the address of a server,
@@ -35,11 +38,18 @@ const apiEndpointCheck = defineCheck({
     const servers = hosts.filter(({ role }) => role === 'server');
     const isElsewhere = hosts.some(({ node }) => node.servers.length === 0);
     if (!isElsewhere && !servers.some(runs)) return [];
-    return hosts.flatMap(({ host, role, node, apiPort }) => {
-      if (role === 'server' || apiPort !== 'closed') return [];
-      const server = servers.find((one) => one.host === apiOf(node).server);
+    return hosts.flatMap(({ host, role, node, fleet, apiPort, reached }) => {
+      if (role === 'server' || apiPort !== 'closed' || hasFatalAddresses(hosts)) return [];
+      const network = networkOf(hosts);
+      const endpoint = joinEndpoint(node, network);
+      // Only hosts without k3s repeat the test at an address that the inventory does not show.
+      const tested = joinEndpoint(node, writtenNetwork(node.cluster, fleet)).address;
+      if (reached?.isNew !== true && tested !== endpoint.address) return [];
+      // The check `name` reports it.
+      if (reached?.ways?.get(`name ${endpoint.address}`) === 'refused') return [];
+      const server = servers.find((one) => one.host === endpoint.server?.name);
       if (server !== undefined && !runs(server)) return [];
-      const evidence = `it cannot reach ${endpointUrl(node)}${isElsewhere ? '' : ', though a server runs'}`;
+      const evidence = `it cannot reach ${joinEndpointUrl(node, network)}${isElsewhere ? '' : ', though a server runs'}`;
       const behind = server === undefined ? servers.filter(runs) : [server];
       const advice = behind
         .map((one) =>
@@ -74,22 +84,15 @@ const defaultRouteCheck = defineCheck({
 
 export const routingChecks = [proxyCheck, defaultRouteCheck];
 
-/** The MTU of the network card that the node uses. */
-function mtuOf({ facts }: CheckedHost): number | undefined {
-  const name = facts.defaultIpv4?.interface ?? facts.defaultIpv6?.interface;
-  return name === undefined || isInnerInterface(name) ? undefined : facts.mtus.get(name);
+/** The MTU of the network card that carries the node's pod traffic. */
+function mtuOf(host: CheckedHost, hosts: readonly CheckedHost[]): number | undefined {
+  const name = podInterfaceOf(host, hosts);
+  return name === undefined || isInnerInterface(name) ? undefined : host.facts.mtus.get(name);
 }
 
-/** Whether IPv6 pods depend on the MTU of the default route's card. IPv4 works with less than 1280. */
-function tunnelsIpv6({ inventoryHost, fleet, facts, setup }: CheckedHost): boolean {
-  const backend = setup.ofServer && effectiveSetting('flannel-backend', setup.ofServer);
-  const card = (facts.defaultIpv4 ?? facts.defaultIpv6)?.interface;
-  return (
-    needsIpv6(viewOf(inventoryHost, fleet)) &&
-    backend !== 'none' &&
-    backend !== 'host-gw' &&
-    (effectiveSetting('flannel-iface', setup.desired) ?? card) === card
-  );
+/** Whether IPv6 pods depend on the MTU of that card. IPv4 works with less than 1280. */
+function tunnelsIpv6({ input, flannel }: ClusterNetwork): boolean {
+  return input.hasIpv6 && flannel.backend !== 'none' && flannel.backend !== 'host-gw';
 }
 
 /** Nodes with a higher MTU than others, which lose their large packets. */
@@ -100,15 +103,15 @@ const mtuCheck = defineCheck({
   fix: 'Set the same MTU on all nodes of a network.',
   onRunningNode: 'warning',
   judgeAll(hosts) {
-    const known = hosts.flatMap((host) => mtuOf(host) ?? []);
+    const known = hosts.flatMap((host) => mtuOf(host, hosts) ?? []);
     const smallest = Math.min(...known);
     return hosts.flatMap((host): readonly Problem[] => {
-      const mtu = mtuOf(host);
+      const mtu = mtuOf(host, hosts);
       if (mtu === undefined) return [];
       if (mtu < 1330) {
         const evidence = `its MTU is ${mtu}: pods would be left with less than 1280`;
         const fix = 'Raise the MTU of its interface. The usual value is 1500.';
-        return [(tunnelsIpv6(host) ? error : warning)(host.host, evidence, fix)];
+        return [(tunnelsIpv6(networkOf(hosts)) ? error : warning)(host.host, evidence, fix)];
       }
       if (mtu === smallest) return [];
       const evidence = `its MTU is ${mtu}, but other nodes have ${smallest}`;
@@ -129,13 +132,15 @@ const pathMtuCheck = defineCheck({
   queries: reachQueries,
   judgeAll(hosts) {
     const byName = new Map(hosts.map((host) => [host.host, host]));
-    return hosts.flatMap(({ host, node, reached }) => {
+    return hosts.flatMap(({ host, reached }) => {
       if (reached?.isNew !== true) return [];
       return [...reached.paths].flatMap(([address, { size, end, by }]): readonly Problem[] => {
-        const peer = node.cluster.servers.findLast((server) => addressOf(server) === address)?.name;
+        const peer = networkOf(hosts).servers.findLast(
+          ({ flannelAddress }) => flannelAddress === address,
+        )?.name;
         const other = peer === undefined ? undefined : byName.get(peer);
         if (end === 'open' || peer === undefined || peer === host) return [];
-        if (other !== undefined && (mtuOf(other) ?? size) < size) return [];
+        if (other !== undefined && (mtuOf(other, hosts) ?? size) < size) return [];
         const where = `${peer} (${address})`;
         if (end === 'lost')
           return [
@@ -183,11 +188,10 @@ const outsideCheck = defineCheck({
   onRunningNode: 'warning',
   queries: { ...queries, proxy: hostProxy },
   // The test connects directly, but curl and wget use the proxy of the host.
-  judgeAll: (hosts) =>
-    blockedPorts(
-      hosts.filter(({ proxy }) => proxy?.isSet !== true),
-      'outside',
-    ),
+  judgeAll(hosts) {
+    const proxied = new Set(hosts.filter(({ proxy }) => proxy?.isSet === true).map(({ host }) => host));
+    return blockedPorts(hosts, 'outside').filter(({ host }) => !proxied.has(host));
+  },
 });
 
 /**
@@ -198,13 +202,19 @@ function blockedPorts(
   hosts: readonly CheckedHost<typeof queries>[],
   kind: 'tcp' | 'udp' | 'outside',
 ): readonly Problem[] {
+  if (hosts.length === 0 || (kind !== 'outside' && hasFatalAddresses(hosts))) return [];
+  const network = networkOf(hosts);
   const byName = new Map(hosts.map((host) => [host.host, host]));
+  // The check `nat` reports these.
+  const hidden = new Set(hiddenPeersOf(hosts).map(({ from, peer }) => `${from} ${peer.address}`));
   return hosts.flatMap((from) => {
     const { host, node, fleet, reached, excluded } = from;
     if (reached?.isNew !== true) return [];
     return [...reached.ways].flatMap(([probe, end], rank): readonly Problem[] => {
-      if (end !== 'silent' && end !== 'forbidden') return [];
-      const target = probeTarget(node, fleet, probe);
+      // The check `name` reports the names of servers.
+      const isUnresolved = end === 'unresolved' && kind === 'outside';
+      if (end !== 'silent' && end !== 'forbidden' && !isUnresolved) return [];
+      const target = probeTarget(node, fleet, network, probe);
       const peer = target?.host === undefined ? undefined : byName.get(target.host);
       if (target === undefined || target.host === host) return [];
       const isExcluded = excluded?.has(target.host ?? '') === true;
@@ -212,6 +222,11 @@ function blockedPorts(
       if (target.host !== undefined && peer === undefined && !isExcluded) return [];
       const [protocol = '', address = '', port = ''] = probe.split(' ');
       if (kind !== (target.host === undefined ? 'outside' : protocol)) return [];
+      if (hidden.has(`${host} ${address}`) || reached.ways.get(`name ${address}`) === 'refused') return [];
+      if (isUnresolved) {
+        const fix = 'Repair its name resolution, set a proxy, set binary_source: control, or use airgap_dir.';
+        return [{ ...error(host, `it cannot resolve ${address} (${target.what})`, fix), rank }];
+      }
       const name = isIP(address) !== 0 && target.host !== undefined ? `${target.host} (${address})` : address;
       const adviceOf = (at: typeof from, kind: Path['kind']): string | undefined =>
         adviceForPaths(
@@ -223,7 +238,12 @@ function blockedPorts(
       if (peer !== undefined && advice === undefined && opensPorts(peer, hosts)) return [];
       // An excluded node may just be down, which stops the new node only if it joins there.
       const isHarmless =
-        isExcluded && !(target.what === 'API' && node.role === 'agent' && target.host === apiOf(node).server);
+        isExcluded &&
+        !(
+          target.what === 'API' &&
+          node.role === 'agent' &&
+          target.host === joinEndpoint(node, network).server?.name
+        );
       // A used UDP port does not answer either.
       const isTaken = peer?.listeners?.some((one) => one.protocol === 'udp' && one.port === Number(port));
       if (protocol === 'udp' && end === 'silent' && (peer?.reached?.isNew !== true || isTaken === true))
@@ -239,12 +259,26 @@ function blockedPorts(
               ? 'Allow the connection, set a proxy, set binary_source: control, or use airgap_dir.'
               : isExcluded
                 ? `Include ${target.host} in the run: fleet neither tests nor opens the firewall of a node outside the limit.`
-                : (advice ??
-                  'Open it in the security groups, routers and other firewalls between the nodes.'),
+                : (advice ?? closedPortAdvice(target, address, network)),
         },
       ];
     });
   });
+}
+
+function closedPortAdvice(
+  { what, host = '' }: ProbeTarget,
+  address: string,
+  network: ClusterNetwork,
+): string {
+  const shared = sharedNetworkAdvice(network);
+  if (what === 'etcd' && isPublic(address)) return shared ?? etcdAdvice;
+  const open = 'it in the security groups, routers and other firewalls between the nodes.';
+  if (shared !== undefined) return what === 'etcd' ? shared : `${shared} Or open ${open}`;
+  const peer = network.nodes.get(host);
+  return what === 'API' && peer?.externalIps.includes(address) === true && peer.address !== address
+    ? `Open ${open} Or, if the nodes reach ${peer.address}, add --advertise-address=${peer.address} to extra_server_args of ${host}.`
+    : `Open ${open}`;
 }
 
 /** Download URLs that this machine cannot reach, reported only for the first node that needs them. */

@@ -2,6 +2,7 @@ import { quote } from '../../core/shell.ts';
 import { agentCaChecksum } from '../facts/agent-ca.ts';
 import { otherKubernetes } from '../facts/preflight.ts';
 import { perNode } from './check-query.ts';
+import { networkOf } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
 import { error, warning } from './finding.ts';
 import { endpointsOf } from './reach-targets.ts';
@@ -49,7 +50,11 @@ const otherClusterCheck = defineCheck({
   judge({ host, node, service, others, caChecksum }, hosts) {
     const serverUrl = /^https:\/\/(?:\[([^\]]+)\]|([^:/]+))/.exec(others?.follows ?? '');
     const endpoint = serverUrl?.[1] ?? serverUrl?.[2];
-    if (endpoint === undefined || service?.state === 'absent' || endpointsOf(node).includes(endpoint))
+    if (
+      endpoint === undefined ||
+      service?.state === 'absent' ||
+      endpointsOf(node, networkOf(hosts)).includes(endpoint)
+    )
       return [];
     const clusterCas = new Set(
       hosts.filter(({ role }) => role === 'server').flatMap((one) => one.caChecksum ?? []),

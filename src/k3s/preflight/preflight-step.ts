@@ -1,9 +1,11 @@
+import { oncePer } from '../../core/once-per.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { askControl, type Queries } from '../../engine/fact.ts';
+import { askControl, askEach, type EachQuery, type Queries } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, refuse, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { askNodes, companions } from '../host/companions.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
+import { askReports, type NetworkReports } from '../node/addresses.ts';
 import { finalRelease } from '../node/coming-releases.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -11,16 +13,22 @@ import { askRelease } from '../node/queries.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { allChecks } from './all-checks.ts';
 import { factOf } from './check-query.ts';
-import { checkedHost, excludedNodes } from './checked-host.ts';
+import { type CheckedHost, checkedHost, excludedNodes } from './checked-host.ts';
 import { diskCheck } from './disk-findings.ts';
 import { overrideBlocksChange, preflightWarnings } from './error-codes.ts';
 import { evidenceOf, type Finding, fixesOf } from './finding.ts';
+import { publicNetworkCheck } from './node-address-findings.ts';
+import { type Retest, retestsOf } from './reach-targets.ts';
 import { queriesOf, runChecks } from './run-checks.ts';
 import { serverTokenCheck } from './server-token-findings.ts';
 import { overrideCheck } from './service-findings.ts';
 
 /** By query name: a map from node name to result, or the result of the control node. */
-type Observed = { readonly [query: string]: unknown; readonly release: K3sVersion };
+type Observed = {
+  readonly [query: string]: unknown;
+  readonly release: K3sVersion;
+  readonly serverReports: NetworkReports;
+};
 
 const queries = [...queriesOf(allChecks)];
 
@@ -44,8 +52,14 @@ export const k3sPreflightStep = nodeStep<Observed>({
       const factFor = (other: string) => query.perNode(other, host.fleet);
       return [name, askNodes(nodes, factFor((nodes[0] ?? host).name), factFor)];
     });
-    return { ...Object.fromEntries(asked), release: askRelease(node) };
+    const outside = serversOutside(nodes, node.servers);
+    return {
+      ...Object.fromEntries(asked),
+      serverReports: askReports(node, host.fleet, outside),
+      release: askRelease(node),
+    };
   },
+  followUp: (observed, _args, host) => retestQueries(observed, host),
   plan(observed, _node, host): Plan<Observed> {
     // `k3s_install` warns about overrides. They do not stop a plan that is only made to report drift.
     const isReportedLater = ({ check, severity }: Finding): boolean =>
@@ -55,9 +69,9 @@ export const k3sPreflightStep = nodeStep<Observed>({
         finding.host === host.name && !isReportedLater(finding) && finding.check !== serverTokenCheck.name,
     );
     const own = all.filter(({ isMended }) => isMended !== true);
-    // The steps of a restore check the space that it needs, which is less than a new node should have.
+    // The steps of a restore check the space that it needs, which is less than a new node should have. And its cluster has its network.
     const isWaived = (check: string): boolean =>
-      check === diskCheck.name && inputOf(host, 'restore_installs');
+      [diskCheck.name, publicNetworkCheck.name].includes(check) && inputOf(host, 'restore_installs');
     const errors = own.filter(({ severity, check }) => severity === 'error' && !isWaived(check));
     if (errors.length > 0 && errors.every(({ check }) => check === overrideCheck.name))
       return refuseWith(overrideBlocksChange({ findings: errors }));
@@ -74,42 +88,61 @@ export const k3sPreflightStep = nodeStep<Observed>({
   },
 });
 
-interface CachedFindings {
-  readonly inputs: readonly unknown[];
-  readonly findings: readonly Finding[];
+const serversOutside = oncePer((nodes: readonly Host[], servers: readonly string[]): readonly string[] =>
+  servers.filter((server) => !nodes.some(({ name }) => name === server)),
+);
+
+/** Calculates a result once for all nodes of a cluster, as long as the query results are the same. */
+function oncePerResults<Result>(
+  compute: (hosts: readonly CheckedHost[]) => Result,
+): (observed: Observed, host: HostView) => Result {
+  /** Keyed by the first node of each cluster. */
+  const cache = new WeakMap<object, { readonly inputs: readonly unknown[]; readonly result: Result }>();
+  return ({ release: next, ...results }, host) => {
+    const release = finalRelease(host, next);
+    const nodes = companions(host);
+    const key = nodes[0] ?? nodes;
+    const inputs = [release, nodes, ...Object.values(results)];
+    const last = cache.get(key);
+    const isKnown =
+      last?.inputs.length === inputs.length && last.inputs.every((one, index) => isSame(one, inputs[index]));
+    const result = isKnown ? last.result : compute(checkedHosts({ ...results, release }, host));
+    // The next node probably gets these very maps, which are compared at once.
+    cache.set(key, { inputs, result });
+    return result;
+  };
 }
 
-/** Keyed by the first node of each cluster. */
-const findingsCache = new WeakMap<Host, CachedFindings>();
-
-/** The findings for the whole cluster. They are calculated once for all nodes, as long as the query results are the same. */
-function findingsOf({ release: next, ...results }: Observed, host: HostView): readonly Finding[] {
-  const release = finalRelease(host, next);
+function checkedHosts(
+  { release, serverReports, ...results }: Observed,
+  host: HostView,
+): readonly CheckedHost[] {
   const nodes = companions(host);
-  const [first] = nodes;
-  if (first === undefined) return [];
-  const inputs = [release, nodes, ...Object.values(results)];
-  const last = findingsCache.get(first);
-  if (last?.inputs.every((one, index) => isSame(one, inputs[index]))) {
-    // The next node probably gets these very maps, which are compared at once.
-    findingsCache.set(first, { ...last, inputs });
-    return last.findings;
-  }
   const excluded = excludedNodes(k3sNode(host).cluster.nodes, nodes);
-  const hosts = nodes.flatMap((node) => {
+  const resultOf = (name: string, node: Host): unknown =>
+    (results[name] as ReadonlyMap<string, unknown> | undefined)?.get(node.name);
+  return nodes.flatMap((node) => {
     const own = queries.map(([name, query]) => [
       name,
-      'onControl' in query ? results[name] : (results[name] as ReadonlyMap<string, unknown>).get(node.name),
+      'onControl' in query ? results[name] : (resultOf(`retest ${name}`, node) ?? resultOf(name, node)),
     ]);
-    return (
-      checkedHost(node, host.fleet, Object.fromEntries(own), { askedMs: slowQueryMs, release, excluded }) ??
-      []
-    );
+    const run = { askedMs: slowQueryMs, release, excluded, serverReports };
+    return checkedHost(node, host.fleet, Object.fromEntries(own), run) ?? [];
   });
-  const findings = runChecks(allChecks, hosts);
-  findingsCache.set(first, { inputs, findings });
-  return findings;
 }
+
+const findingsOf = oncePerResults((hosts): readonly Finding[] => runChecks(allChecks, hosts));
+
+const retestQueries = oncePerResults((hosts): Partial<Queries<Observed>> | undefined => {
+  const retests = retestsOf(hosts);
+  if (retests.size === 0) return undefined;
+  const askAgain = (name: keyof Retest) =>
+    askEach<unknown>(
+      [...retests.keys()],
+      (host) => (retests.get(host) as Retest)[name],
+    ) as EachQuery<unknown>;
+  return { 'retest apiPort': askAgain('apiPort'), 'retest reached': askAgain('reached') };
+});
 
 /** Maps with the same values are the same. */
 function isSame(one: unknown, other: unknown): boolean {

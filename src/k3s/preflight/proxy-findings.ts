@@ -2,14 +2,12 @@ import { isIP } from 'node:net';
 import { kept } from '../../core/once-per.ts';
 import { nameList } from '../../core/wording.ts';
 import { commaParts } from '../../core/words.ts';
-import type { Host } from '../../engine/fleet.ts';
 import { isInnerInterface } from '../facts/firewall.ts';
 import { hostProxy } from '../facts/preflight.ts';
-import { addressOf } from '../node/node.ts';
+import type { NodeNetwork } from '../network/cluster-network.ts';
 import { writtenSettings } from '../node/written-settings.ts';
 import { exempts, noProxyNames, usesProxy } from '../rules/no-proxy.ts';
-import { nodeIpsOf } from './address-findings.ts';
-import { type CheckedHost, isFresh } from './checked-host.ts';
+import { type CheckedHost, isFresh, networkOf } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
 import { error, warning } from './finding.ts';
 
@@ -23,7 +21,7 @@ export const proxyCheck = defineCheck({
   queries: { proxy: hostProxy },
   judgeAll(hosts) {
     const byName = new Map(hosts.map((one) => [one.host, one]));
-    const peers = (hosts[0]?.node.cluster.nodes ?? [])
+    const peers = [...(hosts.length === 0 ? [] : networkOf(hosts).nodes.values())]
       .map((peer) => ({ name: peer.name, addresses: possibleNodeIps(peer, byName.get(peer.name)) }))
       .filter(({ addresses }) => addresses.length > 0);
     const proxiedByList = new Map<string, typeof peers>();
@@ -52,13 +50,14 @@ export const proxyCheck = defineCheck({
   },
 });
 
-/** The address in the inventory may be a name, or a public address that a router translates. */
-function possibleNodeIps(host: Host, observed: CheckedHost | undefined): readonly string[] {
-  const configured = observed === undefined ? [] : nodeIpsOf(observed.node);
-  if (configured.length > 0) return configured;
+/** If the node IPs are unknown, as with a VPN, the address in the inventory may be a name, or a public address that a router translates. */
+function possibleNodeIps(
+  { nodeIps, address: listed }: NodeNetwork,
+  observed: CheckedHost | undefined,
+): readonly string[] {
+  if (nodeIps.length > 0) return nodeIps;
   const onHost = (observed?.facts.addresses ?? [])
     .filter((one) => one.scope === 'global' && !isInnerInterface(one.interface))
     .map(({ address }) => address);
-  const listed = addressOf(host);
   return isIP(listed) !== 0 && (onHost.length === 0 || onHost.includes(listed)) ? [listed] : onHost;
 }

@@ -10,7 +10,7 @@ import { effectiveSetting } from '../rules/effective-setting.ts';
 import { isNewerThanKnown, maxTypoEdits } from '../rules/supported-releases.ts';
 import { vipOf, vipQueries } from './api-vip-findings.ts';
 import { perNode } from './check-query.ts';
-import type { CheckedHost } from './checked-host.ts';
+import { addressesOf, type CheckedHost, networkOf } from './checked-host.ts';
 import { byRank, defineCheck } from './define-check.ts';
 import { requirementKey, unmetRequirements } from './facts/requirements.ts';
 import type { FindingTexts, Problem } from './finding.ts';
@@ -38,7 +38,7 @@ const interfaceCheck = defineCheck({
   fix: 'Name one of the interfaces that the finding lists, in `host_vars` if the hosts differ. Without the setting, fleet chooses the interface that reaches the other nodes.',
   onRunningNode: 'error',
   queries: vipQueries,
-  judge: (host) => lacking(host, ['interface'], ({ name }) => interfaceProblem(name, host)),
+  judge: (host, hosts) => lacking(host, ['interface'], ({ name }) => interfaceProblem(name, host, hosts)),
 });
 
 const addressCheck = defineCheck({
@@ -47,7 +47,8 @@ const addressCheck = defineCheck({
   why: 'k3s cannot listen on it, and the node cannot reach its own API.',
   fix: 'Use one of the addresses that the finding lists. A public address that a router or cloud translates (NAT) belongs in `node-external-ip`.',
   onRunningNode: 'error',
-  judge: (host) => lacking(host, ['address'], (requirement) => addressProblem(requirement, host)),
+  judge: (host, hosts) =>
+    lacking(host, ['address'], (requirement) => addressProblem(requirement, host, hosts)),
 });
 
 const fileCheck = defineCheck({
@@ -182,7 +183,11 @@ function unknownRuntime(name: string, { release }: CheckedHost): Lack {
   };
 }
 
-function interfaceProblem(name: string, host: CheckedHost<typeof vipQueries>): Lack | undefined {
+function interfaceProblem(
+  name: string,
+  host: CheckedHost<typeof vipQueries>,
+  hosts: readonly CheckedHost[],
+): Lack | undefined {
   const { node, facts, setup } = host;
   // Without the program `ip` the addresses are unknown.
   if (facts.addresses.length === 0) return undefined;
@@ -202,18 +207,21 @@ function interfaceProblem(name: string, host: CheckedHost<typeof vipQueries>): L
   return {
     evidence: `its interface ${name} (flannel-iface) has several addresses, ${listed(ipv4)}, and k3s does not choose one`,
     fix: 'Set node_ip to one of them.',
-    // fleet sets `node-ip` itself if the other nodes are not reached by the default route.
-    isUncertain: facts.defaultIpv4?.interface !== name,
+    isUncertain: addressesOf(host, hosts).config['node-ip'] !== undefined,
   };
 }
 
-function addressProblem({ name, setting }: Requirement, { node, facts }: CheckedHost): Lack | undefined {
+function addressProblem(
+  { name, setting }: Requirement,
+  { node, facts }: CheckedHost,
+  hosts: readonly CheckedHost[],
+): Lack | undefined {
   if (facts.addresses.length === 0) return undefined;
   const known = [
     ...facts.addresses.map(({ address }) => address),
     // These are checked separately.
     ...(setting === 'node-ip' ? [] : virtualAddresses(node.cluster)),
-    ...(setting === 'advertise-address' ? endpointsOf(node) : []),
+    ...(setting === 'advertise-address' ? endpointsOf(node, networkOf(hosts)) : []),
   ];
   if (known.some((address) => normalAddresses(address) === name)) return undefined;
   return {

@@ -9,7 +9,7 @@ import { oldTokens } from '../facts/old-tokens.ts';
 import { restoreState } from '../facts/restore-state.ts';
 import { serverData } from '../facts/server-data.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
-import { isLoopback } from '../node/api-address.ts';
+import { isLoopback } from '../network/address-kinds.ts';
 import { whyNotReady } from '../node/facts/ready.ts';
 import { addressOf, type K3sNodeView, nodeNameOf, observedNodeName } from '../node/node.ts';
 import { usesCustomCni } from '../node/readiness.ts';

@@ -12,7 +12,7 @@ import { serverIdentity } from '../facts/server-identity.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { tokensNotListed } from '../node/error-codes.ts';
 import { observedNodeName } from '../node/node.ts';
-import { ownersOf } from '../node/node-owner.ts';
+import { hasAddressOf, ownersOf } from '../node/node-owner.ts';
 import { admit } from '../operation/admit.ts';
 import { confirmPlaybook } from '../operation/cluster-run.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
@@ -181,7 +181,7 @@ function nodeOf(
   // Any kubelet can list this address in its Node.
   return nodes.find(
     (node) =>
-      node.addresses.includes(addressOf(view)) &&
+      hasAddressOf(node, view) &&
       ownersOf(node, loaded.cluster().nodes, loaded.fleet).every((owner) => owner === host.name),
   )?.name;
 }

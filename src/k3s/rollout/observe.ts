@@ -18,14 +18,8 @@ import { preparedHostName } from '../host/preparation.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { expiredAuthority, expiredCertificates } from '../node/certificate-renewal.ts';
 import { withConfirmedVote } from '../node/cluster-nodes.ts';
-import {
-  addressOf,
-  type K3sNodeView,
-  k3sNode,
-  nodeNameOf,
-  observedNodeName,
-  sharedByNodes,
-} from '../node/node.ts';
+import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName, sharedByNodes } from '../node/node.ts';
+import { hasAddressOf } from '../node/node-owner.ts';
 import { ownNodeOf } from '../node/queries.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import type { ObservedCluster, ObservedHost, ObservedNode } from '../planner/cluster-plan.ts';
@@ -121,10 +115,8 @@ function withAgentsOutside(
   }
   const names = new Map(reported);
   for (const host of unknown) {
-    const address = addressOf(host);
-    const own = [...unclaimed.values()].find(
-      ({ addresses, controlPlane }) => !controlPlane && addresses.includes(address),
-    );
+    const view = viewOf(host, fleet);
+    const own = [...unclaimed.values()].find((node) => !node.controlPlane && hasAddressOf(node, view));
     if (own === undefined) continue;
     unclaimed.delete(own.name);
     names.set(host.name, own.name);

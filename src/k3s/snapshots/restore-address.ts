@@ -3,6 +3,7 @@ import { Secret } from '../../core/secret.ts';
 import { type Plan, refuse, unchanged } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
+import { askReports, type NetworkReports, networkAround } from '../node/addresses.ts';
 import { joinedBy, setVariable } from '../node/install-environment.ts';
 import { agentJoinUrl } from '../node/join-url.ts';
 import { k3sStep } from '../node/k3s-step.ts';
@@ -14,6 +15,7 @@ const args = argumentsOf(['target'], { target: text('The server on which the sna
 interface Observed {
   readonly there: Installation;
   readonly inUse: InUse;
+  readonly reports: NetworkReports;
 }
 
 /** The machine that replaces a lost server may have another address. Other changes of the inventory are left to `fleet up`. */
@@ -26,12 +28,17 @@ export const k3sRestoreAddressStep = k3sStep<typeof args, Observed>({
   examples: ['- k3s_restore_address: {target: server-1}\n'],
   look(_args, host) {
     const node = k3sNode(host);
-    return { there: askInstallation(node), inUse: askService(node) };
+    return {
+      there: askInstallation(node),
+      inUse: askService(node),
+      reports: askReports(node, host.fleet, node.servers),
+    };
   },
-  plan({ there, inUse }, { target }, host): Plan<Observed> {
+  plan({ there, inUse, reports }, { target }, host): Plan<Observed> {
     const current = joinedBy(there);
     if (current === undefined) return unchanged('its config file has the address of the cluster');
-    const desired = agentJoinUrl(k3sNode(host), host, current, target);
+    const node = k3sNode(host);
+    const desired = agentJoinUrl(node, host, networkAround(node, host.fleet, reports), current, target);
     if (current === desired) return unchanged(`it finds the cluster at ${desired}`);
     if (there.env.get('K3S_URL')?.reveal() !== current) {
       return refuse(

@@ -36,7 +36,7 @@ import { k3sFirewalld, nodeAddresses, ufwFiltersIpv6 } from '../../../src/k3s/fa
 import { hostProxy, listeners, otherKubernetes, readOnlySystem } from '../../../src/k3s/facts/preflight.ts';
 import { cgroupBoot } from '../../../src/k3s/host/facts/cgroup-boot.ts';
 import { k3sNftables } from '../../../src/k3s/host/facts/nftables.ts';
-import { nodeRoutes } from '../../../src/k3s/node/facts/node-routes.ts';
+import { networkReport } from '../../../src/k3s/network/facts/network-report.ts';
 import { type ReachTargets, reachOf } from '../../../src/k3s/preflight/facts/reach.ts';
 import { BatchReader } from '../../../src/ssh/batch-reader.ts';
 import type { Answer } from '../../../src/ssh/connection.ts';
@@ -142,7 +142,7 @@ const facts: readonly Fact<unknown>[] = [
   nftRules,
   k3sNftables,
   iptables,
-  nodeRoutes(['127.0.0.1']),
+  networkReport(['127.0.0.1']),
   timeService,
   otherKubernetes,
   hostProxy,

@@ -5,6 +5,7 @@ import { k3sKeepalivedStep } from '../../../src/k3s/api-vip/keepalived.ts';
 import { addressesIn } from '../../../src/k3s/api-vip/keepalived-files.ts';
 import { k3sApiVipHeldStep } from '../../../src/k3s/api-vip/vip-owner.ts';
 import { type VipService, vipConfigPath, vipService } from '../../../src/k3s/facts/keepalived.ts';
+import { writtenNetwork } from '../../../src/k3s/node/addresses.ts';
 import { agentJoinUrl, serverJoinUrl } from '../../../src/k3s/node/join-url.ts';
 import { clientUrl, k3sNode } from '../../../src/k3s/node/node.ts';
 import {
@@ -144,11 +145,12 @@ describe('the holder of a virtual address', () => {
 describe('the address of the API', () => {
   const urls = async (vars: Readonly<Record<string, unknown>>) => {
     const host = await nodesOf({ servers, agents: ['a1'], vars });
+    const network = writtenNetwork(k3sNode(host('s1')).cluster, host('s1').fleet);
     return {
       client: clientUrl(k3sNode(host('s1'))),
-      server: serverJoinUrl(k3sNode(host('s2')), host('s2'), 's1'),
-      agent: agentJoinUrl(k3sNode(host('a1')), host('a1'), undefined, 's3'),
-      same: agentJoinUrl(k3sNode(host('a1')), host('a1'), 'https://10.0.0.10:6443', 's3'),
+      server: serverJoinUrl(k3sNode(host('s2')), host('s2'), network, 's1'),
+      agent: agentJoinUrl(k3sNode(host('a1')), host('a1'), network, undefined, 's3'),
+      same: agentJoinUrl(k3sNode(host('a1')), host('a1'), network, 'https://10.0.0.10:6443', 's3'),
     };
   };
 

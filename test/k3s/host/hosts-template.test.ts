@@ -32,7 +32,6 @@ function observedOn(files: Files) {
     content: { text: all['/etc/hosts'], sha256: sha256Of(all['/etc/hosts']) },
     parent: { self: directory, followed: directory },
     me: { user: 'root', group: 'root', uid: 0, home: '/root' },
-    facts: new Map(),
     template: new MovedRoot(all).ask(hostsTemplate),
   };
 }

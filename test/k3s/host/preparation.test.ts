@@ -249,8 +249,8 @@ describe('names', () => {
     expect(withBlock(`${once}1.2.3.4 mine\n`, [])).toBe(`${hosts}1.2.3.4 mine\n`);
   });
   test('contains the nodes that have an address in the inventory', async () => {
-    const facts = new Map();
-    const plan = await decide('k3s_hosts', { ...file(hosts), facts }, {}, { hosts_entries: true });
+    const reports = new Map();
+    const plan = await decide('k3s_hosts', { ...file(hosts), reports }, {}, { hosts_entries: true });
     expect(plan).toMatchObject({ diff: [{ after: expect.stringContaining('10.0.1.1 a1\n') }] });
     expect((await decide('k3s_hosts', file(hosts))).verdict).toBe('unchanged');
     const block = withBlock(hosts, ['10.0.0.1 s1\n']);

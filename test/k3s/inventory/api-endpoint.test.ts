@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { validateFleet } from '../../../src/k3s/inventory/validate.ts';
+import { nodeIn, writtenNetwork } from '../../../src/k3s/node/addresses.ts';
 import { listenPortOf } from '../../../src/k3s/node/api-address.ts';
 import { certificateNames } from '../../../src/k3s/node/certificate-names.ts';
 import { agentJoinUrl } from '../../../src/k3s/node/join-url.ts';
@@ -29,13 +30,17 @@ describe('api_endpoint', () => {
   ])('%s with %j is %s', async (api_endpoint, vars, url, certificateName, listenPort) => {
     const host = await nodesOf({ agents: ['a1'], vars: { api_endpoint, ...vars } });
     const server = k3sNode(host('s1'));
-    const routes = { usual: undefined, candidates: [] } as never;
+    const network = writtenNetwork(server.cluster, host('s1').fleet);
     expect(validateFleet(host('s1').fleet).errors).toEqual([]);
-    expect(agentJoinUrl(k3sNode(host('a1')), host('a1'), undefined, 's1')).toBe(url);
+    expect(agentJoinUrl(k3sNode(host('a1')), host('a1'), network, undefined, 's1')).toBe(url);
     expect(clientUrl(server)).toBe(url);
     expect(listenPortOf(server)).toBe(listenPort);
     expect(
-      certificateNames(server, host('s1'), { isInstalled: false, routes, chosen: {}, onDisk: {} }),
+      certificateNames(server, host('s1'), {
+        isInstalled: false,
+        addresses: nodeIn(network, 's1'),
+        onDisk: {},
+      }),
     ).toEqual([...new Set([certificateName, '10.0.0.1'])]);
   });
 

@@ -1,9 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import type { Iptables } from '../../../src/ansible/facts/iptables.ts';
-import type { NodeRoutes } from '../../../src/k3s/node/facts/node-routes.ts';
+import type { NodeAddress, NodeRoutes } from '../../../src/k3s/network/facts/node-routes.ts';
 import { k3sMembershipStep } from '../../../src/k3s/node/membership.ts';
+import { reportOf } from '../network/machines.ts';
 import { type AnyPlan, decided, nodesOf, writtenBy } from '../rules/inventory-of.ts';
+import { plainInstallation } from '../rules/seen-of.ts';
 
 /** The address, iptables and swap settings in fleet's own part of the configuration. */
 
@@ -12,26 +14,32 @@ const folder = { type: 'directory', mode: '0755', owner: 'root', group: 'root' }
 const isFile = { type: 'file', mode: '0600', owner: 'root', group: 'root' };
 const eth0 = { interface: 'eth0', address: '203.0.113.7' };
 const eth1 = { interface: 'eth1', address: '10.0.1.1' };
+/** Routes to the other node of the cluster, whichever that is. */
+const toOthers = (...ways: readonly NodeAddress[]) =>
+  ['10.0.0.1', '10.0.1.1'].flatMap((to) => ways.map((way) => ({ ...way, to })));
 const usual: NodeRoutes = {
   candidates: [eth0],
   usual: eth0,
   asUsual: [],
-  hasDefault: true,
-  toOthers: [eth0],
+  defaultInterface: { 4: 'eth0' },
+  networks: [],
+  toOthers: toOthers(eth0),
 };
 const apart: NodeRoutes = {
   candidates: [eth0, eth1],
   usual: eth0,
   asUsual: [],
-  hasDefault: true,
-  toOthers: [eth1],
+  defaultInterface: { 4: 'eth0' },
+  networks: [],
+  toOthers: toOthers(eth1),
 };
 const unclear: NodeRoutes = {
   candidates: [eth0, eth1],
   usual: eth0,
   asUsual: [],
-  hasDefault: true,
-  toOthers: [eth0, eth1],
+  defaultInterface: { 4: 'eth0' },
+  networks: [],
+  toOthers: toOthers(eth0, eth1),
 };
 
 async function told(
@@ -53,7 +61,8 @@ async function told(
       servers: new Map(),
       ports: new Map(),
       iptables: more.iptables,
-      routes,
+      report: { ...reportOf({ cards: [], ran: onDisk }), routes },
+      there: { ...plainInstallation, args: undefined },
       keptConfig: more.kept,
     },
     (await nodesOf({ servers: ['s1'], agents: ['a1'], vars }))(more.host ?? 'a1'),
@@ -176,7 +185,7 @@ describe('an address or interface that the inventory does not name', () => {
     ],
     [
       'a new address from DHCP replaces the old one',
-      { ...apart, toOthers: [moved], all: [eth0, moved] },
+      { ...apart, toOthers: toOthers(moved), all: [eth0, moved] },
       { state: 'activating', onDisk, kept: onDisk },
       { ...both, 'node-ip': moved.address },
     ],

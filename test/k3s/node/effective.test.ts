@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { HostView } from '../../../src/engine/step.ts';
+import { writtenNetwork } from '../../../src/k3s/node/addresses.ts';
 import { listenPortOf, mayHaveKeptPort } from '../../../src/k3s/node/api-address.ts';
 import { k3sInstallStep } from '../../../src/k3s/node/install.ts';
-import { endpointUrl, k3sNode, serverUrl } from '../../../src/k3s/node/node.ts';
+import { serverJoinUrl } from '../../../src/k3s/node/join-url.ts';
+import { endpointUrl, k3sNode } from '../../../src/k3s/node/node.ts';
 import { k3sSetting } from '../../../src/k3s/node/written-settings.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 
@@ -83,9 +85,12 @@ describe('the port of api_endpoint, and that of the servers', () => {
     ],
   ])('%s', async (_what, vars, endpoint, port) => {
     for (const on of ['s1', 'a1']) {
-      const node = k3sNode(await view(vars, on));
+      const host = await view(vars, on);
+      const node = k3sNode(host);
       expect(endpointUrl(node)).toBe(endpoint);
-      expect(serverUrl(node, 's2')).toBe(`https://10.0.0.2:${port}`);
+      const url = `https://10.0.0.2:${port}`;
+      const direct = { ...node, settings: { ...node.settings, apiEndpoint: undefined } };
+      expect(serverJoinUrl(direct, host, writtenNetwork(node.cluster, host.fleet), 's2')).toBe(url);
       expect(listenPortOf(node.peer('s2'))).toBe(port);
     }
   });

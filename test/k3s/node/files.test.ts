@@ -12,6 +12,7 @@ import { k3sMembershipStep } from '../../../src/k3s/node/membership.ts';
 import { k3sRegistriesStep } from '../../../src/k3s/node/registries.ts';
 import { configPath, fleetConfigPath, registriesPath } from '../../../src/k3s/rules/paths.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
+import { reportOf } from '../network/machines.ts';
 import {
   actionsIn,
   clusterToken,
@@ -24,7 +25,7 @@ import {
   shownOf,
   writtenBy,
 } from '../rules/inventory-of.ts';
-import { member, running, noData as wiped } from '../rules/seen-of.ts';
+import { member, plainInstallation, running, noData as wiped } from '../rules/seen-of.ts';
 import { MovedRoot } from './moved-root.ts';
 
 const folder = { type: 'directory', mode: '0755', owner: 'root', group: 'root' } as const;
@@ -228,7 +229,8 @@ describe('how a node joins its cluster', () => {
         iptables: undefined,
         ports,
         keptConfig: undefined,
-        routes: { candidates: [], hasDefault: false, usual: undefined, asUsual: [], toOthers: [] },
+        report: reportOf({ cards: [], ran: onDisk }),
+        there: plainInstallation,
       },
       (await nodesOf(nodes))(host),
     );
@@ -238,8 +240,6 @@ describe('how a node joins its cluster', () => {
     ['a server that has the name already', running, 'tls-san:\n  - 10.0.0.1\n', true],
     ['a new server', { ...running, state: 'absent' }, undefined, true],
   ])('names its own address in its certificate: %s', async (_case, inUse, onDisk, isNamed) => {
-    const usual = { address: '10.0.0.1', interface: 'eth0' };
-    const routes = { candidates: [usual], hasDefault: true, usual, asUsual: [], toOthers: [] };
     const selinux = { inUse: 'disabled', onDisk: undefined, policy: '' };
     const observed = {
       ...site(onDisk),
@@ -248,7 +248,8 @@ describe('how a node joins its cluster', () => {
       ports: new Map(),
       selinux,
       iptables: undefined,
-      routes,
+      report: reportOf({ cards: ['10.0.0.1/24'], ran: onDisk }),
+      there: plainInstallation,
       keptConfig: undefined,
     };
     const plan = decided(k3sMembershipStep, observed, (await nodesOf({}))('s1'));
@@ -474,7 +475,6 @@ describe('how a node joins its cluster', () => {
       )['https-listen-port'];
     expect(await portOf('s1', wrote(old, old, undefined), old)).toBe(8443);
     expect(await portOf('s3', wrote(old, old, undefined))).toBe(8443);
-    const usual = 'tls-san:\n  - x\n';
     expect(await portOf('s1', wrote(usual, old, undefined), usual)).toBe(undefined);
     expect(await portOf('s3', wrote(usual, usual, undefined))).toBe(undefined);
   });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
-import { clientUrl, endpointUrl, type K3sNodeView, k3sNode, serverUrl } from '../../../src/k3s/node/node.ts';
+import { clientUrl, endpointUrl, type K3sNodeView, k3sNode } from '../../../src/k3s/node/node.ts';
 
 /** The node s1 as a2 or s1 itself sees it, with these lines of the inventory about s1. */
 async function nodeWith(...lines: readonly string[]): Promise<K3sNodeView> {
@@ -30,10 +30,10 @@ it.each<[string, readonly string[], string]>([
   ['a port of this machine by name', ['ansible_host: localhost', 'node_ip: 10.5.0.2'], '10.5.0.2'],
   ['its address, with another one for k3s', ['ansible_host: 192.0.2.1', 'node_ip: 10.5.0.2'], '192.0.2.1'],
   ['this machine itself', ['ansible_host: 127.0.0.1'], '127.0.0.1'],
-])('nodes reach a server that fleet reaches at %s', async (_what, lines, address) => {
+])('clients reach a server that fleet reaches at %s', async (_what, lines, address) => {
   const node = await nodeWith(...lines);
   const url = `https://${address}:6443`;
-  expect([endpointUrl(node), serverUrl(node, 's1'), clientUrl(node)]).toEqual([url, url, url]);
+  expect([endpointUrl(node), clientUrl(node)]).toEqual([url, url]);
 });
 
 it('kubeconfig_server is for kubectl alone', async () => {

@@ -10,6 +10,7 @@ import { lookupChecks } from '../../../src/k3s/preflight/dns-findings.ts';
 import { parseReached, reachOf } from '../../../src/k3s/preflight/facts/reach.ts';
 import { neededNames } from '../../../src/k3s/preflight/needed-names.ts';
 import { runIn } from '../../ansible/steps/here.ts';
+import { reportOf } from '../network/machines.ts';
 import { decided, type Nodes, nodesOf } from '../rules/inventory-of.ts';
 import { findingsOf } from './checked-host.ts';
 
@@ -161,7 +162,7 @@ describe('hosts_entries', () => {
         content: { sha256: 'x', text },
         parent: of('directory'),
         me: { user: 'root', group: 'root', uid: 0, home: '/root' },
-        facts,
+        reports: facts,
         template: undefined,
       },
       view,
@@ -169,7 +170,7 @@ describe('hosts_entries', () => {
     const [write] = plan.verdict === 'change' ? plan.actions : [];
     return write?.kind === 'write' ? String(write.content) : plan.because;
   };
-  const at = (address: string) => ({ defaultIpv4: { address } });
+  const at = (address: string) => reportOf({ cards: [`${address}/24`] });
 
   it('writes nodes that the inventory knows by name alone, with the address that they have', async () => {
     const facts = new Map(names.map((name, index) => [name, at(`192.168.1.${17 + index}`)]));

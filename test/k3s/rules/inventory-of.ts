@@ -65,21 +65,22 @@ export async function nodesOf({
 
 export type AnyPlan = Plan<Record<string, unknown>>;
 
-/** What a step without arguments decides. Without an answer for `space`, everything fits. */
+/** What a step without arguments decides. Without an answer for `space`, everything fits; without `reports`, no host has given one. */
 export function decided(
   step: AnyStep,
   observed: Readonly<Record<string, unknown>>,
   host: HostView,
   args: object = {},
 ): AnyPlan {
-  const questions = Object.keys(step.look(args, host))
-    .filter((name) => name !== 'space' || name in observed)
+  const asked = step.look(args, host);
+  const questions = Object.keys(asked)
+    .filter((name) => (name !== 'space' && name !== 'reports') || name in observed)
     .sort();
   if (questions.join() !== Object.keys(observed).sort().join())
     throw new Error(
       `the step asks ${questions.join()}, the test answers ${Object.keys(observed).sort().join()}`,
     );
-  return step.plan(observed, args, host) as AnyPlan;
+  return step.plan({ ...('reports' in asked && { reports: new Map() }), ...observed }, args, host) as AnyPlan;
 }
 
 /** What a person is shown of the actions, in order. */

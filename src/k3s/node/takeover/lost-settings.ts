@@ -16,6 +16,7 @@ import {
 } from '../../rules/effective-setting.ts';
 import { configPath, fleetConfigPath, nodeNamePath } from '../../rules/paths.ts';
 import { switches } from '../../rules/read-flags.ts';
+import { writtenNetwork } from '../addresses.ts';
 import { askConfigFiles, type ConfigFiles, desiredSettings, installedSettings } from '../host-settings.ts';
 import { hasUnmanagedUnit, unmanagedVariables } from '../install-environment.ts';
 import { agentJoinUrl } from '../join-url.ts';
@@ -132,7 +133,10 @@ function isSuppliedByFleet(host: HostView, item: SettingItem, before: SettingSou
       return !joinsAtEachStart || token !== undefined;
     case 'server':
       if (node.role === 'server') return !joinsAtEachStart;
-      return agentJoinUrl(node, host, item.value, undefined) === item.value;
+      return (
+        agentJoinUrl(node, host, writtenNetwork(node.cluster, host.fleet), item.value, undefined) ===
+        item.value
+      );
     case 'data-dir':
       return isAmong([k3sServerLocation]);
     case 'tls-san':

@@ -21,7 +21,8 @@ export interface ReachTargets {
   readonly resolvConf: string;
   /**
    * Every node tests these ports on the next node in a ring. So each firewall is tested, without a test from every node to every other.
-   * Addresses in `skip` are tested by all nodes anyway.
+   * Each of the `addresses` is a node IP, which may be followed by its addresses for TCP and for UDP: `10.0.0.2,192.0.2.2,192.0.2.2`.
+   * Those in `skip` are tested by all nodes anyway.
    */
   readonly circle: {
     readonly addresses: readonly string[];
@@ -35,9 +36,17 @@ export interface ReachTargets {
  * `refused`: nothing listens, and no firewall blocks the port. `silent`: there was no answer, mostly because of a firewall; for UDP a
  * program may also be listening. `forbidden`: a firewall refused. `elsewhere`: a name that neither /etc/hosts nor DNS knows, but another
  * NSS module (mDNS, LDAP, WINS) does; k3s, a static Go binary, does not use those. `loopback`: a name that has only loopback
- * addresses.
+ * addresses. `unresolved`: no connection was tried, because the name has no address.
  */
-export type Reach = 'open' | 'refused' | 'silent' | 'forbidden' | 'unknown' | 'elsewhere' | 'loopback';
+export type Reach =
+  | 'open'
+  | 'refused'
+  | 'silent'
+  | 'forbidden'
+  | 'unknown'
+  | 'elsewhere'
+  | 'loopback'
+  | 'unresolved';
 
 /** The result for a packet of the interface's full size, after a small one has arrived. */
 export interface PathFound {
@@ -97,6 +106,7 @@ ended() {
   case $1:$2 in
     0:*) echo "$3" ;;
     *refused*) echo refused ;;
+    *name\\ resolution*|*not\\ known*|*not\\ resolve*|*[Nn]o\\ address*|*bad\\ address*) echo unresolved ;;
     *[Nn]o\\ route*|*nreachable*|*ermission*|*ermitted*|*rohibited*) echo forbidden ;;
     *) echo silent ;;
   esac
@@ -213,11 +223,14 @@ test_all() {
   for address in ${circle.addresses}; do
     first=\${first:-$address}
     if [ -n "$found" ]; then next=$address; break; fi
-    case $mine in *" $address "*) found=yes ;; esac
+    case $mine in *" \${address%%,*} "*) found=yes ;; esac
   done
   next=\${next:-\${found:+$first}}
   for address in ${circle.skip}; do [ "$address" != "$next" ] || next=; done
-  if [ -n "$next" ]; then for port in ${circle.ports}; do try "\${port% *}" "$next" "\${port#* }" & done; fi
+  next=\${next#*,}
+  if [ -n "$next" ]; then for port in ${circle.ports}; do
+    case $port in tcp*) try tcp "\${next%,*}" "\${port#* }" ;; *) try udp "\${next#*,}" "\${port#* }" ;; esac &
+  done; fi
   wait
 }
 results=$(test_all); wait; printf '%s\\n' "$results"

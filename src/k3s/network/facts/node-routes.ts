@@ -1,37 +1,46 @@
 import { parseAddresses } from '../../../ansible/facts/host-network.ts';
-import { raw, sh } from '../../../core/shell.ts';
-import type { Fact } from '../../../engine/fact.ts';
-import { innerInterfaces, outerAddresses } from '../../facts/firewall.ts';
+import { raw, type ShellScript, sh } from '../../../core/shell.ts';
+import { innerInterfaces, isInnerInterface, outerAddresses } from '../../facts/firewall.ts';
+import { normalNetwork } from '../../rules/network-needs.ts';
 
 export interface NodeAddress {
   readonly interface: string;
   readonly address: string;
 }
 
+/** The interface and the source address of a route. */
+interface Route extends NodeAddress {
+  /** An address or a network. */
+  readonly to: string;
+}
+
 /** How a host reaches the other nodes. */
 export interface NodeRoutes {
   /** The first address of each interface through which other nodes may be reached. */
   readonly candidates: readonly NodeAddress[];
-  /** Whether there is a default route. */
-  readonly hasDefault: boolean;
+  /** The interface of the default route, by IP version. */
+  readonly defaultInterface: Readonly<Partial<Record<4 | 6, string>>>;
   /** The address on the default route, which k3s uses by default. `undefined` also if that route is a tunnel. */
   readonly usual: NodeAddress | undefined;
   /** Addresses on default routes with the same metric. The kernel uses the one that was added first. */
   readonly asUsual: readonly NodeAddress[];
   /** For each other node, the address from which it is reached, and addresses on routes with equal prefix length and metric. */
-  readonly toOthers: readonly NodeAddress[];
+  readonly toOthers: readonly Route[];
+  /** The IPv4 networks that the host is in, or has a route to. */
+  readonly networks: readonly Route[];
   /** The first global IPv6 address of each interface. */
   readonly ipv6?: readonly NodeAddress[];
   /** All addresses with global scope; missing if the host cannot list them. */
   readonly all?: readonly NodeAddress[];
 }
 
-/** The host's own addresses, and its IPv4 routes to other nodes. Source: `ip addr`, `ip -4 route`. */
-export function nodeRoutes(others: readonly string[]): Fact<NodeRoutes> {
-  return {
-    key: `address:routes ${others.join(' ')}`,
-    // With a single address there is no need to ask for the routes to each node.
-    sh: sh`a=$(ip -o -4 addr show 2>/dev/null); printf '%s\\n' "$a"; echo =; ip -4 route show default 2>/dev/null; echo =
+/** Some network plugins add a route for each node or pod. */
+const maxRoutes = 100;
+
+/** Prints the host's own addresses, and its IPv4 routes to other nodes. Source: `ip addr`, `ip route`. */
+export function printRoutes(others: readonly string[]): ShellScript {
+  // With a single address there is no need to ask for the routes to each node.
+  return sh`a=$(ip -o -4 addr show 2>/dev/null); printf '%s\\n' "$a"; echo =; ip -4 route show default 2>/dev/null; echo =
 own=0; while read -r _ name _ address rest; do
   case $name in ${raw(innerInterfaces.map((name) => `${name}*`).join('|'))}) continue ;; esac
   case "$address $rest" in */32' '*'scope global'*) own=$((own + 2)) ;; *'scope global'*) own=$((own + 1)) ;; esac
@@ -39,13 +48,14 @@ done <<ADDRESSES
 $a
 ADDRESSES
 [ "$own" = 1 ] || for o in ${others}; do ip -4 route get "$o" 2>/dev/null | head -n 1; ip -4 route show match "$o" 2>/dev/null | sed 's/^/+ /'; done
-echo =; ip -o -6 addr show scope global 2>/dev/null; true`,
-    parse: ({ stdout }) => parseNodeRoutes(stdout),
-  };
+echo =; a=$(ip -o -6 addr show scope global 2>/dev/null); printf '%s\\n' "$a"
+echo =; [ -z "$a" ] || ip -6 route show default 2>/dev/null
+echo =; [ "$own" = 1 ] || ip -4 route show table all 2>/dev/null | awk ${`/^[0-9]/ && ++n <= ${maxRoutes}`}`;
 }
 
 export function parseNodeRoutes(stdout: string): NodeRoutes {
-  const [addresses = '', defaults = '', routes = '', sixes = ''] = stdout.split(/^=$/m);
+  const [addresses = '', defaults = '', routes = '', sixes = '', sixDefaults = '', table = ''] =
+    stdout.split(/^=$/m);
   const candidates = new Map<string, string>();
   for (const { interface: name, address, prefixLength } of outerAddresses(addresses.split('\n'), [
     'secondary',
@@ -71,7 +81,8 @@ export function parseNodeRoutes(stdout: string): NodeRoutes {
     );
     const isAmong = equal.some((way) => way.interface === name);
     const rivals = isAmong ? equal.filter((way) => way.interface !== name) : [];
-    return [{ interface: name, address }, ...rivals];
+    const [to = ''] = taken.split(' ');
+    return [{ interface: name, address }, ...rivals].map((way) => ({ ...way, to }));
   });
   const all = parseAddresses(`${addresses}\n${sixes}`.split('\n'))
     .filter(({ scope }) => scope === 'global')
@@ -79,12 +90,42 @@ export function parseNodeRoutes(stdout: string): NodeRoutes {
   return {
     ...(addresses.trim() === '' ? {} : { all }),
     candidates: addressesOf(candidates),
-    hasDefault: /^default/m.test(defaults),
+    defaultInterface: { 4: defaultInterfaceIn(defaults), 6: defaultInterfaceIn(sixDefaults) },
     usual,
     asUsual,
     toOthers,
+    networks: networksIn(addresses, table),
     ...(ipv6.size === 0 ? {} : { ipv6: addressesOf(ipv6) }),
   };
+}
+
+function defaultInterfaceIn(routes: string): string | undefined {
+  const metricOf = (route: string): number => Number(wordAfter('metric', route) ?? 0);
+  // The next hops of a multipath route follow on indented lines.
+  const [best] = routes
+    .split(/^(?=\S)/m)
+    .filter((route) => route.startsWith('default'))
+    .sort((one, other) => metricOf(one) - metricOf(other));
+  return wordAfter('dev', best ?? '');
+}
+
+function networksIn(addresses: string, table: string): readonly Route[] {
+  const own = outerAddresses(addresses.split('\n'), ['secondary', 'deprecated']);
+  const onLink = own
+    .filter(({ prefixLength }) => prefixLength !== 32)
+    .map((one) => ({
+      interface: one.interface,
+      address: one.address,
+      to: `${one.address}/${one.prefixLength}`,
+    }));
+  // 10.0.0.0/16 via 10.0.0.1 dev eth1
+  const routed = table.split('\n').flatMap((line) => {
+    const name = wordAfter('dev', line) ?? '';
+    const address = wordAfter('src', line) ?? own.find((one) => one.interface === name)?.address;
+    const [to = ''] = line.split(' ');
+    return address === undefined || isInnerInterface(name) ? [] : [{ interface: name, address, to }];
+  });
+  return [...onLink, ...routed].map((route) => ({ ...route, to: normalNetwork(route.to) ?? route.to }));
 }
 
 function addressesOf(byInterface: ReadonlyMap<string, string>): readonly NodeAddress[] {
@@ -118,26 +159,4 @@ function bestRoutes(
 
 function wordAfter(key: string, line: string): string | undefined {
   return new RegExp(`\\b${key} (\\S+)`).exec(line)?.[1];
-}
-
-/**
- * The node IP to configure: `usual` if the k3s default is right, `explicit` if a different address reaches the other nodes, and
- * `unclear` if several addresses reach them or are equally good.
- */
-export function chooseNodeIp(
-  routes: NodeRoutes,
-):
-  | { readonly is: 'usual' }
-  | ({ readonly is: 'explicit' } & NodeAddress)
-  | { readonly is: 'unclear'; readonly among: readonly NodeAddress[] } {
-  const ways = new Map(routes.toOthers.map((way) => [way.address, way]));
-  const [way, second] = [...ways.values()];
-  if (second !== undefined) return { is: 'unclear', among: [...ways.values()] };
-  const { usual, asUsual, candidates } = routes;
-  const equal = usual === undefined ? candidates : [usual, ...asUsual];
-  const isAmbiguous = way === undefined && equal.length > 1 && (usual !== undefined || !routes.hasDefault);
-  if (isAmbiguous) return { is: 'unclear', among: equal };
-  const desired = way ?? (usual === undefined && candidates.length === 1 ? candidates[0] : undefined);
-  if (desired === undefined || desired.address === usual?.address) return { is: 'usual' };
-  return { is: 'explicit', interface: desired.interface, address: desired.address };
 }

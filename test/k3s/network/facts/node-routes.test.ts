@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { duplicatesRules, iptables } from '../../../../src/ansible/facts/iptables.ts';
 import { timeService } from '../../../../src/ansible/facts/time-service.ts';
-import { chooseNodeIp, parseNodeRoutes } from '../../../../src/k3s/node/facts/node-routes.ts';
+import { chooseNodeIp } from '../../../../src/k3s/network/choose-address.ts';
+import { parseNodeRoutes } from '../../../../src/k3s/network/facts/node-routes.ts';
 
 /** Which address a node is given, from what `ip` says on machines of many kinds. */
 
@@ -146,7 +147,8 @@ test.each([
   ],
 ])('%s', (_name, addresses, defaults, routes, desired) => {
   const said = `${addresses.join('\n')}\n=\n${defaults}\n=\n${routes.join('\n')}\n`;
-  expect(chooseNodeIp(parseNodeRoutes(said))).toEqual(desired);
+  const found = parseNodeRoutes(said);
+  expect(chooseNodeIp(found, found.toOthers)).toEqual(desired);
 });
 
 test('the lasting IPv6 address of each interface', () => {
