@@ -135,7 +135,7 @@ test(
 
 test('nodes behind NAT in two places get the settings that work', variant, async () => {
   await using lab = await startLab({ servers: 1, agents: 1 });
-  await onEach(lab, (node, n) => `${behindNat(lab, node)}\n${deadEnd(`192.168.${n}.5`)}`);
+  await onEach(lab, (node, n) => `${behindNat(lab, node)}\n${deadEnd(`10.78.${n}.5`)}`);
   const external = ({ address, name }: FakeNode): Vars => ({
     [`extra_${name.replace(/-.*/, '')}_args`]: `--node-external-ip=${address}`,
   });
@@ -155,7 +155,7 @@ test('nodes behind NAT in two places get the settings that work', variant, async
 
 test('servers behind NAT are refused, unless they reach their private addresses', variant, async () => {
   await using lab = await startLab({ servers: 3, agents: 0 });
-  await onEach(lab, (node, n) => `${behindNat(lab, node)}\n${deadEnd(`192.168.${n}.5`)}`);
+  await onEach(lab, (node, n) => `${behindNat(lab, node)}\n${deadEnd(`10.78.${n}.5`)}`);
   const refused = await outputOf(lab, ['check'], 1);
   expect(refused).toContain('which etcd uses between the servers');
   expect(refused).not.toContain('Open it');
@@ -163,7 +163,7 @@ test('servers behind NAT are refused, unless they reach their private addresses'
   // As in a cloud, the default route leads to the other subnets.
   await onEach(
     lab,
-    (_node, n) => `ip link del nat0\n${shared('vpc0', `192.168.${n}.5`)}\nip route add default dev vpc0`,
+    (_node, n) => `ip link del nat0\n${shared('vpc0', `10.78.${n}.5`)}\nip route add default dev vpc0`,
   );
   await lab.cli.up();
   expect(await settingsOf(lab, 'server-2')).not.toHaveProperty('node-ip');

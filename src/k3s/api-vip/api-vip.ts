@@ -26,6 +26,7 @@ import {
   vipLoadedMarker,
   vipService,
 } from '../facts/keepalived.ts';
+import { writtenNetworkOf } from '../node/addresses.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { addressOf, type K3sNodeView, k3sNode } from '../node/node.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
@@ -148,7 +149,7 @@ function peersOf(
   const unreachable = others.filter(({ name }) => networks.get(name) === undefined);
   const before = peersIn(config, virtual).filter((peer) => !known.includes(peer));
   const written = unreachable
-    .map((other) => addressOf(other))
+    .map(({ name }) => writtenNetworkOf(node.peer(name), host.fleet).address)
     .filter((address) => isIP(address) === (isIPv6(virtual) ? 6 : 4));
   return [
     ...new Set([

@@ -127,8 +127,6 @@ function publicTraffic(nodes: readonly NodeNetwork[], network: NodeNetworks): re
     isSet('flannel-iface', input.desired) || (isSet('node-ip', input.desired) && address === flannelAddress);
   const [first] = exposed;
   if (first === undefined || exposed.some(isChosen)) return [];
-  // `outdatedChoices` has the line for a node whose private address is named.
-  if (exposed.every(({ address, input }) => input.installed !== undefined && !isPublic(address))) return [];
   const all = [...network.nodes.values()];
   const joining = all.find(isNew);
   const hasPodTraffic = !servers.every(isNew) && all.filter((node) => !isNew(node)).length > 1;

@@ -38,14 +38,18 @@ export const sharedNetworkAdvice = oncePer((network: NodeNetworks): string | und
   if (nodes.length < 2) return undefined;
   for (const { to: cidr } of nodes[0]?.input.routes?.networks ?? []) {
     const members = nodes.flatMap((node) => {
-      const way = node.input.routes?.networks.find(
-        ({ to, address }) => to === cidr && containsNetwork(cidr, address) && !isPublic(address),
-      );
-      return way === undefined ? [] : [{ node, way }];
+      const { routes } = node.input;
+      const way = routes?.networks.find(({ to, address }) => to === cidr && containsNetwork(cidr, address));
+      // flannel takes the first address of the interface.
+      const [first = ''] = nodeIpsOn(routes, way?.interface, false);
+      return way === undefined || isPublic(way.address) || isPublic(first) ? [] : [{ node, way }];
     });
     // The NAT interfaces of virtual machines all have one address.
     const isShared = new Set(members.map(({ way }) => way.address)).size === nodes.length;
-    if (!isShared || members.every(({ node, way }) => node.address === way.address)) continue;
+    const isInUse = members.every(
+      ({ node, way }) => node.address === way.address && node.flannelInterface === way.interface,
+    );
+    if (!isShared || isInUse) continue;
     const lines = members.map(({ node, way }) => `${linesFor(node, way, network)} for ${node.name}`);
     return `All nodes share the private network ${cidr}. To use it, set ${lines.join('; ')}.`;
   }

@@ -61,7 +61,7 @@ export interface NodeNetwork {
   /** The end of flannel's tunnels. With another network plugin, `address`. */
   readonly flannelAddress: string;
   readonly flannelInterface: string | undefined;
-  /** The address of a server that agents switch to once they have joined. */
+  /** The address of a server that agents switch to once they have joined; `address` in place of a virtual IP. */
   readonly advertised: string;
   /** The address or name at which new nodes join a server. */
   readonly join: string;

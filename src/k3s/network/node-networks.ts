@@ -102,20 +102,23 @@ function addressesWith(
       holder)
     : holder;
   const external = hasFlannel && flannel.usesExternalIps ? externalIps[0] : undefined;
-  const onInterface = flannelInterface === holder ? undefined : nodeIpsOn(routes, flannelInterface, false)[0];
+  // flannel takes the first address of its interface. Among IPv6 addresses, that order changes.
+  const isOnOwn = !hasFlannel || (flannelInterface === holder && !isIPv4(address));
+  const onInterface = isOnOwn ? undefined : nodeIpsOn(routes, flannelInterface, false)[0];
   const [advertiseAddress] = addressesIn('advertise-address', sources);
-  const advertised = advertiseAddress ?? externalIps[0] ?? address;
+  const announced = advertiseAddress ?? externalIps[0] ?? address;
+  // Neither a VPN nor a virtual IP answers before k3s runs.
+  const isLate = isInVpn || cluster.virtualIps.map(normalAddresses).includes(announced);
+  const advertised = isLate ? address : announced;
   const isNamed = ['node-ip', 'flannel-iface', 'node-external-ip', 'advertise-address'].some((key) =>
     isSet(key, node.desired),
   );
-  // A name, or a second address of the interface, outlasts a new lease from DHCP.
+  // The inventory's own name or address is preferred: a name outlasts a new lease from DHCP.
   const isSshAsGood =
     !isLoopback(ssh) &&
     (isNamed
       ? advertised === address && nodeIps.includes(normalAddresses(ssh))
       : isIP(ssh) === 0 || (holder !== undefined && routes && interfaceWith(routes, ssh) === holder));
-  // A virtual IP has no holder yet when the first nodes join.
-  const isVirtual = cluster.virtualIps.map(normalAddresses).includes(advertised);
   return {
     name,
     role,
@@ -126,8 +129,8 @@ function addressesWith(
     externalIps,
     flannelAddress: external ?? onInterface ?? address,
     flannelInterface,
-    advertised: isVirtual ? address : advertised,
-    join: isSshAsGood ? ssh : isVirtual ? address : advertised,
+    advertised,
+    join: isSshAsGood ? ssh : advertised,
     hostsAddress: addressesIn('node-ip', written)[0] ?? (isRemoteIp(ssh) ? ssh : address),
     isBehindNat: routes?.all !== undefined && isRemoteIp(ssh) && interfaceWith(routes, ssh) === undefined,
     config,

@@ -29,7 +29,10 @@ export function certificateNames(
   const forClients = kubeconfigServer === undefined ? '' : hostIn(kubeconfigServer);
   const address = addressOf(host);
   const written = commaParts(k3sSetting(node, 'tls-san') ?? '');
-  const isAdded = [...addresses.nodeIps, ...addresses.externalIps].includes(address);
+  const { nodeIps, externalIps, config, input } = addresses;
+  // A server that was taken over has worked without the address of its default route, also if k3s has another node IP.
+  const usual = k3sSetting(node, 'node-ip') ?? config['node-ip'] ?? input.routes?.usual?.address;
+  const isAdded = [...nodeIps, ...externalIps, usual].includes(address);
   const inDropIn = [onDisk['tls-san'], onDisk['tls-san+']].flat();
   const isNeeded = !isInstalled || inDropIn.includes(address) || !isAdded;
   return [

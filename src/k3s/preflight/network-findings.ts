@@ -13,8 +13,9 @@ import { advisedNode } from '../node/advised-node.ts';
 import { listenPortOf } from '../node/api-address.ts';
 import { joinEndpoint, joinEndpointUrl } from '../node/join-url.ts';
 import type { K3sNodeView } from '../node/node.ts';
+import { isSet } from '../rules/effective-setting.ts';
 import { unsetAddressVariables } from '../rules/recovery-advice.ts';
-import { type CheckedHost, networkOf, podInterfaceOf, runs } from './checked-host.ts';
+import { addressesOf, type CheckedHost, networkOf, podInterfaceOf, runs } from './checked-host.ts';
 import { byHost, byRank, defineCheck } from './define-check.ts';
 import { type SourceReached, sourcesReached } from './facts/sources.ts';
 import { autoFixed, error, type Problem, warning } from './finding.ts';
@@ -69,14 +70,17 @@ const defaultRouteCheck = defineCheck({
   name: 'default-route',
   seen: 'The host has no default route. A warning, only on hosts without k3s.',
   why: 'k3s uses the address of the default route as its own, and exits if there is none.',
-  fix: 'Set `node_ip` and `flannel_iface` for the host. If it has only one address, fleet does this itself.',
+  fix: 'Set `node_ip` for the host. If it has only one address, fleet does this itself.',
   onRunningNode: 'warning',
-  judge({ host, facts, service, node }) {
+  judge(observed, hosts) {
+    const { host, facts, service, node, setup } = observed;
     if (facts.defaultIpv4 !== undefined || facts.defaultIpv6 !== undefined || service?.state !== 'absent')
       return [];
     const evidence = 'it has no default route, which k3s needs to find its own address';
     const unset = unsetAddressVariables(advisedNode(node));
-    if (unset === undefined) return [];
+    const isChosen =
+      isSet('node-ip', setup.desired) && 'flannel-iface' in addressesOf(observed, hosts).config;
+    if (unset === undefined || isChosen) return [];
     const fix = `Set ${unset} for it. If it has only one address, fleet does this itself.`;
     return [warning(host, evidence, fix)];
   },

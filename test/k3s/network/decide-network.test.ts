@@ -263,7 +263,7 @@ describe('a new cluster', () => {
   test('of agents takes the interface that reaches api_endpoint', async () => {
     const { network } = await decide(
       { a1: forwarded(2), a2: forwarded(3) },
-      { api_endpoint: '192.168.56.1' },
+      { api_endpoint: '192.168.56.1', token: 'secret-token' },
     );
     expect([configs(network), problems(network)]).toEqual([['192.168.56.2 eth1', '192.168.56.3 eth1'], []]);
   });
@@ -279,6 +279,16 @@ describe('a new cluster', () => {
       {},
       'public s1',
       '10.0.0.0/16. To use it, set node_ip: 10.0.0.1',
+    ],
+    [
+      'a private node_ip behind a public address of one interface',
+      {
+        s1: vps(1, { cards: ['203.0.113.1/24 10.0.0.1/24'], ...ip('10.0.0.1') }),
+        a1: vps(2, { cards: ['203.0.113.2/24 10.0.0.2/24'], ...ip('10.0.0.2') }),
+      },
+      {},
+      'public s1',
+      'Encrypt it',
     ],
     [
       'public addresses alone',
@@ -412,7 +422,9 @@ describe('a running cluster', () => {
       { s1: oldPrivate(1), a1: cloud(2, ip('10.0.0.2')), a2: { ssh: '203.0.113.3' } },
       {},
       ['10.0.0.1', '10.0.0.2', ''],
-      ['warning public a1: '],
+      [
+        'warning public a1: All nodes share the private network 10.0.0.0/24. To use it, set node_ip: 10.0.0.1 and flannel_iface: eth1 for s1',
+      ],
     ],
     [
       'keeps one address on two nodes',

@@ -475,6 +475,7 @@ describe('how a node joins its cluster', () => {
       )['https-listen-port'];
     expect(await portOf('s1', wrote(old, old, undefined), old)).toBe(8443);
     expect(await portOf('s3', wrote(old, old, undefined))).toBe(8443);
+    const usual = 'tls-san:\n  - x\n';
     expect(await portOf('s1', wrote(usual, old, undefined), usual)).toBe(undefined);
     expect(await portOf('s3', wrote(usual, usual, undefined))).toBe(undefined);
   });

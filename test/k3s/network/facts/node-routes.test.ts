@@ -186,3 +186,10 @@ test('who minds the clock', () => {
   });
   expect(timeService.parse({ stdout: 'guest\n', stderr: '', code: 0 }).guest).toBe(true);
 });
+
+test('the interface of the default route with the lowest metric, also among several next hops', () => {
+  const defaults = `${viaEth0}\ndefault metric 50\n\tnexthop via 10.0.0.1 dev eth1 weight 1\n`;
+  expect(
+    parseNodeRoutes(`${eth0}\n=\n${defaults}=\n=\n=\ndefault via fe80::1 dev eth2\n`).defaultInterface,
+  ).toEqual({ 4: 'eth1', 6: 'eth2' });
+});
