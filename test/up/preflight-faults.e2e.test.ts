@@ -612,7 +612,9 @@ test('they are of every kind that containers can have', () => {
     'server-token',
     'unsaved-agent-token',
   ];
+  // These are in networks.e2e.test.ts.
+  const ofNetworks = ['nat', 'node-address', 'public-network'];
   expect(checks.filter((check) => !kinds.includes(check)).toSorted()).toEqual(
-    [...others, ...ofSettings].toSorted(),
+    [...others, ...ofSettings, ...ofNetworks].toSorted(),
   );
 });

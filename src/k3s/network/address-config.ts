@@ -156,16 +156,13 @@ function chosenAddress(node: NodeInput, routes: NodeRoutes, around: Surroundings
     return { config: {}, unclear: { evidence, fix } };
   }
   // k3s takes the node IP from an interface that the user has named.
-  const followsNamed = named !== undefined && (found.is === 'usual' || isPublic(found.address));
-  if (followsNamed && (found.is === 'usual' || found.interface !== named)) return { config: {} };
+  if (named !== undefined && (found.is === 'usual' || (isPublic(found.address) && found.interface !== named)))
+    return { config: {} };
   const way = found.is === 'usual' ? routes.usual : found;
   if (way === undefined) return { config: {} };
   const six = hasIpv6 ? routes.ipv6?.find((one) => one.interface === way.interface) : undefined;
   const nodeIp = six === undefined ? way.address : `${way.address},${six.address}`;
-  const flannel =
-    named === undefined
-      ? (around.hasFlannel && leadersInterface(routes, around)) || way.interface
-      : undefined;
+  const flannel = named === undefined ? (leadersInterface(routes, around) ?? way.interface) : undefined;
   if (found.is === 'usual') {
     // k3s itself finds an IPv6 address only on an IPv6 default route, and exits without one.
     if (flannel === way.interface) return { config: six === undefined ? {} : { 'node-ip': nodeIp } };

@@ -86,17 +86,19 @@ const productUuidCheck = defineCheck({
 
 const macCheck = defineCheck({
   name: 'mac',
-  seen: 'The network cards that two hosts use for pod traffic have the same MAC address. A warning: it is harmless on separate networks.',
+  seen: 'The network cards of two hosts, for pod traffic or for the default route, have the same MAC address. A warning: it is harmless on separate networks, such as the NAT cards of Vagrant machines.',
   why: 'Switches send packets to whichever host they heard last, so connections stall at random.',
   fix: 'Give each virtual machine a network card with its own address.',
   onRunningNode: 'warning',
-  judgeAll: (hosts) =>
-    duplicateFindings(
-      hosts,
-      'mac',
-      (host) => macOf(host, hosts),
-      'They are clones: give each virtual machine a network card with its own address. On one network, machines with the same address lose packets.',
-    ),
+  judgeAll(hosts) {
+    const fix =
+      'They are clones: give each virtual machine a network card with its own address. On one network, machines with the same address lose packets.';
+    const ofPods = duplicateFindings(hosts, 'mac', (host) => macOf(host, podInterfaceOf(host, hosts)), fix);
+    if (ofPods.length > 0) return ofPods;
+    const ofDefault = (host: CheckedHost): string =>
+      macOf(host, (host.facts.defaultIpv4 ?? host.facts.defaultIpv6)?.interface);
+    return duplicateFindings(hosts, 'mac', ofDefault, fix);
+  },
 });
 
 export const duplicateChecks = [nodeNameCheck, machineIdCheck, productUuidCheck, macCheck];
@@ -217,8 +219,7 @@ function evidenceOf(what: string, value: string, duplicates: readonly CheckedHos
   return `${what} ${value} is also used by ${duplicates.map(({ host }) => host).join(', ')}`;
 }
 
-/** The address of the network card that the node uses. */
-function macOf(host: CheckedHost, hosts: readonly CheckedHost[]): string {
-  const mac = host.facts.macs.get(podInterfaceOf(host, hosts) ?? '') ?? '';
+function macOf({ facts }: CheckedHost, card = ''): string {
+  const mac = facts.macs.get(card) ?? '';
   return mac === '00:00:00:00:00:00' ? '' : mac;
 }
