@@ -13,19 +13,18 @@ export function addressProblems(network: NodeNetworks): readonly AddressProblem[
     unclear === undefined ? [] : [{ kind: 'unclear', host: name, isFatal: true, ...unclear }],
   );
   const known = nodes.filter(({ nodeIps, unclear }) => nodeIps.length > 0 && unclear === undefined);
-  const duplicates = duplicateAddresses(known, network);
-  const ofCluster = [duplicates, natMismatch(known, network), publicTraffic(known, network)].find(
-    (problems) => problems.length > 0,
-  );
-  return [...unclear, ...loopbackJoins(nodes, network), ...(ofCluster ?? outdatedChoices(known, network))];
+  const found = [duplicateAddresses, natMismatch, publicTraffic].flatMap((find) => find(known, network));
+  // Each of them advises addresses for all nodes, so a second one would contradict the first.
+  const worst = found.find(({ isFatal }) => isFatal) ?? found[0];
+  return [
+    ...unclear,
+    ...loopbackJoins(nodes, network),
+    ...(worst ? [worst] : outdatedChoices(known, network)),
+  ];
 }
 
 function isNew({ input }: NodeNetwork): boolean {
   return input.routes !== undefined && input.installed === undefined;
-}
-
-function names(nodes: readonly NodeNetwork[]): string {
-  return nameList(nodes.map(({ name }) => name));
 }
 
 function loopbackJoins(
@@ -87,7 +86,7 @@ function duplicateAddresses(nodes: readonly NodeNetwork[], network: NodeNetworks
       kind: 'duplicate',
       host: (group.find(isNew) ?? first).name,
       isFatal: group.some(isNew),
-      evidence: `${names(group)} have the same address ${isApart ? first.flannelAddress : first.address}, so they cannot reach each other there`,
+      evidence: `${nameList(group.map(({ name }) => name))} have the same address ${isApart ? first.flannelAddress : first.address}, so they cannot reach each other there`,
       fix:
         sharedNetworkAdvice(network) ??
         behindNat ??

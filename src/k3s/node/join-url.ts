@@ -1,6 +1,6 @@
 import type { HostView } from '../../engine/step.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
-import { isRemoteIp } from '../network/address-kinds.ts';
+import { isLoopback } from '../network/address-kinds.ts';
 import type { ClusterNetwork, NodeNetwork } from '../network/cluster-network.ts';
 import { nodeIn } from './addresses.ts';
 import {
@@ -29,8 +29,10 @@ export function joinEndpoint(
 ): { readonly address: string; readonly server: NodeNetwork | undefined } {
   const endpoint = balancedEndpoint(node.settings, node.cluster);
   if (endpoint === undefined) return { address: servers[0]?.join ?? '127.0.0.1', server: servers[0] };
+  // Behind a loopback address is a load balancer on each node, or a mistake.
+  if (isLoopback(endpoint)) return { address: endpoint, server: undefined };
   const server = servers.find((one) => one.name === endpoint || knownAddresses(one).includes(endpoint));
-  return { address: server?.ssh === endpoint && isRemoteIp(endpoint) ? server.join : endpoint, server };
+  return { address: server?.ssh === endpoint ? server.join : endpoint, server };
 }
 
 export function joinEndpointUrl(node: K3sNodeView, network: ClusterNetwork): string {
@@ -85,7 +87,7 @@ export function agentJoinUrl(
   const atEndpointPort = (address: string): string => httpsUrl(address, endpointPort(node));
   if (endpoint !== undefined) {
     const { server } = joinEndpoint(node, network);
-    const same = server?.ssh === endpoint && isRemoteIp(endpoint) ? knownAddresses(server) : [];
+    const same = server?.ssh === endpoint ? knownAddresses(server) : [];
     return same.map(atEndpointPort).find((url) => url === current) ?? joinEndpointUrl(node, network);
   }
   const virtual = [host.vars.get('apiserver_endpoint'), ...virtualAddresses(node.cluster)].filter(

@@ -101,8 +101,9 @@ export function endpointsOf({ settings }: K3sNodeView, { servers }: ClusterNetwo
 }
 
 /** An agent uses `api_endpoint` if there is one. A server may also join through any other server. */
-export function joinNames(node: K3sNodeView, { servers }: ClusterNetwork): readonly string[] {
-  const endpoint = balancedEndpoint(node.settings, node.cluster);
+export function joinNames(node: K3sNodeView, network: ClusterNetwork): readonly string[] {
+  const { servers } = network;
+  const endpoint = balancedEndpoint(node.settings, node.cluster) && joinEndpoint(node, network).address;
   const addresses = servers.map(({ join }) => join);
   if (node.role === 'agent') return endpoint === undefined ? addresses : [endpoint];
   const position = node.servers.indexOf(node.host);
@@ -178,8 +179,7 @@ export function neededNamesOf(
   { servers }: ClusterNetwork,
 ): readonly NeededName[] {
   const [first] = node.cluster.servers;
-  const isUnused = (name: string): boolean =>
-    name !== node.settings.apiEndpoint && servers.some(({ ssh, join }) => ssh === name && join !== name);
+  const isUnused = (name: string): boolean => servers.some(({ ssh, join }) => ssh === name && join !== name);
   return neededNames(node, first === undefined ? node : k3sNode(viewOf(first, fleet))).filter(
     ({ name, isServer }) => isServer !== true || !isUnused(name),
   );
@@ -242,7 +242,12 @@ function addressesFor(
   on: NodeNetwork,
   network: ClusterNetwork,
 ): readonly string[] {
-  if (what === 'API' && on.role === 'server') return [...new Set([on.join, on.advertised])];
+  if (what === 'API' && on.role === 'server') {
+    const asEndpoint = on.externalIps.filter(
+      (address) => address === network.input.endpoint && address !== on.ssh,
+    );
+    return [...new Set([on.join, on.advertised, ...asEndpoint])];
+  }
   if (what === 'etcd') return [on.address];
   return [protocol === 'udp' ? on.flannelAddress : kubeletAddress(on, network)];
 }

@@ -239,6 +239,13 @@ describe('a new cluster', () => {
       '192.168.56.1',
     ],
     [
+      'forwarded ports to one interface',
+      { s1: { ssh: 'localhost', cards: ['10.0.0.1/24'] }, a1: { ssh: 'localhost', cards: ['10.0.0.2/24'] } },
+      {},
+      ['', ''],
+      '10.0.0.1',
+    ],
+    [
       'a single node at a forwarded port',
       { s1: forwarded(1) },
       { api_endpoint: '127.0.0.1' },
