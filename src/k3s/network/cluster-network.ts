@@ -7,8 +7,10 @@ import type { NodeRoutes } from './facts/node-routes.ts';
 export type Config = Readonly<Record<string, unknown>>;
 
 export interface NetworkInput {
-  /** Servers first. A node's addresses depend only on itself, the servers and `witnessesAmong`, so other agents may be left out. */
+  /** Servers first. A node's addresses depend only on itself, the servers and `firstAgents`, so agents may be left out. */
   readonly nodes: readonly NodeInput[];
+  /** A few agents, whose addresses in the inventory show the network to a node that has no other server to go by. */
+  readonly firstAgents: readonly NodeInput[];
   /** `api_endpoint`. */
   readonly endpoint: string | undefined;
   /** `api_vip`. */

@@ -14,11 +14,6 @@ import type {
 } from './cluster-network.ts';
 import type { NodeRoutes } from './facts/node-routes.ts';
 
-/** The agents whose addresses show the network to a node that has no other server to go by. */
-export function witnessesAmong<Agent>(agents: readonly Agent[]): readonly Agent[] {
-  return agents.slice(0, 5);
-}
-
 /**
  * The addresses of all nodes. Servers that are installed, or whose address is named, lead; the other servers follow in order, and then
  * the agents. So a node gets the same addresses before and after the nodes ahead of it are installed.
@@ -28,18 +23,16 @@ export function nodeNetworks(cluster: NetworkInput): NodeNetworks {
   const agents = cluster.nodes.filter(({ role }) => role === 'agent');
   const flannel = flannelOf(servers[0]);
   const decided = new Map<string, NodeNetwork>();
-  const witnesses = witnessesAmong(agents);
   const rank = (node: NodeInput): number => (node.installed ? 0 : isSet('node-ip', node.desired) ? 1 : 2);
   const ordered = servers.toSorted((one, other) => rank(one) - rank(other));
   for (const node of [...ordered, ...agents]) {
     const others = ordered.filter((server) => server !== node);
     const ahead = others.flatMap(({ name }) => decided.get(name) ?? []).filter(isKnown);
-    const inInventory = (others.length > 0 ? others : witnesses.filter((agent) => agent !== node)).flatMap(
-      (other) => targetsIn(other),
-    );
-    const targets = (ahead.length > 0 ? ahead.flatMap(({ nodeIps }) => nodeIps) : inInventory).filter(
-      (address) => isIPv4(address),
-    );
+    const peers = others.length > 0 ? others : cluster.firstAgents.filter(({ name }) => name !== node.name);
+    const targets =
+      ahead.length > 0
+        ? ahead.flatMap(({ nodeIps }) => nodeIps.filter((one) => isIPv4(one)))
+        : peers.flatMap(targetsIn);
     const hasFlannel = flannel.backend !== 'none';
     const { config, unclear } = addressConfig(node, { cluster, targets, leader: ahead[0], hasFlannel });
     decided.set(node.name, { ...addressesWith(config, node, cluster, flannel), unclear });

@@ -9,10 +9,16 @@ import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { isRemoteIp } from '../network/address-kinds.ts';
-import type { ClusterNetwork, Installed, NodeInput, NodeNetwork } from '../network/cluster-network.ts';
+import type {
+  ClusterNetwork,
+  Installed,
+  NetworkInput,
+  NodeInput,
+  NodeNetwork,
+} from '../network/cluster-network.ts';
 import { decideNetwork } from '../network/decide-network.ts';
 import { type NetworkReport, networkReport } from '../network/facts/network-report.ts';
-import { targetsIn, witnessesAmong } from '../network/node-networks.ts';
+import { targetsIn } from '../network/node-networks.ts';
 import { configOf } from '../rules/config-text.ts';
 import type { SettingSources } from '../rules/effective-setting.ts';
 import { fleetConfigPath } from '../rules/paths.ts';
@@ -41,10 +47,9 @@ type Observer = (name: string) => ObservedNetwork | undefined;
 /** The report that all nodes of a cluster give. */
 export function reportOf(cluster: Cluster, fleet: Fleet): Fact<NetworkReport> {
   return kept(reportsByCluster(fleet), cluster, () => {
-    const peers = [...cluster.servers, ...witnessesAmong(cluster.agents)];
-    const endpoint = clusterSettingsOf(cluster, fleet).endpoint ?? '';
+    const { endpoint = '', firstAgents } = clusterSettingsOf(cluster, fleet);
     const targets = [
-      ...peers.flatMap((host) => targetsIn(inputOf(host, cluster, fleet))),
+      ...[...cluster.servers.map((host) => inputOf(host, cluster, fleet)), ...firstAgents].flatMap(targetsIn),
       ...(isIPv4(endpoint) && isRemoteIp(endpoint) ? [endpoint] : []),
     ];
     return networkReport([...new Set(targets)]);
@@ -82,9 +87,8 @@ export function networkAround(
   own?: ObservedNetwork,
 ): ClusterNetwork {
   const self = role === 'agent' ? fleet.hosts.get(host) : undefined;
-  const hosts = new Set([...cluster.servers, ...witnessesAmong(cluster.agents), ...(self ? [self] : [])]);
   const observe: Observer = (name) => (name === host ? own : undefined) ?? { report: reports.get(name) };
-  return networkAmong([...hosts], cluster, fleet, observe);
+  return networkAmong([...cluster.servers, ...(self ? [self] : [])], cluster, fleet, observe);
 }
 
 export function nodeIn({ nodes }: ClusterNetwork, name: string): NodeNetwork {
@@ -110,11 +114,20 @@ function networkAmong(
   });
 }
 
-function clusterSettingsOf(cluster: Cluster, fleet: Fleet): Omit<ClusterNetwork['input'], 'nodes'> {
+type ClusterSettings = Omit<NetworkInput, 'nodes'>;
+
+const settingsByCluster = oncePer((_fleet: Fleet) => new Map<Cluster, ClusterSettings>());
+
+function clusterSettingsOf(cluster: Cluster, fleet: Fleet): ClusterSettings {
+  return kept(settingsByCluster(fleet), cluster, () => readClusterSettings(cluster, fleet));
+}
+
+function readClusterSettings(cluster: Cluster, fleet: Fleet): ClusterSettings {
   const first = cluster.servers[0] ?? cluster.agents[0];
   const view = first && viewOf(first, fleet);
   const node = view && k3sNode(view);
   return {
+    firstAgents: cluster.agents.slice(0, 5).map((host) => inputOf(host, cluster, fleet)),
     endpoint: node?.settings.apiEndpoint,
     virtualIps: virtualAddresses(cluster),
     hasIpv6: view !== undefined && needsIpv6(view),

@@ -12,7 +12,7 @@ import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/
 import { inventoryTokenDiffers } from '../rules/error-codes.ts';
 import { passwordOf } from '../rules/membership.ts';
 import { noProxyNames, proxyVariables } from '../rules/no-proxy.ts';
-import { type NetworkReports, networkAround } from './addresses.ts';
+import { type NetworkReports, networkAround, writtenNetwork } from './addresses.ts';
 import { agentNoProxy } from './agent-no-proxy.ts';
 import { type NewTokenFacts, tokenForAgent } from './agent-token.ts';
 import { replacesData } from './coming-releases.ts';
@@ -55,10 +55,13 @@ export function desiredEnv(node: K3sNodeView, host: HostView, observed: Observed
 }
 
 function desiredUrl(node: K3sNodeView, host: HostView, { there, servers, reports }: Observed): string {
-  const network = networkAround(node, host.fleet, reports);
   const current = joinedBy(there);
-  if (current !== undefined && mayJoinUnreachable(network)) return current;
   const running = [...servers].find(([, server]) => server?.running === true)?.[0];
+  // For most agents the inventory suffices, which is decided once for all.
+  if (agentJoinUrl(node, host, writtenNetwork(node.cluster, host.fleet), current, running) === current)
+    return current;
+  const network = networkAround(node, host.fleet, reports);
+  if (current !== undefined && mayJoinUnreachable(network)) return current;
   return agentJoinUrl(node, host, network, current, running);
 }
 

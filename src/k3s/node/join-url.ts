@@ -14,9 +14,9 @@ import {
 import type { K3sNodeView } from './node.ts';
 import { k3sSetting } from './written-settings.ts';
 
-/** All addresses and names by which a server is known. */
-export function knownAddresses(server: NodeNetwork): readonly string[] {
-  return [server.join, server.ssh, server.advertised, ...server.nodeIps, ...server.externalIps];
+/** All addresses and names at which other nodes may reach a server. */
+function knownAddresses({ join, ssh, advertised, nodeIps, externalIps }: NodeNetwork): readonly string[] {
+  return [join, ssh, advertised, ...nodeIps, ...externalIps].filter((address) => !isLoopback(address));
 }
 
 /**

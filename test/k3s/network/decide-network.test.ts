@@ -478,6 +478,13 @@ describe('the URL to join', () => {
     },
   );
 
+  test('is not kept if it is a forwarded port', async () => {
+    const { network, view } = await decide({ s1: forwarded(1, ip('192.168.56.1')), a1: forwarded(2) });
+    expect(agentJoinUrl(k3sNode(view('a1')), view('a1'), network, url('127.0.0.1'), 's1')).toBe(
+      url('192.168.56.1'),
+    );
+  });
+
   test('is that of another server for the wiped server at api_endpoint', async () => {
     const { network, view } = await decide(hosts, { api_endpoint: '10.0.0.1' });
     expect(serverJoinUrl(k3sNode(view('s1')), view('s1'), network, 's2')).toBe(url('10.0.0.2'));
