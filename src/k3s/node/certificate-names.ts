@@ -7,8 +7,8 @@ import { k3sSetting } from './written-settings.ts';
 
 /**
  * The values for `tls-san`: the endpoint, the virtual IPs, the addresses in the inventory and in the kubeconfig, and the user's
- * names. k3s itself adds the addresses of the node, among them the one to join, so that a server which was installed without this setting, by k3s-ansible or
- * by hand, is not restarted for them, nor for names that its flags or config.yaml have.
+ * names. k3s itself adds the addresses of the node, among them the one to join, so that a server which was installed without this
+ * setting, by k3s-ansible or by hand, is not restarted for them, nor for names that its flags or config.yaml have.
  * @param onDisk fleet's existing config drop-in
  */
 export function certificateNames(

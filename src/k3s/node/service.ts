@@ -41,7 +41,8 @@ import { whyNotReady } from './facts/ready.ts';
 import { hasFinishedStarting } from './facts/start-probes.ts';
 import { followAddress, mayHaveMoved } from './follow-address.ts';
 import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
-import { addressOf, type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
+import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
+import { hasAddressOf } from './node-owner.ts';
 import { nodeStep } from './node-step.ts';
 import { isNodeMissing, type ObservedNodes, ownNode } from './own-node.ts';
 import { askCertificates, askNodes, askServerData, askService } from './queries.ts';
@@ -218,8 +219,7 @@ function alteredByServer(
 function isNodeDeleted(node: K3sNodeView, host: HostView, observed: Observed): boolean {
   const listed = answeringServer(observed.nodes, [host.name])?.nodes ?? [];
   // The host was renamed. A restart would give its etcd member a second Node, and deleting either would remove the member.
-  const isRenamed =
-    observed.data.datastore === 'etcd' && listed.some((one) => one.addresses.includes(addressOf(host)));
+  const isRenamed = observed.data.datastore === 'etcd' && listed.some((one) => hasAddressOf(one, host));
   return !isRenamed && isNodeMissing(node, host, observed);
 }
 
