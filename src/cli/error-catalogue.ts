@@ -34,6 +34,7 @@ import * as k3sInventoryTechnoTim from '../k3s/inventory/techno-tim/error-codes.
 import * as k3sKubeconfig from '../k3s/kubeconfig/error-codes.ts';
 import * as k3sLoad from '../k3s/load/error-codes.ts';
 import * as k3sManifests from '../k3s/manifests/error-codes.ts';
+import * as k3sNetworkProbe from '../k3s/network/probe/error-codes.ts';
 import * as k3sNode from '../k3s/node/error-codes.ts';
 import * as k3sOperation from '../k3s/operation/error-codes.ts';
 import * as k3sPlanner from '../k3s/planner/error-codes.ts';
@@ -97,6 +98,7 @@ const features = [
   k3sKubeconfig,
   k3sLoad,
   k3sManifests,
+  k3sNetworkProbe,
   k3sNode,
   k3sOperation,
   k3sPlanner,

@@ -34,6 +34,14 @@ export interface Fact<Value> {
   readonly physicalKey?: (answer: Answer) => string;
 }
 
+/** Queries hosts outside of a task. The value is `undefined` if the host is unreachable, or the output cannot be parsed. */
+export interface FactReader {
+  /** Uses a result that is still valid. */
+  ask<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
+  /** Ignores earlier results. */
+  askAgain<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
+}
+
 /** A script, and what it prints as long as a fact is unchanged. */
 export interface Recheck {
   /** Must neither exit nor exec. Default: the fact's `sh`. */

@@ -1,7 +1,7 @@
 import type { FleetError } from '../core/errors.ts';
 import type { Remove, Run, Wait, Write } from './action.ts';
 import type { Danger } from './danger.ts';
-import type { ControlFact, Fact } from './fact.ts';
+import type { ControlFact, Fact, FactReader } from './fact.ts';
 import type { Host } from './fleet.ts';
 import type { PossibleEffect } from './node-effect.ts';
 import type { Play } from './play.ts';
@@ -150,23 +150,22 @@ export interface RolloutInput {
   control<Value>(fact: ControlFact<Value>): Promise<Value | undefined>;
 }
 
-/** One plan or apply, as far as a `WaveSource` may use it. */
-export interface RolloutRun {
+/** One plan or apply, as far as a `WaveSource` may use it. Its facts are never predictions. */
+export interface RolloutRun extends FactReader {
   readonly isPlan: boolean;
   readonly plays: readonly Play[];
+  readonly signal: AbortSignal;
   failureOf(host: string): FleetError | undefined;
   /** Once for each key. @param key default: the code */
   warn(notice: Notice, key?: string): void;
-  /** Like `ask` of `RolloutInput`, without predictions. */
-  ask<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
-  /** The same, ignoring the cache. */
-  askAgain<Value>(host: string, fact: Fact<Value>): Promise<Value | undefined>;
   /** Takes the locks of the cluster, which does not count as a change. @throws FleetError LOCKED */
   lock(): Promise<void>;
   /** Locks a host, and acts on it as root. The actions must be idempotent. @returns the first error, including LOCKED */
   perform(host: string, actions: readonly (Run | Write | Remove)[]): Promise<FleetError | undefined>;
   /** @throws FleetError why the gate has not opened */
   wait(gate: WaveGate): Promise<void>;
+  /** Reports a wait that asks several hosts. @returns the function that reports its end */
+  announceWait(wait: Pick<WaveGate, 'host'> & Pick<Wait, 'what' | 'deadlineMs'>, reason: string): () => void;
 }
 
 /** Decides which hosts are next in a play with `strategy: rolling`, from the state of all of them. */

@@ -1,5 +1,5 @@
 import { groupBy } from '../core/grouping.ts';
-import { nameList, oneLine } from '../core/wording.ts';
+import { count, nameList, oneLine } from '../core/wording.ts';
 import type { ManifestState } from '../k3s/manifests/facts/manifest-states.ts';
 import type { ApiAddress } from '../k3s/status/api-address.ts';
 import type { ServedAddress } from '../k3s/status/facts/cluster-services-addresses.ts';
@@ -7,11 +7,13 @@ import type { ObservedChart, ObservedCluster } from '../k3s/status/observe-clust
 import { atMost, podLines, short, shownPods } from '../k3s/status/problems.ts';
 import type { Palette } from './color.ts';
 
-/** The lines of `fleet status` below the nodes: API, charts, manifests, pods and addresses. */
-export function servicesText({ api, services }: ObservedCluster, palette: Palette): string {
+/** The lines of `fleet status` below the nodes: API, pod network, charts, manifests, pods and addresses. */
+export function servicesText(observed: ObservedCluster, palette: Palette): string {
+  const { api, services } = observed;
   const { charts = [], manifests = [], pods = [], addresses = [] } = services ?? {};
   return [
     ...section('API', apiLines(api, palette)),
+    ...section('Network', networkLines(observed, palette)),
     ...section('Charts', chartLines(charts, palette)),
     ...section('Manifests', manifestLines(manifests, palette)),
     ...section('Pods', atMost(podLines(shownPods(pods), palette.red), 'workload')),
@@ -45,6 +47,18 @@ function apiLines({ url, server, virtual }: ApiAddress, palette: Palette): reado
   });
   if (places.length === 0) return [server === undefined ? url : `${url} on ${server}`];
   return [`${url} ${places.join(', ')}`];
+}
+
+/** The failed paths are printed with the error. */
+function networkLines({ podNetwork }: ObservedCluster, palette: Palette): readonly string[] {
+  if (typeof podNetwork !== 'object') return [];
+  const { passed, failures, untested } = podNetwork;
+  const results = [
+    ...(passed.length === 0 ? [] : [palette.green(`${count(passed.length, 'path')} passed`)]),
+    ...(failures.length === 0 ? [] : [palette.red(`${failures.length} failed`)]),
+    ...(untested === undefined ? [] : [`${palette.yellow('untested')}: ${oneLine(untested)}`]),
+  ];
+  return results.length === 0 ? [] : [results.join(', ')];
 }
 
 /** Charts that are packaged with k3s are shown only if they have failed. */

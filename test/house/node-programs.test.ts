@@ -15,16 +15,16 @@ less bc uuidgen xxd hexdump`.split(/\s+/);
 
 /** The files that may run such a program, because they do without it or report that it is missing. */
 const handled: Readonly<Record<string, string>> = {
-  bash: 'reach api-vip find-filters test-copy',
+  bash: 'reach connect api-vip find-filters test-copy',
   curl: 'api-get binary download-source etcd-requests file-server-script',
   flock: 'lock-scripts',
   getent: 'reach requirements leftovers user-kubectl find-filters resolve-paths',
   gzip: 'helm-charts installed-charts save-sqlite restore-sqlite snapshot-content',
-  nc: 'reach api-vip',
+  nc: 'connect api-vip',
   nslookup: 'reach',
   openssl: 'ca-rotation upload-script binary images',
   perl: 'file-server-script',
-  ping: 'reach',
+  ping: 'reach connections',
   // Only with OpenRC, where BusyBox has it.
   pgrep: 'save-sqlite',
   // Only on macOS.

@@ -57,35 +57,39 @@ const settingsOf = async (lab: Lab, node: string): Promise<unknown> =>
 const joinUrlOf = (lab: Lab): Promise<string> =>
   on(lab, 'agent-1', 'grep K3S_URL /etc/systemd/system/k3s-agent.service.env');
 
-test('forwarded ports: one address on two nodes is refused, and api_endpoint selects the interface', async () => {
-  await using lab = await startLab({ servers: 1, agents: 1 });
-  await onEach(lab, () => deadEnd('10.0.2.15'));
-  const relays = lab.nodes.nodes.map((node) => new Relay(node, () => {}));
-  onTestFinished(() => {
-    for (const relay of relays) relay.close();
-  });
-  const ports = await Promise.all(relays.map((relay) => relay.listen()));
-  const forwarded = ({ address }: FakeNode, n: number): Vars => ({
-    ansible_host: '127.0.0.1',
-    ansible_port: ports[n - 1],
-    ansible_ssh_extra_args: `-o HostKeyAlias=${address}`,
-  });
-  const [server, agent] = lab.nodes.nodes.map(({ address }) => address);
+test(
+  'forwarded ports: one address on two nodes is refused, and api_endpoint selects the interface',
+  variant,
+  async () => {
+    await using lab = await startLab({ servers: 1, agents: 1 });
+    await onEach(lab, () => deadEnd('10.0.2.15'));
+    const relays = lab.nodes.nodes.map((node) => new Relay(node, () => {}));
+    onTestFinished(() => {
+      for (const relay of relays) relay.close();
+    });
+    const ports = await Promise.all(relays.map((relay) => relay.listen()));
+    const forwarded = ({ address }: FakeNode, n: number): Vars => ({
+      ansible_host: '127.0.0.1',
+      ansible_port: ports[n - 1],
+      ansible_ssh_extra_args: `-o HostKeyAlias=${address}`,
+    });
+    const [server, agent] = lab.nodes.nodes.map(({ address }) => address);
 
-  await writeInventory(lab, {}, forwarded);
-  const refused = await outputOf(lab, ['up', '--yes'], 1);
-  expect(refused).toContain('server-1, agent-1 have the same address 10.0.2.15');
-  expect(refused).toContain(`node_ip: ${server} for server-1; node_ip: ${agent} for agent-1`);
-  expect(refused).toContain('join the cluster at 127.0.0.1');
+    await writeInventory(lab, {}, forwarded);
+    const refused = await outputOf(lab, ['up', '--yes'], 1);
+    expect(refused).toContain('server-1, agent-1 have the same address 10.0.2.15');
+    expect(refused).toContain(`node_ip: ${server} for server-1; node_ip: ${agent} for agent-1`);
+    expect(refused).toContain('join the cluster at 127.0.0.1');
 
-  await writeInventory(lab, { api_endpoint: server }, forwarded);
-  await lab.cli.up();
-  expect(await settingsOf(lab, 'agent-1')).toEqual({ 'node-ip': agent, 'flannel-iface': 'eth0' });
-  expect(await settingsOf(lab, 'server-1')).toMatchObject({ 'node-ip': server, 'flannel-iface': 'eth0' });
-  await lab.cli.plan({ expect: 0 });
-});
+    await writeInventory(lab, { api_endpoint: server }, forwarded);
+    await lab.cli.up();
+    expect(await settingsOf(lab, 'agent-1')).toEqual({ 'node-ip': agent, 'flannel-iface': 'eth0' });
+    expect(await settingsOf(lab, 'server-1')).toMatchObject({ 'node-ip': server, 'flannel-iface': 'eth0' });
+    await lab.cli.plan({ expect: 0 });
+  },
+);
 
-test('nodes join in their private network, and flannel gets its interface', async () => {
+test('nodes join in their private network, and a broken pod network fails up and status', async () => {
   await using lab = await startLab({ servers: 1, agents: 1 });
   const others = (node: FakeNode): readonly FakeNode[] => lab.nodes.nodes.filter((other) => other !== node);
   await onEach(
@@ -111,7 +115,18 @@ ${others(node)
   expect(await settingsOf(lab, 'agent-1')).toEqual({ 'node-ip': '10.77.0.2', 'flannel-iface': 'priv0' });
   expect(await joinUrlOf(lab)).toContain('https://10.77.0.1:6443');
   expect(await clusterNodes(lab.cli)).toMatchObject({ 'agent-1': { ready: true } });
-  await lab.cli.plan({ expect: 0 });
+
+  // As if k3s had set up flannel, which then has not started.
+  const cni = '/var/lib/rancher/k3s/agent/etc/cni/net.d';
+  await onEach(lab, () => `mkdir -p ${cni}; touch ${cni}/10-flannel.conflist`);
+  const up = await outputOf(lab, ['up', '--yes'], 1);
+  expect(up).toMatch(/Nothing to change.*POD_NETWORK_BROKEN.*flannel has not started/);
+  expect(up).not.toContain('is ready');
+  const podNetwork = async (code: number, ...args: string[]): Promise<unknown> =>
+    JSON.parse((await lab.cli.run(['status', '--output', 'json', ...args], { expect: code })).stdout)
+      .podNetwork;
+  expect(await podNetwork(1)).toMatchObject({ state: 'failed' });
+  expect(await podNetwork(0, '-e', 'pod_network_test=false')).toMatchObject({ state: 'off' });
 });
 
 test(
@@ -208,3 +223,16 @@ test(
     await lab.cli.plan({ expect: 0 });
   },
 );
+
+test('a broken pod network is only a warning in check and after a restore', variant, async () => {
+  await using lab = await startLab({ servers: 1, agents: 1 });
+  await lab.cli.up();
+  await lab.cli.run(['snapshot', 'save'], { expect: 0 });
+  const listed = await outputOf(lab, ['snapshot', 'ls'], 0);
+  const [saved = ''] = /on-demand\S+/.exec(listed) ?? [listed];
+  const cni = '/var/lib/rancher/k3s/agent/etc/cni/net.d';
+  await onEach(lab, () => `mkdir -p ${cni}; touch ${cni}/10-flannel.conflist`);
+  expect(await outputOf(lab, ['check'], 0)).toMatch(/warning pod-network agent-1 does not reach/);
+  const restore = ['snapshot', 'restore', saved, '--yes', '--confirm', 'k3s-ansible'];
+  expect(await outputOf(lab, restore, 0)).toContain('warning[POD_NETWORK_BROKEN]');
+});

@@ -3,23 +3,28 @@ import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { repositoryRoot } from '../fleet/docker.ts';
-import { defaultK3sVersion, k3sArtifacts } from '../fleet/k3s-artifacts.ts';
+import { defaultK3sVersion, k3sArtifacts, realReleases } from '../fleet/k3s-artifacts.ts';
 import { startReleaseServer } from '../fleet/release-server.ts';
 import { startLab } from './lab.ts';
 
 /** What depends on the machine's speed is left out: waits, the duration, and which hosts share a line. */
 function lasting(log: string): readonly string[] {
-  return log
-    .trimEnd()
-    .split('\n')
-    .filter((line) => !/(^|: )(still |waiting up to )/.test(line))
-    .flatMap((line) => {
-      const [, hosts, change] = /^((?:\w+-\d(?:, )?)+): (.*)/.exec(line) ?? [];
-      return (
-        hosts?.split(', ').map((host) => `${host}: ${change}`) ?? line.replace(/ changed, .*\)$/, ' changed)')
-      );
-    })
-    .sort();
+  return (
+    log
+      .trimEnd()
+      .split('\n')
+      .filter((line) => !/(^|: )(still |waiting up to )/.test(line))
+      // The stand-in has no pod network.
+      .filter((line) => realReleases() !== undefined || !line.startsWith('Untested in the pod network'))
+      .flatMap((line) => {
+        const [, hosts, change] = /^((?:\w+-\d(?:, )?)+): (.*)/.exec(line) ?? [];
+        return (
+          hosts?.split(', ').map((host) => `${host}: ${change}`) ??
+          line.replace(/ changed, .*\)$/, ' changed)')
+        );
+      })
+      .sort()
+  );
 }
 
 test("the README's inventory makes a cluster, with the output that the README shows", async () => {

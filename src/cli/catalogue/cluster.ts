@@ -230,7 +230,7 @@ export const clusterCommands = [
     name: 'status',
     summary: 'Show the health of the running cluster',
     details:
-      'Lists nodes, drift, charts, unhealthy pods and service addresses. Drift is the number of steps that `fleet up` would change. Exit code 0: the API server responds, every node is ready, and no manifest, chart or scheduled snapshot has failed. 1: there is a problem. ' +
+      'Lists nodes, drift, the pod network, charts, unhealthy pods and service addresses. Drift is the number of steps that `fleet up` would change. Exit code 0: the API server responds, every node is ready, and no path of the pod network, manifest, chart or scheduled snapshot has failed. 1: there is a problem. ' +
       'With --wait: 0 once everything is healthy. ' +
       'JSON fields: `nodes`, `strangers` (cluster nodes that are not in the inventory), `api`, `charts`, `manifests`, `pods`, ' +
       '`addresses`, `errors`, `lastChange` (the last entry of `fleet history`), and `missing` (the conditions that --wait would wait for).',

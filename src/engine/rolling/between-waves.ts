@@ -1,7 +1,7 @@
 import type { FleetError } from '../../core/errors.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Answer } from '../../ssh/connection.ts';
-import type { Remove, Run, Write } from '../action.ts';
+import type { Remove, Run, Wait, Write } from '../action.ts';
 import { scriptOf } from '../actions/action-script.ts';
 import { commandFailed } from '../actions/action-text.ts';
 import type { Fact } from '../fact.ts';
@@ -34,6 +34,10 @@ export class BetweenWaves implements RolloutRun {
 
   get isPlan(): boolean {
     return this.context.mode === 'plan';
+  }
+
+  get signal(): AbortSignal {
+    return this.context.signal;
   }
 
   failureOf(host: string): FleetError | undefined {
@@ -94,18 +98,22 @@ export class BetweenWaves implements RolloutRun {
   }
 
   async wait({ host, wait, askedOn }: WaveGate, onClosed?: () => void): Promise<void> {
-    const { what } = wait;
-    const deadlineMs = scaled(wait.deadlineMs);
     const session = this.context.sessionOf(askedOn, asRoot);
-    let isReported = false;
-    const opened = await waitUntilHolds(wait, session, this.context.signal, (reason) => {
-      isReported = true;
+    let reportEnd = (): void => {};
+    const opened = await waitUntilHolds(wait, session, this.signal, (reason) => {
       onClosed?.();
-      this.context.emit({ kind: 'wave-waiting', ...this.wave, host, what, reason, deadlineMs });
-    }).finally(() => {
-      if (isReported) this.context.emit({ kind: 'wait-ended', play: this.wave.play, host, what });
-    });
+      reportEnd = this.announceWait({ host, what: wait.what, deadlineMs: wait.deadlineMs }, reason);
+    }).finally(() => reportEnd());
     storeWaitResult(wait, opened, session);
+  }
+
+  announceWait(
+    { host, what, deadlineMs }: Pick<WaveGate, 'host'> & Pick<Wait, 'what' | 'deadlineMs'>,
+    reason: string,
+  ): () => void {
+    const { emit } = this.context;
+    emit({ kind: 'wave-waiting', ...this.wave, host, what, reason, deadlineMs: scaled(deadlineMs) });
+    return () => emit({ kind: 'wait-ended', play: this.wave.play, host, what });
   }
 
   /** A host that could not be reached is not tried a second time. */

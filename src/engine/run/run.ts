@@ -5,6 +5,7 @@ import type { Approval } from '../approval/approval.ts';
 import { type EmitEvent, type Event, originOf, type StampedEvent } from '../event.ts';
 import { newRunId } from '../events/run-id.ts';
 import { shortenedEvent } from '../events/shortened-event.ts';
+import type { FactReader } from '../fact.ts';
 import { ControlFacts } from '../facts/control-facts.ts';
 import { Predictions } from '../facts/predicted-facts.ts';
 import type { Host } from '../fleet.ts';
@@ -49,6 +50,7 @@ export class Run {
   readonly #control: ControlFacts;
   readonly #predictions = new Predictions();
   #locks: Locks | undefined;
+  #lastContext: RunContext | undefined;
   readonly #emit: EmitEvent;
   #sequence = 0;
   readonly #running = new Set<string>();
@@ -85,6 +87,11 @@ export class Run {
     return this.#run('apply', approval);
   }
 
+  /** The hosts after the last plan or apply, over its connections. */
+  get reader(): FactReader | undefined {
+    return this.#lastContext && this.#betweenWaves(this.#lastContext);
+  }
+
   async #run(mode: 'plan' | 'apply', approval?: Approval): Promise<RunResult> {
     const startedAt = Date.now();
     const states = new Map<string, HostState>();
@@ -103,6 +110,7 @@ export class Run {
     });
     this.#locks = authority.locks;
     const context: RunContext = this.#context(mode, states, authority, approval);
+    this.#lastContext = context;
     const fail = (error: FleetError): void => {
       this.#emit({ kind: 'run-failed', error: error.toFault() });
       states.set('', { ...newHostState(), failed: error });

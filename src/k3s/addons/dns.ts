@@ -7,7 +7,7 @@ import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { type ObservedNodes, ownNode } from '../node/own-node.ts';
 import { askNodes } from '../node/queries.ts';
-import { usesCustomCni } from '../node/readiness.ts';
+import { servesApi, usesCustomCni } from '../node/readiness.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import type { Taint } from '../rules/node-marks.ts';
 import { type DnsState, dnsDisabled, dnsState } from './dns-state.ts';
@@ -40,7 +40,7 @@ export const k3sDnsStep = nodeStep<Observed>({
   readsOnly: true,
   look: (node) => ({
     ...askNodes(node),
-    dns: askEach(hasApi(node) ? [node.host] : [], dnsStateOn(node)),
+    dns: askEach(servesApi(node) ? [node.host] : [], dnsStateOn(node)),
   }),
   plan(observed, node, host): Plan<Observed> {
     const { answer } = ownNode(node, host, observed);
@@ -53,7 +53,7 @@ export const k3sDnsStep = nodeStep<Observed>({
       ready: nodes?.filter(({ ready }) => ready).length ?? 0,
     });
     const without = (because: string) => unchanged(`no cluster DNS: ${because}`, stateWith('off', because));
-    if (!hasApi(node)) return unchanged('only a server can check cluster DNS', stateWith('unknown'));
+    if (!servesApi(node)) return unchanged('only a server can check cluster DNS', stateWith('unknown'));
     const dns: DnsState = observed.dns.get(node.host) ?? {
       kind: 'pending',
       because: 'the server does not answer',
@@ -85,10 +85,6 @@ export const k3sDnsStep = nodeStep<Observed>({
     });
   },
 });
-
-function hasApi(node: K3sNodeView): boolean {
-  return node.role === 'server' && k3sSetting(node, 'disable-apiserver') !== 'true';
-}
 
 function dnsStateOn({ settings }: K3sNodeView): ReturnType<typeof dnsState> {
   return dnsState(`${settings.k3sServerLocation}/server`);

@@ -42,6 +42,12 @@ export const rolloutVariables = {
     description:
       'Whether a rollout waits after each wave until the workloads are as available as before, checks that each changed node runs pods, and keeps a ready pod of every workload that has several. The value of the first server holds for the cluster.',
   }),
+  pod_network_test: flag({
+    scope: 'node',
+    default: true,
+    description:
+      'Whether `up`, `status`, `check` and rollouts test the pod network, cluster DNS and the way to the kubelets with packets. The value of the first server holds for the cluster.',
+  }),
   workload_timeout: seconds({
     scope: 'node',
     minimum: 1,

@@ -92,6 +92,10 @@ export function holdsEtcd(node: K3sNodeView): boolean {
   return node.role === 'server' && k3sSetting(node, 'disable-etcd') !== 'true';
 }
 
+export function servesApi(node: K3sNodeView): boolean {
+  return node.role === 'server' && k3sSetting(node, 'disable-apiserver') !== 'true';
+}
+
 /**
  * Without flannel a node is NotReady until another network plugin is installed, possibly after this run. Agents inherit the
  * flannel backend from the servers.

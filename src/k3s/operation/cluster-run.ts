@@ -10,12 +10,19 @@ import { clusterName, firstNodeOf } from '../inventory/cluster.ts';
 import { ignoredInput } from '../inventory/input-check.ts';
 import { isInputName, type OperationInputs } from '../inventory/operation-inputs.ts';
 import { settingsOf } from '../inventory/settings.ts';
+import type { TestRequest } from '../network/probe/pod-network-test.ts';
 import { note, type OperationContext, warn } from './context.ts';
 import { withInventoryPlace } from './inventory-place.ts';
-import { type InventoryOptions, type LoadedCluster, varsNearbyText } from './loaded-cluster.ts';
+import {
+  type InventoryOptions,
+  type LoadedCluster,
+  selectedNodes,
+  varsNearbyText,
+} from './loaded-cluster.ts';
 import { type PlaybookOptions, type PlaybookRun, preparePlaybook } from './playbook-run.ts';
+import { podNetworkRequest, verifyPodNetwork } from './pod-network.ts';
 import { recordedRun } from './recorded-run.ts';
-import { confirmAndApply, type RunOutcome } from './run.ts';
+import { type ApprovalOptions, confirmAndApply, type RunOutcome, succeeded } from './run.ts';
 
 /** A run of a bundled playbook on one cluster. */
 export interface ClusterRun extends PlaybookRun {
@@ -26,6 +33,8 @@ export interface ClusterRun extends PlaybookRun {
   readonly digestKey: string;
   /** A server, if the inventory has one. */
   readonly firstNode: HostView;
+  /** For the servers and the selected agents; `undefined` if the test is off. */
+  readonly podNetwork: TestRequest | undefined;
 }
 
 interface BundledPlaybook {
@@ -76,6 +85,24 @@ export async function prepareClusterRun(
     clusterContext: settings.clusterContext,
     digestKey: settings.token?.reveal() ?? '',
     firstNode: viewOf(firstNodeOf(cluster), loaded.fleet),
+    podNetwork: podNetworkRequest(cluster, loaded.fleet, [
+      ...new Set([...cluster.servers, ...selectedNodes(loaded)]),
+    ]),
+  };
+}
+
+/** For a run that brings a cluster back, which a broken pod network must not fail. */
+export function warningOfPodNetwork(
+  run: ClusterRun,
+  { dryRun }: ApprovalOptions,
+  context: OperationContext,
+): ClusterRun {
+  return {
+    ...run,
+    afterwards: async (outcome, reader) => {
+      if (dryRun || !succeeded(outcome)) return;
+      await verifyPodNetwork(run.podNetwork, reader, { severity: 'warning', hasChanged: true }, context);
+    },
   };
 }
 

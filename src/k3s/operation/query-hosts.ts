@@ -2,9 +2,9 @@ import { setMaxListeners } from 'node:events';
 import { startDeadline } from '../../core/deadline.ts';
 import { deferred } from '../../core/deferred.ts';
 import { FleetError } from '../../core/errors.ts';
-import type { Fact } from '../../engine/fact.ts';
+import type { Fact, FactReader } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
-import type { Known } from '../../engine/hosts/fact-store.ts';
+import { type Known, valueIn } from '../../engine/hosts/fact-store.ts';
 import type { HostSession } from '../../engine/hosts/host-session.ts';
 import { Sessions } from '../../engine/hosts/sessions.ts';
 import type { TaskBecome } from '../../engine/play.ts';
@@ -132,6 +132,20 @@ export class HostQueries {
 
   session(host: string): HostSession {
     return this.sessions.of(host, this.become);
+  }
+
+  /** Reads from the hosts that have returned one of these results. The others are not tried again. */
+  reader(results: readonly QueryResult[]): FactReader {
+    const reached = new Set(results.flatMap(({ host, failed }) => (failed === undefined ? host : [])));
+    const ask = async <Value>(host: string, fact: Fact<Value>): Promise<Value | undefined> =>
+      reached.has(host) ? valueIn((await this.session(host).ask([fact])).get(fact.key)) : undefined;
+    return {
+      ask,
+      askAgain: (host, fact) => {
+        this.session(host).facts.forget([fact.key]);
+        return ask(host, fact);
+      },
+    };
   }
 
   host(

@@ -4,6 +4,7 @@ import { Approval } from '../../engine/approval/approval.ts';
 import type { StampedEvent } from '../../engine/event.ts';
 import { type Journal, openJournal } from '../../engine/events/journal.ts';
 import { countPlan, hasWork } from '../../engine/events/plan-counts.ts';
+import type { FactReader } from '../../engine/fact.ts';
 import { openRun } from '../../engine/run/run.ts';
 import type { RunOptions } from '../../engine/run/run-options.ts';
 import type { RunResult } from '../../engine/run/run-result.ts';
@@ -29,6 +30,8 @@ import { summarizeChange } from './summarize-change.ts';
 /** Plays that are ready to run. */
 export interface PreparedRun extends Omit<RunOptions, 'emit' | 'signal'> {
   readonly recorder?: HistoryRecorder;
+  /** Looks at the hosts once more, before the run's connections are closed. */
+  readonly afterwards?: (outcome: RunOutcome, reader: FactReader) => Promise<void>;
 }
 
 export interface ApprovalOptions {
@@ -216,7 +219,7 @@ async function withRun(
     plan,
   });
   try {
-    return await use({
+    const outcome = await use({
       plan: async () => outcomeOf(await run.plan()),
       apply: async (approval) => {
         if (prepared.recorder !== undefined) prepared.recorder.approval = approval;
@@ -226,6 +229,8 @@ async function withRun(
         return outcomeOf(await run.apply(approval));
       },
     });
+    if (run.reader !== undefined) await prepared.afterwards?.(outcome, run.reader);
+    return outcome;
   } finally {
     context.signal.removeEventListener('abort', onAbort);
     await run.close();

@@ -18,6 +18,7 @@ import { connectivityChecks, routingChecks } from './network-findings.ts';
 import { nodeAddressChecks } from './node-address-findings.ts';
 import { osChecks } from './os-findings.ts';
 import { otherClusterChecks } from './other-cluster-findings.ts';
+import { podNetworkCheck } from './pod-network-findings.ts';
 import { portChecks } from './port-findings.ts';
 import { basicProgramsCheck } from './program-findings.ts';
 import { releaseChecks } from './release-findings.ts';
@@ -50,6 +51,7 @@ export const allChecks: CheckList = [
   byHost(routingChecks, lookupChecks),
   firewallCheck,
   connectivityChecks,
+  podNetworkCheck,
   apiAccessCheck,
   serviceRouteCheck,
   byHost(registrationCheck, basicProgramsCheck, serviceChecks, requirementChecks, kubeletChecks),

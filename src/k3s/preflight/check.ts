@@ -3,13 +3,15 @@ import type { Fact } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
+import { testPodNetwork } from '../network/probe/pod-network-test.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { askRelease } from '../node/queries.ts';
 import { admit } from '../operation/admit.ts';
 import { connectionsTo } from '../operation/connect.ts';
-import type { OperationContext } from '../operation/context.ts';
+import { note, type OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, selectedNodes } from '../operation/loaded-cluster.ts';
-import { type QueriedHost, queryEach, withHostQueries } from '../operation/query-hosts.ts';
+import { podNetworkRequest, untestedLine } from '../operation/pod-network.ts';
+import { type HostQueries, type QueriedHost, queryEach, withHostQueries } from '../operation/query-hosts.ts';
 import { identifyCluster } from '../planner/cluster-identity.ts';
 import { parseVersion } from '../rules/version.ts';
 import { allChecks } from './all-checks.ts';
@@ -32,15 +34,20 @@ export async function checkHosts(
   const { servers } = loaded.cluster();
   const identityOf = (host: Host) =>
     servers.includes(host) ? serverIdentity(nodeViewOf(loaded, host).settings) : undefined;
-  const [queried, ofControl, release] = await Promise.all([
-    queryWithRetests(loaded, context, hosts, (host) =>
-      Object.fromEntries([
-        ...queries.flatMap(([name, query]) =>
-          'onControl' in query ? [] : [[name, factOf(query, viewOf(host, fleet))]],
-        ),
-        ['server identity', identityOf(host)],
-      ]),
-    ),
+  const factsOf = (host: Host): Facts =>
+    Object.fromEntries([
+      ...queries.flatMap(([name, query]) =>
+        'onControl' in query ? [] : [[name, factOf(query, viewOf(host, fleet))]],
+      ),
+      ['server identity', identityOf(host)],
+    ]);
+  const request = podNetworkRequest(loaded.cluster(), fleet, hosts);
+  const [{ queried, podNetwork }, ofControl, release] = await Promise.all([
+    withHostQueries(loaded, context, { asRoot: true }, async (query) => {
+      const queried = await queryWithRetests(loaded, query, hosts, factsOf);
+      const reader = query.reader(queried.map(({ result }) => result));
+      return { queried, podNetwork: request && (await testPodNetwork(reader, request)) };
+    }),
     first && controlResults(queries, nodeViewOf(loaded, first)),
     // If the channel cannot be resolved, only the requirements of its version stay unchecked: `outside` reports unreachable URLs.
     first &&
@@ -72,6 +79,7 @@ export async function checkHosts(
         release: version,
         excluded,
         apiFailure,
+        podNetwork,
       }) ?? []
     );
   });
@@ -79,6 +87,7 @@ export async function checkHosts(
     const error = result.errorOf(hostFacts);
     return error === undefined ? [] : [{ host: result.host, error }];
   });
+  if (podNetwork?.untested !== undefined) note(context, untestedLine(podNetwork.untested));
   const findings = runChecks(allChecks, reachable, unreachable);
   return { hosts: hosts.length, findings: loaded.options.redactor.maskDeep(findings, () => 'own') };
 }
@@ -86,27 +95,25 @@ export async function checkHosts(
 type Facts = Readonly<Record<string, Fact<unknown> | undefined>>;
 
 /** Queries the hosts, and then repeats the connection tests that `retestsOf` names. */
-function queryWithRetests(
-  loaded: LoadedCluster,
-  context: OperationContext,
+async function queryWithRetests(
+  { fleet }: LoadedCluster,
+  query: HostQueries,
   hosts: readonly Host[],
   factsOf: (host: Host) => Facts,
 ): Promise<readonly QueriedHost<Facts>[]> {
-  return withHostQueries(loaded, context, { asRoot: true }, async (query) => {
-    const queried = await queryEach(query, hosts, factsOf);
-    const retests = retestsOf(
-      queried.flatMap(
-        ({ host, facts }) => checkedHost(host, loaded.fleet, facts, { askedMs: 0, release: undefined }) ?? [],
-      ),
-    );
-    return Promise.all(
-      queried.map(async (first) => {
-        const retest = retests.get(first.host.name);
-        const [again] = retest === undefined ? [] : await queryEach(query, [first.host], () => retest);
-        return { ...first, facts: { ...first.facts, ...again?.facts } };
-      }),
-    );
-  });
+  const queried = await queryEach(query, hosts, factsOf);
+  const retests = retestsOf(
+    queried.flatMap(
+      ({ host, facts }) => checkedHost(host, fleet, facts, { askedMs: 0, release: undefined }) ?? [],
+    ),
+  );
+  return Promise.all(
+    queried.map(async (first) => {
+      const retest = retests.get(first.host.name);
+      const [again] = retest === undefined ? [] : await queryEach(query, [first.host], () => retest);
+      return { ...first, facts: { ...first.facts, ...again?.facts } };
+    }),
+  );
 }
 
 async function controlResults(

@@ -11,6 +11,7 @@ import { keptFleetConfig } from '../facts/kept-config.ts';
 import { writtenFiles } from '../facts/written-files.ts';
 import { type Preparation, preparationOf } from '../host/preparation.ts';
 import type { ClusterNetwork, NodeNetwork } from '../network/cluster-network.ts';
+import type { PodNetworkResult } from '../network/probe/pod-network-test.ts';
 import {
   clusterNetwork,
   type NetworkReports,
@@ -52,6 +53,8 @@ interface CommonView {
   readonly serverReports?: NetworkReports;
   /** Only `fleet check` tests this before the run. */
   readonly apiFailure?: ApiFailure;
+  /** Only `fleet check` has it: `fleet up` tests the pod network after its changes. */
+  readonly podNetwork?: PodNetworkResult | undefined;
 }
 
 /** The config files and the unit of k3s. */
@@ -77,7 +80,7 @@ export function checkedHost(
   inventoryHost: Host,
   fleet: Fleet,
   results: Partial<ResultsOf<typeof commonQueries>>,
-  run: Pick<CommonView, 'askedMs' | 'release' | 'excluded' | 'serverReports' | 'apiFailure'>,
+  run: Pick<CommonView, 'askedMs' | 'release' | 'excluded' | 'serverReports' | 'apiFailure' | 'podNetwork'>,
 ): CheckedHost | undefined {
   const { facts, server, agent, config, parts, written, report, keptConfig } = results;
   if (facts === undefined) return undefined;

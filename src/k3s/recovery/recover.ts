@@ -4,7 +4,7 @@ import { installedBinary } from '../facts/binary.ts';
 import { firstNodeOf, requireServer } from '../inventory/cluster.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { addressOf, balancedEndpoint, loadBalancerOf, serverAt } from '../node/api-address.ts';
-import { prepareClusterRun } from '../operation/cluster-run.ts';
+import { prepareClusterRun, warningOfPodNetwork } from '../operation/cluster-run.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
@@ -139,7 +139,8 @@ export async function recoverCluster(
     if (event.kind === 'warning' && event.code === 'SNAPSHOT_SKIPPED') isSaved = false;
     context.emit(event);
   };
-  const outcome = await confirmByNameAndApply({ ...run, mayBeDown: away }, texts, options, {
+  const recovery = warningOfPodNetwork({ ...run, mayBeDown: away }, options, context);
+  const outcome = await confirmByNameAndApply(recovery, texts, options, {
     ...context,
     emit,
   });

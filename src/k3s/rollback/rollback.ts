@@ -1,7 +1,7 @@
 import { FleetError, FleetErrors, usageError } from '../../core/errors.ts';
 import { listed } from '../../core/words.ts';
 import { settingsOf } from '../inventory/settings.ts';
-import { prepareClusterRun } from '../operation/cluster-run.ts';
+import { prepareClusterRun, warningOfPodNetwork } from '../operation/cluster-run.ts';
 import { note, type OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { confirmByNameAndApply, succeeded } from '../operation/run.ts';
@@ -56,7 +56,8 @@ export async function rollBackCluster(
   if (work.next === 'nothing') note(context, `The rollback to ${to} is complete, so nothing is restored.`);
   const run = await prepareClusterRun(remaining, { command: 'rollback', playbook, inputs }, options, context);
   const texts = { summary: 'fleet rollback resets a whole cluster', question };
-  const outcome = await applyUntilUsable({ ...run, mayBeDown: gone }, options, context, (one) =>
+  const rollback = warningOfPodNetwork({ ...run, mayBeDown: gone }, options, context);
+  const outcome = await applyUntilUsable(rollback, options, context, (one) =>
     confirmByNameAndApply(one, texts, options, context),
   );
   if (options.dryRun || !succeeded(outcome) || work.next === 'abandon') return outcome;

@@ -38,6 +38,7 @@ import { desiredCluster } from './desired.ts';
 import { changesIn, disruptionsIn } from './disruptions.ts';
 import { gatedWaves, noteFailures, stopsRollout } from './gated-waves.ts';
 import { type Observation, observe, observedHosts, queriesFor } from './observe.ts';
+import { PathWatch } from './path-watch.ts';
 import { converges, dangersIn, inPlaceWork, needsMaintenanceWindow } from './pending-work.ts';
 import { noticeOf, wordsOf } from './wave-words.ts';
 
@@ -70,7 +71,7 @@ class ClusterWaveSource implements WaveSource {
    * Whether this rollout changes a setting that cuts pod traffic until all nodes have restarted. It is known before the first wave,
    * also in a run that resumes the rollout, and stays true to the end of the run.
    */
-  cutsPodTraffic = false;
+  #cutsPodTraffic = false;
   readonly #gateOf = oncePer(async (run: RolloutRun): Promise<WorkloadGate | undefined> => {
     const { workloads } = this.options;
     const settings = this.#settings;
@@ -112,8 +113,8 @@ class ClusterWaveSource implements WaveSource {
       policy.canary.includes(name) ||
       stopsRollout(run?.failureOf(name));
     const gate = run && (await this.#gateOf(run));
-    this.cutsPodTraffic ||= outlook.previews.some(({ intents }) => dangersIn(intents).some(isPodTrafficCut));
-    if (this.cutsPodTraffic) gate?.notePodTrafficCut();
+    this.#cutsPodTraffic ||= outlook.previews.some(({ intents }) => dangersIn(intents).some(isPodTrafficCut));
+    if (this.#cutsPodTraffic) gate?.notePodTrafficCut();
     const isStarting = [...observed.hosts.values()].some(({ service }) => service === 'activating');
     this.needsFinish = run?.isPlan === true && (gate?.isOpen === true || isStarting);
     if (run !== undefined && gate !== undefined) await noteFailures(gate, outlook, run);
@@ -126,8 +127,18 @@ class ClusterWaveSource implements WaveSource {
     const replan = (changes: Partial<Policy>): Rollout | Stop =>
       this.#plan(outlook, desired, state, { ...policy, ...changes }, out);
     const rollout = replan({});
-    if (rollout.verdict === 'stop' || run === undefined || gate === undefined) return rollout;
-    return gatedWaves({ rollout, replan, view: clusterView(desired, state, policy) }, gate, outlook, run);
+    if (rollout.verdict === 'stop' || run === undefined || this.options.workloads === undefined)
+      return rollout;
+    const view = clusterView(desired, state, policy);
+    const gated =
+      gate === undefined ? rollout : await gatedWaves({ rollout, replan, view }, gate, outlook, run);
+    // Only the first wave is carried out. A cut is tested at the end of the operation.
+    const [first, ...later] = gated.waves;
+    if (first === undefined || run.isPlan || this.#cutsPodTraffic) return gated;
+    const disruptionsOf = disruptionsIn(view, changesIn(view, outlook));
+    const watch = new PathWatch(this.cluster, this.fleet, run, gate);
+    const watched = watch.around(first, disruptionsOf(first), later.flatMap(disruptionsOf), outlook.play);
+    return { ...gated, waves: [watched, ...later] };
   }
 
   /** A rotation restarts its first server in a play of its own, so the baseline is taken before that. */

@@ -7,7 +7,7 @@ import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { namedRelease } from '../node/queries.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { admit } from '../operation/admit.ts';
-import { prepareClusterRun } from '../operation/cluster-run.ts';
+import { prepareClusterRun, warningOfPodNetwork } from '../operation/cluster-run.ts';
 import { type OperationContext, warn } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
@@ -135,7 +135,12 @@ export async function restoreSnapshot(
       ? `This restores ${oneLine(snapshot)} on ${targetName}, which has no data, and restarts the agents: all later changes are undone.`
       : `This stops the servers and resets the cluster to ${oneLine(snapshot)} on ${targetName}: all later changes are undone. The current databases are kept aside.`,
   };
-  const outcome = await confirmByNameAndApply({ ...run, mayBeDown: gone }, texts, options, context);
+  const outcome = await confirmByNameAndApply(
+    warningOfPodNetwork({ ...run, mayBeDown: gone }, options, context),
+    texts,
+    options,
+    context,
+  );
   if (options.dryRun || !succeeded(outcome)) return outcome;
   const kept = await keptState(withoutHosts(loaded, gone), 'before-restore', context);
   // The newest one has the state of an interrupted restore.
@@ -305,7 +310,7 @@ export async function undoRestore(
     summary: 'fleet snapshot restore --back starts the previous cluster again',
     question: `This puts the databases back that were moved aside for ${oneLine(restore.snapshot) || 'the recovery'}.`,
   };
-  return confirmByNameAndApply(run, texts, options, context);
+  return confirmByNameAndApply(warningOfPodNetwork(run, options, context), texts, options, context);
 }
 
 /** The server whose token the others get after the databases are back. @param preferred in this order */

@@ -12,8 +12,10 @@ import {
   type ManifestStates,
   manifestStates,
 } from '../manifests/facts/manifest-states.ts';
+import { type PodNetworkResult, testPodNetwork } from '../network/probe/pod-network-test.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
+import { podNetworkRequest } from '../operation/pod-network.ts';
 import type { HostQueries, QueryResult } from '../operation/query-hosts.ts';
 import { type ClusterIdentity, hostsThatAre } from '../planner/cluster-identity.ts';
 import { agentTokenNotSaved } from '../preflight/error-codes.ts';
@@ -54,6 +56,8 @@ export interface ObservedCluster extends Partial<DataAdvice> {
   readonly services: ObservedServices | undefined;
   /** Why a reachable API did not list the workloads. */
   readonly servicesError?: string;
+  /** Absent if no API server answers. */
+  readonly podNetwork?: PodNetworkResult | 'off' | undefined;
 }
 
 /** Without its values, which can be secret. */
@@ -139,6 +143,7 @@ export class ClusterObserver {
         elsewhere.length === 0 ? undefined : sideOfNode(identity, resultOf, one, nodeName);
       return [nodeStatus({ ...one, loaded: this.loaded, result, nodes: found, sideOf })];
     });
+    const podNetwork = await this.#testPodNetwork(ofCluster);
     const answering = ofCluster.find((result) => listedNodes(result) !== undefined)?.host;
     // The first API to respond may have been that of another side.
     const listed =
@@ -148,6 +153,7 @@ export class ClusterObserver {
         : await this.queries.host(answering, this.#workloadFacts(answering), { timeoutMs }));
     return {
       apiAnswers: found !== undefined,
+      podNetwork,
       nodes,
       unmanagedNodes: this.#isLimited ? [] : unmanagedNodes(found, nodes),
       record: identity.isKnown ? identity.shared : undefined,
@@ -181,6 +187,13 @@ export class ClusterObserver {
       api: apiAddress(this.loaded, this.#vip, ofCluster, this.#isLimited),
       ...servicesIn(listed, listed && this.#manifestsOf(listed.host), unreadyNodes(found, nodes)),
     };
+  }
+
+  async #testPodNetwork(results: readonly QueryResult[]): Promise<ObservedCluster['podNetwork']> {
+    const { loaded } = this;
+    const hosts = this.#targets.map(({ host }) => host);
+    const request = podNetworkRequest(loaded.cluster(), loaded.fleet, hosts);
+    return request === undefined ? 'off' : testPodNetwork(this.queries.reader(results), request);
   }
 
   async #expiryProblems(results: ReadonlyMap<string, QueryResult>): Promise<readonly ExpiryProblem[]> {

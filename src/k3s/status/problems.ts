@@ -16,7 +16,7 @@ const inWords = {
 
 /** The reasons why a cluster is unhealthy, in the order of `fleet status`. */
 export function healthProblems(observed: ObservedCluster): readonly string[] {
-  const { nodes, services, servicesError, apiAnswers, api } = observed;
+  const { nodes, services, servicesError, apiAnswers, api, podNetwork } = observed;
   return [
     ...nodes.flatMap(({ host, ready, reason, error }) => {
       if (error !== undefined) return `${host} does not answer`;
@@ -29,6 +29,7 @@ export function healthProblems(observed: ObservedCluster): readonly string[] {
         ? []
         : `${address} is on ${heldBy && heldBy.length > 1 ? 'several servers' : 'no server'}`,
     ),
+    ...(typeof podNetwork === 'object' && podNetwork.failures.length > 0 ? [podNetwork.scope] : []),
     ...(servicesError === undefined ? [] : [`the API cannot list the workloads: ${servicesError}`]),
     ...(services?.charts ?? []).flatMap(({ name, state, reason }) =>
       state === 'deployed'

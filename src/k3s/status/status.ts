@@ -18,6 +18,7 @@ import { stillUnhealthy, waitWithoutServer } from './error-codes.ts';
 import type { NotRunning } from './facts/pods.ts';
 import type { NodeStatus } from './node-status.ts';
 import { ClusterObserver, type ObservedCluster, type ObservedServices } from './observe-cluster.ts';
+import { type PodNetworkStatus, podNetworkErrors, podNetworkStatus } from './pod-network-status.ts';
 import { atMost, healthProblems, serviceErrors, shownPods } from './problems.ts';
 import { isHopeless, untilHealthy } from './wait.ts';
 
@@ -55,9 +56,10 @@ export interface StatusReport extends Partial<Omit<ObservedServices, 'pods'>> {
   /** Nodes that are not in the inventory. */
   readonly strangers: readonly string[];
   readonly warnings: readonly Problem[];
-  /** Missing and stale data, a lost quorum, a full etcd, expired certificates, and failed manifests, charts and scheduled snapshots. */
+  /** Missing and stale data, a lost quorum, a full etcd, expired certificates, a broken pod network, and failed manifests, charts and scheduled snapshots. */
   readonly errors: readonly Problem[];
   readonly api: ApiAddress;
+  readonly podNetwork: PodNetworkStatus;
   readonly pods: readonly Omit<NotRunning, 'isStarting'>[] | undefined;
   /** The problems that `waitMs` waits for. */
   readonly missing: readonly string[];
@@ -133,11 +135,13 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
   const isWarning = ({ name, operation }: Condition): boolean =>
     operation !== undefined || name === 'two clusters';
   const open = conditions.findLast(({ operation }) => operation);
+  const podNetwork = podNetworkStatus(observed);
   const errors = [
     ...conditions.flatMap((condition) => (isWarning(condition) ? [] : new FleetError(condition.problem))),
     ...dataErrors.map((problem) => new FleetError(problem)),
     ...expiry.flatMap(({ problem, breaksNode }) => (breaksNode ? new FleetError(problem) : [])),
     ...snapshotErrors,
+    ...podNetworkErrors(observed),
     ...(services === undefined ? [] : serviceErrors(services)),
   ];
   return {
@@ -169,6 +173,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
     ],
     errors: errors.map((error) => maskProblem(error.toFault(), loaded.options.redactor)),
     api: observed.api,
+    podNetwork,
     charts: services?.charts,
     manifests: services?.manifests,
     pods: services && shownPods(services.pods).map(({ isStarting: _never, ...pod }) => pod),

@@ -1,4 +1,5 @@
 import type { CompiledPlay } from '../../ansible/playbook/compile-play.ts';
+import type { FleetError } from '../../core/errors.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { allEntries, stepsOf } from '../../engine/tasks/entries.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
@@ -13,6 +14,7 @@ import {
 import { k3sNode } from '../node/node.ts';
 import type { ClusterRun } from '../operation/cluster-run.ts';
 import { type OperationContext, warn } from '../operation/context.ts';
+import { verifyPodNetwork } from '../operation/pod-network.ts';
 import { type ApprovalOptions, applyRun, type RunOutcome, succeeded } from '../operation/run.ts';
 import { apiFailureOf } from '../preflight/facts/api-access.ts';
 
@@ -30,9 +32,10 @@ export interface UpOutcome extends KubeconfigOutcome {
 
 /**
  * Runs site.yml until the cluster can be used. A plan without changes is not applied, so the waits for nodes, for cluster DNS and
- * for the workloads of an earlier run then follow alone.
+ * for the workloads of an earlier run then follow alone. The test of the pod network comes last, unless the run has its own `afterwards`.
  * @param apply plans the run, has it approved, and applies it
  * @param wait applies a run that changes nothing
+ * @throws FleetError POD_NETWORK_BROKEN
  */
 export async function applyUntilUsable(
   run: ClusterRun,
@@ -46,15 +49,36 @@ export async function applyUntilUsable(
     (play): CompiledPlay => ({ ...play, onResult: (step, result) => results.set(step, result) }),
   );
   const stateNow = (): ClusterState | undefined => results.get(k3sDnsStep) as ClusterState | undefined;
-  let outcome = await apply({ ...run, plays });
+  const mustWait = (outcome: RunOutcome): boolean =>
+    succeeded(outcome) && (stateNow()?.dns === 'pending' || run.waves?.needsFinish === true);
+  const verify =
+    run.afterwards ??
+    (async (outcome, reader): Promise<void> => {
+      const isReady = succeeded(outcome) && stateNow() !== undefined;
+      if (!isReady && !outcome.errors.some(mayFollowFromPodNetwork)) return;
+      const severity = isReady ? 'error' : 'warning';
+      await verifyPodNetwork(
+        run.podNetwork,
+        reader,
+        { severity, hasChanged: outcome.status === 'changed' },
+        context,
+      );
+    });
+  let outcome = await apply({
+    ...run,
+    plays,
+    afterwards: async (first, reader) => {
+      if (!dryRun && !mustWait(first)) await verify(first, reader);
+    },
+  });
   if (dryRun) return outcome;
-  const waves = run.waves?.needsFinish === true ? run.waves : undefined;
-  if (succeeded(outcome) && (stateNow()?.dns === 'pending' || waves !== undefined)) {
+  if (mustWait(outcome)) {
+    const waves = run.waves?.needsFinish === true ? run.waves : undefined;
     const observing =
       waves === undefined ? [] : plays.filter(({ strategy }) => strategy === 'rolling').map(withOnlyWaits);
     const waiting = [...observing, ...plays.filter((play) => stepsOf(play).includes(k3sDnsStep))];
     outcome = {
-      ...(await wait({ ...run, plays: waiting, waves })),
+      ...(await wait({ ...run, plays: waiting, waves, afterwards: verify })),
       plan: outcome.plan,
     };
   }
@@ -65,6 +89,11 @@ export async function applyUntilUsable(
   if (kubeconfig !== undefined && !isServerOutIn(results.get(k3sKubeconfigStep)))
     await warnWithoutApiAccess(run, context);
   return { ...outcome, ...merged, cluster: { ...state, name: run.clusterName, ...merged } };
+}
+
+/** Pods that wait for each other or for cluster DNS end a run before the test, which then names the cause. */
+function mayFollowFromPodNetwork({ code }: FleetError): boolean {
+  return /^(?:DNS_NOT_READY|WORKLOAD_UNAVAILABLE|CHART_FAILED|CHART_NOT_RUNNING)$/.test(code);
 }
 
 async function warnWithoutApiAccess(

@@ -81,7 +81,9 @@ export async function upgradeCluster(
     const run = await prepareClusterRun(pinned, playbook, own, context);
     if (isPath && !options.dryRun) note(context, `Upgrade ${index + 1} of ${versions.length}: ${version}`);
     const question = later.length > 0 ? `Do it, and the ${later.length} after it?` : 'Do it?';
-    const current = await applyUntilUsable(run, own, context, (one) =>
+    // A pod network that was broken before fails only the last upgrade.
+    const podNetwork = later.length > 0 ? undefined : run.podNetwork;
+    const current = await applyUntilUsable({ ...run, podNetwork }, own, context, (one) =>
       confirmAndApply(one, question, own, context),
     );
     if (options.dryRun && later.length > 0)

@@ -213,6 +213,13 @@ function repeats({ inherited }: GateState, edits: readonly Edit[] = []): boolean
   return inherited !== undefined && edits.some((edit) => inherited.edits?.includes(idOf(edit)) ?? true);
 }
 
+/** Whether a node gets the change that an earlier run has made to other nodes. */
+export function spreadsChange(gate: GateState, one: Disruption): boolean {
+  const own = changedNodes(gate).find(({ host }) => host === one.host);
+  const hasChange = own !== undefined && !own.isReverted;
+  return !hasChange && !gate.acceptsLosses && !goesBack(gate, one) && repeats(gate, one.edits);
+}
+
 /** Why a node must wait for the harm of an earlier run to end. One that was drained then has no more pods to lose. */
 export function holdOn(
   gate: GateState,

@@ -3,6 +3,7 @@ import type { ShellScript } from '../../core/shell.ts';
 import type { Notice } from '../../engine/step.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
+import type { Path } from '../network/probe/paths.ts';
 import { cordonScript, uncordonScript } from '../node/drain-script.ts';
 import type { CheckOutcome } from './changed-nodes.ts';
 import type { Disruption, DownNode } from './disruption.ts';
@@ -103,6 +104,12 @@ export class WorkloadGate {
 
   notePodTrafficCut(): void {
     this.#state = { ...this.#state, cutsPodTraffic: true };
+  }
+
+  noteUnprovenPaths(paths: readonly Path[]): Promise<void> {
+    const { rollout } = this.#state;
+    const unprovenPaths = paths.length === 0 ? undefined : [...paths];
+    return this.#advance({ ...this.#state, rollout: rollout && { ...rollout, unprovenPaths } });
   }
 
   noteChecks(outcomeOf: (host: string) => CheckOutcome | undefined): Promise<void> {

@@ -31,6 +31,8 @@ export class Servers {
   readonly run: RolloutRun = {
     isPlan: false,
     plays: [],
+    signal: new AbortController().signal,
+    announceWait: () => () => {},
     lock: async () => {},
     failureOf: () => undefined,
     warn: (notice) => void this.warnings.push(notice),

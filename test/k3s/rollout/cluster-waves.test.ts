@@ -805,6 +805,8 @@ describe('the workload gate', () => {
     const run: RolloutRun = {
       isPlan: false,
       plays: [],
+      signal: new AbortController().signal,
+      announceWait: () => () => {},
       lock: async () => {},
       failureOf: () => undefined,
       warn: ({ message }) => void seen.warnings.push(message),

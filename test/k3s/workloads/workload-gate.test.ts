@@ -76,6 +76,8 @@ class Cluster {
     const run: RolloutRun = {
       isPlan: false,
       plays: [],
+      signal: new AbortController().signal,
+      announceWait: () => () => {},
       lock: async () => this.beforeLock(),
       failureOf: () => undefined,
       warn: ({ code, fix }) => {

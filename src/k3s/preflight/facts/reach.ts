@@ -3,6 +3,7 @@ import { kept, oncePer } from '../../../core/once-per.ts';
 import { sh } from '../../../core/shell.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
+import { connectFunction } from '../../network/facts/connect.ts';
 
 interface ReachTarget {
   readonly address: string;
@@ -101,33 +102,20 @@ const factsByRing = oncePer((_addresses: readonly string[]) => new Map<string, F
 export const lookupS = 12;
 
 /** Defines `try PROTOCOL ADDRESS PORT [DATAGRAMS]`, which prints its first three arguments and a `Reach`. */
-const tryFunction = sh`if command -v bash >/dev/null 2>&1 && command -v timeout >/dev/null 2>&1; then bash=yes; else bash=; fi
-ended() {
-  case $1:$2 in
-    0:*) echo "$3" ;;
-    *refused*) echo refused ;;
-    *name\\ resolution*|*not\\ known*|*not\\ resolve*|*[Nn]o\\ address*|*bad\\ address*) echo unresolved ;;
-    *[Nn]o\\ route*|*nreachable*|*ermission*|*ermitted*|*rohibited*) echo forbidden ;;
-    *) echo silent ;;
-  esac
-}
+const tryFunction = sh`${connectFunction}
 # At least three times, because hosts limit their answers to unexpected packets.
 datagrams='exec 3<>"/dev/udp/$0/$1" || exit 1; for ((i = \${3:-3}; i > 0; i--)); do dd if=/dev/zero bs="$2" count=1 2>&1 >&3 || exit 1; sleep 0.3; done'
 try() {
   case $2 in *:*) lookup=0 ;; *[!0-9.]*) lookup=${scaled(lookupS)} ;; *) lookup=0 ;; esac
-  if [ -n "$bash" ] && [ "$1" = tcp ]; then
+  if [ "$1" = tcp ]; then
     # A busy host may need two seconds only to start the program: the second try has more time.
     for seconds in 2 $((${scaled(4)} + lookup)); do
-      said=$(timeout $seconds bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$2" "$3" 2>&1); end=$(ended $? "$said" open)
+      connect "$2" "$3" $seconds
       [ "$end" = silent ] || break
     done
   elif [ -n "$bash" ]; then
     # It ends by itself after 0.3 s for each datagram, except on a busy host.
-    said=$(timeout ${scaled(6)} bash -c "$datagrams" "$2" "$3" 1 "\${4:-}" 2>&1); end=$(ended $? "$said" silent)
-  elif [ "$1" = tcp ] && command -v nc >/dev/null 2>&1; then
-    # The nc of BusyBox may lack -z. Without input the connection ends anyway.
-    if nc -h 2>&1 | grep -q -e '-z'; then z=-z; else z=; fi
-    said=$(timeout $((${scaled(3)} + lookup)) nc $z -w ${scaled(2)} "$2" "$3" 2>&1 </dev/null); end=$(ended $? "$said" open)
+    said=$(timeout ${scaled(6)} bash -c "$datagrams" "$2" "$3" 1 "\${4:-}" 2>&1); ended $? "$said" silent
   else end=unknown; fi
   echo "$1 $2 $3 $end"
 }`;
@@ -138,8 +126,7 @@ export function tcpReachOf(targets: readonly ReachTarget[]): Fact<Reached> {
   return {
     key: `port:reach-tcp ${ways.join(',')}`,
     volatile: true,
-    sh: sh`LC_ALL=C; export LC_ALL
-${tryFunction}
+    sh: sh`${tryFunction}
 for way in ${ways}; do try $way & done
 wait`,
     parse: ({ stdout }) => parseReached(stdout),
@@ -175,7 +162,7 @@ serves() {
   if [ -n "$bash" ]; then
     said=$(timeout ${scaled(6)} bash -c 'exec 3<>"/dev/udp/$0/53" || exit 1
 for i in 1 2 3; do printf "$1" >&3 || exit 1; if read -r -n 1 -t ${scaled(0.5)} -u 3 f && [ "$f" = f ]; then exit 0; fi; done; exit 9' "$1" ${rootQuery} 2>&1)
-    end=$(ended $? "$said" open)
+    ended $? "$said" open
   elif command -v nslookup >/dev/null 2>&1; then
     case $(timeout ${scaled(3)} nslookup -type=ns . "$1" 2>&1) in
       *refused*) end=refused ;;

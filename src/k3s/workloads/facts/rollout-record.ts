@@ -3,6 +3,7 @@ import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { parseJson } from '../../facts/kubectl-get.ts';
 import { schemaProblem } from '../../facts/schema-problem.ts';
+import { pathSchema } from '../../network/probe/paths.ts';
 import { fleetFolder } from '../../rules/paths.ts';
 
 /** A file on every server, not an object: looking for it costs no request, and a restore does not bring back an old one. */
@@ -77,6 +78,8 @@ const rolloutSchema = Type.Object({
   edits: Type.Optional(names),
   /** The rollout has cut pod traffic while no workload was harmed yet, so its losses are expected. */
   cutsPodTraffic: Type.Optional(Type.Literal(true)),
+  /** The paths of the pod network that worked before a wave, and have not passed a test since. */
+  unprovenPaths: Type.Optional(Type.Array(pathSchema)),
   /** Why the record that this one has replaced could not be read. */
   damage: Type.Optional(Type.String()),
 });

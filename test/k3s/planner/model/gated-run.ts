@@ -45,6 +45,8 @@ const pollMs = 5000;
 export class GatedRun implements RolloutRun {
   readonly isPlan = false;
   readonly plays = [];
+  readonly signal = new AbortController().signal;
+  readonly announceWait = () => () => {};
   readonly #done = new Set<string>();
   readonly #failures = new Map<string, FleetError>();
 

@@ -1,0 +1,261 @@
+import { awakeMs } from '../../../core/awake-clock.ts';
+import { groupBy } from '../../../core/grouping.ts';
+import { scaled } from '../../../core/timeout-factor.ts';
+import { nameList } from '../../../core/wording.ts';
+import type { FactReader } from '../../../engine/fact.ts';
+import { pause } from '../../../engine/hosts/interruption.ts';
+import { inUse } from '../../facts/in-use.ts';
+import { k3sNodes } from '../../facts/nodes.ts';
+import type { Role } from '../../rules/paths.ts';
+import { dnsAddresses, excuses, flannelNodes, kubeletAnswers } from './facts/api-view.ts';
+import { type Attachment, attachment } from './facts/attachment.ts';
+import { type Connection, connectionsTo, type Destination } from './facts/connections.ts';
+import { failuresOf, flannelOn, isSplit, type PathFailure, scopeOf } from './failures.ts';
+import { firstPaths, furtherPaths, keyOf, type Network, type Path, reverseOf } from './paths.ts';
+import { type Attempt, destinationOf, hasPassed, kubeletPort, verdictOn } from './verdict.ts';
+
+/** Sends the packets, in rounds. paths.ts, verdict.ts and failures.ts decide. It changes nothing. */
+
+export interface TestedHost {
+  readonly name: string;
+  readonly role: Role;
+  readonly hasApi: boolean;
+  readonly dataFolder: string;
+  readonly systemdDir: string;
+}
+
+export interface TestRequest {
+  readonly hosts: readonly TestedHost[];
+  /** Whether the inventory turns flannel off. */
+  readonly hasOtherPlugin: boolean;
+  /** Default: `firstPaths`. */
+  readonly paths?: readonly Path[] | undefined;
+  /** Lost paths are repeated for at least this long, since nodes that have just started need some seconds. */
+  readonly patienceMs?: number;
+  /** Only finds out which paths work, in one round. */
+  readonly isBaseline?: boolean;
+  /** Called once, if lost paths are repeated. */
+  readonly onWait?: (reason: string) => void;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface PodNetworkResult {
+  readonly passed: readonly Path[];
+  readonly failures: readonly PathFailure[];
+  /** See `scopeOf`; empty without failures. */
+  readonly scope: string;
+  /** All failed paths between pods join nodes whose flannel is in different networks, each of which connects them. */
+  readonly isSplit: boolean;
+  /** Why some or all paths could not be shown either way, in one line. */
+  readonly untested: string | undefined;
+}
+
+type Failures = Pick<PodNetworkResult, 'failures' | 'isSplit'>;
+
+const noFailures: Failures = { failures: [], isSplit: false };
+
+/** A path has failed if it is lost in so many rounds. */
+const roundsOfFailure = 3;
+/** From the start of one round to that of the next. A rejection comes at once. */
+const leastRoundMs = 1000;
+
+interface ObservedNetwork extends Network {
+  readonly downNodes: ReadonlySet<string>;
+  readonly nodeCount: number;
+}
+
+/** @returns `undefined` if no API server answers: then nothing is known about the nodes */
+export async function testPodNetwork(
+  reader: FactReader,
+  request: TestRequest,
+): Promise<PodNetworkResult | undefined> {
+  const test = new PodNetworkTest(reader, request);
+  const network = await test.observe('ask');
+  return network.apiServers.length === 0 ? undefined : test.run(network);
+}
+
+class PodNetworkTest {
+  readonly #hosts: ReadonlyMap<string, TestedHost>;
+  readonly #passed = new Map<string, Path>();
+
+  constructor(
+    private readonly reader: FactReader,
+    private readonly request: TestRequest,
+  ) {
+    this.#hosts = new Map(request.hosts.map((host) => [host.name, host]));
+  }
+
+  /** One round trip to each host. */
+  async observe(how: keyof FactReader): Promise<ObservedNetwork> {
+    const { reader, request } = this;
+    const answers = await Promise.all(
+      request.hosts.map(async ({ name, role, hasApi, dataFolder, systemdDir }) => {
+        const [service, attached, listed, dns] = await Promise.all([
+          reader[how](name, inUse(role, systemdDir)),
+          reader.askAgain(name, attachment(dataFolder)),
+          hasApi ? reader[how](name, k3sNodes) : undefined,
+          hasApi ? reader[how](name, dnsAddresses(dataFolder)) : undefined,
+        ]);
+        const nodes = listed !== undefined && 'nodes' in listed ? listed.nodes : undefined;
+        return { name, runs: service?.state === 'active', attached, nodes, dns };
+      }),
+    );
+    const servers = answers.filter(({ runs, nodes }) => runs && nodes !== undefined);
+    const nodes = servers[0]?.nodes ?? [];
+    const ready = new Set(nodes.flatMap(({ name, ready }) => (ready ? name : [])));
+    const members = new Map(
+      answers.flatMap(({ name, runs, attached }): readonly (readonly [string, Attachment])[] =>
+        runs && attached !== undefined && ready.has(attached.node) ? [[name, attached]] : [],
+      ),
+    );
+    const hasFlannel = [...members.values()].some((one) => one.hasFlannel);
+    return {
+      members,
+      apiServers: servers.map(({ name }) => name),
+      dnsAddresses: servers[0]?.dns ?? [],
+      plugin: request.hasOtherPlugin ? 'other' : hasFlannel ? 'flannel' : 'unknown',
+      nodeCount: nodes.length,
+      downNodes: new Set([
+        ...nodes.flatMap(({ name, ready }) => (ready ? [] : name)),
+        // The API shows a node as Ready for 40 s after its k3s has ended.
+        ...answers.flatMap(({ name, runs, attached }) => (runs ? [] : (attached?.node ?? name))),
+      ]),
+    };
+  }
+
+  async run(first: ObservedNetwork): Promise<PodNetworkResult> {
+    const { paths, patienceMs = 0, isBaseline, onWait, signal = new AbortController().signal } = this.request;
+    const endMs = awakeMs() + scaled(patienceMs);
+    let network = first;
+    let pending = paths ?? firstPaths(first);
+    const gaps = gapsIn(first, pending);
+    for (let round = 1; ; round++) {
+      const begunMs = awakeMs();
+      const open = await this.#send(network, pending);
+      if (open.length === 0 || isBaseline) return this.#result(noFailures, gaps);
+      const { lost, doubts, after } = await this.#judge(network, open);
+      const leastRounds =
+        lost.length > 0 || (patienceMs > 0 && network.plugin === 'flannel') ? roundsOfFailure : 1;
+      if (round >= leastRounds && (lost.length === 0 || awakeMs() >= endMs))
+        return this.#result(await this.#explain(network, lost), [...gaps, ...doubts]);
+      if (round === roundsOfFailure) onWait?.(scopeOf(pathsOf(lost), [...this.#passed.values()]));
+      const further = round === 1 ? furtherPaths(after, pathsOf(open)) : [];
+      const next = new Map([...pathsOf(open), ...further].map((path) => [keyOf(path), path]));
+      pending = [...next].flatMap(([key, path]) => (this.#passed.has(key) ? [] : path));
+      network = after;
+      await pause(Math.max(0, begunMs + leastRoundMs - awakeMs()), signal);
+    }
+  }
+
+  /** @returns the attempts that have not passed */
+  async #send(network: Network, paths: readonly Path[]): Promise<readonly Attempt[]> {
+    const ofKubelets = groupBy(
+      paths.filter(({ kind }) => kind === 'kubelet'),
+      ({ from }) => from,
+    ).map(async (own): Promise<readonly Attempt[]> => {
+      const [{ from }] = own;
+      const sent = own.filter(({ to }) => network.apiServers.includes(from) && network.members.has(to));
+      const nodes = sent.map(({ to }) => network.members.get(to)?.node ?? '');
+      const fact = kubeletAnswers(this.#hosts.get(from)?.dataFolder ?? '', nodes);
+      const answers = sent.length === 0 ? [] : await this.reader.askAgain(from, fact);
+      return own.map((path) => ({ path, kubelet: answers?.[sent.indexOf(path)] }));
+    });
+    const packets = paths.filter(({ kind }) => kind !== 'kubelet');
+    const [connections, ...kubelets] = await Promise.all([
+      this.#connect(network, packets, (path) => destinationOf(network, path)),
+      ...ofKubelets,
+    ]);
+    const attempts = [
+      ...packets.map((path) => ({ path, connection: connections.get(keyOf(path)) })),
+      ...kubelets.flat(),
+    ];
+    for (const one of attempts) if (hasPassed(network, one)) this.#passed.set(keyOf(one.path), one.path);
+    return attempts.filter(({ path }) => !this.#passed.has(keyOf(path)));
+  }
+
+  /** @returns the connections by `keyOf` */
+  async #connect(
+    network: Network,
+    paths: readonly Path[],
+    destinationFor: (path: Path) => Destination | undefined,
+  ): Promise<ReadonlyMap<string, Connection | undefined>> {
+    const sent = paths.flatMap((path) => {
+      const destination = network.members.has(path.from) ? destinationFor(path) : undefined;
+      return destination === undefined ? [] : { path, destination };
+    });
+    const results = groupBy(sent, ({ path }) => path.from).map(async (own) => {
+      const fact = connectionsTo(own.map(({ destination }) => destination));
+      const connections = await this.reader.askAgain(own[0].path.from, fact);
+      return own.map(({ path }, index) => [keyOf(path), connections?.[index]] as const);
+    });
+    return new Map((await Promise.all(results)).flat());
+  }
+
+  /** Observes the nodes again, because one that has gone off meanwhile explains a loss. */
+  async #judge(
+    before: ObservedNetwork,
+    attempts: readonly Attempt[],
+  ): Promise<{ lost: readonly Attempt[]; doubts: readonly string[]; after: ObservedNetwork }> {
+    const server = this.#hosts.get(before.apiServers[0] ?? '');
+    const isNeeded = attempts.some(({ path, kubelet }) => path.kind !== 'kubelet' || kubelet?.end === 'lost');
+    const [after, found] = isNeeded
+      ? await Promise.all([
+          this.observe('askAgain'),
+          server && this.reader.askAgain(server.name, excuses(server.dataFolder)),
+        ])
+      : [before, undefined];
+    const evidence = { before, after, passed: this.#passed, excuses: found, downNodes: after.downNodes };
+    const verdicts = attempts.map((attempt) => verdictOn(attempt, evidence));
+    const lost = attempts.filter((_, index) => verdicts[index] === 'lost');
+    const waysBack = new Set(lost.map(({ path }) => keyOf(reverseOf(path))));
+    const doubts = attempts.flatMap(({ path }, index) => {
+      const verdict = verdicts[index];
+      return typeof verdict === 'object' && !waysBack.has(keyOf(path)) ? verdict.untested : [];
+    });
+    return { lost, doubts, after };
+  }
+
+  async #explain(network: Network, lost: readonly Attempt[]): Promise<Failures> {
+    if (lost.length === 0) return noFailures;
+    const flannel = (await this.reader.askAgain(network.apiServers[0] ?? '', flannelNodes)) ?? new Map();
+    const clues = { network, flannel, passed: this.#passed };
+    const direct = await this.#connect(network, pathsOf(lost), ({ kind, to, family = 4 }) => {
+      const address = kind === 'pods' ? flannelOn(clues, to)?.[family] : undefined;
+      return address ? { address, port: kubeletPort } : undefined;
+    });
+    const ofPods = pathsOf(lost).filter(({ kind }) => kind === 'pods');
+    return {
+      failures: failuresOf(lost, { ...clues, direct }),
+      isSplit: ofPods.length > 0 && ofPods.every((path) => isSplit(path, { ...clues, direct })),
+    };
+  }
+
+  #result({ failures, isSplit }: Failures, reasons: readonly string[]): PodNetworkResult {
+    const passed = [...this.#passed.values()];
+    return {
+      passed,
+      failures,
+      isSplit,
+      scope: failures.length === 0 ? '' : scopeOf(failures, passed),
+      untested: reasons.length === 0 ? undefined : [...new Set(reasons)].slice(0, 3).join('; '),
+    };
+  }
+}
+
+function pathsOf(attempts: readonly Attempt[]): readonly Path[] {
+  return attempts.map(({ path }) => path);
+}
+
+/** Why parts of the network have no path. */
+function gapsIn(
+  { plugin, members, downNodes, nodeCount }: ObservedNetwork,
+  paths: readonly Path[],
+): string[] {
+  if (plugin === 'other') return ['another network plugin than flannel carries the traffic of pods'];
+  if (members.size === 0) return ['no node runs and is Ready'];
+  if (plugin === 'unknown') return ['no node has flannel'];
+  const down =
+    downNodes.size === 0 ? [] : [`${nameList([...downNodes])} ${downNodes.size === 1 ? 'is' : 'are'} down`];
+  if (nodeCount - downNodes.size < 2 || paths.some(({ kind }) => kind === 'pods')) return down;
+  return [...down, members.size < 2 ? 'only one node takes part' : 'no node has a pod yet'];
+}

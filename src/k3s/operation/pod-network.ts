@@ -1,0 +1,63 @@
+import { formatDeadline } from '../../core/duration-text.ts';
+import { FleetError } from '../../core/errors.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import { oneLine } from '../../core/wording.ts';
+import type { FactReader } from '../../engine/fact.ts';
+import type { Fleet, Host } from '../../engine/fleet.ts';
+import { viewOf } from '../../engine/step.ts';
+import { type Cluster, firstNodeOf } from '../inventory/cluster.ts';
+import { podNetworkBroken } from '../network/probe/error-codes.ts';
+import { type TestRequest, testPodNetwork } from '../network/probe/pod-network-test.ts';
+import { k3sNode } from '../node/node.ts';
+import { servesApi, usesCustomCni } from '../node/readiness.ts';
+import { note, type OperationContext, unlessAborted, warn } from './context.ts';
+
+/** An agent reconnects to a restarted server within 20 s, and kube-proxy repairs its rules every 30 s. */
+export const startPatienceMs = 45_000;
+
+/** The test of the pod network between these hosts; `undefined` if the inventory turns it off. */
+export function podNetworkRequest(
+  cluster: Cluster,
+  fleet: Fleet,
+  hosts: readonly Host[],
+): TestRequest | undefined {
+  const first = k3sNode(viewOf(firstNodeOf(cluster), fleet));
+  if (!first.settings.podNetworkTest) return undefined;
+  return {
+    hasOtherPlugin: usesCustomCni(first),
+    hosts: hosts.map((host) => {
+      const node = k3sNode(viewOf(host, fleet));
+      const { k3sServerLocation: dataFolder, systemdDir } = node.settings;
+      return { name: host.name, role: node.role, hasApi: servesApi(node), dataFolder, systemdDir };
+    }),
+  };
+}
+
+export function untestedLine(reason: string): string {
+  return `Untested in the pod network: ${oneLine(reason)}.`;
+}
+
+/**
+ * Tests the pod network at the end of an operation.
+ * @param hasChanged whether nodes may have just started
+ * @throws FleetError POD_NETWORK_BROKEN, if that is an `error`
+ */
+export async function verifyPodNetwork(
+  request: TestRequest | undefined,
+  reader: FactReader,
+  { severity, hasChanged }: { readonly severity: 'error' | 'warning'; readonly hasChanged: boolean },
+  context: OperationContext,
+): Promise<void> {
+  if (request === undefined) return;
+  const { signal } = context;
+  const patienceMs = hasChanged ? startPatienceMs : 0;
+  const onWait = (reason: string): void =>
+    note(context, `waiting for up to ${formatDeadline(scaled(patienceMs))}: ${reason}`);
+  const result = await unlessAborted(signal, () =>
+    testPodNetwork(reader, { ...request, patienceMs, signal, onWait }),
+  );
+  if (result?.untested !== undefined) note(context, untestedLine(result.untested));
+  if (result === undefined || result.failures.length === 0) return;
+  if (severity === 'error') throw new FleetError(podNetworkBroken(result));
+  warn(context, podNetworkBroken(result));
+}
