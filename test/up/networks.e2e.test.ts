@@ -227,9 +227,8 @@ test(
 test('a broken pod network is only a warning in check and after a restore', variant, async () => {
   await using lab = await startLab({ servers: 1, agents: 1 });
   await lab.cli.up();
-  await lab.cli.run(['snapshot', 'save'], { expect: 0 });
-  const listed = await outputOf(lab, ['snapshot', 'ls'], 0);
-  const [saved = ''] = /on-demand\S+/.exec(listed) ?? [listed];
+  const { stdout } = await lab.cli.run(['snapshot', 'save'], { expect: 0 });
+  const saved = stdout.trim().split('\n').at(-1) ?? '';
   const cni = '/var/lib/rancher/k3s/agent/etc/cni/net.d';
   await onEach(lab, () => `mkdir -p ${cni}; touch ${cni}/10-flannel.conflist`);
   expect(await outputOf(lab, ['check'], 0)).toMatch(/warning pod-network agent-1 does not reach/);

@@ -118,7 +118,10 @@ class PodNetworkTest {
       downNodes: new Set([
         ...nodes.flatMap(({ name, ready }) => (ready ? [] : name)),
         // The API shows a node as Ready for 40 s after its k3s has ended.
-        ...answers.flatMap(({ name, runs, attached }) => (runs ? [] : (attached?.node ?? name))),
+        ...answers.flatMap(({ name, runs, attached }) => {
+          // A host that has not joined is no part of the network.
+          return runs || attached?.node === '' ? [] : (attached?.node ?? name);
+        }),
       ]),
     };
   }

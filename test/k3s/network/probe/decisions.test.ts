@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { groupBy } from '../../../../src/core/grouping.ts';
+import type { FactReader } from '../../../../src/engine/fact.ts';
 import type { FlannelNode } from '../../../../src/k3s/network/probe/facts/api-view.ts';
 import { kubeletAnswers } from '../../../../src/k3s/network/probe/facts/api-view.ts';
 import type { Attachment } from '../../../../src/k3s/network/probe/facts/attachment.ts';
@@ -12,6 +13,7 @@ import {
   type Network,
   type Path,
 } from '../../../../src/k3s/network/probe/paths.ts';
+import { testPodNetwork } from '../../../../src/k3s/network/probe/pod-network-test.ts';
 import { verdictOn } from '../../../../src/k3s/network/probe/verdict.ts';
 
 function networkOf(size: number, families: readonly (4 | 6)[] = [4]): Network {
@@ -194,5 +196,27 @@ describe('the failure of a path', () => {
     ['host-gw in a cloud', () => ({ backend: 'host-gw' }), 'open', /source and destination check/],
   ])('names the cause: %s', (_name, nodes, direct, cause) => {
     expect(failureWith(nodes, direct)?.cause).toMatch(cause);
+  });
+});
+
+test('a host that is off is named as untested, and one that has not joined is not', async () => {
+  const [attached] = networkOf(1).members.values();
+  const answers: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
+    n0: {
+      'in-use': { state: 'active' },
+      'pod-network': attached,
+      nodes: { nodes: ['n0', 'off'].map((name) => ({ name, ready: true })) },
+      kubelets: [{ end: 'open' }],
+    },
+    fresh: { 'in-use': { state: 'absent' }, 'pod-network': { ...attached, node: '' } },
+  };
+  const ask = (async (host, { key }) => answers[host]?.[key.split(':')[1] ?? '']) as FactReader['ask'];
+  const hosts = ['n0', 'off', 'fresh'].map(
+    (name) =>
+      ({ name, role: 'server', hasApi: name === 'n0', dataFolder: '/data', systemdDir: '/units' }) as const,
+  );
+  expect(await testPodNetwork({ ask, askAgain: ask }, { hosts, hasOtherPlugin: false })).toMatchObject({
+    failures: [],
+    untested: 'off is down',
   });
 });
