@@ -27,7 +27,11 @@ const excluded: Readonly<Record<number, string>> = {
 
 /** Findings that are no errors: the rules, a text in the line, and the reason. */
 const accepted: readonly (readonly [codes: readonly number[], text: RegExp, reason: string])[] = [
-  [[2086], /\$(?:times|z|order|sockets|way|wanted)\b|\$\{stat##/, 'the variable has several words, or none'],
+  [
+    [2086],
+    /\$(?:times|z|options|order|sockets|way|wanted)\b|\$\{stat##/,
+    'the variable has several words, or none',
+  ],
   [[2027, 2086], /sh\.helm\.release|the download has the/, 'the value is a variable or a plain word'],
   [[2046, 2091], /\$\(sed -n -e/, 'prints one option, or none'],
   [[2231], /\/proc\/\$1\/fd/, '$1 may be a pattern'],

@@ -98,7 +98,7 @@ export function kubeletAnswers(
   const requests = nodes.map(
     (node, index) =>
       sh`{ said=$(${read(dataFolder, `/api/v1/nodes/${node}/proxy/healthz`, kubeletTimeoutS)} 2>&1)
-echo "kubelet ${index} $? $(printf '%s\\n' "$said" | tail -n 1 | cut -c 1-400)"; } &`,
+echo kubelet ${index} "$? $(printf '%s\\n' "$said" | tail -n 1 | cut -c 1-400)"; } &`,
   );
   return {
     key: `k3s:kubelets:${dataFolder} ${nodes.join(',')}`,

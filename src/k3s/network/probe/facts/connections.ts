@@ -54,7 +54,7 @@ attempt() {
   routes=$(ip $family route show table all match "$2" 2> /dev/null) || routes=unknown
   echo "connection $1 $end $by|$way|$(printf '%s\\n' "$routes" | awk '{ printf "%s ", $1 }')"
 }
-for destination in ${words}; do attempt $destination & done
+for way in ${words}; do attempt $way & done
 wait`,
     parse: ({ stdout }) => {
       const found = new Map(linesOf(stdout, 'connection').map(connectionIn));
