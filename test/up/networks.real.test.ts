@@ -171,6 +171,38 @@ ip netns exec router sh -ec "ip link set eth0 up; ip link set lan up; sysctl -qw
     await expectPodsToTalk(lab);
   });
 
+  test('three servers reach the kubelets of each other', async () => {
+    await using lab = await labWith({ servers: 3, agents: 0 });
+    expect(await up(lab)).not.toContain('Untested');
+    expect(await podNetwork(lab)).toMatchObject({ state: 'ok', passed: 18 });
+  });
+
+  test('a dual stack is tested for each family', async () => {
+    const vars = {
+      cluster_cidr: '10.42.0.0/16,fd00:42::/56',
+      service_cidr: '10.43.0.0/16,fd00:43::/112',
+      flannel_iface: 'eth1',
+    };
+    await using lab = await labWith({ vars });
+    await onAll(
+      lab,
+      (index) => `set -e; sysctl -qw net.ipv6.conf.all.disable_ipv6=0 net.ipv6.conf.eth0.disable_ipv6=1
+ip link add eth1 link eth0 up type macvlan mode bridge
+ip address add 10.10.0.${index + 1}/24 dev eth1; ip address add fd00:10::${index + 1}/64 dev eth1 nodad`,
+    );
+    const nodeIp = '10.10.0.{{ n }},fd00:10::{{ n }}';
+    await lab.nodes.writeInventory({ node_ip: nodeIp, n: "{{ 1 if 'server' in group_names else 2 }}" });
+    expect(await up(lab)).not.toContain('Untested');
+    await startPods(lab);
+    expect(await podNetwork(lab)).toMatchObject({ state: 'ok', passed: 10 });
+    await on(lab, 'agent-1', 'ip6tables -t raw -A PREROUTING -p udp --dport 8472 -j DROP');
+    const { failures } = await podNetwork(lab, 1);
+    expect(failures.filter(({ kind }) => kind === 'pods')).toMatchObject([
+      { family: 6, address: 'fd00:10::2', interface: 'eth1' },
+      { family: 6, address: 'fd00:10::1', interface: 'eth1' },
+    ]);
+  });
+
   test.for([
     ['ubuntu', 'ufw allow 22/tcp && ufw --force enable', 'vxlan'],
     ['ubuntu', 'ufw allow 22/tcp && ufw --force enable', 'host-gw'],

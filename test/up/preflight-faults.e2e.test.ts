@@ -613,7 +613,7 @@ test('they are of every kind that containers can have', () => {
     'unsaved-agent-token',
   ];
   // These are in networks.e2e.test.ts.
-  const ofNetworks = ['nat', 'node-address', 'public-network'];
+  const ofNetworks = ['nat', 'node-address', 'pod-network', 'public-network'];
   expect(checks.filter((check) => !kinds.includes(check)).toSorted()).toEqual(
     [...others, ...ofSettings, ...ofNetworks].toSorted(),
   );
