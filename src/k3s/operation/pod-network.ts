@@ -1,5 +1,6 @@
 import { formatDeadline } from '../../core/duration-text.ts';
 import { FleetError } from '../../core/errors.ts';
+import { ifReadable } from '../../core/or-else.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { oneLine } from '../../core/wording.ts';
 import type { FactReader } from '../../engine/fact.ts';
@@ -12,7 +13,7 @@ import { k3sNode } from '../node/node.ts';
 import { servesApi, usesCustomCni } from '../node/readiness.ts';
 import { note, type OperationContext, unlessAborted, warn } from './context.ts';
 
-/** An agent reconnects to a restarted server within 20 s, and kube-proxy repairs its rules every 30 s. */
+/** A node is Ready before flannel, kube-proxy and its tunnels to the servers have caught up. */
 export const startPatienceMs = 45_000;
 
 /** The test of the pod network between these hosts; `undefined` if the inventory turns it off. */
@@ -25,8 +26,10 @@ export function podNetworkRequest(
   if (!first.settings.podNetworkTest) return undefined;
   return {
     hasOtherPlugin: usesCustomCni(first),
-    hosts: hosts.map((host) => {
-      const node = k3sNode(viewOf(host, fleet));
+    hosts: hosts.flatMap((host) => {
+      // The settings of an unreachable host may refer to its facts.
+      const node = ifReadable(() => k3sNode(viewOf(host, fleet)));
+      if (node === undefined) return [];
       const { k3sServerLocation: dataFolder, systemdDir } = node.settings;
       return { name: host.name, role: node.role, hasApi: servesApi(node), dataFolder, systemdDir };
     }),
