@@ -61,6 +61,8 @@ const dangers = Type.Optional(
   ),
 );
 
+const interruption = Type.Object({ workload: Type.String(), because: Type.String() });
+
 const taskStatuses = ['unchanged', 'changed', 'would-change', 'skipped', 'failed', 'failed-ignored'] as const;
 export type TaskStatus = (typeof taskStatuses)[number];
 
@@ -152,9 +154,19 @@ export const eventSchemas = [
       strangers: Type.Array(Type.String(), {
         description: 'Nodes of the cluster that are not in the inventory. They are not touched.',
       }),
+      moved: Type.Optional(
+        Type.Array(Type.String(), {
+          description: 'Workloads whose last ready pod is evicted only after its replacement is ready.',
+        }),
+      ),
       interrupted: Type.Optional(
-        Type.Array(Type.Object({ workload: Type.String(), because: Type.String() }), {
+        Type.Array(interruption, {
           description: 'Workloads that have no ready pod for a while, in whatever order the hosts change.',
+        }),
+      ),
+      mayBeInterrupted: Type.Optional(
+        Type.Array(interruption, {
+          description: 'Workloads that k3s itself may interrupt, without any drain.',
         }),
       ),
     },

@@ -112,7 +112,7 @@ export interface Rollout {
   readonly strangers: readonly string[];
   /** Hosts that have failed because their preview did. */
   readonly failed: readonly string[];
-  readonly interrupted?: readonly Interruption[] | undefined;
+  readonly forecast?: Forecast | undefined;
   /** Set if the first wave may not begin yet. The source is asked again after the wait. */
   readonly blocked?: {
     /** An error ends the run. */
@@ -122,8 +122,14 @@ export interface Rollout {
   };
 }
 
-/** A workload that is unavailable for a while, in whatever order the hosts change. */
-export interface Interruption {
+/** What becomes of workloads, in whatever order the hosts change: see the event `waves-planned`. */
+export interface Forecast {
+  readonly moved?: readonly string[];
+  readonly interrupted?: readonly Interruption[];
+  readonly mayBeInterrupted?: readonly Interruption[];
+}
+
+interface Interruption {
   readonly workload: string;
   readonly because: string;
 }

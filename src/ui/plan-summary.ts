@@ -101,7 +101,7 @@ export function summarizePlan(events: readonly StampedEvent[]): PlanSummary {
       .sort((a, b) => a.at - b.at)
       .map(({ at: _at, ...line }) => line),
     remarks: [
-      ...rollouts.flatMap(interruptionLines),
+      ...rollouts.flatMap(forecastLines),
       ...(unmentioned.length === 0
         ? []
         : [`Decided only after these changes: ${undecidedText(unmentioned)}.`]),
@@ -150,10 +150,16 @@ function localFileLines(changes: readonly TaskEnd[], isRun: boolean): readonly s
   return parts.length === 0 ? [] : [`Write on the control node: ${parts.join('; ')}.`];
 }
 
-function interruptionLines({ interrupted = [] }: Waves): readonly string[] {
-  return groupBy(interrupted, ({ because }) => because).map((same) =>
-    oneLine(`Interrupted, because ${same[0].because}: ${same.map(({ workload }) => workload).join(', ')}.`),
-  );
+function forecastLines({ moved, interrupted, mayBeInterrupted }: Waves): readonly string[] {
+  const linesOf = (fate: string, all: Waves['interrupted'] = []): readonly string[] =>
+    groupBy(all, ({ because }) => because).map(
+      (same) => `${fate}, because ${same[0].because}: ${same.map(({ workload }) => workload).join(', ')}.`,
+    );
+  return [
+    ...(moved === undefined ? [] : [`Moved, with the new pod ready first: ${moved.join(', ')}.`]),
+    ...linesOf('Interrupted', interrupted),
+    ...linesOf('May be interrupted', mayBeInterrupted),
+  ].map(oneLine);
 }
 
 /** The line of a wave names its reboot too. */

@@ -99,7 +99,7 @@ export class ControlPlane {
     run('kube-scheduler', common);
     run(
       'kube-controller-manager',
-      `${common} --controllers=deployment,replicaset,statefulset,daemonset,job,disruption,garbagecollector,persistentvolume-binder`,
+      `${common} --controllers=deployment,replicaset,statefulset,daemonset,job,disruption,garbagecollector,persistentvolume-binder,resourcequota`,
     );
   }
 

@@ -137,6 +137,19 @@ Plan: 12 to change on 4 hosts, 0 unchanged. --diff shows each.`);
     expect(text).toContain('Not in the inventory, and left alone: laptop.');
   });
 
+  test('tells moved workloads from interrupted ones', () => {
+    const forecast = {
+      moved: ['Deployment a/web', 'Deployment a/api'],
+      interrupted: [{ workload: 'StatefulSet a/db', because: 'there is only one replica' }],
+      mayBeInterrupted: [{ workload: 'Deployment a/dns', because: 'k3s rolls it out' }],
+    };
+    expect(shown(changeOf('a', 'Reboot'), wavesOf([], forecast))).toContain(
+      `Moved, with the new pod ready first: Deployment a/web, Deployment a/api.
+Interrupted, because there is only one replica: StatefulSet a/db.
+May be interrupted, because k3s rolls it out: Deployment a/dns.`,
+    );
+  });
+
   test('does not call a node left alone that is removed', () => {
     const text = shown(
       wavesOf([], { strangers: ['old'] }),

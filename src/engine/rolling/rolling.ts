@@ -193,7 +193,8 @@ export class Rolling {
   }
 
   /** Reports the waves to come: once, and again if they change. */
-  #announce({ waves, leftOut, strangers, interrupted = [], blocked }: Rollout): void {
+  #announce({ waves, leftOut, strangers, forecast = {}, blocked }: Rollout): void {
+    const { moved = [], interrupted = [], mayBeInterrupted = [] } = forecast;
     const hosts = waves.map((wave) => [wave.kind, wave.hosts]);
     if (JSON.stringify(hosts) !== this.#announced && waves.length > 0) {
       this.context.emit({
@@ -218,7 +219,9 @@ export class Rolling {
         })),
         leftOut: leftOut.map(({ host, because }) => ({ host, because })),
         strangers: [...strangers],
+        moved: moved.length === 0 ? undefined : [...moved],
         interrupted: interrupted.length === 0 ? undefined : [...interrupted],
+        mayBeInterrupted: mayBeInterrupted.length === 0 ? undefined : [...mayBeInterrupted],
       });
     }
     this.#announced = JSON.stringify(blocked === undefined ? hosts.slice(1) : hosts);

@@ -104,6 +104,8 @@ export function nodeNamed(result: K3sNodes | undefined, name: string): K3sNode |
 export const cordonAnnotation = 'fleet.k3s/cordoned-by';
 /** Records the version that a node was drained for. */
 export const drainAnnotation = 'fleet.k3s/drained-for';
+/** The value of `drainAnnotation` while the node may have released pods. */
+export const unfinishedMove = 'unfinished-move';
 
 /** The baseline of the workloads whose replicas an unfinished drain has moved, if that drain belongs to no wave. */
 export const drainBaselineAnnotation = 'fleet.k3s/drain-baseline';

@@ -42,6 +42,12 @@ export const rolloutVariables = {
     description:
       'Whether a rollout waits after each wave until the workloads are as available as before, checks that each changed node runs pods, and keeps a ready pod of every workload that has several. The value of the first server holds for the cluster.',
   }),
+  workload_surge: flag({
+    scope: 'node',
+    default: true,
+    description:
+      'Whether a drain evicts the last ready replica of a Deployment only after its replacement is ready on another node. The value of the first server holds for the cluster.',
+  }),
   pod_network_test: flag({
     scope: 'node',
     default: true,

@@ -2,9 +2,16 @@ import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Run } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { cordonAnnotation, drainAnnotation, drainBaselineAnnotation, type K3sNode } from '../facts/nodes.ts';
+import {
+  cordonAnnotation,
+  drainAnnotation,
+  drainBaselineAnnotation,
+  type K3sNode,
+  unfinishedMove,
+} from '../facts/nodes.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { K3sNodeView } from './node.ts';
+import { putBackScript } from './released-pods.ts';
 
 /**
  * Sets the cordon and its annotation in one request. If a run ended between two requests, fleet could not recognize its own
@@ -21,6 +28,11 @@ export function cordonScript(name: string): ShellScript {
   return sh`${kubectl} patch node ${name} --type=merge -p ${marks({ [cordonAnnotation]: 'fleet' }, true)} > /dev/null`;
 }
 
+/** Precedes the release of a pod, so that a later run looks for it also on a node that somebody else has cordoned. */
+export function markMoveScript(name: string): ShellScript {
+  return sh`${kubectl} patch node ${name} --type=merge -p ${marks({ [drainAnnotation]: unfinishedMove })} > /dev/null`;
+}
+
 export function drainBaselineScript(name: string, baseline: string): ShellScript {
   return sh`${kubectl} patch node ${name} --type=merge -p ${marks({ [drainBaselineAnnotation]: baseline })} > /dev/null`;
 }
@@ -33,13 +45,24 @@ export function ownsCordon({ unschedulable, cordonedByFleet }: K3sNode): boolean
   return !unschedulable || cordonedByFleet;
 }
 
-/** Removes the drain annotations, and the cordon if fleet set it. */
-export function uncordonScript(name: string, cordonedByFleet: boolean): ShellScript {
+/** Removes the cordon if fleet set it. @param drainedFor what stays of the drain's annotation */
+function unmarkScript(name: string, cordonedByFleet: boolean, drainedFor: string | null = null): ShellScript {
   const patch = marks(
-    { [cordonAnnotation]: null, [drainAnnotation]: null },
+    { [cordonAnnotation]: null, [drainAnnotation]: drainedFor },
     cordonedByFleet ? null : undefined,
   );
   return sh`${kubectl} patch node ${name} --type=merge -p ${patch}`;
+}
+
+/** Ends the script if a pod stays released. The cordon goes anyway: the webhook that refuses the patch may need this node. */
+function putBackOrExit(name: string, cordonedByFleet: boolean): ShellScript {
+  return sh`${putBackScript(name)} || { ${unmarkScript(name, cordonedByFleet, unfinishedMove)} > /dev/null; exit 1; }`;
+}
+
+/** Puts the node's released pods back, and removes the drain annotations, and the cordon if fleet set it. */
+export function uncordonScript(name: string, cordonedByFleet: boolean): ShellScript {
+  return sh`${putBackOrExit(name, cordonedByFleet)}
+${unmarkScript(name, cordonedByFleet)}`;
 }
 
 /** Prints each budget as `NAMESPACE NAME ALLOWED SELECTOR`, with the selector in the syntax of kubectl's -l. */
@@ -68,7 +91,7 @@ const longhornAdvice =
   'Longhorn blocks the drain while this node has the last healthy replica of a volume, or an attached volume. Wait for rebuilds, give such volumes a second replica, or set node-drain-policy in Longhorn to block-for-eviction-if-contains-last-replica.';
 
 /**
- * Cordons the node and evicts its pods. After a failure the node is uncordoned, and the last line of stderr has the fix. kubectl's
+ * Cordons the node, puts its released pods back, and evicts its pods. After a failure the node is uncordoned, and the last line of stderr has the fix. kubectl's
  * own timeout covers only the evictions, and the run that would end a hanging request may have been killed.
  * @param purpose what the node is drained for: a k3s version, `reboot` or `removal`
  */
@@ -90,6 +113,7 @@ export function drainScript(
   ];
   return sh`node=${name}
 ${cordons ? sh`${cordonScript(name)} || exit 1` : sh`:`}
+${putBackOrExit(name, cordons)}
 if said=$(timeout ${scaled(settings.drainTimeoutS + 20)} env ${kubectl} drain "$node" ${flags} 2>&1); then
   ${kubectl} annotate node "$node" --overwrite ${annotations} > /dev/null
   exit
@@ -106,7 +130,7 @@ case $said in
   printf '%s\n' "$said" | grep 'will retry.*admission webhook' | tail -n 1 >&2 ;;
 *) fix='If a pod needs longer to terminate, raise drain_timeout; drain: false leaves the pods of this host alone.' ;;
 esac
-${cordons ? sh`if ${uncordonScript(name, true)} > /dev/null 2>&1; then echo "$node was uncordoned; pods that were evicted stay where they are now" >&2; else echo "$node stays cordoned: the uncordon request failed; run again" >&2; fi` : sh`echo "$node stays cordoned, as it was before" >&2`}
+${cordons ? sh`if ${unmarkScript(name, true)} > /dev/null 2>&1; then echo "$node was uncordoned; pods that were evicted stay where they are now" >&2; else echo "$node stays cordoned: the uncordon request failed; run again" >&2; fi` : sh`echo "$node stays cordoned, as it was before" >&2`}
 echo "$fix" >&2
 exit 1`;
 }

@@ -1,8 +1,8 @@
-/** For each workload with several available pods, the hosts that run them. */
+/** For each workload, the hosts of which it needs one: those that run its pods, or can take its last one. */
 export type ReplicaHosts = readonly (readonly string[])[];
 
 /**
- * Splits a batch so that no part has all available pods of a workload. A host that has them all by itself gets a part of its own, which
+ * Splits a batch so that no part has all hosts of a workload. A host that has them all by itself gets a part of its own, which
  * leaves the other hosts for its replicas to move to.
  */
 export function splitBatch(

@@ -11,10 +11,12 @@ import { type ReplicaHosts, splitBatch } from '../planner/split-batch.ts';
 import { repairOrder } from '../workloads/changed-nodes.ts';
 import type { Disruption } from '../workloads/disruption.ts';
 import { nodeCheckFailed, workloadsUnchecked } from '../workloads/error-codes.ts';
-import { interruptions, nodesServing } from '../workloads/forecast.ts';
+import { forecastOf, nodesServing } from '../workloads/forecast.ts';
 import { changedNodes, isOnlyReverted, whyNotChange } from '../workloads/gate-state.ts';
+import { canTake } from '../workloads/placement.ts';
+import { surgingPod } from '../workloads/surge.ts';
 import type { WorkloadGate } from '../workloads/workload-gate.ts';
-import { availablePods, type WorkloadState } from '../workloads/workload-state.ts';
+import { availablePods, type Workload, type WorkloadState } from '../workloads/workload-state.ts';
 import { changesIn, disruptionsIn, downNodes } from './disruptions.ts';
 import { checksNode, converges } from './pending-work.ts';
 
@@ -91,7 +93,9 @@ export async function gatedWaves(
     repairOrder: converges(input.play) ? repairOrder(gate.state.inherited?.nodes ?? []) : [],
   };
   const replicaHosts = state === undefined ? [] : replicaHostsOf(state, all);
-  const interrupted = state && interruptions(state, all);
+  const upgradesServer = all.some(({ host, upgrade }) => upgrade && hostsOf(view.servers).includes(host));
+  const forecast = state && forecastOf(state, all, upgradesServer);
+  for (const warning of forecast?.warnings ?? []) run.warn(warning, warning.message);
   if (state !== undefined)
     await gate.warnOfRefusals(
       state,
@@ -117,7 +121,7 @@ export async function gatedWaves(
       ...gated(wave),
       parts: splitBatch(wave.hosts, replicaHosts),
     }));
-    return { ...rollout, waves, interrupted };
+    return { ...rollout, waves, forecast };
   }
 
   const usual = wavesWith({ replicaHosts }) ?? rollout.waves;
@@ -125,7 +129,7 @@ export async function gatedWaves(
     ? wavesWith({ replicaHosts, done: [...(view.policy.done ?? []), ...held] })
     : undefined;
   const waves = notHeld === undefined ? usual : [...notHeld, ...usual.filter(isHeld)];
-  const result = { ...rollout, waves: withRefusal(waves).map(gated), interrupted };
+  const result = { ...rollout, waves: withRefusal(waves).map(gated), forecast };
   const next = waves.slice(0, 1).flatMap(disruptionsOf);
   if (next.length === 0 || gate.admits(next, state)) return result;
   // The later plays need every node installed in its role.
@@ -211,13 +215,21 @@ function withGate(
   };
 }
 
-/** Without the workloads that have a pod on a node which stays as it is. */
-function replicaHostsOf({ workloads }: WorkloadState, disruptions: readonly Disruption[]): ReplicaHosts {
+/** Without the workloads that have a pod on a node which stays as it is. A last replica needs one of the nodes that can take it. */
+function replicaHostsOf(state: WorkloadState, disruptions: readonly Disruption[]): ReplicaHosts {
   const hosts = new Map(disruptions.map(({ node, host }) => [node, host]));
-  return workloads
-    .filter((workload) => availablePods(workload).length > 1)
-    .map(nodesServing)
-    .filter((nodes) => nodes.every((node) => hosts.has(node)))
+  const drained = new Set(disruptions.flatMap(({ node, drains }) => (drains === 'no' ? [] : node)));
+  const needed = (workload: Workload): readonly string[] => {
+    const serving = nodesServing(workload);
+    if (availablePods(workload).length > 1) return serving;
+    const [own = ''] = serving;
+    const pod = drained.has(own) ? surgingPod(workload, own, state) : undefined;
+    if (pod === undefined) return [];
+    return [own, ...[...state.nodes.values()].filter((node) => canTake(node, pod)).map(({ name }) => name)];
+  };
+  return state.workloads
+    .map(needed)
+    .filter((nodes) => nodes.length > 0 && nodes.every((node) => hosts.has(node)))
     .map((nodes) => nodes.flatMap((node) => hosts.get(node) ?? []));
 }
 

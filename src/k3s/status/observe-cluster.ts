@@ -22,12 +22,13 @@ import { agentTokenNotSaved } from '../preflight/error-codes.ts';
 import { observedNodes, recoveryFacts } from '../recovery/observed-nodes.ts';
 import type { Role } from '../rules/paths.ts';
 import { scheduleError } from '../snapshots/schedule-failure.ts';
+import { podReleased } from '../workloads/error-codes.ts';
 import { agentFacts, missingNodeWarnings, movedDataWarnings, serverTokenWarnings } from './agent-warnings.ts';
 import { type ApiAddress, apiAddress, vipFact } from './api-address.ts';
 import { type DataAdvice, dataAdvice } from './data-advice.ts';
 import { nodeUnderPressure, selinuxMismatch } from './error-codes.ts';
 import { type ExpiryProblem, kubeconfigExpiry, nodeExpiryProblems } from './expiry-problems.ts';
-import { clusterServices } from './facts/cluster-services.ts';
+import { type ClusterServices, clusterServices } from './facts/cluster-services.ts';
 import { type ServedAddress, servedAddresses } from './facts/cluster-services-addresses.ts';
 import { type NotRunning, podsNotRunning } from './facts/pods.ts';
 import { type NodeStatus, nodeStatus, type Side, type StatusFacts, statusFacts } from './node-status.ts';
@@ -48,6 +49,7 @@ export interface ObservedCluster extends Partial<DataAdvice> {
   readonly passwordWarnings?: readonly Problem[];
   readonly selinuxWarnings?: readonly Problem[];
   readonly pressureWarnings?: readonly Problem[] | undefined;
+  readonly releasedPodWarnings?: readonly Problem[];
   readonly agentWarnings?: readonly Problem[];
   readonly expiry?: readonly ExpiryProblem[];
   readonly quorum?: Problem | undefined;
@@ -182,6 +184,7 @@ export class ClusterObserver {
           resultOf,
         ),
       ],
+      releasedPodWarnings: releasedPodWarnings(listed?.of(clusterServices)),
       expiry: await this.#expiryProblems(resultOf),
       quorum: found && quorumWarning(found, nodes),
       api: apiAddress(this.loaded, this.#vip, ofCluster, this.#isLimited),
@@ -310,6 +313,17 @@ function servicesIn(
       addresses: servedAddresses(services),
     },
   };
+}
+
+function releasedPodWarnings(
+  services: ClusterServices | { unavailable: string } | undefined,
+): readonly Problem[] {
+  if (services === undefined || 'unavailable' in services) return [];
+  return services.objects
+    .filter(({ isReleased, endsAtS }) => isReleased && endsAtS === undefined)
+    .map(({ metadata, nodeName }) =>
+      podReleased({ pod: `${metadata.namespace}/${metadata.name}`, node: nodeName }),
+    );
 }
 
 function withoutValues(found: HelmChart): ObservedChart {

@@ -167,6 +167,7 @@ function reportOf(loaded: LoadedCluster, observed: ObservedCluster, drift: Drift
       // Their cures are refused while the data has a problem or an operation is open.
       ...(dataErrors.length + conditions.length > 0 ? [] : (observed.agentWarnings ?? [])),
       ...(observed.pressureWarnings ?? []),
+      ...(observed.releasedPodWarnings ?? []),
       ...expiry.flatMap(({ problem, breaksNode }) => (breaksNode ? [] : problem)),
       ...selinuxWarnings,
       ...drift.warnings,

@@ -1,16 +1,17 @@
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
+import type { Run } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { askEach } from '../../engine/fact.ts';
 import { toTheNode } from '../../engine/phrase.ts';
 import { change, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import type { InUse } from '../facts/in-use.ts';
-import type { K3sNode } from '../facts/nodes.ts';
+import { type K3sNode, unfinishedMove } from '../facts/nodes.ts';
 import { withNode } from '../node/cluster-nodes.ts';
 import { ownsCordon, uncordonScript } from '../node/drain-script.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
-import { whyNotOwnNode } from '../node/node-owner.ts';
+import { ownersOf, whyNotOwnNode } from '../node/node-owner.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { type ObservedNodes, ownNode } from '../node/own-node.ts';
 import { askNodes, askRelease, askService } from '../node/queries.ts';
@@ -49,7 +50,7 @@ export const k3sDrainStep = k3sStep<typeof args, Observed>({
   nodeEffect: 'drain',
   k3s: { report: { partOf: 'wave' }, prepares: true, isDocumented: true },
   summary:
-    'Before an upgrade or a reboot the node is cordoned and its pods are evicted, according to their PodDisruptionBudgets and the variable drain. Replicas of one workload leave one at a time.',
+    'Before an upgrade or a reboot the node is cordoned and its pods are evicted, according to their PodDisruptionBudgets and the variable drain. Replicas of one workload leave one at a time, and the last replica of a Deployment after its replacement is ready.',
   does: toTheNode('drain'),
   args,
   examples: ['- k3s_drain:\n', '- k3s_drain:\n    reboot: true\n'],
@@ -163,41 +164,68 @@ export const k3sUncordonStep = nodeStep<ObservedNodes>({
   nodeEffect: 'live',
   k3s: { report: { partOf: 'wave' }, isDocumented: true },
   summary:
-    'If fleet cordoned the node, in this run or in an interrupted one, the node accepts pods again. A node that somebody else cordoned stays cordoned.',
+    'If fleet cordoned the node, in this run or in an interrupted one, the node accepts pods again, and pods that its drain has released return to their ReplicaSets. A node that somebody else cordoned stays cordoned.',
   does: toTheNode('uncordon'),
   alters: ['nodes'],
   look: (node) => askNodes(node),
   plan(observed, node, host): Plan<ObservedNodes> {
-    const { name, server, own } = ownNode(node, host, observed);
+    const { name, server, answer, own } = ownNode(node, host, observed);
     if (own === undefined) return unchanged(`no server reports the node ${name}`);
     if (node.servers.length === 0) return unchanged('only a server can uncordon it');
-    if (!own.cordonedByFleet && own.drainedFor === undefined)
-      return unchanged(own.unschedulable ? 'somebody else cordoned it' : 'it accepts pods');
-    const foreign = whyNotOwnNode(host, own);
+    const isMarked = own.cordonedByFleet || own.drainedFor !== undefined;
+    const foreign = isMarked ? whyNotOwnNode(host, own) : undefined;
     if (foreign !== undefined) return foreign;
+    // A killed `--prune` leaves released pods on a node that has no host to do this.
+    const pruned = (
+      server === host.name && answer !== undefined && 'nodes' in answer ? answer.nodes : []
+    ).filter(
+      (one) =>
+        one !== own &&
+        one.drainedFor === unfinishedMove &&
+        ownersOf(one, node.cluster.nodes, host.fleet).length === 0,
+    );
+    const [first, ...more] = [...(isMarked ? [own] : []), ...pruned];
+    if (first === undefined)
+      return unchanged(own.unschedulable ? 'somebody else cordoned it' : 'it accepts pods');
+    const uncordon = (one: K3sNode): Run => uncordonAction(one, server === host.name ? undefined : server);
+    const nodes = [first, ...more].reduce(
+      (known, one) =>
+        withNode(known, {
+          ...one,
+          unschedulable: one.unschedulable && !one.cordonedByFleet,
+          cordonedByFleet: false,
+          drainedFor: undefined,
+        }),
+      observed.nodes,
+    );
     return change(
-      own.cordonedByFleet ? `fleet cordoned ${name}` : `${name} is marked as drained`,
-      [
-        {
-          kind: 'run',
-          what: own.cordonedByFleet ? `uncordon ${name}` : `remove the drain mark from ${name}`,
-          subject: dangerSubject(own.cordonedByFleet ? 'node-uncordon' : 'drain-annotation', name),
-          host: server === host.name ? undefined : server,
-          deadlineMs: 60_000,
-          script: uncordonScript(name, own.cordonedByFleet),
-        },
-      ],
-      {
-        does: own.cordonedByFleet ? undefined : ["remove fleet's drain annotation"],
-        after: {
-          nodes: withNode(observed.nodes, {
-            ...own,
-            unschedulable: own.unschedulable && !own.cordonedByFleet,
-            cordonedByFleet: false,
-            drainedFor: undefined,
-          }),
-        },
-      },
+      first.cordonedByFleet ? `fleet cordoned ${first.name}` : `${first.name} is marked as drained`,
+      [uncordon(first), ...more.map(uncordon)],
+      { does: cleanUpPhrase(first, name), after: { nodes } },
     );
   },
 });
+
+function uncordonAction({ name, cordonedByFleet }: K3sNode, server: string | undefined): Run {
+  return {
+    kind: 'run',
+    what: cordonedByFleet ? `uncordon ${name}` : `remove the drain mark from ${name}`,
+    subject: dangerSubject(cordonedByFleet ? 'node-uncordon' : 'drain-annotation', name),
+    host: server,
+    deadlineMs: 120_000,
+    script: uncordonScript(name, cordonedByFleet),
+  };
+}
+
+/** `undefined` if the step's own phrase fits. */
+function cleanUpPhrase(
+  { name, cordonedByFleet, drainedFor }: K3sNode,
+  ownName: string,
+): readonly [string] | undefined {
+  if (name === ownName && cordonedByFleet) return undefined;
+  return [
+    drainedFor === unfinishedMove
+      ? `undo the unfinished drain of ${name}`
+      : "remove fleet's drain annotation",
+  ];
+}

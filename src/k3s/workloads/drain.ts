@@ -1,6 +1,7 @@
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { askEach } from '../../engine/fact.ts';
+import type { ShortDiff } from '../../engine/diff.ts';
+import { askEach, type Fact } from '../../engine/fact.ts';
 import { type Impact, type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { firstServerOf, type ServerAnswer } from '../node/cluster-nodes.ts';
@@ -10,10 +11,10 @@ import { controlledWait } from './controlled-wait.ts';
 import { budgetBlocksDrain, drainStopped, workloadsUnreadable, workloadUnavailable } from './error-codes.ts';
 import { dryRunFact, evictionObstacles, podGroups } from './evictions.ts';
 import type { OpenRollout } from './facts/rollout-record.ts';
-import { workloadsFact } from './facts/workloads.ts';
-import { lossesOfRemoval, type Removal } from './forecast.ts';
+import { type WorkloadReading, workloadsFact } from './facts/workloads.ts';
+import { lossesOfRemoval, movesOfRemoval, type Removal, warningOf } from './forecast.ts';
 import { awaitReplicas, type Move, moveReplicas, notMoved } from './move-replicas.ts';
-import { titleOf, type WorkloadState } from './workload-state.ts';
+import { titleOf, type WorkloadState, withoutSurge } from './workload-state.ts';
 
 /** The drain of every step: before an upgrade, a reboot, a change of role and a removal. */
 
@@ -35,7 +36,7 @@ export function drainActions(
   { purpose, server, rollout, leaving, waitsForNothing }: Drain,
 ): readonly [Action, ...Action[]] {
   const drain = drainAction(view, node, purpose, server);
-  const { workloadGate, workloadExempt, workloadTimeoutS } = firstServerOf(view).settings;
+  const { workloadGate, workloadTimeoutS } = firstServerOf(view).settings;
   if (!workloadGate || waitsForNothing) return [drain];
   const ofWave = rollout?.changed.includes(view.host) === true ? rollout : undefined;
   const { drainDeleteEmptyDir } = view.settings;
@@ -50,9 +51,9 @@ export function drainActions(
   const wait = {
     host: server,
     about: view.host,
-    fact: workloadsFact(workloadExempt, false),
+    fact: drainedWorkloads(view),
     deadlineMs: workloadTimeoutS * 1000,
-    undo: ownsCordon(node) ? uncordonScript(node.name, true) : undefined,
+    undo: uncordonScript(node.name, ownsCordon(node)),
     timedOut: (waited: string) =>
       ofWave === undefined
         ? drainStopped({ waited })
@@ -89,6 +90,20 @@ export function drainActions(
   ];
 }
 
+function drainedWorkloads(view: K3sNodeView): Fact<WorkloadReading> {
+  const { workloadExempt, workloadSurge } = firstServerOf(view).settings;
+  const fact = workloadsFact(workloadExempt, false);
+  if (workloadSurge) return fact;
+  return {
+    ...fact,
+    key: `${fact.key}:without-surge`,
+    parse: (answer) => {
+      const reading = fact.parse(answer);
+      return 'unavailable' in reading ? reading : withoutSurge(reading);
+    },
+  };
+}
+
 /** Drains a node before its Node is deleted, if its kubelet works, another node can take its pods, and `drain` is not off. */
 export function drainBeforeDeletion(
   view: K3sNodeView,
@@ -102,35 +117,41 @@ export function drainBeforeDeletion(
   return drainActions(view, own, { ...options, purpose: forRemoval, server });
 }
 
-/** Names the evictions that the API refuses, and the workloads that a removal interrupts or leaves without a node. */
+/** Names the evictions that the API refuses, and the workloads that a removal moves, interrupts or leaves without a node. */
 export function drainImpact(
   view: K3sNodeView,
   name: string,
   server: string,
   removal?: Removal,
 ): readonly ImpactCheck[] {
-  const { workloadGate, workloadExempt } = firstServerOf(view).settings;
-  if (!workloadGate) return [];
+  if (!firstServerOf(view).settings.workloadGate) return [];
   const check = impactCheck(
-    { readings: askEach([server], workloadsFact(workloadExempt, false)) },
+    { readings: askEach([server], drainedWorkloads(view)) },
     ({ readings }): Impact => {
       const state = readings.get(server) ?? { unavailable: `${server} does not answer` };
       if ('unavailable' in state) return { warnings: [workloadsUnreadable(state)] };
+      const losses = removal === undefined ? [] : lossesOfRemoval(state, name, removal);
+      const moved = removal === undefined ? [] : movesOfRemoval(state, name, removal);
       return {
-        dangers: (removal === undefined ? [] : lossesOfRemoval(state, name, removal)).map(
-          ({ workload, what }) => ({
-            kind: 'interrupts',
-            // Without the node: a pod may move to one that is removed next.
-            subject: dangerSubject('workload', titleOf(workload)),
-            what,
-            cluster: true,
-          }),
-        ),
+        shortDiff: moved.map(movedItem),
+        warnings: losses.flatMap(({ workload, because }) => warningOf(workload, because)),
+        dangers: losses.map(({ workload, what }) => ({
+          kind: 'interrupts',
+          // Without the node: a pod may move to one that is removed next.
+          subject: dangerSubject('workload', titleOf(workload)),
+          what,
+          cluster: true,
+        })),
         next: removal?.drains === false ? [] : [refusedEvictions(state, name, server)],
       };
     },
   );
   return [removal === undefined ? { ...check, isMadeByRollout: true } : check];
+}
+
+function movedItem(workload: string): ShortDiff {
+  const line = `${workload} is moved, with the new pod ready first`;
+  return { subject: workload, before: workload, after: line, syntax: 'item' };
 }
 
 function refusedEvictions(state: WorkloadState, name: string, server: string): ImpactCheck {

@@ -1,5 +1,5 @@
 import { declareError, runAgain } from '../../core/declare-error.ts';
-import { nameList } from '../../core/wording.ts';
+import { nameList, oneLine } from '../../core/wording.ts';
 import { listed } from '../../core/words.ts';
 import { parseVersion } from '../rules/version.ts';
 import { type OpenRollout, recordPath } from './facts/rollout-record.ts';
@@ -78,6 +78,40 @@ export const replicaUnschedulable = declareError('REPLICA_UNSCHEDULABLE', {
     shortfalls:
       'Deployment shop/web has 1 of 2 replicas available (pod web-7d4b9: it cannot be scheduled: Insufficient memory)',
   },
+});
+
+export const replicaNotMoved = declareError('REPLICA_NOT_MOVED', {
+  explanation:
+    'The last ready replica of a Deployment has got no replacement on another node, so the drain evicts it like any other pod. This is a warning.',
+  message: ({ node, reasons }: { node: string; reasons: readonly string[] }) =>
+    `the drain of ${node} evicts last replicas that have no replacement: ${oneLine(reasons.join('; '))}`,
+  fix: 'Remove the cause before the next drain. If a second pod can never be ready, add the workload to workload_exempt.',
+  example: {
+    node: 'node1',
+    reasons: ['Deployment shop/web: pod web-7d4b9: it cannot be scheduled: Insufficient memory'],
+  },
+});
+
+export const sharedServiceInterrupted = declareError('SHARED_SERVICE_INTERRUPTED', {
+  explanation:
+    'The plan interrupts the ingress controller or cluster DNS, and with it workloads that stay available themselves. This is a warning.',
+  message: ({ provides, workload, because }: { provides: string; workload: string; because: string }) =>
+    `${provides} will be interrupted, and with it all that depends on it: ${workload}, because ${because}`,
+  fix: 'To avoid that, give it a ready replica on a second node. Otherwise choose a quiet time.',
+  example: {
+    provides: 'cluster DNS',
+    workload: 'Deployment kube-system/coredns',
+    because: 'there is only one replica',
+  },
+});
+
+export const podReleased = declareError('POD_RELEASED', {
+  explanation:
+    'A drain has taken a pod out of its ReplicaSet to start its replacement first, and has not finished. The pod still serves, but no rollout updates it. This is a warning.',
+  message: ({ pod, node }: { pod: string; node: string }) =>
+    `the pod ${pod} on ${node} is released from its ReplicaSet by a drain that has not finished`,
+  fix: 'If no run is draining that node now, run the interrupted command again, or undo the move: fleet repair.',
+  example: { pod: 'shop/web-7d4b9-x2k4q', node: 'node1' },
 });
 
 interface FailedCheck {

@@ -7,6 +7,7 @@ import type { Fact } from '../../engine/fact.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { EvictionObstacle } from './error-codes.ts';
 import { isTiedToNode } from './placement.ts';
+import { surgingPod } from './surge.ts';
 import { availablePods, type Budget, type Pod, type WorkloadState } from './workload-state.ts';
 
 /** Asks the API whether pods can be evicted, and explains its refusals. Source: pkg/registry/core/pod/storage/eviction.go in Kubernetes. */
@@ -77,8 +78,11 @@ export function evictionScript(
 /** A pod that is gone and an API that is away are no refusals. */
 export function refusalIn(stdout: string, key: string): Refusal | undefined {
   const [output = ''] = linesOf(stdout, `refused ${key}`);
-  // A webhook chooses the reason freely, or gives none.
-  const [, reason = '', message] = /^.*Error from server(?: \((.*?)\))?: (.*)/.exec(output) ?? [];
+  // A webhook chooses the reason freely, or gives none. kubectl has other words for `Invalid`, the default of an admission policy.
+  const [, reason = '', message] =
+    /^.*(?:Error from server(?: \((.*?)\))?|The (?:request|\S+ "\S+") is invalid(?:: )?): (.*)/.exec(
+      output,
+    ) ?? [];
   if (message === undefined) return undefined;
   const isRetried =
     reason === 'TooManyRequests' || /"code": 429\b|"reason": "NamespaceTerminating"/.test(output);
@@ -119,6 +123,7 @@ export function evictionObstacles(
     const refusal = refusals[index];
     if (refusal === undefined) return tiedPods(group, state);
     const { detail, ...cause } = causeOf(group, refusal, evictable);
+    if (['tight', 'unhealthy'].includes(cause.cause) && isLiftedBySurge(group, state)) return [];
     return {
       ...cause,
       budgets:
@@ -127,6 +132,14 @@ export function evictionObstacles(
       reason: [detail ?? [], refusalText(group.pods[0], refusal)].flat().join('; '),
     };
   });
+}
+
+/** Whether each pod gets a replacement first, with which its budget has a pod to spare. */
+function isLiftedBySurge({ budgets: [budget], pods }: PodGroup, state: WorkloadState): boolean {
+  return (
+    budget.currentHealthy >= budget.desiredHealthy &&
+    pods.every(({ uid, node }) => state.workloads.some((one) => surgingPod(one, node, state)?.uid === uid))
+  );
 }
 
 /** The API's answer does not say whether a budget will recover, so that is read from its status and its pods. */

@@ -1,22 +1,51 @@
-import type { Interruption } from '../../engine/waves.ts';
+import type { Notice } from '../../engine/step.ts';
+import type { Forecast } from '../../engine/waves.ts';
 import type { Disruption } from './disruption.ts';
+import { sharedServiceInterrupted } from './error-codes.ts';
 import { hasOtherNode, isTiedToNode } from './placement.ts';
+import { surgingPod } from './surge.ts';
 import { availablePods, titleOf, type Workload, type WorkloadState } from './workload-state.ts';
 
 /** What a plan says about workloads. It depends on where pods run, so it is a danger, which can make a saved plan stale, only for a removal. */
 
-/** The workloads that have no available pod for a while, in whatever order the nodes change. */
-export function interruptions(
+/**
+ * What becomes of the workloads that run on only one node, in whatever order the nodes change.
+ * @param upgradesServer an upgraded server rolls out the add-ons of its version
+ */
+export function forecastOf(
   state: WorkloadState,
   disruptions: readonly Disruption[],
-): readonly Interruption[] {
+  upgradesServer: boolean,
+): Required<Forecast> & { readonly warnings: readonly Notice[] } {
   const byNode = new Map(disruptions.map((one) => [one.node, one]));
-  return state.workloads.flatMap((workload) => {
+  const fates = state.workloads.flatMap((workload) => {
     const [node = '', ...others] = nodesServing(workload);
     const disruption = others.length === 0 ? byNode.get(node) : undefined;
-    const because = disruption && whyInterrupted(workload, disruption, state);
-    return because === undefined ? [] : { workload: titleOf(workload), because };
+    if (disruption === undefined) return [];
+    const isMoved = disruption.drains !== 'no' && surgingPod(workload, node, state) !== undefined;
+    return { workload, isMoved, because: isMoved ? undefined : whyInterrupted(workload, disruption, state) };
   });
+  const interrupted = fates.flatMap(({ workload, because }) => (because ? { workload, because } : []));
+  return {
+    moved: fates.flatMap(({ workload, isMoved }) => (isMoved ? titleOf(workload) : [])),
+    interrupted: interrupted.map(({ workload, because }) => ({ workload: titleOf(workload), because })),
+    mayBeInterrupted: (upgradesServer ? state.workloads.filter(isReplacedInPlace) : []).map((workload) => ({
+      workload: titleOf(workload),
+      because: 'k3s itself rolls out a new CoreDNS or ServiceLB, if the version has one',
+    })),
+    warnings: interrupted.flatMap(({ workload, because }) => warningOf(workload, because)),
+  };
+}
+
+/** Their rollouts end a pod before the next is ready (`maxUnavailable: 1`). A pod of ServiceLB is the only one for its node's address. */
+function isReplacedInPlace({ name, desired }: Workload): boolean {
+  return (name === 'kube-system/coredns' && desired === 1) || name.startsWith('kube-system/svclb-');
+}
+
+/** Empty unless other workloads depend on this one. */
+export function warningOf(workload: Workload, because: string): readonly Notice[] {
+  const { provides } = workload;
+  return provides ? [sharedServiceInterrupted({ provides, workload: titleOf(workload), because })] : [];
 }
 
 /** The nodes that have an available pod of a workload. */
@@ -49,26 +78,42 @@ export interface Removal {
   readonly drains: boolean;
 }
 
+/** The workloads whose last replica leaves a node that is removed only after its replacement is ready. */
+export function movesOfRemoval(
+  state: WorkloadState,
+  node: string,
+  { leaving, drains }: Removal,
+): readonly string[] {
+  return drains ? state.workloads.filter((one) => surgingPod(one, node, state, leaving)).map(titleOf) : [];
+}
+
 /** The workloads on a node that its removal interrupts, or leaves without a node: `what` is the line of the plan. */
 export function lossesOfRemoval(
   state: WorkloadState,
   node: string,
   { leaving, drains }: Removal,
-): readonly { readonly workload: Workload; readonly what: string }[] {
+): readonly { readonly workload: Workload; readonly what: string; readonly because: string }[] {
   const awaited = new Set(state.nodes.get(node)?.drainBaseline.map(({ uid }) => uid));
   return state.workloads.flatMap((workload) => {
     const here = workload.pods.filter((pod) => pod.node === node && !pod.isTerminating);
     if (workload.kind === 'DaemonSet' || here.length === 0 || (drains && awaited.has(workload.uid)))
       return [];
     if (here.some((pod) => !hasOtherNode(pod, state, leaving)))
-      return { workload, what: `leave pods of ${titleOf(workload)} without a node` };
+      return {
+        workload,
+        what: `leave pods of ${titleOf(workload)} without a node`,
+        because: 'no other node can take its pods',
+      };
     const serving = nodesServing(workload);
     if (!serving.every((name) => leaving.includes(name)) || (drains && serving.length > 1)) return [];
+    if (drains && surgingPod(workload, node, state, leaving) !== undefined) return [];
     // Its pods are down already.
     if (state.nodes.get(node)?.isReady !== true) return [];
     const because =
       whyInterrupted(workload, { node, drains: 'yes', reboots: false }, state) ??
       (drains ? undefined : 'its replicas are not moved one at a time');
-    return because === undefined ? [] : { workload, what: `interrupt ${titleOf(workload)}: ${because}` };
+    return because === undefined
+      ? []
+      : { workload, what: `interrupt ${titleOf(workload)}: ${because}`, because };
   });
 }

@@ -1,6 +1,8 @@
+import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
-import { cordonScript, drainBaselineScript } from '../node/drain-script.ts';
+import { cordonScript, drainBaselineScript, markMoveScript } from '../node/drain-script.ts';
+import { releaseScript } from '../node/released-pods.ts';
 import {
   atAnyRevision,
   type Baseline,
@@ -10,7 +12,7 @@ import {
   shortfalls,
 } from './baseline.ts';
 import type { Decision, Poll } from './controlled-wait.ts';
-import { evictionRefused, replicaUnschedulable } from './error-codes.ts';
+import { evictionRefused, replicaNotMoved, replicaUnschedulable } from './error-codes.ts';
 import {
   evictionObstacles,
   evictionScript,
@@ -23,6 +25,7 @@ import { drainBaselineText, type OpenRollout } from './facts/rollout-record.ts';
 import type { WorkloadReading } from './facts/workloads.ts';
 import { lossesOfRemoval } from './forecast.ts';
 import { fits, isTiedToNode } from './placement.ts';
+import { advanceSurge, releasedPod, type Surge, surgingPod, type Turn } from './surge.ts';
 import { shortfallText, unreadableText } from './unavailable.ts';
 import {
   availablePods,
@@ -35,7 +38,7 @@ import {
 
 /**
  * Decides what `kubectl drain` does not: replicas that share a node leave it one at a time, each when the one before is available
- * again. The last one is left to `kubectl drain`. All functions are pure.
+ * again. The last one is left to `kubectl drain`, unless it is the last of its Deployment: see surge.ts. All functions are pure.
  */
 
 /** The scheduler tries a pod again after at most 10 s (`podMaxBackoffSeconds`). */
@@ -45,7 +48,7 @@ const unschedulableAfterS = 12;
 const youngForS = 90;
 
 /** Each is a call of kubectl, and all must end within a minute. */
-const mostEvictionsPerPoll = 10;
+const mostRequestsPerPoll = 10;
 
 /** A refusal counts as final if it lasts this long: the status of a budget lags behind its pods. */
 const finalAfterS = 5;
@@ -77,6 +80,10 @@ export interface MoveState {
   /** By UID, the most available pods that a workload has had to move. Some may have started after the baseline. */
   readonly mostHere: ReadonlyMap<string, number>;
   readonly refusedSinceS?: number | undefined;
+  /** By the UID of the workload. */
+  readonly surges: ReadonlyMap<string, Surge>;
+  /** The polls in which a replacement was awaited. Each surge has its own deadline, after which the drain continues. */
+  readonly surgePolls: number;
 }
 
 export const notMoved: MoveState = {
@@ -86,6 +93,8 @@ export const notMoved: MoveState = {
   evictions: [],
   requested: new Set(),
   mostHere: new Map(),
+  surges: new Map(),
+  surgePolls: 0,
 };
 
 /** Ends when the remaining pods may be evicted together. */
@@ -130,7 +139,7 @@ function prepare(
     ...known.asked.map((key) => [key, refusalIn(answer?.stdout ?? '', key)] as const),
   ]);
   const groups = podGroups(reading, [move.node]);
-  const next = groups.filter(({ key }) => !dryRuns.has(key)).slice(0, mostEvictionsPerPoll);
+  const next = groups.filter(({ key }) => !dryRuns.has(key)).slice(0, mostRequestsPerPoll);
   const state = { ...known, dryRuns, asked: next.map(({ key }) => key), rounds: known.rounds + 1 };
   if (next.length > 0)
     return {
@@ -208,9 +217,13 @@ function movablePods(move: Move, state: WorkloadState, refused: readonly string[
         (pod) => pod.node === move.node && !isTiedToNode(pod, workload, state, move.leaving),
       ),
     )
-    .filter((pod) => !pod.isCrashLooping && !refused.includes(pod.uid))
-    .filter(({ hasEmptyDir }) => !hasEmptyDir || move.drainDeleteEmptyDir);
+    .filter((pod) => !pod.isCrashLooping && !refused.includes(pod.uid) && !keepsData(pod, move));
   return new Set(pods.map(({ uid }) => uid));
+}
+
+/** `kubectl drain` refuses such a pod. */
+function keepsData({ hasEmptyDir }: Pod, { drainDeleteEmptyDir }: Move): boolean {
+  return hasEmptyDir && !drainDeleteEmptyDir;
 }
 
 function evictNext(
@@ -225,18 +238,30 @@ function evictNext(
     available: Math.max(one.available, mostHere.get(one.uid) ?? 0),
   }));
   const short = new Map(shortfalls(raised, reading).map((one) => [one.workload, one]));
-  const turns = reading.workloads.flatMap((workload) => {
+  const surges = new Map(known.surges);
+  const oneAtATime = (workload: Workload): Turn | undefined => {
     const here = availablePods(workload).filter(({ node }) => node === move.node);
     const leaving = here.filter(({ uid }) => movable.has(uid));
+    // A single replica has a second pod while its Deployment rolls out.
+    if (here.length === 0 || Math.max(workload.desired, workload.pods.length) < 2) return undefined;
     // Pods that are tied to the node serve until the last one that moved has arrived.
-    if (here.length === 0 || workload.desired < 2 || (leaving.length === 0 && !mostHere.has(workload.uid)))
-      return [];
+    if (leaving.length === 0 && !mostHere.has(workload.uid)) return undefined;
     mostHere.set(workload.uid, Math.max(leaving.length, mostHere.get(workload.uid) ?? 0));
-    return (
-      turnOf(move, workload, here.length > 1 ? leaving.at(-1) : undefined, short.get(workload), reading) ?? []
-    );
-  });
-  const evictions = turns.flatMap(({ evicts }) => evicts ?? []).slice(0, mostEvictionsPerPoll);
+    return turnOf(move, workload, here.length > 1 ? leaving.at(-1) : undefined, short.get(workload), reading);
+  };
+  const lastReplica = (workload: Workload): Turn | undefined => {
+    const advanced = surgeOf(move, workload, surges.get(workload.uid), { reading, answer, elapsedS });
+    if (advanced !== undefined) surges.set(workload.uid, advanced.surge);
+    return advanced?.turn;
+  };
+  const turns = reading.workloads.flatMap(
+    (workload) =>
+      (releasedPod(workload, move.node) ? undefined : oneAtATime(workload)) ?? lastReplica(workload) ?? [],
+  );
+  const releases = turns.flatMap(({ releases }) => releases ?? []).slice(0, mostRequestsPerPoll);
+  const evictions = turns
+    .flatMap(({ evicts }) => evicts ?? [])
+    .slice(0, mostRequestsPerPoll - releases.length);
   const refusals = evictions.flatMap((pod) => {
     const refusal = refusalIn(answer?.stdout ?? '', pod.uid);
     return refusal === undefined ? [] : { ...refusal, reason: refusalText(pod, refusal) };
@@ -244,7 +269,8 @@ function evictNext(
   const final = refusals.find(({ isRetried }) => !isRetried);
   const refusedSinceS = final && (known.refusedSinceS ?? elapsedS);
   const requested = new Set([...known.requested, ...evictions.map(({ uid }) => uid)]);
-  const state = { ...known, mostHere, evictions, requested, refusedSinceS };
+  const surgePolls = known.surgePolls + Number(turns.some(({ isSurge, evicts }) => isSurge && !evicts));
+  const state = { ...known, mostHere, evictions, requested, refusedSinceS, surges, surgePolls };
   if (final !== undefined && elapsedS - (refusedSinceS ?? elapsedS) >= limitS(finalAfterS, move))
     return {
       state,
@@ -252,29 +278,63 @@ function evictNext(
     };
   const cordon =
     reading.nodes.get(move.node)?.cordonedBy === undefined ? [sh`${cordonScript(move.node)} || exit 1`] : [];
+  const requests = [
+    ...(releases.length === 0 ? [] : [sh`${markMoveScript(move.node)} || exit 1`]),
+    ...releases.flatMap(requestRelease),
+    ...evictions.map((pod) => evictionScript(pod, pod.uid, 'evict')),
+  ];
+  const unmoved = reading.workloads.flatMap((workload) => {
+    const failure = surges.get(workload.uid)?.failure;
+    return failure === undefined ? [] : `${titleOf(workload)}: ${failure}`;
+  });
   return {
     state,
-    progress: known.rounds + requested.size,
+    progress: known.rounds + requested.size + surgePolls,
+    warning: unmoved.length === 0 ? undefined : replicaNotMoved({ node: move.node, reasons: unmoved }),
     waitsFor:
       [...refusals, ...turns]
         .slice(0, 5)
         .map(({ reason }) => reason)
         .join('; ') || undefined,
-    script:
-      evictions.length === 0
-        ? undefined
-        : lines(...cordon, ...evictions.map((pod) => evictionScript(pod, pod.uid, 'evict'))),
+    script: requests.length === 0 ? undefined : lines(...cordon, ...requests),
   };
 }
 
-/** Why the drain must wait for a workload, and the pod to evict meanwhile. */
+/** While the drain waits for others, a pod that it has released may still get its replacement, also after a failure or in a rollout. */
+function surgeOf(
+  move: Move,
+  workload: Workload,
+  known: Surge | undefined,
+  { reading: state, answer, elapsedS }: Poll<WorkloadState>,
+): ReturnType<typeof advanceSurge> | undefined {
+  if (workload.desired === 0 || move.rollout?.ignored.includes(workload.uid)) return undefined;
+  const begun = known && releasedPod(workload, move.node);
+  const pod = begun ?? (known?.failure ? undefined : surgingPod(workload, move.node, state, move.leaving));
+  if (pod === undefined || keepsData(pod, move)) return undefined;
+  return advanceSurge(workload, pod, known, {
+    state,
+    elapsedS,
+    refusal: linesOf(answer?.stdout ?? '', `unreleased ${pod.uid}`)[0]?.trim(),
+    timeoutS: move.workloadTimeoutS,
+    provenAfterS: limitS(provenAfterS, move),
+    taintedForS: limitS(unschedulableAfterS, move),
+  });
+}
+
+function requestRelease(pod: Pod): readonly ShellScript[] {
+  if (pod.replicaSet === undefined) return [];
+  return [
+    sh`said=$(${releaseScript(pod, pod.replicaSet)} 2>&1) || printf 'unreleased %s %s\\n' ${pod.uid} "$(printf %s "$said" | tr '\\n' ' ')"`,
+  ];
+}
+
 function turnOf(
   move: Move,
   workload: Workload,
   next: Pod | undefined,
   short: Shortfall | undefined,
   state: WorkloadState,
-): { readonly reason: string; readonly evicts?: Pod } | undefined {
+): Turn | undefined {
   if (short !== undefined)
     return lacksRoom(move, workload, state) ? undefined : { reason: shortfallText([short]) };
   if (next !== undefined) return { reason: `${titleOf(workload)}: pod ${next.name} is next`, evicts: next };

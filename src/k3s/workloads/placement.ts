@@ -36,12 +36,14 @@ export function isTiedToNode(
 }
 
 export function hasOtherNode(pod: Pod, { nodes }: WorkloadState, leaving: readonly string[]): boolean {
-  return [...nodes.values()].some(
-    (node) =>
-      node.name !== pod.node &&
-      !leaving.includes(node.name) &&
-      node.isReady &&
-      node.cordonedBy !== 'user' &&
-      fits(pod, node),
-  );
+  return [...nodes.values()].some((node) => !leaving.includes(node.name) && canTake(node, pod));
+}
+
+/** Whether the replacement of a pod may run on another node, if fleet does not cordon that. */
+export function canTake(node: PodHost, pod: Pod): boolean {
+  return node.name !== pod.node && node.isReady && node.cordonedBy !== 'user' && fits(pod, node);
+}
+
+export function hasPassingTaint({ taints }: PodHost): boolean {
+  return taints.some(({ key }) => passingTaint.test(key));
 }

@@ -46,7 +46,8 @@ export function areStarting(all: readonly Shortfall[]): boolean {
   );
 }
 
-function causeOf({ pods, problem, desired, lastEviction }: Workload): string {
+/** Why a workload lacks a replica. */
+export function causeOf({ pods, problem, desired, lastEviction }: Workload): string {
   const rank = ({ isTerminating, isStarting }: Pod): number => (isTerminating ? 2 : Number(isStarting));
   const [pod] = pods
     .filter(({ isAvailable }) => !isAvailable)

@@ -39,13 +39,13 @@ import {
   whyWait,
 } from './gate-waits.ts';
 import { RecordStore } from './record-store.ts';
-import type { WorkloadState } from './workload-state.ts';
+import { type WorkloadState, withoutSurge } from './workload-state.ts';
 import { WorkloadWatch } from './workload-watch.ts';
 
 export interface GateOptions extends Omit<GateRequest, 'timeoutS'> {
   /** Inventory names. */
   readonly servers: readonly string[];
-  readonly settings: Pick<NodeSettings, 'workloadExempt' | 'workloadTimeoutS'>;
+  readonly settings: Pick<NodeSettings, 'workloadExempt' | 'workloadTimeoutS' | 'workloadSurge'>;
 }
 
 /** Holds the waves of one run until the workloads are back. It reads, waits and writes; gate-state.ts and gate-waits.ts decide. */
@@ -53,6 +53,7 @@ export class WorkloadGate {
   readonly #watch: WorkloadWatch;
   readonly #store: RecordStore;
   readonly #request: GateRequest;
+  readonly #surges: boolean;
   #state: GateState;
   /** What a run does only once. */
   readonly #done = new Set<'lock' | 'dry runs' | 'clean-up'>();
@@ -64,6 +65,7 @@ export class WorkloadGate {
     this.#watch = new WorkloadWatch(run, servers, settings);
     this.#store = new RecordStore(run, servers);
     this.#request = { ...request, timeoutS: settings.workloadTimeoutS };
+    this.#surges = settings.workloadSurge;
     this.#state = initialGate(this.#request, undefined);
   }
 
@@ -118,7 +120,9 @@ export class WorkloadGate {
 
   /** The workloads now; `undefined` if they cannot be listed. */
   async observe(): Promise<WorkloadState | undefined> {
-    return this.#review(await this.#watch.recent());
+    const state = await this.#review(await this.#watch.recent());
+    // During a cut no new pod can become ready.
+    return state && (!this.#surges || this.#state.cutsPodTraffic) ? withoutSurge(state) : state;
   }
 
   /** Warns of the evictions from these nodes that the API refuses in a dry run. */

@@ -1,3 +1,4 @@
+import type { ReplicaSetOfPod } from '../node/released-pods.ts';
 import type { NodeMarks } from '../rules/node-marks.ts';
 import type { NodeSelectorTerm } from '../rules/selectors.ts';
 import type { Expectation, NodeHealth } from './facts/rollout-record.ts';
@@ -32,6 +33,10 @@ export interface Workload {
   readonly lastEviction?: string | undefined;
   /** The operator of its pods runs others, on other nodes, which may take over. */
   readonly hasStandby?: boolean;
+  /** It is a Deployment whose strategy, volumes and budgets allow one more pod than it desires. */
+  readonly allowsSurge?: boolean;
+  /** What other workloads need it for. */
+  readonly provides?: 'cluster DNS' | 'the ingress controller' | undefined;
   /** Of a degraded Longhorn Volume: the nodes of the replicas that do not run, and the sum of the percentages of its rebuilds. */
   readonly degraded?: { readonly nodes: readonly string[]; readonly rebuilt: number | undefined } | undefined;
 }
@@ -61,7 +66,13 @@ export interface Pod {
   /** The age of its newest running container. */
   readonly runsForS: number;
   readonly containerIds: string;
+  /** Set for a pod of a Deployment. */
+  readonly replicaSet?: ReplicaSetOfPod | undefined;
+  /** A drain has taken it out of its ReplicaSet. */
+  readonly isReleased: boolean;
   readonly hasEmptyDir: boolean;
+  /** It names a disk without a claim. */
+  readonly hasInlineDisk: boolean;
   /** Its claims that only one node can mount. */
   readonly singleNodeClaims: readonly string[];
   readonly nodeSelector: Readonly<Record<string, string>>;
@@ -123,6 +134,11 @@ export function withUnavailable(
     return reason === undefined ? pod : { ...pod, isAvailable: false, reason };
   };
   return { ...state, workloads: state.workloads.map((one) => ({ ...one, pods: one.pods.map(overruled) })) };
+}
+
+/** The workloads as a drain sees them with `workload_surge: false`. */
+export function withoutSurge(state: WorkloadState): WorkloadState {
+  return { ...state, workloads: state.workloads.map((one) => ({ ...one, allowsSurge: false })) };
 }
 
 /**

@@ -86,7 +86,7 @@ async function clusterWith(vars: Record<string, unknown> = {}) {
     effect: () => unknown = () => {},
     later: readonly string[] = [],
   ) => {
-    const settings = { workloadExempt: [], workloadTimeoutS: 60 };
+    const settings = { workloadExempt: [], workloadSurge: true, workloadTimeoutS: 60 };
     const gate = await WorkloadGate.open(run, {
       command: 'up',
       acceptsLosses: false,

@@ -43,6 +43,7 @@ const later = { message: 'later', isRetried: true };
 
 it.each([
   [verbose({ code: 429 }), later],
+  ['The pods "web-0" is invalid: : the policy says no', { message: 'the policy says no', isRetried: false }],
   [verbose({ code: 429, reason: 'not now (migrating)' }), later],
   [verbose({ code: 429, reason: 'Conflict' }), later],
   [

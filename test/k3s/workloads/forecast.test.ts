@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import type { Disruption } from '../../../src/k3s/workloads/disruption.ts';
-import { interruptions, lossesOfRemoval } from '../../../src/k3s/workloads/forecast.ts';
-import { app, budget, type Cells, crashing, node, podsOf, stateOf } from './objects.ts';
+import { forecastOf, lossesOfRemoval } from '../../../src/k3s/workloads/forecast.ts';
+import type { WorkloadState } from '../../../src/k3s/workloads/workload-state.ts';
+import { app, budget, type Cells, crashing, node, podsOf, stateOf, surging } from './objects.ts';
 
 const ofA = (more: Partial<Disruption> = {}): Disruption[] => [
   { host: 'host-a', node: 'a', drains: 'yes', reboots: false, changesRole: false, ...more },
@@ -19,6 +20,8 @@ const postgres = (...standbys: string[]) => [
   budget('primary', 1, 1),
   ...podsOf('pg', 'Cluster', [{ node: 'a', labels: { app: 'primary' } }, ...standbys]),
 ];
+const interruptions = (state: WorkloadState, disruptions: Disruption[]) =>
+  forecastOf(state, disruptions, false).interrupted;
 const tied = 'all replicas are tied to a';
 
 it.each<[string, Cells[], Partial<Disruption>, string?]>([
@@ -60,6 +63,76 @@ it.each<[string, Cells[], Partial<Disruption>, string?]>([
   );
 });
 
+const strategy = (maxSurge: unknown) => ({
+  strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge } },
+});
+const withBudget = (more: Cells) => [{ ...budget('web', 1, 1), ...more }, ...surging(['a'])];
+const withVolume = (mode: string) => [
+  { kind: 'PersistentVolume', claim: 'shop data', accessModes: [mode] },
+  ...surging([{ node: 'a', claims: 'data' }]),
+];
+
+it.each<[string, Cells[], boolean, Partial<Disruption>?]>([
+  ['the defaults', surging(['a']), true],
+  ['maxSurge: 1', surging(['a'], strategy(1)), true],
+  ['maxSurge: 0', surging(['a'], strategy(0)), false],
+  ['maxSurge: 0%', surging(['a'], strategy('0%')), false],
+  ['Recreate', surging(['a'], { strategy: { type: 'Recreate' } }), false],
+  ['a StatefulSet', surging(['a'], { kind: 'StatefulSet' }), false],
+  ['an old pod of a rollout', surging(['a'], { replicas: 1, updatedReplicas: 0 }), false],
+  ['a change that is not observed yet', surging(['a'], { generation: 2, observedGeneration: 1 }), false],
+  ['ReadWriteMany', withVolume('ReadWriteMany'), true],
+  ['ReadWriteOnce', withVolume('ReadWriteOnce'), false],
+  ['ReadWriteOncePod', withVolume('ReadWriteOncePod'), false],
+  ['a disk without a claim', surging([{ node: 'a', inlineDisks: '{"lun":0}' }]), false],
+  ['no other node', [...tainted, ...surging(['a'])], false],
+  ['minAvailable: 1', withBudget({ minAvailable: 1 }), true],
+  ['minAvailable: 2', withBudget({ minAvailable: 2, desiredHealthy: 2 }), false],
+  ['minAvailable: 100%', withBudget({ minAvailable: '100%' }), false],
+  ['maxUnavailable: 0', withBudget({ maxUnavailable: 0 }), false],
+  ['maxUnavailable: 0%', withBudget({ maxUnavailable: '0%' }), false],
+  ['a budget by hash', withBudget({ selector: { matchLabels: { 'pod-template-hash': '5d8f' } } }), false],
+  ['a reboot without a drain', surging(['a']), false, { drains: 'no', reboots: true }],
+])('a plan tells moved from interrupted: %s', (_, objects, isMoved, disruption) => {
+  const { moved, interrupted } = forecastOf(stateOf(objects), ofA(disruption), false);
+  expect([moved.length, interrupted.length]).toEqual(isMoved ? [1, 0] : [0, 1]);
+});
+
+it('a plan warns if cluster DNS or the ingress controller is interrupted, and not if it is moved', () => {
+  const labels = { 'app.kubernetes.io/name': 'traefik' };
+  const warnings = (objects: Cells[]) => forecastOf(stateOf(objects), ofA(), false).warnings;
+  expect(
+    warnings([
+      ...app([{ node: 'a', labels: { 'k8s-app': 'kube-dns' } }], { name: 'dns' }),
+      ...app([{ node: 'a', labels }], { name: 'traefik' }),
+      ...app(['a']),
+    ]).map(({ message }) => message),
+  ).toEqual([
+    expect.stringMatching(/^cluster DNS.*shop\/dns/),
+    expect.stringMatching(/^the ingress.*shop\/traefik/),
+  ]);
+  expect(warnings(surging([{ node: 'a', labels: { ...labels, 'pod-template-hash': '5d8f' } }]))).toEqual([]);
+});
+
+it('the upgrade of a server may interrupt an only CoreDNS and ServiceLB', () => {
+  const namespace = 'kube-system';
+  const named = (dnsPods: string[], upgradesServer: boolean) => {
+    const state = stateOf([
+      ...app(dnsPods, { namespace, name: 'coredns' }),
+      ...app(['a', 'b'], { namespace, name: 'svclb-traefik-1', kind: 'DaemonSet' }),
+    ]);
+    return forecastOf(state, ofA({ drains: 'no' }), upgradesServer).mayBeInterrupted.map(
+      ({ workload }) => workload,
+    );
+  };
+  const serviceLb = 'DaemonSet kube-system/svclb-traefik-1';
+  expect([named(['b'], true), named(['b', 'c'], true), named(['b'], false)]).toEqual([
+    ['Deployment kube-system/coredns', serviceLb],
+    [serviceLb],
+    [],
+  ]);
+});
+
 it('a primary is the only replica only if it has no standby', () => {
   const because = (objects: Cells[]) =>
     interruptions(stateOf(objects), ofA({ drains: 'no', reboots: true }))[0]?.because;
@@ -74,6 +147,13 @@ const homeless = 'leave pods of Deployment shop/web without a node';
 it.each<[string, Cells[], object, string?]>([
   ['replicas that can move', twice({}), {}],
   ['a single replica', app(['a']), {}, 'interrupt Deployment shop/web: there is only one replica'],
+  ['a single replica that gets a replacement', surging(['a']), {}],
+  [
+    'the same without a drain',
+    surging(['a']),
+    { drains: false },
+    'interrupt Deployment shop/web: there is only one replica',
+  ],
   [
     'replicas without a drain',
     twice({}),

@@ -1,9 +1,14 @@
 import path from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { StampedEvent } from '../../../src/engine/event.ts';
 import { recordPath } from '../../../src/k3s/workloads/facts/rollout-record.ts';
 import { workloadsFact } from '../../../src/k3s/workloads/facts/workloads.ts';
-import { ControlPlane, controlPlaneNeeds, provideKubernetes } from '../../fleet/control-plane.ts';
+import {
+  type ApiObject,
+  ControlPlane,
+  controlPlaneNeeds,
+  provideKubernetes,
+} from '../../fleet/control-plane.ts';
 import { defaultK3sVersion, realReleases } from '../../fleet/k3s-artifacts.ts';
 import { variant, withVariants } from '../../fleet/variants.ts';
 import { type Ended, errorsOf, ofKind } from '../../up/fleet-cli.ts';
@@ -76,6 +81,7 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
         ...apps,
         ['apis/batch/v1', 'jobs'],
         ['apis/policy/v1', 'poddisruptionbudgets'],
+        ['api/v1', 'resourcequotas'],
         ['api/v1', 'pods'],
       ])
         await api.send('DELETE', `/${group}/namespaces/default/${plural}`, {
@@ -203,6 +209,266 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
         ]);
       },
     );
+
+    describe('the last replica of a Deployment', () => {
+      const single = (name: string, more: Partial<App> = {}): App => ({ name, replicas: 1, ...more });
+      const pods = async (): Promise<readonly ApiObject[]> => (await api.send('GET', '/api/v1/pods')).items;
+      const podsOf = async (app: string) =>
+        (await pods()).filter(({ metadata }) => metadata.labels.app === app);
+      const released = async () =>
+        (await pods())
+          .filter(({ metadata }) =>
+            /fleet|deletion-cost|"controller":false/.test(
+              JSON.stringify([metadata.annotations, metadata.ownerReferences]),
+            ),
+          )
+          .map(({ metadata }) => metadata.name);
+      const warnings = ({ events }: Ended, code: string) =>
+        ofKind(events, 'warning').flatMap((one) => (one.code === code ? one.message : []));
+      const neverReady = { annotations: { 'starts-in': '600000' } };
+
+      async function deployOnFirstAgent(apps: readonly App[]): Promise<void> {
+        for (const agent of agents.slice(1)) await cordon(agent);
+        await deploy(apps);
+        for (const agent of agents.slice(1)) await cordon(agent, false);
+      }
+
+      /** Denies requests for the pods of one app until the test ends. */
+      async function deny(app: string, operation: string, resource: string, probe: () => Promise<unknown>) {
+        const group = '/apis/admissionregistration.k8s.io/v1';
+        const metadata = { name: app };
+        const rule = { apiGroups: [''], apiVersions: ['v1'], operations: [operation], resources: [resource] };
+        await api.send('POST', `${group}/validatingadmissionpolicies`, {
+          metadata,
+          spec: {
+            matchConstraints: { resourceRules: [rule] },
+            validations: [{ expression: `!request.name.startsWith('${app}-')`, message: 'hands off' }],
+          },
+        });
+        const bindings = `${group}/validatingadmissionpolicybindings`;
+        await api.send('POST', bindings, {
+          metadata,
+          spec: { policyName: app, validationActions: ['Deny'] },
+        });
+        onTestFinished(async () => void (await api.send('DELETE', `${bindings}/${app}`)));
+        await expect.poll(() => probe().then(() => '', String), slowly).toContain('hands off');
+      }
+
+      /** Kills a drain of the first agent while the replacement of `app` is starting. */
+      async function killDuringMove(app: string): Promise<void> {
+        kubelets.arm();
+        const running = lab.cli.start(['reboot', '--yes', '--output', 'json', '--limit', 'agent-1']);
+        await expect.poll(async () => (await podsOf(app)).length, slowly).toBe(2);
+        running.kill('SIGKILL');
+        await running.ended;
+        expect(await released()).toHaveLength(1);
+      }
+
+      test('leaves by eviction after its replacement, if the Deployment allows two pods', async () => {
+        const annotations = { 'starts-in': '2000' };
+        const moved = [
+          single('budget', { budget: { minAvailable: 1 }, annotations }),
+          single('min-ready', { spec: { minReadySeconds: 2 } }),
+          single('plain', { annotations }),
+        ];
+        const interrupted = [
+          single('disk', { placement: 'disk' }),
+          single('no-surge', {
+            spec: { strategy: { rollingUpdate: { maxSurge: '0%', maxUnavailable: 1 } } },
+          }),
+          single('recreate', { spec: { strategy: { type: 'Recreate' } } }),
+          single('rolling-out'),
+        ];
+        const refused = [
+          single('denied'),
+          single('no-node', { placement: 'together' }),
+          single('quota', { container: { resources: { requests: { 'ephemeral-storage': '1Gi' } } } }),
+        ];
+        const apps = [...moved, ...interrupted, ...refused, single('exempt')];
+        await deployOnFirstAgent(apps);
+        await api.send('PATCH', urlOf({ name: 'rolling-out' }), {
+          spec: { paused: true, template: { metadata: { labels: { release: '2' } } } },
+        });
+        const quotas = '/api/v1/namespaces/default/resourcequotas';
+        const hard = { 'requests.ephemeral-storage': '1Gi' };
+        await api.send('POST', quotas, { metadata: { name: 'disk' }, spec: { hard } });
+        await expect
+          .poll(async () => (await api.send('GET', `${quotas}/disk`)).status.used, slowly)
+          .toEqual(hard);
+        const [denied] = await podsOf('denied');
+        await deny('denied', 'UPDATE', 'pods', () =>
+          api.send('PATCH', `/api/v1/namespaces/default/pods/${denied?.metadata.name}?dryRun=All`, {}),
+        );
+        const generations = () =>
+          Promise.all(apps.map(async (app) => (await api.send('GET', urlOf(app))).metadata.generation));
+        const before = { generations: await generations(), pods: await pods() };
+        const ended = await reboot({ workload_exempt: ['default/exempt'], workload_timeout: 3000 }, [
+          'agent-1',
+        ]);
+        expect([errorsOf(ended), await released(), await generations()]).toEqual([
+          [],
+          [],
+          before.generations,
+        ]);
+        expect(apps.filter(({ name }) => kubelets.fewest.get(name) === 1)).toEqual(moved);
+        const requests = await api.auditedRequests();
+        for (const { metadata } of before.pods)
+          expect(requests).toContainEqual(
+            expect.stringMatching(`/pods/${metadata.name}/eviction(?!.*dryRun)`),
+          );
+        const titles = (all: readonly App[]) => all.map(({ name }) => `Deployment default/${name}`).sort();
+        const [planned] = ofKind(ended.events, 'waves-planned');
+        expect(planned?.moved).toEqual(titles([...moved, ...refused]));
+        expect(planned?.interrupted?.map(({ workload }) => workload)).toEqual(titles(interrupted));
+        expect(warnings(ended, 'BUDGET_BLOCKS_DRAIN')).toEqual([]);
+        expect(warnings(ended, 'REPLICA_NOT_MOVED')).toEqual([
+          expect.stringMatching(
+            /denied: .*hands off.*no-node: .*cannot be scheduled.*quota: .*exceeded quota/,
+          ),
+        ]);
+      });
+
+      test('is named by status after a killed run, and put back by repair', async () => {
+        await deployOnFirstAgent([single('web', neverReady)]);
+        const [old] = await podsOf('web');
+        await killDuringMove('web');
+        const { stdout } = await lab.cli.run(['status', '--output', 'json']);
+        expect(JSON.parse(stdout).warnings).toContainEqual(
+          expect.objectContaining({
+            code: 'POD_RELEASED',
+            message: expect.stringContaining(old?.metadata.name),
+          }),
+        );
+        await lab.cli.run(['repair', '--yes'], { expect: 0 });
+        await expect.poll(() => podsOf('web'), slowly).toHaveLength(1);
+        const { labels, annotations, ownerReferences, uid } = old?.metadata ?? {};
+        expect((await podsOf('web'))[0]?.metadata).toMatchObject({
+          labels,
+          annotations,
+          ownerReferences,
+          uid,
+        });
+        expect([await released(), kubelets.fewest.get('web')]).toEqual([[], 1]);
+      });
+
+      test('is moved by the run after a killed one', variant, async () => {
+        await deployOnFirstAgent([
+          single('web', { annotations: { 'starts-in': '8000' }, budget: { minAvailable: 1 } }),
+        ]);
+        await killDuringMove('web');
+        expect(errorsOf(await reboot({}, ['agent-1']))).toEqual([]);
+        expect([await released(), kubelets.fewest.get('web')]).toEqual([[], 1]);
+      });
+
+      test('is put back and evicted by a run without the gate after a killed one', variant, async () => {
+        await deployOnFirstAgent([single('web', neverReady)]);
+        await killDuringMove('web');
+        expect(errorsOf(await reboot({ workload_gate: false }, ['agent-1']))).toEqual([]);
+        expect([await released(), kubelets.fewest.get('web')]).toEqual([[], 0]);
+      });
+
+      test('keeps its mark while it cannot be put back, and its node is uncordoned', variant, async () => {
+        await deployOnFirstAgent([single('stuck', neverReady)]);
+        const [old] = await podsOf('stuck');
+        await killDuringMove('stuck');
+        await deny('stuck', 'UPDATE', 'pods', () =>
+          api.send('PATCH', `/api/v1/namespaces/default/pods/${old?.metadata.name}?dryRun=All`, {}),
+        );
+        const { stdout, stderr } = await lab.cli.run(['repair', '--yes'], { expect: 1 });
+        expect(stdout + stderr).toMatch(/hands off.*cannot be put back/s);
+        expect((await api.send('GET', '/api/v1/nodes/agent-1')).spec.unschedulable).toBeUndefined();
+        await api.send('DELETE', `/api/v1/namespaces/default/pods/${old?.metadata.name}`);
+        await lab.cli.run(['repair', '--yes'], { expect: 0 });
+        expect((await api.send('GET', '/api/v1/nodes/agent-1')).metadata.annotations).toBeUndefined();
+      });
+
+      test('is put back on a node that a user has cordoned, which stays so', variant, async () => {
+        await deployOnFirstAgent([single('web', neverReady)]);
+        await cordon('agent-1');
+        await killDuringMove('web');
+        await lab.cli.run(['repair', '--yes'], { expect: 0 });
+        const { spec, metadata } = await api.send('GET', '/api/v1/nodes/agent-1');
+        expect([await released(), spec.unschedulable, metadata.annotations]).toEqual([[], true, undefined]);
+      });
+
+      test('is put back by repair after a killed --prune', variant, async () => {
+        await kubelets.register('stranger', defaultK3sVersion);
+        onTestFinished(async () => void (await api.send('DELETE', '/api/v1/nodes/stranger')));
+        await deploy([single('web', { ...neverReady, placement: 'prefers', node: 'stranger' })]);
+        kubelets.arm();
+        const running = lab.cli.start(['up', '--prune', '--yes', '--output', 'json']);
+        await expect.poll(async () => (await podsOf('web')).length, slowly).toBe(2);
+        running.kill('SIGKILL');
+        await running.ended;
+        await lab.cli.run(['repair', '--yes'], { expect: 0 });
+        expect([await released(), kubelets.fewest.get('web')]).toEqual([[], 1]);
+      });
+
+      test('goes with its Deployment while it is released', variant, async () => {
+        await deployOnFirstAgent([single('web', neverReady)]);
+        await killDuringMove('web');
+        await api.send('DELETE', urlOf({ name: 'web' }));
+        await expect.poll(pods, slowly).toEqual([]);
+        await lab.cli.run(['repair', '--yes'], { expect: 0 });
+      });
+
+      test('is evicted at the deadline if only a leader is ready', variant, async () => {
+        await deployOnFirstAgent([single('leader', { annotations: { leader: '' } }), single('web')]);
+        const ended = await reboot({ workload_timeout: 20 }, ['agent-1']);
+        expect([errorsOf(ended), await released(), kubelets.serving('leader')]).toEqual([[], [], 1]);
+        expect(Object.fromEntries(kubelets.fewest)).toEqual({ leader: 0, web: 1 });
+        expect(warnings(ended, 'REPLICA_NOT_MOVED')).toEqual([
+          expect.stringContaining('default/leader: no new pod is ready after 20 s'),
+        ]);
+      });
+
+      test('stays if its eviction is denied, and its replacement goes', variant, async () => {
+        await deployOnFirstAgent([single('kept')]);
+        const [old] = await podsOf('kept');
+        const { name } = old?.metadata ?? {};
+        await deny('kept', 'CREATE', 'pods/eviction', () =>
+          api.send('POST', `/api/v1/namespaces/default/pods/${name}/eviction?dryRun=All`, {
+            apiVersion: 'policy/v1',
+            kind: 'Eviction',
+            metadata: { name },
+          }),
+        );
+        expect(errorsOf(await reboot({}, ['agent-1']))).toMatchObject([{ code: 'EVICTION_REFUSED' }]);
+        await expect.poll(() => podsOf('kept'), slowly).toMatchObject([{ metadata: { name } }]);
+        expect(await released()).toEqual([]);
+      });
+
+      test(
+        'is not released past a budget that says never, or with workload_surge: false',
+        variant,
+        async () => {
+          const budgets = [{ maxUnavailable: 0 }, { maxUnavailable: '0%' }, { minAvailable: '100%' }];
+          const apps = budgets.map((budget, index) => single(`never-${index}`, { budget }));
+          await deployOnFirstAgent(apps);
+          const before = await pods();
+          const blocked = await reboot({ drain_timeout: 3 }, ['agent-1']);
+          expect([blocked.code, warnings(blocked, 'BUDGET_BLOCKS_DRAIN').length]).toEqual([1, 3]);
+          expect(await pods()).toEqual(before);
+          await api.send('DELETE', '/apis/policy/v1/namespaces/default/poddisruptionbudgets');
+          const ended = await reboot({ workload_surge: false }, ['agent-1']);
+          expect([errorsOf(ended), [...kubelets.fewest.values()]]).toEqual([[], [0, 0, 0]]);
+          expect(ofKind(ended.events, 'waves-planned')[0]?.moved).toBeUndefined();
+        },
+      );
+
+      test('has a node to go to if all agents are one batch', variant, async () => {
+        await deployOnFirstAgent([single('web', { annotations: { 'starts-in': '1000' } })]);
+        const ended = await reboot({ agent_batch: 3, max_unavailable: 3 });
+        expect([errorsOf(ended), kubelets.fewest.get('web')]).toEqual([[], 1]);
+      });
+
+      test('is no danger in the plan of a removal', variant, async () => {
+        await deployOnFirstAgent([single('web', { budget: { minAvailable: 1 } })]);
+        const { stdout, stderr } = await lab.cli.run(['remove', 'agent-1', '--check'], { expect: 2 });
+        expect(stdout).toContain('Deployment default/web is moved');
+        expect(stdout + stderr).not.toMatch(/Interrupt Deployment|BUDGET_BLOCKS_DRAIN/);
+      });
+    });
 
     test('does not believe the status that pods had before a reboot without a drain', variant, async () => {
       const apps: App[] = [

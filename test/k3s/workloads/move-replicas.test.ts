@@ -13,28 +13,38 @@ import {
   type Cells,
   crashing,
   node,
+  released,
   restarted,
   starting,
   stateOf,
+  surging,
   terminating,
   unschedulable,
 } from './objects.ts';
 
 const move = { node: 'a', workloadTimeoutS: 600, drainDeleteEmptyDir: false };
 
-/** What each poll decides while the node `a` is drained. @param refusal the API's answer to every eviction */
-function decisions(polls: readonly Cells[][], more: Partial<Move> = {}, refusal?: string): string[] {
+/** What each poll decides while the node `a` is drained. @param refusal the API's answer to every eviction @param output more of each script */
+function decisions(
+  polls: readonly Cells[][],
+  more: Partial<Move> = {},
+  refusal?: string,
+  output = '',
+): string[] {
   let state = notMoved;
   return polls.map((poll, index) => {
     const keys = refusal === undefined ? [] : [...state.asked, ...state.evictions.map(({ uid }) => uid)];
-    const answer = { stdout: keys.map((key) => `refused ${key} ${refusal}\n`).join(''), stderr: '', code: 0 };
+    const stdout = keys.map((key) => `refused ${key} ${refusal}\n`).join('');
+    const answer = { stdout: `${stdout}${index > 0 ? output : ''}`, stderr: '', code: 0 };
     const decision = moveReplicas({ ...move, ...more }, state, {
       reading: stateOf(poll),
       elapsedS: 3 * index,
       answer,
     });
     state = decision.state;
-    if (decision.waitsFor === undefined) return decision.failure?.code ?? 'drain';
+    if (decision.waitsFor === undefined) return (decision.failure ?? decision.warning)?.code ?? 'drain';
+    const releases = [...(decision.script?.text ?? '').matchAll(/patch pod '?([\w-]+)/g)];
+    if (releases.length > 0) return `release ${releases.map(([, name]) => name)}`;
     return (
       state.evictions.map(({ name }) => name).join() ||
       (state.asked.length > 0 ? 'dry run' : decision.script ? 'save' : 'wait')
@@ -133,6 +143,101 @@ it.each<[string, Cells[][], string[]]>([
   ['drain_delete_emptydir: false is respected', [twice({ emptyDirs: '{}' })], ['drain']],
 ])('%s', (_, polls, expected) => {
   expect(decisions(polls)).toEqual(expected);
+});
+
+const notMovedCode = 'REPLICA_NOT_MOVED';
+const moving = (...others: (string | Cells)[]) =>
+  surging([released('a'), ...others], { reported: others.length });
+const tainted = { taints: [{ key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' }] };
+const overQuota = [{ type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' }];
+
+it.each<[string, Cells[][], string[], Partial<Move>?]>([
+  [
+    'leaves after its replacement has run for a moment',
+    [
+      surging(['a']),
+      moving(),
+      moving(starting('b')),
+      moving({ node: 'b', starts: ago(1) }),
+      moving('b'),
+      surging([{ ...released('a'), ...terminating('a') }, 'b']),
+    ],
+    ['release web-0', 'wait', 'wait', 'wait', 'web-0', 'drain'],
+  ],
+  ['moves with all others', [[...surging(['a']), ...surging(['a'], { name: 'db' })]], ['release web-0,db-0']],
+  [
+    'may be one of several that are broken',
+    [surging(['a', crashing('b')], { desired: 2 })],
+    ['release web-0'],
+  ],
+  ['is not one with a ready peer', [surging(['a', 'b'], { desired: 2 })], ['drain']],
+  ['waits for minReadySeconds', [surging([released('a'), 'b'], { reported: 0 })], ['wait']],
+  [
+    'does not trust a node that is drained too',
+    [[node('b', { unschedulable: true, cordonedBy: 'fleet' }), ...moving('b')]],
+    ['wait'],
+  ],
+  [
+    'does not count on a pod that another drain has released',
+    [surging([released('b'), 'a'])],
+    ['release web-1'],
+  ],
+  ['is taken over from a killed run', [moving('b')], ['web-0']],
+  [
+    'keeps serving when a rollout begins meanwhile',
+    [surging(['a']), surging([released('a'), starting('b')], { replicas: 1, updatedReplicas: 0 })],
+    ['release web-0', 'wait'],
+  ],
+  [
+    'waits for the new pod of a rollout, without a release',
+    [starting('b'), 'b'].map((pod) => surging(['a', pod], { replicas: 2, updatedReplicas: 1 })),
+    ['wait', 'drain'],
+  ],
+  [
+    'waits until the other node has lost its taint',
+    [[node('b', tainted), node('c', tainted), ...surging(['a'])], surging(['a'])],
+    ['wait', 'release web-0'],
+  ],
+  ['is given up if the scheduler refuses', [moving(unschedulable(0))], [notMovedCode]],
+  ['or a quota', [surging([released('a')], { conditions: overQuota })], [notMovedCode]],
+  ['or the new pod tolerates the cordon', [moving(starting('a'))], [notMovedCode]],
+  [
+    'or at the deadline',
+    Array(3).fill(moving(starting('b'))),
+    ['wait', 'wait', notMovedCode],
+    { workloadTimeoutS: 5 },
+  ],
+  ['and is not released again', [moving(unschedulable(0)), surging(['a'])], [notMovedCode, notMovedCode]],
+  [
+    'but is moved if the replacement comes after all',
+    [moving(unschedulable(0)), moving('b')],
+    [notMovedCode, 'web-0'],
+  ],
+  ['needs none if it is scaled to zero', [surging([released('a')], { desired: 0 })], ['drain']],
+  ['stays with drain_delete_emptydir: false', [surging([{ node: 'a', emptyDirs: '{}' }])], ['drain']],
+  [
+    'is evicted if its loss is accepted',
+    [surging(['a'])],
+    ['drain'],
+    { rollout: { baseline: [], ignored: ['web'] } },
+  ],
+  ['or all other nodes leave too', [surging(['a'])], ['drain'], { leaving: ['a', 'b', 'c'] }],
+])('the last replica of a Deployment %s', (_, polls, expected, more) => {
+  expect(decisions(polls, more)).toEqual(expected);
+});
+
+it('gives up a release that the API has refused twice', () => {
+  expect(decisions(Array(3).fill(surging(['a'])), {}, undefined, 'unreleased web-0 denied\n')).toEqual([
+    'release web-0',
+    'release web-0',
+    notMovedCode,
+  ]);
+});
+
+it('releases a pod whose budget has none to spare', () => {
+  const polls = Array(2).fill([budget('web', 1, 1), ...surging(['a'])]);
+  const refusal = 'Error from server (TooManyRequests): Cannot evict pod';
+  expect(decisions(polls, {}, refusal)).toEqual(['dry run', 'release web-0']);
 });
 
 it('keeps the last replica if another has failed since the wave began, unless the workload is ignored', () => {

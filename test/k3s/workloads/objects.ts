@@ -87,6 +87,22 @@ export function app(pods: readonly (string | Cells)[], more: Cells = {}): Cells[
   ];
 }
 
+/** A Deployment with the defaults of Kubernetes, which allow a surge. */
+export function surging(pods: readonly (string | Cells)[], more: Cells = {}): Cells[] {
+  const labels = { app: more.name ?? 'web', 'pod-template-hash': '5d8f' };
+  return app(
+    pods.map((pod) => ({ labels, ...(typeof pod === 'string' ? { node: pod } : pod) })),
+    { desired: 1, strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: '25%' } }, ...more },
+  );
+}
+
+export const released = (on: string): Cells => ({
+  node: on,
+  labels: { app: 'web' },
+  releasedHash: '5d8f',
+  owners: [{ ...controller('ReplicaSet', 'web-5d8f'), controller: false }],
+});
+
 export function budget(name: string, desired: number, desiredHealthy = 0): Cells {
   const selector = { matchLabels: { app: name } };
   return {

@@ -101,7 +101,7 @@ class Cluster {
         await waitUntilHolds({ ...wait, deadlineMs: 0 }, session, new AbortController().signal, () => {});
       },
     };
-    const settings = { workloadExempt: [], workloadTimeoutS: 600 };
+    const settings = { workloadExempt: [], workloadSurge: true, workloadTimeoutS: 600 };
     const gate = await WorkloadGate.open(run, {
       watchS: 20,
       command: 'up',

@@ -15,6 +15,7 @@ import {
 } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
 import { isCreating, isLate, lastEventsIn, withPodEvents } from '../../facts/pod-events.ts';
+import { releasedHash } from '../../node/released-pods.ts';
 import type { ObjectWithStatus } from '../../rules/object-readiness.ts';
 
 type StringMap = Readonly<Record<string, string>>;
@@ -58,6 +59,8 @@ export interface ServedObject extends ObjectWithStatus {
   readonly endsAtS: number | undefined;
   readonly nodeName: string;
   readonly restartPolicy: string;
+  /** A drain has taken the pod out of its ReplicaSet. */
+  readonly isReleased?: boolean;
   /** Of a pod. */
   readonly lastEvent?: string | undefined;
   /** Traefik's annotations that enable TLS. */
@@ -69,7 +72,7 @@ export interface ServedObject extends ObjectWithStatus {
 export interface ClusterServices {
   /** The time on the server that answered, in seconds since 1970. */
   readonly nowS: number;
-  /** All Deployments, StatefulSets, DaemonSets, Ingresses and LoadBalancer Services, and the pods that are not ready or have restarted. */
+  /** All Deployments, StatefulSets, DaemonSets, Ingresses and LoadBalancer Services, and the pods that are not ready, have restarted or are released. */
   readonly objects: readonly ServedObject[];
 }
 
@@ -87,6 +90,7 @@ const objects = new ObjectTable(
     endsAtS: timeAt('.metadata.deletionTimestamp'),
     nodeName: stringAt('.spec.nodeName'),
     restartPolicy: stringAt('.spec.restartPolicy'),
+    releasedHash,
     routerTls: annotation('traefik.ingress.kubernetes.io/router.tls'),
     entryPoints: annotation('traefik.ingress.kubernetes.io/router.entrypoints'),
     generation: jsonAt('.metadata.generation', 0),
@@ -108,7 +112,7 @@ const withoutHealthy = sh`awk -F '\\t' '
 ${objects.awk('kind')} == "Service" && ${objects.awk('serviceType')} != "LoadBalancer" { next }
 ${objects.awk('kind')} != "Pod" { print; next }
 ${objects.awk('phase')} == "Succeeded" { next }
-${objects.awk('phase')} != "Running" || ${objects.awk('ready')} != "True" || ${objects.awk('restarts')} ~ /[1-9]/'`;
+${objects.awk('phase')} != "Running" || ${objects.awk('ready')} != "True" || ${objects.awk('restarts')} ~ /[1-9]/ || ${objects.awk('releasedHash')} != ""'`;
 
 /** Lists all kinds with one kubectl call, and the events if a pod is slow to start. */
 export const clusterServices: Fact<ClusterServices | { readonly unavailable: string }> = {
@@ -144,6 +148,7 @@ function servedObject(row: RowOf<typeof objects>): ServedObject {
     endsAtS,
     nodeName,
     restartPolicy,
+    isReleased: row.releasedHash !== '',
     routerTls,
     entryPoints,
   };

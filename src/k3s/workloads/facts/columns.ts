@@ -10,6 +10,7 @@ import {
   timeAt,
 } from '../../facts/kubectl-get.ts';
 import { cordonAnnotation, drainAnnotation, drainBaselineAnnotation } from '../../facts/nodes.ts';
+import { releasedHash } from '../../node/released-pods.ts';
 import type { Taint } from '../../rules/node-marks.ts';
 import type { LabelSelector, NodeSelectorTerm } from '../../rules/selectors.ts';
 
@@ -24,6 +25,10 @@ function wordsAt(path: string): Field<readonly string[]> {
 function countAt(...paths: readonly string[]): Field<number> {
   return { paths, parse: (printed) => Number(printed) };
 }
+
+/** The volume types in a pod that are a block device, which only one node can write to. */
+const diskTypes =
+  'awsElasticBlockStore azureDisk cinder fc gcePersistentDisk iscsi portworxVolume rbd vsphereVolume';
 
 const containers = '.status.containerStatuses[*]';
 
@@ -49,6 +54,12 @@ export const objectTable = new ObjectTable(
     ),
     selector: jsonAt<LabelSelector | undefined>('.spec.selector', undefined),
     desiredHealthy: countAt('.status.desiredHealthy'),
+    minAvailable: stringAt('.spec.minAvailable'),
+    maxUnavailable: stringAt('.spec.maxUnavailable'),
+    strategy: jsonAt<{ type?: string; rollingUpdate?: { maxSurge?: number | string } }>('.spec.strategy', {}),
+    observedGeneration: stringAt('.status.observedGeneration'),
+    replicas: countAt('.status.replicas'),
+    updatedReplicas: countAt('.status.updatedReplicas'),
 
     // Pods
     owners: jsonAt<readonly { kind: string; name: string; uid: string; controller?: boolean }[]>(
@@ -68,6 +79,8 @@ export const objectTable = new ObjectTable(
     ),
     claims: wordsAt('.spec.volumes[*].persistentVolumeClaim.claimName'),
     emptyDirs: stringAt('.spec.volumes[*].emptyDir'),
+    inlineDisks: stringAt(...diskTypes.split(' ').map((type) => `.spec.volumes[*].${type}`)),
+    releasedHash,
     containerIds: stringAt(`${containers}.containerID`),
     restarts: wordsAt(`${containers}.restartCount`),
     starts: wordsAt(`${containers}.state.running.startedAt`),

@@ -1,6 +1,7 @@
 import { secondsOf } from '../../facts/kubectl-get.ts';
 import type { LastEvent } from '../../facts/pod-events.ts';
 import { manyRestarts, podTrouble, stableAfterS } from '../../facts/pod-trouble.ts';
+import { templateHashLabel } from '../../node/released-pods.ts';
 import type { Pod, PodHost } from '../workload-state.ts';
 import type { ObjectRow } from './columns.ts';
 
@@ -28,6 +29,8 @@ export function podOf(row: ObjectRow, { nowS, nodes, volumes, lastEvent }: Surro
   const hasJustCrashed = runsForS < stableAfterS && earlyExits.some((reason) => reason !== 'Completed');
   const trouble = troubleOf(row, nodes.get(node), hasJustCrashed, nowS, lastEvent(row));
   const bound = row.claims.flatMap((claim) => volumes.get(`${namespace} ${claim}`) ?? []);
+  const set = controllerOf(row);
+  const templateHash = row.labels[templateHashLabel] ?? row.releasedHash;
   return {
     uid,
     namespace,
@@ -48,7 +51,10 @@ export function podOf(row: ObjectRow, { nowS, nodes, volumes, lastEvent }: Surro
     startsForS: earlyExits.length === 0 && row.lastReasons.length > 0 ? Math.min(ageS, runsForS) : ageS,
     runsForS,
     containerIds,
+    replicaSet: set.kind === 'ReplicaSet' && templateHash !== '' ? { uid: set.uid, templateHash } : undefined,
+    isReleased: isReleased(row),
     hasEmptyDir: row.emptyDirs !== '',
+    hasInlineDisk: row.inlineDisks !== '',
     singleNodeClaims: bound
       .filter(({ accessModes }) => !accessModes.some((mode) => mode.endsWith('Many')))
       .map(({ claim }) => claim),
@@ -58,6 +64,19 @@ export function podOf(row: ObjectRow, { nowS, nodes, volumes, lastEvent }: Surro
       (terms) => terms !== undefined,
     ),
   };
+}
+
+/** A released pod still counts for its ReplicaSet. */
+export function controllerOf(row: ObjectRow): ObjectRow['owners'][number] {
+  const owner = row.owners.find(({ controller, kind }) =>
+    isReleased(row) ? kind === 'ReplicaSet' : controller === true,
+  );
+  return owner ?? { kind: '', name: '', uid: '' };
+}
+
+/** If somebody has put the label back, the ReplicaSet has adopted the pod. */
+function isReleased({ releasedHash, labels }: ObjectRow): boolean {
+  return releasedHash !== '' && labels[templateHashLabel] === undefined;
 }
 
 /** How the containers ended whose last run was short. A reboot ends them with the reason `Unknown`, which is not their fault. */

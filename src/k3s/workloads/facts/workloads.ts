@@ -6,14 +6,16 @@ import type { Fact } from '../../../engine/fact.ts';
 import type { Answer } from '../../../ssh/connection.ts';
 import { kubectlGet } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
+import { unfinishedMove } from '../../facts/nodes.ts';
 import { isCreating, isLate, type LastEvent, lastEventsIn, withPodEvents } from '../../facts/pod-events.ts';
 import { selects } from '../../rules/selectors.ts';
 import type { Budget, Pod, PodHost, Workload, WorkloadState } from '../workload-state.ts';
 import { nameOf, type ObjectRow, objectTable } from './columns.ts';
 import { listLonghorn, longhornVolumes } from './longhorn.ts';
 import { failureText, hasEnded, healthOf } from './node-health.ts';
-import { podOf } from './pod.ts';
+import { controllerOf, podOf } from './pod.ts';
 import { drainBaselineIn } from './rollout-record.ts';
+import { allowsSurge, forbidsSurge } from './surge-rules.ts';
 
 export type WorkloadReading = WorkloadState | { readonly unavailable: string };
 
@@ -119,6 +121,9 @@ function stateOf(rows: readonly ObjectRow[], nowS: number, lastEvent: LastEvent)
     // Longhorn deletes and creates these during a drain.
     .filter(({ name }) => !name.startsWith('instance-manager-'))
     .map((row) => ({ row, covered: pods.filter((one) => covers(row, one)) }));
+  const barred = new Set(
+    budgets.flatMap(({ row, covered }) => (forbidsSurge(row) ? covered.map(({ pod }) => pod.uid) : [])),
+  );
   const ofOperators = budgets.flatMap(({ row, covered }) => {
     const own = covered.filter((one) => !known.has(one.owner) && !withoutReplicas.includes(one.ownerKind));
     const desired = Math.max(own.length, row.desired - (covered.length - own.length));
@@ -137,17 +142,30 @@ function stateOf(rows: readonly ObjectRow[], nowS: number, lastEvent: LastEvent)
     workloads: [
       ...controllers
         .filter(({ deletedAtS }) => deletedAtS === undefined)
-        .map((row) => ({
-          ...workloadOf(row, byOwner.get(row.uid) ?? []),
-          lastEviction: evictions.get(row.uid),
-        })),
+        .map((row) => {
+          const owned = byOwner.get(row.uid) ?? [];
+          const workload = workloadOf(row, owned);
+          return {
+            ...workload,
+            lastEviction: evictions.get(row.uid),
+            allowsSurge: allowsSurge(row, workload.pods, barred),
+            provides: owned[0] && serviceOf(owned[0].labels),
+          };
+        }),
       ...ofOperators,
     ],
   };
 }
 
-function controllerOf({ owners }: ObjectRow): ObjectRow['owners'][number] {
-  return owners.find(({ controller }) => controller === true) ?? { kind: '', name: '', uid: '' };
+/** The values of `app.kubernetes.io/name` in the charts of well-known ingress controllers. */
+const ingressControllers =
+  /^(?:traefik|ingress-nginx|nginx-ingress|haproxy-ingress|kubernetes-ingress|kong|istio-ingressgateway)$/;
+
+function serviceOf(labels: ObjectRow['labels']): Workload['provides'] {
+  if (labels['k8s-app'] === 'kube-dns') return 'cluster DNS';
+  return ingressControllers.test(labels['app.kubernetes.io/name'] ?? '')
+    ? 'the ingress controller'
+    : undefined;
 }
 
 /** Custom resources are not listed, so each counts as the sum of its ReplicaSets. */
@@ -174,14 +192,15 @@ function workloadOf(row: ObjectRow, owned: readonly OwnedPod[]): Workload {
   const failure = conditions.find(({ type, status }) => type === 'ReplicaFailure' && status === 'True');
   // A DaemonSet keeps its pod on a node that is not Ready, but no longer counts that node.
   const kept = kind === 'DaemonSet' ? pods.filter(({ isTerminating }) => !isTerminating).length : 0;
+  const released = pods.filter(({ isReleased, isAvailable }) => isReleased && isAvailable).length;
   return {
     uid,
     kind,
     name: nameOf(row),
     revision: row.revision || row.generation,
     desired: Math.max(row.desired, kept),
-    // Nor does it count the pod on a node that has got a taint since.
-    reported: reported + Math.max(0, kept - row.desired),
+    // Nor does it count the pod on a node that has got a taint since. A Deployment does not count a released pod.
+    reported: reported + Math.max(0, kept - row.desired) + (kind === 'Deployment' ? released : 0),
     pods,
     problem: failure === undefined ? '' : `its pods cannot be created: ${failure.message}`,
   };
@@ -207,7 +226,7 @@ function nodeOf(row: ObjectRow, endedPods: readonly ObjectRow[]): PodHost {
     taints: taints.map(({ key = '', value = '', effect = '' }) => ({ key, value, effect })),
     isReady: ready === 'True',
     cordonedBy: unschedulable ? (row.cordonedBy === '' ? 'user' : 'fleet') : undefined,
-    isDrained: unschedulable && row.drainedFor !== '',
+    isDrained: unschedulable && !['', unfinishedMove].includes(row.drainedFor),
     bootId,
     health: healthOf(row, endedPods),
     drainBaseline: drainBaselineIn(row.drainBaseline),

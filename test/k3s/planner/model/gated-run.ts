@@ -73,7 +73,7 @@ export class GatedRun implements RolloutRun {
       acceptsLosses: false,
       watchS: pressureWatchS(undefined),
       servers: this.request.servers,
-      settings: { workloadExempt: [], workloadTimeoutS: 60 },
+      settings: { workloadExempt: [], workloadSurge: true, workloadTimeoutS: 60 },
     });
     for (let round = 0; round < 50; round += 1) {
       const input = this.#input();

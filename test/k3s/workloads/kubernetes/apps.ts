@@ -11,20 +11,25 @@ export interface App {
   readonly kind?: 'Deployment' | 'StatefulSet' | 'DaemonSet' | 'ReplicaSet';
   readonly replicas: number;
   /**
-   * `prefers`, `pinned` and `volume` refer to `node`. `apart`: at most one replica on a node. `together`: all on one node, which only the
+   * `prefers`, `pinned` and `volume` refer to `node`. `disk`: a volume that any one node can attach. `apart`: at most one replica on a node. `together`: all on one node, which only the
    * scheduler knows.
    */
-  readonly placement?: 'free' | 'prefers' | 'pinned' | 'volume' | 'apart' | 'together';
+  readonly placement?: 'free' | 'prefers' | 'pinned' | 'volume' | 'disk' | 'apart' | 'together';
   readonly node?: string;
   readonly budget?: object | undefined;
   readonly owner?: object;
+  /** More of the workload's `spec`, and of its container. */
+  readonly spec?: object;
+  readonly container?: object;
   /** For `Kubelets`. */
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
 /** Whether all replicas go down with one node, whatever the order. */
-export function mustBeInterrupted({ replicas, placement = 'free' }: App): boolean {
-  return replicas === 1 || ['pinned', 'volume', 'together'].includes(placement);
+export function mustBeInterrupted({ kind = 'Deployment', replicas, placement = 'free' }: App): boolean {
+  return (
+    (replicas === 1 && kind !== 'Deployment') || ['pinned', 'volume', 'disk', 'together'].includes(placement)
+  );
 }
 
 export function urlOf({ kind = 'Deployment', name }: Pick<App, 'kind' | 'name'>): string {
@@ -41,6 +46,7 @@ export async function createApp(api: ControlPlane, app: App): Promise<void> {
       { topologyKey: 'kubernetes.io/hostname', labelSelector: selector },
     ],
   };
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: name } }];
   const where = {
     free: {},
     prefers: {
@@ -51,11 +57,12 @@ export async function createApp(api: ControlPlane, app: App): Promise<void> {
       },
     },
     pinned: { nodeSelector: { 'kubernetes.io/hostname': node } },
-    volume: { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: name } }] },
+    volume: { volumes },
+    disk: { volumes },
     apart: { affinity: { podAntiAffinity: byHost } },
     together: { affinity: { podAffinity: byHost } },
   }[placement];
-  if (placement === 'volume') {
+  if (placement === 'volume' || placement === 'disk') {
     const [accessModes, size] = [['ReadWriteOnce'], { storage: '1Gi' }];
     const nodeAffinity = { required: { nodeSelectorTerms: [onNode] } };
     // The binder retries a claim whose volume it has not seen only after 15 s, and the scheduler a refused pod after up to 5 minutes.
@@ -68,8 +75,9 @@ export async function createApp(api: ControlPlane, app: App): Promise<void> {
     await createUntil('Available', '/api/v1/persistentvolumes', {
       accessModes,
       capacity: size,
-      local: { path: '/data' },
-      nodeAffinity,
+      ...(placement === 'disk'
+        ? { csi: { driver: 'disks.example.com', volumeHandle: name } }
+        : { local: { path: '/data' }, nodeAffinity }),
     });
     await createUntil('Bound', '/api/v1/namespaces/default/persistentvolumeclaims', {
       accessModes,
@@ -79,11 +87,11 @@ export async function createApp(api: ControlPlane, app: App): Promise<void> {
   }
   const template = {
     metadata: { labels: { app: name }, annotations },
-    spec: { containers: [{ name: 'main', image: 'app' }], ...where },
+    spec: { containers: [{ name: 'main', image: 'app', ...app.container }], ...where },
   };
   await api.send('POST', urlOf({ kind, name: '' }), {
     metadata,
-    spec: { selector, template, ...(kind === 'DaemonSet' ? {} : { replicas }) },
+    spec: { selector, template, ...(kind === 'DaemonSet' ? {} : { replicas }), ...app.spec },
   });
   if (budget !== undefined)
     await api.send('POST', '/apis/policy/v1/namespaces/default/poddisruptionbudgets', {
@@ -124,7 +132,8 @@ export function drawCluster(
       ...(rest.kind === 'DaemonSet' ? { replicas: agents.length, placement: 'free' } : {}),
     };
     if (isDoomed && index === 0) {
-      const movable = mustBeInterrupted(app) ? ({ replicas: 2, placement: 'prefers' } as const) : {};
+      const movable =
+        mustBeInterrupted(app) || app.replicas === 1 ? ({ replicas: 2, placement: 'prefers' } as const) : {};
       return {
         ...app,
         ...movable,

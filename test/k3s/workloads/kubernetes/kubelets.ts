@@ -5,8 +5,8 @@ import type { ApiObject, ControlPlane } from '../../../fleet/control-plane.ts';
 const reportsPodsAfterMs = 1500;
 
 /**
- * Plays the kubelets of a control plane, and knows which pods really serve. Annotations of a pod: `starts-in` (ms), `crash-loop`, and
- * `fails`, which is `always`, `replaced` (every start after `arm`) or `rebooted` (every start on a rebooted node).
+ * Plays the kubelets of a control plane, and knows which pods really serve. Annotations of a pod: `starts-in` (ms), `crash-loop`,
+ * `leader` (ready only while no other pod of its app serves), and `fails`, which is `always`, `replaced` (every start after `arm`) or `rebooted` (every start on a rebooted node).
  */
 export class Kubelets {
   /** By the label `app`: the lowest number of serving pods since `arm`. */
@@ -14,6 +14,7 @@ export class Kubelets {
   readonly errors: unknown[] = [];
   readonly #pods = new Map<string, ApiObject>();
   readonly #serving = new Set<string>();
+  readonly #followers = new Set<string>();
   readonly #timers = new Map<string, NodeJS.Timeout>();
   readonly #off = new Set<string>();
   readonly #rebooted = new Set<string>();
@@ -22,7 +23,7 @@ export class Kubelets {
   constructor(private readonly api: ControlPlane) {}
 
   async register(name: string, version: string, labels: object = {}, spec: object = {}): Promise<void> {
-    const resources = { cpu: '8', memory: '8Gi', pods: '110' };
+    const resources = { cpu: '8', memory: '8Gi', pods: '110', 'ephemeral-storage': '8Gi' };
     await this.api.send('POST', '/api/v1/nodes', {
       metadata: { name, labels: { 'kubernetes.io/hostname': name, ...labels } },
       status: { capacity: resources, allocatable: resources, nodeInfo: { kubeletVersion: version } },
@@ -50,6 +51,8 @@ export class Kubelets {
       if (type === 'DELETED' || deletionTimestamp !== undefined) {
         this.#stop(pod);
         this.#pods.delete(uid);
+        for (const follower of this.#pods.values())
+          if (this.#followers.delete(follower.metadata.uid)) void this.#run(follower);
         if (type !== 'DELETED')
           this.#later(pod, 200, () =>
             this.#send('DELETE', urlOf(pod), { gracePeriodSeconds: 0, preconditions: { uid } }),
@@ -92,7 +95,7 @@ export class Kubelets {
   }
 
   async #run(pod: ApiObject): Promise<void> {
-    const { fails, 'starts-in': startsIn = 0 } = pod.metadata.annotations ?? {};
+    const { fails, leader, 'starts-in': startsIn = 0 } = pod.metadata.annotations ?? {};
     const { nodeName } = pod.spec;
     if (this.#off.has(nodeName)) return;
     if (
@@ -103,6 +106,10 @@ export class Kubelets {
       return this.#report(pod, false, { waiting: { reason: 'CrashLoopBackOff' } });
     const running = { startedAt: new Date(Date.now() - (this.#isArmed ? 0 : 60_000)).toISOString() };
     const reported = this.#report(pod, false, { running });
+    if (leader !== undefined && this.serving(pod.metadata.labels.app) > 0) {
+      this.#followers.add(pod.metadata.uid);
+      return reported;
+    }
     this.#later(pod, this.#isArmed ? Number(startsIn) : 0, async () => {
       this.#serving.add(pod.metadata.uid);
       await reported;

@@ -1,0 +1,116 @@
+import { scaled } from '../../core/timeout-factor.ts';
+import { canTake, hasOtherNode, hasPassingTaint } from './placement.ts';
+import { causeOf } from './unavailable.ts';
+import {
+  availablePods,
+  availableReplicas,
+  type Pod,
+  titleOf,
+  type Workload,
+  type WorkloadState,
+} from './workload-state.ts';
+
+/** The last ready replica of a Deployment is released from its ReplicaSet, and evicted when its replacement is ready. All functions are pure. */
+
+/** The first patch may have met a restart of the API or of a webhook. */
+const mostRefusedReleases = 2;
+
+/**
+ * The pod of a workload that leaves its node only after a replacement. A pod that is released already comes first.
+ * @param leaving nodes that are being removed
+ */
+export function surgingPod(
+  workload: Workload,
+  node: string,
+  state: WorkloadState,
+  leaving: readonly string[] = [],
+): Pod | undefined {
+  if (!workload.allowsSurge) return undefined;
+  const own = availablePods(workload).filter(({ isReleased }) => !isReleased);
+  const pod = releasedPod(workload, node) ?? (own.length === 1 ? own[0] : undefined);
+  return pod?.node === node && pod.replicaSet && !pod.isCrashLooping && hasOtherNode(pod, state, leaving)
+    ? pod
+    : undefined;
+}
+
+export function releasedPod(workload: Workload, node: string): Pod | undefined {
+  return availablePods(workload).find((pod) => pod.isReleased && pod.node === node);
+}
+
+/** How far the surge of one workload has come. */
+export interface Surge {
+  /** When it began, in seconds since the first poll of the drain. */
+  readonly sinceS: number;
+  readonly refusals: number;
+  /** Why the pod is left to `kubectl drain`. */
+  readonly failure?: string;
+}
+
+/** Why the drain must wait for a workload, and what is done meanwhile. */
+export interface Turn {
+  readonly reason: string;
+  readonly evicts?: Pod;
+  readonly releases?: Pod;
+  readonly isSurge?: true;
+}
+
+interface Moment {
+  readonly state: WorkloadState;
+  readonly elapsedS: number;
+  /** The API's answer, if it has refused to release the pod since the last poll. */
+  readonly refusal: string | undefined;
+  readonly timeoutS: number;
+  /** How long the replacement must have run. */
+  readonly provenAfterS: number;
+  /** How long a node may keep its taint after it is Ready and uncordoned. */
+  readonly taintedForS: number;
+}
+
+/** Without a turn, the surge has failed. */
+export function advanceSurge(
+  workload: Workload,
+  pod: Pod,
+  known: Surge | undefined,
+  moment: Moment,
+): { readonly surge: Surge; readonly turn?: Turn } {
+  const { state, elapsedS, refusal } = moment;
+  const { sinceS = elapsedS, refusals = 0 } = known ?? {};
+  const surge = { sinceS, refusals: refusals + Number(refusal !== undefined) };
+  const waits = (reason: string, more?: Omit<Turn, 'reason'>): ReturnType<typeof advanceSurge> => ({
+    surge,
+    turn: { reason: `${titleOf(workload)}: ${reason}`, isSurge: true, ...more },
+  });
+  const fails = (failure: string): ReturnType<typeof advanceSurge> => ({ surge: { ...surge, failure } });
+  const others = workload.pods.filter(({ isReleased, isTerminating }) => !isReleased && !isTerminating);
+  const ready = pod.isReleased ? readyReplacements(workload, pod, state) : [];
+  if (ready.some(({ runsForS }) => runsForS >= moment.provenAfterS))
+    return waits(`pod ${pod.name} is next`, { evicts: pod });
+  if (ready.length > 0) return waits(`its new pod ${ready[0]?.name} has only just started`);
+  const unschedulable = others.find(({ isUnschedulable }) => isUnschedulable);
+  if (unschedulable !== undefined || workload.problem !== '')
+    return fails(causeOf({ ...workload, pods: unschedulable === undefined ? [] : [unschedulable] }));
+  if (pod.isReleased && others.length > 0 && others.every(({ node }) => node === pod.node))
+    return fails(`its new pod is on ${pod.node} too`);
+  if (!pod.isReleased && surge.refusals >= mostRefusedReleases) return fails(`the API answers "${refusal}"`);
+  const cause = causeOf({ ...workload, pods: others });
+  if (elapsedS - sinceS >= scaled(moment.timeoutS))
+    return fails(`no new pod is ready after ${scaled(moment.timeoutS)} s (${cause})`);
+  if (pod.isReleased) return waits(`pod ${pod.name} serves until a new one is ready (${cause})`);
+  // The scheduler would refuse the new pod.
+  const targets = [...state.nodes.values()].filter(
+    (node) => canTake(node, pod) && node.cordonedBy === undefined,
+  );
+  return targets.length > 0 && targets.every(hasPassingTaint) && elapsedS - sinceS < moment.taintedForS
+    ? waits(`${targets[0]?.name} does not accept pods yet`)
+    : waits(`pod ${pod.name} gets a replacement`, { releases: pod });
+}
+
+/** A pod on a node that is drained at the same time may be evicted at any moment. */
+function readyReplacements(workload: Workload, old: Pod, { nodes }: WorkloadState): readonly Pod[] {
+  const available = availablePods(workload);
+  const own = available.filter(({ isReleased }) => !isReleased);
+  // Only the status of the Deployment includes `minReadySeconds`.
+  return availableReplicas(workload) > available.length - own.length
+    ? own.filter(({ node }) => node !== old.node && nodes.get(node)?.cordonedBy !== 'fleet')
+    : [];
+}
