@@ -44,7 +44,7 @@ describe('the advice repairs the only server and its agent', () => {
     await on(lab, 'server-1', `ls ${serverFolder}/cred/passwd.old-*`);
   });
 
-  test('a rejected node password', async () => {
+  test('a rejected node password', variant, async () => {
     const uid = () => on(lab, 'server-1', 'k3s kubectl get node agent-1 -o jsonpath={.metadata.uid}');
     const before = await uid();
     await on(lab, 'agent-1', 'systemctl stop k3s-agent; echo other > /etc/rancher/node/password');

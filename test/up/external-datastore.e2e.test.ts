@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
 import { airgapFolder, defaultK3sVersion, k3sArtifacts, testedReleases } from '../fleet/k3s-artifacts.ts';
-import { variant, withVariants } from '../fleet/variants.ts';
+import { doneOnce, variant, withVariants } from '../fleet/variants.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { type Ended, endedAs, ofKind } from './fleet-cli.ts';
 import { clusterNodes, kubectl, type Lab, on, serviceStarts, startLab } from './lab.ts';
@@ -203,7 +203,7 @@ for (const [rows, options] of databases)
         }
       });
 
-      test('before an upgrade to another minor version, fleet recommends a backup of the database, which it cannot make itself', async () => {
+      const upgradeAfterBackup = doneOnce(async () => {
         const airgap = await airgapFolder(await k3sArtifacts([defaultK3sVersion, next]), next);
         await lab.nodes.writeInventory({ ...postgres(), k3s_version: next, airgap_dir: airgap });
         const planned = await lab.cli.plan({ expect: 2 });
@@ -226,20 +226,30 @@ for (const [rows, options] of databases)
         expect((await on(lab, 'database-1', bootstrapData)).trim()).toBe('1');
       });
 
-      test('a rollback stops for the restore of that backup, however often it is repeated, and then continues', async () => {
-        await lab.nodes.writeInventory(postgres());
-        const rollback = ['rollback', '--yes', '--confirm', 'k3s-ansible'];
-        for (let run = 0; run < 2; run += 1)
-          expect((await lab.cli.run(rollback, { expect: 1 })).stderr).toContain('DATASTORE_RESTORE_NEEDED');
-        expect(await on(lab, 'server-2', 'systemctl is-enabled k3s; systemctl is-active k3s; true')).toBe(
-          'disabled\ninactive',
-        );
-        await on(lab, 'database-1', `su postgres -c 'psql -q k3s' < /tmp/backup.sql`);
-        said.push(await lab.cli.run([...rollback, '--datastore-restored'], { expect: 0 }));
-        expect(Object.values(await clusterNodes(lab.cli))).toMatchObject(
-          Array(3).fill({ ready: true, version: defaultK3sVersion }),
-        );
-        await lab.cli.plan({ expect: 0 });
-      });
+      test(
+        'before an upgrade to another minor version, fleet recommends a backup of the database, which it cannot make itself',
+        upgradeAfterBackup,
+      );
+
+      test(
+        'a rollback stops for the restore of that backup, however often it is repeated, and then continues',
+        variant,
+        async () => {
+          await upgradeAfterBackup();
+          await lab.nodes.writeInventory(postgres());
+          const rollback = ['rollback', '--yes', '--confirm', 'k3s-ansible'];
+          for (let run = 0; run < 2; run += 1)
+            expect((await lab.cli.run(rollback, { expect: 1 })).stderr).toContain('DATASTORE_RESTORE_NEEDED');
+          expect(await on(lab, 'server-2', 'systemctl is-enabled k3s; systemctl is-active k3s; true')).toBe(
+            'disabled\ninactive',
+          );
+          await on(lab, 'database-1', `su postgres -c 'psql -q k3s' < /tmp/backup.sql`);
+          said.push(await lab.cli.run([...rollback, '--datastore-restored'], { expect: 0 }));
+          expect(Object.values(await clusterNodes(lab.cli))).toMatchObject(
+            Array(3).fill({ ready: true, version: defaultK3sVersion }),
+          );
+          await lab.cli.plan({ expect: 0 });
+        },
+      );
     }
   });

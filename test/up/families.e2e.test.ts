@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
 import type { FakeNode } from '../fleet/nodes.ts';
+import { variant } from '../fleet/variants.ts';
 import { endedAs, ofKind } from './fleet-cli.ts';
 import { clusterNodes, type Lab, on, startLab, untilListening } from './lab.ts';
 
@@ -209,7 +210,8 @@ describe('one cluster of all', () => {
     expect(await starts()).toEqual(first);
   });
 
-  test('OpenRC has the service, its environment and its log as systemd has them', async () => {
+  test('OpenRC has the service, its environment and its log as systemd has them', variant, async () => {
+    await lab.cli.up();
     expect(await onNode('alpine', 'rc-service k3s-agent status 2>&1 | tail -n 1')).toContain('started');
     expect(await onNode('alpine', 'rc-update show default')).toMatch(/k3s-agent/);
     expect(await onNode('alpine', 'stat -c %a /etc/rancher/k3s/k3s-agent.env')).toBe('600');

@@ -72,7 +72,7 @@ describe('a hardened server', () => {
     expect(await files()).toBe(installed);
   });
 
-  test('gets changed, added and removed files rolled back if k3s does not start', async () => {
+  test('gets changed, added and removed files rolled back if k3s does not start', variant, async () => {
     const policy = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: []\n';
     await lab.nodes.writeInventory({
       k3s_files: { ...example.k3s_files, 'audit.yaml': policy, 'new.csv': credential },

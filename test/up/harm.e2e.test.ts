@@ -2,6 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { recordPath } from '../../src/k3s/workloads/facts/rollout-record.ts';
 import { realReleases, testedReleases } from '../fleet/k3s-artifacts.ts';
+import { doneOnce, variant } from '../fleet/variants.ts';
 import { type Ended, errorsOf, FleetCli, ofKind, wavesOf } from './fleet-cli.ts';
 import { on } from './lab.ts';
 import { startUpgradeLab, type UpgradeLab } from './upgrade-lab.ts';
@@ -51,6 +52,13 @@ describe.skipIf(realReleases() !== undefined)('a server and two agents', () => {
     await kubectl('taint node server-1 agent-2 away-');
   }
 
+  const deployWeb = doneOnce(() => deploy('web', 2));
+  const upgrade = { k3s_version: nextMinor, drain: false };
+  const upgradeAllButAgent1 = doneOnce(async () => {
+    await configure('', '', upgrade);
+    await lab.cli.up({ args: ['--limit', 'server-1,agent-2'] });
+  });
+
   beforeAll(async () => {
     lab = await startUpgradeLab({ servers: 1, agents: 2 }, [old, nextMinor]);
     await configure();
@@ -86,27 +94,38 @@ describe.skipIf(realReleases() !== undefined)('a server and two agents', () => {
     expect(await remains()).toBe('');
   });
 
-  test('an agent that admits too few pods stops the run, and is the first to get the correction', async () => {
-    await deploy('web', 2);
-    await configure('', 'kubelet-arg+: [max-pods=1]');
-    expect(outcome(await lab.cli.up({ expect: 1 }))).toEqual(['agent-1', 'ROLLED_BACK']);
-    await configure('kubelet-arg+: [max-pods=50]', 'kubelet-arg+: [max-pods=50]');
-    expect([outcome(await lab.cli.up()), await remains()]).toEqual([['agent-1', 'server-1', 'agent-2'], '']);
-  });
+  test(
+    'an agent that admits too few pods stops the run, and is the first to get the correction',
+    variant,
+    async () => {
+      await deployWeb();
+      await configure('', 'kubelet-arg+: [max-pods=1]');
+      expect(outcome(await lab.cli.up({ expect: 1 }))).toEqual(['agent-1', 'ROLLED_BACK']);
+      await configure('kubelet-arg+: [max-pods=50]', 'kubelet-arg+: [max-pods=50]');
+      expect([outcome(await lab.cli.up()), await remains()]).toEqual([
+        ['agent-1', 'server-1', 'agent-2'],
+        '',
+      ]);
+    },
+  );
 
-  test('after a minor upgrade the node stays as it is, and fails every run until it is corrected', async () => {
-    const upgrade = { k3s_version: nextMinor, drain: false };
-    await configure(starving, '', upgrade);
-    for (let run = 0; run < 2; run += 1)
-      expect(outcome(await lab.cli.up({ env, expect: 1 }))).toEqual(['server-1', 'NODE_CHECK_FAILED']);
-    expect(await lab.versions()).toEqual({ 'server-1': nextMinor, 'agent-1': old, 'agent-2': old });
-    expect((await lab.cli.run(['status'])).stderr).toContain('server-1 has MemoryPressure');
-    await configure('', '', upgrade);
-    await lab.cli.up({ args: ['--limit', 'server-1,agent-2'] });
-    expect(await remains()).toBe('');
-  });
+  test(
+    'after a minor upgrade the node stays as it is, and fails every run until it is corrected',
+    variant,
+    async () => {
+      await configure(starving, '', upgrade);
+      for (let run = 0; run < 2; run += 1)
+        expect(outcome(await lab.cli.up({ env, expect: 1 }))).toEqual(['server-1', 'NODE_CHECK_FAILED']);
+      expect(await lab.versions()).toEqual({ 'server-1': nextMinor, 'agent-1': old, 'agent-2': old });
+      expect((await lab.cli.run(['status'])).stderr).toContain('server-1 has MemoryPressure');
+      await upgradeAllButAgent1();
+      expect(await remains()).toBe('');
+    },
+  );
 
   test('a removal names its losses, and keeps the last replica however often it is repeated', async () => {
+    await deployWeb();
+    await upgradeAllButAgent1();
     await configure('', '', { k3s_version: nextMinor });
     for (const [name, replicas] of [
       ['fragile', 2],

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { snapshotDifferences } from '../fleet/filesystem-snapshot.ts';
+import { variant } from '../fleet/variants.ts';
 import { endedAs, ofKind } from './fleet-cli.ts';
 import { type Lab, on, startLab, untilListening } from './lab.ts';
 
@@ -80,7 +81,7 @@ iptables -N CILIUM_INPUT; iptables -A INPUT -j CILIUM_INPUT`);
   expect(endedAs((await lab.cli.run(['reset', ...confirmed], { expect: 0 })).events, 'changed')).toEqual([]);
 });
 
-test('with IPv6 networks it forwards and keeps the route, also after a boot', async () => {
+test('with IPv6 networks it forwards and keeps the route, also after a boot', variant, async () => {
   await host(`echo 0 > ${ipv6}/eth0/disable_ipv6; ip -6 addr add fd12::2/64 dev eth0 nodad`);
   await lab.nodes.writeInventory({
     cluster_cidr: '10.42.0.0/16,fd42::/48',

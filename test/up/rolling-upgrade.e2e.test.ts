@@ -249,7 +249,8 @@ spec:
   });
 
   test('two minor versions in one command: the API stays available, and no object is lost', async () => {
-    await write({});
+    // The previous test drains these nodes.
+    await write({ drain: false });
     const watch = await ReadyzWatch.start(lab.nodes.servers, lab.cli.kubeconfig);
     const writer = new ObjectWriter(lab);
     let upgraded: Ended;

@@ -1,7 +1,7 @@
 import { copyFile, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { variant, withVariants } from '../fleet/variants.ts';
+import { doneOnce, variant, withVariants } from '../fleet/variants.ts';
 import { ArgvWatch } from './argv-watch.ts';
 import { endedAs } from './fleet-cli.ts';
 import {
@@ -97,7 +97,7 @@ describe('three servers and an agent', () => {
     await restartServers(lab);
   });
 
-  test('rotate token: killed, while the other servers end by themselves, and run again; no token in any command line', async () => {
+  const rotateToken = doneOnce(async () => {
     const watch = await ArgvWatch.start(lab, lab.nodes.node('server-2'));
     const rotate = ['rotate', 'token', '--yes', '--output', 'json'];
     const running = lab.cli.start(rotate);
@@ -144,6 +144,11 @@ describe('three servers and an agent', () => {
     await restartServers(lab);
   });
 
+  test(
+    'rotate token: killed, while the other servers end by themselves, and run again; no token in any command line',
+    rotateToken,
+  );
+
   test('rotate encryption-keys: a new key, and all servers are restarted', async () => {
     const key = async (): Promise<string> =>
       (await on(lab, 'server-1', 'k3s secrets-encrypt status | grep -F "*"')).trim();
@@ -157,7 +162,7 @@ describe('three servers and an agent', () => {
     await restartServers(lab);
   });
 
-  test('rotate ca: killed and run again; clients that trust the old authorities trust the new ones', async () => {
+  const rotateCa = doneOnce(async () => {
     const before = path.join(lab.cli.folder, 'before.kubeconfig');
     await copyFile(lab.cli.kubeconfig, before);
     const tokenOf = (server: string): Promise<string> => on(lab, server, `cat ${data}/server/token`);
@@ -202,20 +207,31 @@ describe('three servers and an agent', () => {
     await restartServers(lab);
   });
 
-  test('a snapshot from before these rotations is restored: all servers get its token and authorities', async () => {
-    const { stdout } = await lab.cli.run(['snapshot', 'ls', '--output', 'json'], { expect: 0 });
-    const { snapshots } = JSON.parse(stdout) as { snapshots: { name: string }[] };
-    const name = snapshots.find((one) => one.name.startsWith('before-token-rotation'))?.name ?? '';
-    expect(await identityOf('server-2')).not.toBe(firstIdentity);
-    await lab.cli.run(['snapshot', 'restore', name, '--yes', '--confirm', 'k3s-ansible'], { expect: 0 });
-    for (const { name: server } of lab.nodes.servers) expect(await identityOf(server)).toBe(firstIdentity);
-    expect(await answerTo('server-3', oldToken)).toBe('200');
-    expect(await notedToken(lab)).toBe(oldToken);
-    await expectAllWell();
-    await lab.nodes.writeInventory();
-    await lab.cli.plan({ expect: 0 });
-    await restartServers(lab);
-  });
+  test(
+    'rotate ca: killed and run again; clients that trust the old authorities trust the new ones',
+    rotateCa,
+  );
+
+  test(
+    'a snapshot from before these rotations is restored: all servers get its token and authorities',
+    variant,
+    async () => {
+      await rotateToken();
+      await rotateCa();
+      const { stdout } = await lab.cli.run(['snapshot', 'ls', '--output', 'json'], { expect: 0 });
+      const { snapshots } = JSON.parse(stdout) as { snapshots: { name: string }[] };
+      const name = snapshots.find((one) => one.name.startsWith('before-token-rotation'))?.name ?? '';
+      expect(await identityOf('server-2')).not.toBe(firstIdentity);
+      await lab.cli.run(['snapshot', 'restore', name, '--yes', '--confirm', 'k3s-ansible'], { expect: 0 });
+      for (const { name: server } of lab.nodes.servers) expect(await identityOf(server)).toBe(firstIdentity);
+      expect(await answerTo('server-3', oldToken)).toBe('200');
+      expect(await notedToken(lab)).toBe(oldToken);
+      await expectAllWell();
+      await lab.nodes.writeInventory();
+      await lab.cli.plan({ expect: 0 });
+      await restartServers(lab);
+    },
+  );
 
   describe('after a year without a restart', () => {
     const tls = `${data}/server/tls`;

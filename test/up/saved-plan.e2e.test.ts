@@ -82,7 +82,7 @@ describe('a server and an agent', () => {
       await want();
     });
 
-    test('it does not fit while a node is down, and runs once the node is back', async () => {
+    test('it does not fit while a node is down, and fits once the node is back', variant, async () => {
       const agent = lab.nodes.node('agent-1');
       await lab.nodes.kill(agent);
       expect(await refused()).toMatch(/- agent-1 has failed: /);
@@ -90,6 +90,10 @@ describe('a server and an agent', () => {
         expect(await remains(lab, node)).toEqual([]);
 
       await lab.nodes.start(agent);
+      await fits();
+    });
+
+    test('it runs as fleet show describes it', async () => {
       const planned = await lab.cli.run(['show', 'lab.plan', '--diff'], { inventory: null, expect: 0 });
       const done = await up(0, '--output', 'json');
       for (const [name, sentence] of [

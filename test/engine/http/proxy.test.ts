@@ -27,6 +27,8 @@ const answering = (socket: Socket): void => {
   socket.on('error', () => {});
   socket.on('data', (bytes) => {
     text += bytes.toString('latin1');
+    // A TLS handshake, which would wait for an answer until its timeout.
+    if (text.startsWith('\x16')) socket.destroy();
     if (!text.includes('\r\n\r\n')) return;
     const of = (header: string): string => new RegExp(`^${header}: (.*)\r$`, 'im').exec(text)?.[1] ?? '';
     const [method, target] = text.split(' ', 2);

@@ -125,7 +125,7 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
     },
   );
 
-  test('a rotation works while an agent is off, and the next up moves that one over', async () => {
+  test('a rotation works while an agent is off, and the next up moves that one over', variant, async () => {
     const [old, ofAgent] = [await serverToken(), await tokenOf('agent-2')];
     await machines.powerOff(['agent-1']);
     expect(await fleet(['rotate', 'token', '--yes'])).toContain('agent-1 got no new token');
@@ -136,15 +136,19 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
     expect(await filesWith('agent-1', `-e ${old} -e ${await serverToken()}`)).toBe('');
   });
 
-  test('all agents are Ready after the restore of a snapshot that has neither their tokens nor all Nodes', async () => {
-    await fleet([...restore, older]);
-    expect(await ready()).toEqual(['agent-1', 'agent-2', 'server-1']);
-    await expectTokensOf('agent-1', 'agent-2');
-    expect(await fleet(['status'])).not.toContain('server token');
-    await restartServers(machines.lab);
-  });
+  test(
+    'all agents are Ready after the restore of a snapshot that has neither their tokens nor all Nodes',
+    variant,
+    async () => {
+      await fleet([...restore, older]);
+      expect(await ready()).toEqual(['agent-1', 'agent-2', 'server-1']);
+      await expectTokensOf('agent-1', 'agent-2');
+      expect(await fleet(['status'])).not.toContain('server token');
+      await restartServers(machines.lab);
+    },
+  );
 
-  test('an agent that was off during its removal stays out', async () => {
+  test('an agent that was off during its removal stays out', variant, async () => {
     await machines.powerOff(['agent-2']);
     expect(await fleet(['remove', 'agent-2', '--gone', '--yes'])).toMatch(/certificates.*docs\/trust\.md/);
     await expectTokensOf('agent-1');
@@ -154,7 +158,6 @@ describe('the tokens of agents', { timeout: 10 * minutes, concurrent: false }, (
   });
 
   test('remove deletes the token of an agent whose Node was deleted by hand', variant, async () => {
-    if ((await tokenOf('agent-1')) === (await serverToken())) await fleet(['rotate', 'token', '--yes']);
     const id = (await tokenOf('agent-1')).slice(0, 6);
     expect(await run('server-1', 'k3s token list')).toContain(id);
     await machines.powerOff(['agent-1']);

@@ -1,7 +1,7 @@
 /** Fixed stories of `fleet recover`, of a full etcd and of a failed restore. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
-import { variant } from '../../fleet/variants.ts';
+import { doneOnce, variant } from '../../fleet/variants.ts';
 import { confirmed, serverFolder } from '../follow-advice.ts';
 import { clusterNodes, on } from '../lab.ts';
 import {
@@ -20,6 +20,11 @@ import {
 const starts = (...hosts: string[]) => machines.onEach(hosts, 'systemctl show -p InvocationID k3s k3s-agent');
 const uidsOf = (objects: string) =>
   on(machines.lab, 'server-3', `k3s kubectl get -n kube-system ${objects} -o jsonpath={..uid}`);
+
+async function setAdvisedEndpoint(screen: string): Promise<void> {
+  const endpoint = /set api_endpoint: (\S+)/.exec(screen)?.[1];
+  if (endpoint !== undefined) await machines.editInventory({ api_endpoint: endpoint });
+}
 
 describe('three servers and an agent', () => {
   useCluster({ servers: 3, agents: 1 });
@@ -55,50 +60,6 @@ describe('three servers and an agent', () => {
     expect(await state()).toEqual(before);
   });
 
-  test('one of three servers continues alone, also after a kill', async () => {
-    const { nodes, cli } = machines.lab;
-    await machines.editInventory({ api_endpoint: nodes.node('server-1').address });
-    const state = async () => [
-      await uidsOf('node/server-3 node/agent-1 secret/agent-1.node-password.k3s'),
-      await on(machines.lab, 'agent-1', 'pidof httpd; true'),
-    ];
-    const before = await state();
-    await machines.powerOff(['server-1', 'server-2']);
-    await untilStatusSays(`fleet ${withoutTwo}`);
-    await killAt('Reset etcd to this member', [...withoutTwo.split(' '), ...confirmed]);
-    await ends(1, 'status', `Finish it: \`fleet ${withoutTwo}\``);
-    const result = await recoverWithPlan(['server-1', 'server-2']);
-    expect(result).toMatchObject({
-      source: 'server-3',
-      snapshot: expect.stringMatching(/^after-recovery-/),
-      removeHosts: ['server-1', 'server-2'],
-      setVariables: { api_endpoint: nodes.node('server-3').address },
-    });
-    await ends(
-      0,
-      withoutTwo,
-      `remove the host server-2\n  set api_endpoint: ${nodes.node('server-3').address}`,
-    );
-    expect(await state()).toEqual(before);
-    expect(Object.keys(await clusterNodes(cli))).toEqual(['agent-1', 'server-3']);
-    const links = `stat -c %h ${serverFolder}/db-before-restore-*/etcd/member/wal/* | sort -u`;
-    expect(await on(machines.lab, 'server-3', links)).toBe('1');
-    await machines.editInventory(result.setVariables);
-    await writeFile(
-      nodes.inventoryPath,
-      (await readFile(nodes.inventoryPath, 'utf8')).replaceAll(/ +server-[12]:\n.*\n/g, ''),
-    );
-  });
-
-  test('the lost servers return, and join again', async () => {
-    await machines.editInventory();
-    await machines.powerOn();
-    const before = await starts('server-3');
-    await ends(1, 'status', '`fleet recover`');
-    await ends(0, 'recover');
-    expect(await starts('server-3')).toEqual(before);
-  });
-
   test('two servers get new addresses', variant, async () => {
     await machines.editInventory({ api_endpoint: machines.lab.nodes.node('server-3').address });
     await ends(0, 'up');
@@ -110,8 +71,7 @@ describe('three servers and an agent', () => {
     const before = await uidsOf('nodes');
     await machines.changeAddresses(machines.hosts);
     await untilStatusSays('`fleet recover`');
-    const screen = await ends(0, 'recover', 'no server has a higher revision');
-    await machines.editInventory({ api_endpoint: /set api_endpoint: (\S+)/.exec(screen)?.[1] });
+    await setAdvisedEndpoint(await ends(0, 'recover', 'no server has a higher revision'));
     expect(await uidsOf('nodes')).toBe(before);
   });
 
@@ -155,11 +115,56 @@ describe('three servers and an agent', () => {
     await on(machines.lab, 'server-3', `k3s token delete ${id} && k3s kubectl delete node agent-1`);
     await on(machines.lab, 'agent-1', 'systemctl start --no-block k3s-agent');
     await machines.changeAddresses(['server-1', 'server-2']);
-    const screen = await ends(0, 'recover');
-    const endpoint = /set api_endpoint: (\S+)/.exec(screen)?.[1];
-    if (endpoint !== undefined) await machines.editInventory({ api_endpoint: endpoint });
+    await setAdvisedEndpoint(await ends(0, 'recover'));
     expect(await tokens()).toBe(id);
     expect(await clusterNodes(machines.lab.cli)).toMatchObject({ 'agent-1': { ready: true } });
+  });
+
+  const continuesAlone = doneOnce(async () => {
+    const { nodes, cli } = machines.lab;
+    await machines.editInventory({ api_endpoint: nodes.node('server-1').address });
+    const state = async () => [
+      await uidsOf('node/server-3 node/agent-1 secret/agent-1.node-password.k3s'),
+      await on(machines.lab, 'agent-1', 'pidof httpd; true'),
+    ];
+    const before = await state();
+    await machines.powerOff(['server-1', 'server-2']);
+    await untilStatusSays(`fleet ${withoutTwo}`);
+    await killAt('Reset etcd to this member', [...withoutTwo.split(' '), ...confirmed]);
+    await ends(1, 'status', `Finish it: \`fleet ${withoutTwo}\``);
+    const result = await recoverWithPlan(['server-1', 'server-2']);
+    expect(result).toMatchObject({
+      source: 'server-3',
+      snapshot: expect.stringMatching(/^after-recovery-/),
+      removeHosts: ['server-1', 'server-2'],
+      setVariables: { api_endpoint: nodes.node('server-3').address },
+    });
+    await ends(
+      0,
+      withoutTwo,
+      `remove the host server-2\n  set api_endpoint: ${nodes.node('server-3').address}`,
+    );
+    expect(await state()).toEqual(before);
+    expect(Object.keys(await clusterNodes(cli))).toEqual(['agent-1', 'server-3']);
+    const links = `stat -c %h ${serverFolder}/db-before-restore-*/etcd/member/wal/* | sort -u`;
+    expect(await on(machines.lab, 'server-3', links)).toBe('1');
+    await machines.editInventory(result.setVariables);
+    await writeFile(
+      nodes.inventoryPath,
+      (await readFile(nodes.inventoryPath, 'utf8')).replaceAll(/ +server-[12]:\n.*\n/g, ''),
+    );
+  });
+
+  test('one of three servers continues alone, also after a kill', continuesAlone);
+
+  test('the lost servers return, and join again', variant, async () => {
+    await continuesAlone();
+    await machines.editInventory();
+    await machines.powerOn();
+    const before = await starts('server-3');
+    await ends(1, 'status', '`fleet recover`');
+    await ends(0, 'recover');
+    expect(await starts('server-3')).toEqual(before);
   });
 
   test('all nodes start after a power cut', variant, startsWithoutFleet);

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { realReleases } from '../../fleet/k3s-artifacts.ts';
-import { withVariants } from '../../fleet/variants.ts';
+import { variant, withVariants } from '../../fleet/variants.ts';
 import { endedAs } from '../fleet-cli.ts';
 import { confirmed } from '../follow-advice.ts';
 import { type Lab, on } from '../lab.ts';
@@ -68,6 +68,7 @@ for (const [families, options] of withVariants(['debian'], realReleases() === un
 
     test.runIf(family === 'debian')(
       'an old copy of the database beneath the mount point is not taken for the cluster',
+      variant,
       async () => {
         const screenOf = async (...args: string[]) => {
           const { stdout, stderr } = await lab.cli.run(args, { expect: 1 });
