@@ -13,8 +13,8 @@ interface Work {
   readonly host: string;
   readonly since: number;
   readonly action: string;
-  /** What it waits for, and why. */
-  awaited?: string;
+  /** What it waits for; `text` adds the reason. */
+  awaited?: { readonly what: string; readonly text: string };
   progress?: string;
   reasons?: WaitReasons;
   /** The lines of its present wait. */
@@ -45,21 +45,22 @@ export class RunningWork {
 
   waiting(event: Waiting): void {
     const work = this.#workOf(event);
-    const before = work.awaited;
+    const before = work.awaited?.text;
     if (event.kind === 'task-waiting' && event.slow === true && !this.immediate) {
       this.#endWait(work);
       return;
     }
     // Without its name, hosts that wait for the same can share a line.
     const name = new RegExp(`(?<=^|\\s)${escapeRegExp(event.host)}(?=$|[\\s,;:])`, 'g');
-    const what = event.what.replace(name, 'the node');
-    work.awaited = oneLine(`waiting up to ${formatDeadline(event.deadlineMs)} for ${what}: ${event.reason}`);
+    const what = `waiting up to ${formatDeadline(event.deadlineMs)} for ${event.what.replace(name, 'the node')}`;
+    const awaited = { what: oneLine(what), text: oneLine(`${what}: ${event.reason}`) };
+    work.awaited = awaited;
     work.reasons ??= new WaitReasons((text) => {
       work.printed.push(text);
       this.lines.print(work.host, text);
     });
-    if (!this.immediate) work.reasons.update(work.awaited);
-    else if (work.awaited !== before) this.lines.print(work.host, work.awaited);
+    if (!this.immediate) work.reasons.update(awaited.text);
+    else if (awaited.text !== before) this.lines.print(work.host, awaited.text);
   }
 
   waitEnded(event: StampedEventOf<'wait-ended'>): void {
@@ -89,12 +90,13 @@ export class RunningWork {
 
   /** What is running now: `still running: download k3s v1.34.1+k3s1 (45s, 12.0 MB of 68.0 MB)`; the figures are of the host that began first. */
   reminders(): readonly { readonly hosts: readonly string[]; readonly text: string }[] {
-    return groupBy([...this.#all.values()], activityOf).map((alike) => {
-      const [{ since, progress = [] }] = alike;
+    const all = [...this.#all.values()].map((work) => ({ ...work, activity: activityOf(work) }));
+    return groupBy(all, ({ activity }) => activity).map((alike) => {
+      const [{ since, activity, progress = [] }] = alike;
       const details = [formatDuration(Date.now() - since), progress].flat().join(', ');
       return {
         hosts: [...new Set(alike.map(({ host }) => host))],
-        text: `still ${activityOf(alike[0])} (${details})`,
+        text: `still ${activity} (${details})`,
       };
     });
   }
@@ -125,8 +127,9 @@ export class RunningWork {
   }
 }
 
-function activityOf({ action, awaited }: Work): string {
-  return awaited ?? `running: ${action}`;
+function activityOf({ action, awaited, reasons }: Work): string {
+  if (awaited === undefined) return `running: ${action}`;
+  return reasons?.printed.addToReminder(awaited.text) === false ? awaited.what : awaited.text;
 }
 
 function progressText({ done, total, unit }: StampedEventOf<'task-progress'>): string | undefined {

@@ -5,7 +5,7 @@ import { becomePasswordMissing } from '../../src/ssh/error-codes.ts';
 import { createPalette } from '../../src/ui/color.ts';
 import { HOLD_MS } from '../../src/ui/grouped-lines.ts';
 import { MAX_SILENCE_MS, type PlainOptions, PlainRenderer } from '../../src/ui/plain.ts';
-import { NEW_REASON_MS, withoutCounters } from '../../src/ui/wait-reasons.ts';
+import { NEW_REASON_MS } from '../../src/ui/wait-reasons.ts';
 import { Collected } from './collect.ts';
 import { changeOf, numbered, wavesOf } from './planned-rollout.ts';
 
@@ -174,12 +174,11 @@ describe('a wait', () => {
     expect(reasonsShown(['for 1s', 'for 2s', 'for 3s'], NEW_REASON_MS / 2)).toEqual(['for 2s']);
   });
 
-  test('does not flood while two reasons alternate, and reports the one that stays', () => {
+  test('prints each of two alternating reasons once', () => {
     const alternating = Array.from({ length: 9 }, (_, index) => (index % 2 === 0 ? 'starting' : 'exited'));
     expect(reasonsShown([...alternating, ...Array(8).fill('starting')], NEW_REASON_MS)).toEqual([
       'starting',
       'exited',
-      'starting',
     ]);
   });
 
@@ -204,18 +203,6 @@ describe('a wait', () => {
     send(waits('a', 'NotReady'), did('a', 'started k3s'));
     vi.advanceTimersByTime(NEW_REASON_MS);
     expect(out.text).toBe('a: started k3s\n');
-  });
-
-  test.each([
-    ['0 of 2 pods run', '1 of 2 pods run', true],
-    ['NotReady for 59s', 'NotReady for 1m 05s', true],
-    ['it crashed (1 restart)', 'it crashed (2 restarts)', true],
-    ['at 2026-01-02T10:00:01Z: refused', 'at 2026-01-02T10:00:09Z: refused', true],
-    ['server-1 is down', 'server-2 is down', false],
-    ['no route to 10.0.0.1', 'no route to 10.0.0.2', false],
-    ['it exits with code 1', 'it exits with code 137', false],
-  ])('%j and %j are the same reason: %s', (a, b, isSame) => {
-    expect(withoutCounters(a) === withoutCounters(b)).toBe(isSame);
   });
 });
 
@@ -254,6 +241,20 @@ describe('a silent log', () => {
     send(waits('a', 'NotReady'));
     vi.advanceTimersByTime(NEW_REASON_MS + MAX_SILENCE_MS);
     expect(out.text).toMatch(/\na: still waiting up to 5m for the node to be Ready: NotReady \(32s\)\n$/);
+  });
+
+  test('prints a long reason once, although each attempt has another process ID', () => {
+    const sandbox = (pid: number): string =>
+      `Failed to create pod sandbox: ${'runc create failed: '.repeat(6)}open /proc/${pid}/oom_score_adj: denied`;
+    begin(['a']);
+    for (const pid of [98, 412, 3977, 41002, 41377]) {
+      send(waits('a', sandbox(pid)));
+      vi.advanceTimersByTime(MAX_SILENCE_MS / 2);
+    }
+    const awaited = 'waiting up to 5m for the node to be Ready';
+    expect(out.text).toBe(
+      `a: ${awaited}: ${sandbox(98)}\na: still ${awaited} (32s)\na: still ${awaited} (1m 02s)\n`,
+    );
   });
 
   test('stays silent during a prompt', () => {

@@ -58,7 +58,10 @@ export function lastEventsIn(stdout: string): LastEvent {
     const event = last.get(`${namespace}/${name}`);
     if (event === undefined || event.reason === 'Started' || (event.atS ?? createdAtS) < createdAtS)
       return undefined;
-    // Each attempt has another sandbox ID, and a wait logs each new text.
-    return event.message.replace(/rpc error: code = \w+ desc = | "[0-9a-f]{64}"/g, '');
+    // These parts explain nothing. The prefix comes after ten events that differ in their message.
+    return event.message.replace(
+      /^\(combined from similar events\): |rpc error: code = \w+ desc = | "[0-9a-f]{64}"/g,
+      '',
+    );
   };
 }

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDeadline } from '../../core/duration-text.ts';
+import { PrintedMessages } from '../../core/repeated-messages.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { oneLine } from '../../core/wording.ts';
 import type { ClusterObserver, ObservedCluster } from './observe-cluster.ts';
@@ -12,7 +13,7 @@ const pollIntervalMs = 3_000;
 const hostTimeoutMs = scaled(30_000);
 /** Further problems are only counted. */
 const maxReported = 3;
-/** Unchanged problems are reported again after this time. */
+/** After this time without a new problem, a line says that the wait continues. */
 const remindEveryMs = 60_000;
 
 /** Whether only a change of the inventory or new certificates can make the cluster healthy. */
@@ -23,7 +24,7 @@ export function isHopeless({ services, expiry = [] }: ObservedCluster): boolean 
 /**
  * Polls a cluster until it is healthy, the timeout is over, or waiting cannot help. A pod that cannot start is awaited
  * too: it is reported at once, and somebody may fix it.
- * @param report receives the problems whenever they change
+ * @param report receives each new list of problems
  * @returns the last state
  */
 export async function untilHealthy(
@@ -36,7 +37,8 @@ export async function untilHealthy(
   report: (text: string) => void,
 ): Promise<ObservedCluster> {
   const deadline = performance.now() + forMs;
-  let reported = { text: '', atMs: 0 };
+  const printed = new PrintedMessages();
+  let reportedAtMs = 0;
   for (;;) {
     const observed = await observer.observe(hostTimeoutMs);
     const problems = healthProblems(observed);
@@ -45,9 +47,11 @@ export async function untilHealthy(
     if (problems.length === 0 || leftMs <= 0 || isHopeless(observed)) return observed;
     const rest = problems.length - maxReported;
     const text = `${problems.slice(0, maxReported).map(oneLine).join('; ')}${rest > 0 ? `; and ${rest} more` : ''}`;
-    if (text !== reported.text || now - reported.atMs >= remindEveryMs) {
-      report(`waiting for up to ${formatDeadline(Math.ceil(leftMs / 1000) * 1000)}: ${text}`);
-      reported = { text, atMs: now };
+    const isNew = !printed.has(text);
+    if (isNew || now - reportedAtMs >= remindEveryMs) {
+      const waiting = `${isNew ? '' : 'still '}waiting for up to ${formatDeadline(Math.ceil(leftMs / 1000) * 1000)}`;
+      report(printed.addToReminder(text) ? `${waiting}: ${text}` : waiting);
+      reportedAtMs = now;
     }
     await sleep(Math.min(everyMs, leftMs), undefined, { signal });
   }

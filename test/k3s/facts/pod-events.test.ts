@@ -22,6 +22,7 @@ it.each<[string, number, string, string | undefined]>([
     sandbox + event(2001, 'Warning', 'FailedMount') + event(2003, 'Normal', 'SandboxChanged'),
     'no sandbox: runc failed',
   ],
+  ['a combined event', 2000, event(2001, 'Warning', 'Failed', '(combined from similar events): no'), 'no'],
   ['a pull after a warning', 2000, sandbox + event(2003, 'Normal', 'Pulling'), 'Pulling'],
   ['nothing after a start', 2000, sandbox + event(2003, 'Normal', 'Started'), undefined],
   ['nothing of an earlier pod', 2003, sandbox, undefined],
