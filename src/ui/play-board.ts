@@ -1,6 +1,7 @@
 import { formatDeadline, formatDuration } from '../core/duration-text.ts';
 import { hostsInWords } from '../core/host-names.ts';
 import { kept } from '../core/once-per.ts';
+import { shortReason } from '../core/shortened.ts';
 import { count, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { isFailedLogin, problemIn } from '../engine/events/event-error.ts';
@@ -263,7 +264,7 @@ export class PlayBoard implements LiveContent {
       const until = dim(`${clock} of ${formatDeadline(wait.deadlineMs)}`);
       return {
         state: 'waiting',
-        text: `${until}  waiting for ${oneLine(wait.what)}: ${oneLine(wait.reason)}`,
+        text: `${until}  waiting for ${oneLine(wait.what)}: ${shortReason(wait.reason)}`,
       };
     }
     // The amounts come first, because a long title is cut.

@@ -1,10 +1,11 @@
 import { groupBy } from '../core/grouping.ts';
+import { shortReason } from '../core/shortened.ts';
 import { count, nameList, oneLine } from '../core/wording.ts';
 import type { ManifestState } from '../k3s/manifests/facts/manifest-states.ts';
 import type { ApiAddress } from '../k3s/status/api-address.ts';
 import type { ServedAddress } from '../k3s/status/facts/cluster-services-addresses.ts';
 import type { ObservedChart, ObservedCluster } from '../k3s/status/observe-cluster.ts';
-import { atMost, podLines, short, shownPods } from '../k3s/status/problems.ts';
+import { atMost, podLines, shownPods } from '../k3s/status/problems.ts';
 import type { Palette } from './color.ts';
 
 /** The lines of `fleet status` below the nodes: API, pod network, charts, manifests, pods and addresses. */
@@ -61,14 +62,16 @@ function networkLines({ podNetwork }: ObservedCluster, palette: Palette): readon
   return results.length === 0 ? [] : [results.join(', ')];
 }
 
-/** Charts that are packaged with k3s are shown only if they have failed. */
+/** Charts that are packaged with k3s are shown only if they have failed or Helm retries them. */
 function chartLines(charts: readonly ObservedChart[], palette: Palette): readonly string[] {
-  const shown = charts.filter(({ owner, state }) => owner !== 'k3s' || state === 'failed');
+  const shown = charts.filter(
+    ({ owner, state, reason }) => owner !== 'k3s' || state === 'failed' || reason !== '',
+  );
   return groupBy(shown, ({ state, reason }) => `${state} ${reason}`).map((alike) => {
     const [{ state, reason }] = alike;
     const names = alike.map(({ name, version }) => [name, version ?? []].flat().join(' ')).join(', ');
     const paint = state === 'deployed' ? palette.green : state === 'failed' ? palette.red : palette.yellow;
-    return `${oneLine(names)}: ${paint(state)}${reason === '' ? '' : `: ${short(reason)}`}`;
+    return `${oneLine(names)}: ${paint(state)}${reason === '' ? '' : `: ${shortReason(reason)}`}`;
   });
 }
 

@@ -7,7 +7,7 @@ import type { Chart } from '../inventory/charts/chart.ts';
 import { waitOnApi } from '../node/wait-obstacles.ts';
 import { objectReady } from '../rules/object-readiness.ts';
 import { kubectl } from '../rules/paths.ts';
-import { isHelmTimeout, isPermanent, isTransient, keepsFailing } from './chart-errors.ts';
+import { isFinal, isHelmTimeout, retryReason } from './chart-errors.ts';
 import { type NextSpec, policy, removedFields } from './chart-spec.ts';
 import { accessSecretName, type DesiredChart, type SecretData } from './desired-chart.ts';
 import { chartInstallFailed, chartNotRunning } from './error-codes.ts';
@@ -188,8 +188,7 @@ function installWait(chart: Chart): Wait {
     },
     hopeless: (run) => {
       if ('unavailable' in run || !run.hasBegun || run.error === '') return undefined;
-      const isOver = run.status === 'failed' && !isTransient(run.error);
-      return isOver || isPermanent(run.error) || keepsFailing(run) ? run.error : undefined;
+      return isFinal(run) ? run.error : undefined;
     },
     retry: (run) => {
       if ('unavailable' in run || !run.hasBegun || run.status !== 'failed') return undefined;
@@ -224,7 +223,7 @@ function idleWait(chart: Chart): Wait {
 
 function progressOf(run: Exclude<HelmRun, { unavailable: string }>): string {
   if (!run.hasBegun) return 'k3s has not created the Helm job yet';
-  if (run.error !== '') return run.error;
+  if (run.error !== '') return run.hasHelmFailed ? retryReason(run.error) : run.error;
   if (run.lastEvent !== undefined) return `the Helm job has not started: ${run.lastEvent}`;
   return run.status === '' ? 'the Helm job is starting' : 'Helm is running';
 }

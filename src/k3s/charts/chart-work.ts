@@ -73,8 +73,10 @@ export class ChartWork {
         this.shortDiffs.push(changedSecret(diff.subject, `secret values of ${chart.name}`));
       this.phrases.push(chartPhrase(chart.name, there, next.spec.version));
       this.#warn(chart, there, next);
-    } else if (there.state === 'failed') {
-      this.#change(desired, next, there, chartActions(desired, next, there, true), `failed: ${there.reason}`);
+    } else if (there.state === 'failed' || there.reason !== '') {
+      // A new job does not have to sit out the kubelet's back-off.
+      const because = there.state === 'failed' ? `failed: ${there.reason}` : there.reason;
+      this.#change(desired, next, there, chartActions(desired, next, there, true), because);
       this.phrases.push(`retry the chart ${chart.name}`);
     } else {
       if (there.state === 'installing') this.#wait(chart, installWaits(chart), 'Helm is running');

@@ -1,5 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import { groupBy } from '../../core/grouping.ts';
+import { shortReason } from '../../core/shortened.ts';
 import { count, oneLine } from '../../core/wording.ts';
 import { isPermanent } from '../charts/chart-errors.ts';
 import { manifestFailed } from '../manifests/error-codes.ts';
@@ -34,12 +35,12 @@ export function healthProblems(observed: ObservedCluster): readonly string[] {
     ...(services?.charts ?? []).flatMap(({ name, state, reason }) =>
       state === 'deployed'
         ? []
-        : `the chart ${name} ${inWords[state]}${reason === '' ? '' : `: ${short(reason)}`}`,
+        : `the chart ${name} ${inWords[state]}${reason === '' ? '' : `: ${shortReason(reason)}`}`,
     ),
     ...(services?.manifests ?? []).flatMap(({ name, state, reason }) =>
       state === 'applied'
         ? []
-        : `the manifest ${name} ${state === 'failed' ? `has failed: ${short(reason)}` : 'is not applied yet'}`,
+        : `the manifest ${name} ${state === 'failed' ? `has failed: ${shortReason(reason)}` : 'is not applied yet'}`,
     ),
     ...podLines(services?.pods ?? []),
     ...(services?.addresses ?? []).flatMap(({ kind, namespace, name, addresses }) =>
@@ -57,9 +58,9 @@ export function shownPods(pods: readonly NotRunning[]): readonly NotRunning[] {
   );
 }
 
-/** Whether no retry of Helm can help. In a new cluster, k3s' Traefik fails until its second chart is installed. */
+/** Whether no retry of Helm can help. */
 export function hasFailedPermanently({ state, reason }: ObservedChart): boolean {
-  return state === 'failed' && isPermanent(reason) && !reason.includes('Required CRDs are missing');
+  return state === 'failed' && isPermanent(reason);
 }
 
 /** The manifests and charts that have failed, with the whole reason. */
@@ -85,10 +86,10 @@ export function podLines(
   return byNode.map((alike) => {
     const [first] = alike;
     if (first.node !== undefined && alike.length > 1)
-      return `${count(alike.length, 'workload')}: ${paint(short(first.reason))}`;
+      return `${count(alike.length, 'workload')}: ${paint(shortReason(first.reason))}`;
     const { namespace, name, ready, wanted, reason } = first;
     const runs = wanted === undefined ? '' : `${ready} of ${wanted} run, `;
-    return `${oneLine(`${namespace}/${name}`)}: ${runs}${paint(short(reason))}`;
+    return `${oneLine(`${namespace}/${name}`)}: ${runs}${paint(shortReason(reason))}`;
   });
 }
 
@@ -101,16 +102,6 @@ export function atMost(lines: readonly string[], noun: string): readonly string[
   return rest <= 0
     ? lines
     : [...lines.slice(0, maxLines), `and ${rest} more ${noun}${rest === 1 ? '' : 's'}`];
-}
-
-/** The longest reason that is shown in full. */
-const maxReasonLength = 160;
-
-/** One line, cut in the middle: most reasons begin with the action and end with the cause. */
-export function short(reason: string): string {
-  const line = oneLine(reason);
-  if (line.length <= maxReasonLength) return line;
-  return `${line.slice(0, maxReasonLength / 2)} … ${line.slice(-maxReasonLength / 2)}`;
 }
 
 /** Whether every server is known to have no k3s, as before the first `fleet up`. */

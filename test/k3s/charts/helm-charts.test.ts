@@ -195,6 +195,15 @@ describe('a chart that failed', () => {
     expect(scriptsIn(plan)).not.toMatch(/delete helmchart/);
   });
 
+  it('or waits for its next attempt, is tried at once', async () => {
+    const host = await hostWith([web]);
+    const there = withChart(outcome(planOf(host)), { state: 'installing', reason: 'Helm will retry' });
+    expect(planOf(host, there)).toMatchObject({
+      because: 'web: Helm will retry',
+      does: ['retry the chart web'],
+    });
+  });
+
   it('or is still at work, is waited for', async () => {
     const host = await hostWith([{ ...web, wait: true }]);
     const there = outcome(planOf(host));

@@ -65,6 +65,13 @@ describe('below the nodes', () => {
     ]);
   });
 
+  it('a chart of k3s that Helm retries is shown with the cause', () => {
+    const charts = [
+      chart('traefik', { owner: 'k3s', state: 'installing', reason: 'Helm will retry: no CRDs' }),
+    ];
+    expect(shown(seen({ charts }))[1]).toBe('Charts     traefik 1.2.3: installing: Helm will retry: no CRDs');
+  });
+
   it('pods have at most ten lines, and those that only lack a node share one', () => {
     const pods = [
       ...['a', 'b'].map((name) => stuck(name, { node: 'agent-1', reason: 'the node agent-1 is not ready' })),
@@ -143,6 +150,17 @@ describe('--wait', () => {
     );
     expect(healthProblems(last)).toEqual([]);
     expect(told).toEqual(['waiting for up to 1m: shop/web: 0 of 2 run, it exits with code 1 (3 restarts)']);
+  });
+
+  it('reports a problem once, although its process ID changes', async () => {
+    const looks = [411, 5230].map((pid) => seen({ pods: [stuck('web', { reason: `no /proc/${pid}/ns` })] }));
+    const reported: string[] = [];
+    await untilHealthy(
+      { observe: async () => looks.shift() ?? seen() },
+      { forMs: 60_000, everyMs: 1 },
+      (text) => void reported.push(text),
+    );
+    expect(reported).toHaveLength(1);
   });
 
   it.each([

@@ -17,7 +17,8 @@ import {
 } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
 import { isAddonOfK3s } from '../../rules/addons.ts';
-import { helmError, helmPodFields } from './helm-job-log.ts';
+import { hasFailed, retryReason } from '../chart-errors.ts';
+import { attemptsOf, helmError, helmPodFields, isUnfinished } from './helm-job-log.ts';
 
 /** A HelmChart in the cluster, with its installation state. */
 export interface HelmChart {
@@ -30,7 +31,7 @@ export interface HelmChart {
   /** `undefined` if neither the spec nor the release has a version. */
   readonly version: string | undefined;
   readonly state: 'deployed' | 'installing' | 'failed' | 'removing';
-  /** The error from Helm or Kubernetes; empty if there is none. */
+  /** The error from Helm or Kubernetes, or why Helm retries a chart that is `installing`; else empty. */
   readonly reason: string;
   readonly owner: 'fleet' | 'k3s' | 'others';
   /** Whether fleet still has to wait for the pods after the last change. */
@@ -192,23 +193,34 @@ export function parseHelmCharts(answer: Answer): HelmCharts {
     const key = `${targetNamespace} ${name}`;
     const release = releases.get(key);
     const releaseInfo = linesOf(stdout, `of ${key}`);
-    const problem = (): string | undefined => {
-      if (row.unmanaged === 'fleet') return 'a fleet run was interrupted while repairing the chart';
-      if (row.failed === 'True') return row.failure;
-      if (release?.status === 'failed') return releaseField(releaseInfo, 'because') ?? 'Helm gives no reason';
-      const pod = pods.find((one) => one.namespace === namespace && one.chart === name);
-      return linesOf(stdout, `log ${namespace} ${pod?.name}`).join('\n') || (pod && podError(pod));
+    const [pod, others] = jobPods(pods, row);
+    const progress = (): Pick<HelmChart, 'state' | 'reason'> => {
+      const failed = (reason: string): ReturnType<typeof progress> => ({ state: 'failed', reason });
+      if (deletedAt !== '') return { state: 'removing', reason: '' };
+      if (row.unmanaged === 'fleet') return failed('a fleet run was interrupted while repairing the chart');
+      if (row.failed === 'True') return failed(row.failure);
+      const { status = '' } = release ?? {};
+      const attempts = attemptsOf(pod, others);
+      if (status !== 'failed' && attempts.failures === 0) {
+        if (/BackOff|Err/.test(pod.waitingReason)) return failed(pod.waitingMessage || pod.waitingReason);
+        return { state: status === 'deployed' ? 'deployed' : 'installing', reason: '' };
+      }
+      const error =
+        (status === 'failed' && releaseField(releaseInfo, 'because')) ||
+        linesOf(stdout, `log ${namespace} ${pod.name}`).join('\n');
+      // With the policy `abort`, the job leaves a failed release alone.
+      const willRetry = isUnfinished(pod) && !(status === 'failed' && spec.failurePolicy === 'abort');
+      return willRetry && !hasFailed({ ...attempts, error, status })
+        ? { state: 'installing', reason: retryReason(error) }
+        : failed(error || pod.waitingMessage || 'Helm gives no reason');
     };
-    const reason = deletedAt === '' ? problem() : undefined;
-    const course = release?.status === 'deployed' ? 'deployed' : 'installing';
     return {
       name,
       namespace,
       targetNamespace,
       chart,
       version: version || (/-v?(\d[^/]*)\.tgz$/.exec(chart)?.[1] ?? releaseField(releaseInfo, 'version')),
-      state: deletedAt !== '' ? 'removing' : reason === undefined ? course : 'failed',
-      reason: reason ?? '',
+      ...progress(),
       owner: row.owned !== '' ? 'fleet' : isAddonOfK3s(row.addon, new Set()) ? 'k3s' : 'others',
       isAwaited: row.awaited !== '',
       createdAt,
@@ -228,17 +240,16 @@ export function parseHelmCharts(answer: Answer): HelmCharts {
   };
 }
 
-/** Why the Helm job's pod is failing. */
-function podError({
-  phase,
-  restarts,
-  waitingReason,
-  waitingMessage,
-}: RowOf<typeof podTable>): string | undefined {
-  const isStuck = Number(restarts) > 0 || /BackOff|Err/.test(waitingReason);
-  return phase === 'Succeeded' || !isStuck
-    ? undefined
-    : waitingMessage || waitingReason || 'the Helm job keeps failing';
+type JobPod = RowOf<typeof podTable>;
+
+/** The pod of a chart's job, and those of the other charts. An evicted pod stays beside its replacement. */
+function jobPods(
+  pods: readonly JobPod[],
+  { namespace, name }: RowOf<typeof chartTable>,
+): readonly [JobPod, readonly JobPod[]] {
+  const own = pods.filter((pod) => pod.namespace === namespace && pod.chart === name);
+  const pod = own.find(isUnfinished) ?? own.find(({ phase }) => phase === 'Succeeded') ?? own[0];
+  return [pod ?? podTable.row(''), pods.filter((other) => !own.includes(other))];
 }
 
 /** A JSON-escaped field in the output of the shell function `told`. */

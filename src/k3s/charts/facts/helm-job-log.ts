@@ -1,20 +1,50 @@
 import { type ShellScript, sh } from '../../../core/shell.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
-import { stringAt } from '../../facts/kubectl-get.ts';
+import { type Field, stringAt } from '../../facts/kubectl-get.ts';
 import { kubectl } from '../../rules/paths.ts';
+import type { HelmAttempts } from '../chart-errors.ts';
 
-/** The state of a pod in which k3s runs Helm. */
-export const helmPodFields = {
+/** The attempts of a pod in which k3s runs Helm. */
+export const attemptFields = {
   phase: stringAt('.status.phase'),
   restarts: stringAt('.status.containerStatuses[*].restartCount'),
+  exitCodes: ofEndedAttempts('exitCode'),
+  startedAt: ofEndedAttempts('startedAt'),
+  finishedAt: ofEndedAttempts('finishedAt'),
+  runningSince: stringAt('.status.containerStatuses[*].state.running.startedAt'),
+};
+
+export const helmPodFields = {
+  ...attemptFields,
   waitingReason: stringAt('.status.containerStatuses[*].state.waiting.reason'),
   waitingMessage: stringAt('.status.containerStatuses[*].state.waiting.message'),
-  /** Now and before the last restart. The restart count rises only with the restart. */
-  exitCodes: stringAt(
-    '.status.containerStatuses[*].state.terminated.exitCode',
-    '.status.containerStatuses[*].lastState.terminated.exitCode',
-  ),
 };
+
+type HelmPod = { readonly [Name in keyof typeof attemptFields]: string };
+
+/** The newest first: now and before the last restart. */
+function ofEndedAttempts(part: string): Field<string> {
+  return stringAt(
+    `.status.containerStatuses[*].state.terminated.${part}`,
+    `.status.containerStatuses[*].lastState.terminated.${part}`,
+  );
+}
+
+export function isUnfinished({ phase }: HelmPod): boolean {
+  return phase === 'Pending' || phase === 'Running';
+}
+
+/** @param others the pods of the other charts' jobs */
+export function attemptsOf(pod: HelmPod, others: readonly HelmPod[]): HelmAttempts {
+  // The API's timestamps sort as strings.
+  const [attemptedAt = ''] = (pod.startedAt || pod.finishedAt).split(' ');
+  // The restart count rises only with the restart.
+  const failures = Number(pod.restarts) + (pod.runningSince === '' ? 1 : 0);
+  return {
+    failures: pod.phase !== 'Succeeded' && /[1-9]/.test(pod.exitCodes) ? failures : 0,
+    areOthersBusy: others.some((other) => isUnfinished(other) || other.finishedAt >= attemptedAt),
+  };
+}
 
 /** klipper-helm traces its commands with `+`. It also runs `helm status` and `helm repo remove`, whose errors are expected. */
 const lastError = String.raw`/^\+/ { inside = 0 }

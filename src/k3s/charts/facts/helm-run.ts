@@ -6,13 +6,13 @@ import {
   annotation,
   condition,
   identity,
-  jsonAt,
   kubectlGet,
   ObjectTable,
   stringAt,
 } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
 import { isCreating, lastEventsIn, withPodEvents } from '../../facts/pod-events.ts';
+import type { HelmFailure } from '../chart-errors.ts';
 import {
   chartAnnotation,
   jobLabel,
@@ -20,27 +20,21 @@ import {
   releaseField,
   releaseInfoFunction,
 } from './helm-charts.ts';
-import { helmError, helmPodFields } from './helm-job-log.ts';
+import { attemptFields, attemptsOf, helmError, helmPodFields } from './helm-job-log.ts';
 
 /** The progress of a HelmChart that fleet manages. */
 export type HelmRun =
-  | {
+  | (HelmFailure & {
       readonly isThere: boolean;
       /** Whether the job belongs to the current spec. k3s creates a new job for each change. */
       readonly hasBegun: boolean;
       /** Whether the existing job has succeeded. */
       readonly isComplete: boolean;
-      /** The status of the newest revision; empty without a release. */
-      readonly status: string;
-      /** The last error from Helm or Kubernetes; empty if there was none. */
-      readonly error: string;
+      /** False if the error is one of the pod, before Helm has run. */
+      readonly hasHelmFailed: boolean;
       /** What holds up the start of the job's pod. */
       readonly lastEvent?: string | undefined;
-      /** How often Helm has failed in this job; 0 while it runs. */
-      readonly failures: number;
-      /** Whether the job of another chart is unfinished. Queried only after a failure. */
-      readonly areOthersBusy: boolean;
-    }
+    })
   | { readonly unavailable: string };
 
 const objects = new ObjectTable(
@@ -53,13 +47,13 @@ const objects = new ObjectTable(
     complete: condition('Complete', 'status'),
     ...helmPodFields,
     owner: stringAt('.metadata.ownerReferences[*].uid'),
-    runningSince: stringAt('.status.containerStatuses[*].state.running.startedAt'),
     unscheduled: condition('PodScheduled', 'message'),
   },
   'object',
 );
 
-const jobs = new ObjectTable({ name: identity.name, succeeded: jsonAt('.status.succeeded', 0) }, 'job');
+/** The pods of the other charts' jobs. Queried only after a failure. */
+const others = new ObjectTable(attemptFields, 'other');
 
 /**
  * Helm's error is in the release if one was created, else in the pod log.
@@ -79,7 +73,7 @@ case $release in
 *)
   printf '%s\\n' "$found" | awk -F '\\t' '${objects.awk('kind')} == "Pod" && ${objects.awk('phase')} != "Succeeded" && ${objects.awk('exitCodes')} ~ /[1-9]/ { print ${objects.awk('name')} }' | while read -r pod; do
     helm_error kube-system "$pod" | sed "s/^/log $pod /"
-    ${kubectlGet('jobs.batch')} -A -l ${jobLabel} ${jobs.output} < /dev/null
+    ${kubectlGet('pods')} -A -l ${`${jobLabel},${jobLabel}!=${name}`} ${others.output} < /dev/null
   done ;;
 esac; true`,
     parse: (answer) => parseHelmRun(answer, name),
@@ -109,9 +103,11 @@ function parseHelmRun(answer: Answer, name: string): HelmRun {
     hasBegun: job !== undefined && job.uid !== chart?.previousJob,
     isComplete: job?.complete === 'True',
     status,
+    hasHelmFailed: hasFailed || status === 'failed',
     lastEvent: lastEventsIn(stdout)({ namespace: 'kube-system', name: pod.name }),
-    failures: hasFailed && pod.runningSince === '' ? Number(pod.restarts) + 1 : 0,
-    areOthersBusy: jobs.rows(stdout).some((other) => other.name !== current?.name && other.succeeded === 0),
+    ...attemptsOf(pod, others.rows(stdout)),
+    // The running attempt may succeed.
+    ...(pod.runningSince === '' ? {} : { failures: 0 }),
     error:
       pod.phase === 'Succeeded' && status !== 'failed'
         ? ''

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type HelmChart, parseHelmCharts } from '../../../../src/k3s/charts/facts/helm-charts.ts';
 
 function chartLine(fields: {
@@ -67,10 +67,51 @@ test('a chart without a release is being installed, or its pod says why it canno
     state: 'installing',
     reason: '',
   });
-  const pod = 'pod kube-system\tweb\tPending\t0\tImagePullBackOff\tBack-off pulling image "helm:1"';
+  const pod = 'pod kube-system\tweb\tPending\t0\t\t\t\t\tImagePullBackOff\tBack-off pulling image "helm:1"';
   expect(chartsIn(chartLine({}), pod)[0]).toMatchObject({
     state: 'failed',
     reason: 'Back-off pulling image "helm:1"',
+  });
+});
+
+describe('a job whose attempt has failed', () => {
+  const noCrds =
+    'Error: INSTALLATION FAILED: execution error at (web/a.yaml:4:7): Required CRDs are missing.';
+  const refused = 'Error: Get "https://charts.example.org": connection refused';
+  const at = (second: number): string => `2026-01-01T00:00:${second}Z`;
+  const failing = (restarts: number, error: string, runningSince = ''): readonly string[] => [
+    `pod kube-system\tweb\tRunning\t${restarts}\t1\t${at(20)}\t${at(30)}\t${runningSince}\t\t\tweb-1`,
+    `log kube-system web-1 ${error}`,
+  ];
+  const crdJob = (phase: string, finishedAt = ''): string =>
+    `pod kube-system\tcrds\t${phase}\t0\t\t\t${finishedAt}\t\t\t\tcrds-1`;
+  const failedRelease = ['release shop web 1 failed ', 'of shop web because failed calling webhook'];
+
+  test.each<[string, readonly string[], HelmChart['state']]>([
+    ['once', failing(0, noCrds), 'installing'],
+    ['in an upgrade', [...failing(0, noCrds), 'release shop web 1 deployed used'], 'installing'],
+    ['while another job runs', [...failing(4, noCrds), crdJob('Running')], 'installing'],
+    ['before another job ended', [...failing(4, noCrds), crdJob('Succeeded', at(25))], 'installing'],
+    ['four times, after the other jobs', [...failing(3, noCrds), crdJob('Succeeded', at(15))], 'failed'],
+    ['four times, and runs again', failing(4, noCrds, at(50)), 'failed'],
+    ['for minutes beside another job', [...failing(6, noCrds), crdJob('Running')], 'failed'],
+    ['with a transient error', failing(4, refused), 'installing'],
+    ['with a transient error for minutes', failing(6, refused), 'failed'],
+    ['with a permanent error', failing(0, 'Error: no chart version found for web-9'), 'failed'],
+    ['and left a failed release', [...failing(0, ''), ...failedRelease], 'installing'],
+  ])('%s', (_, lines, state) => {
+    expect(chartsIn(chartLine({}), ...lines)[0]?.state).toBe(state);
+  });
+
+  test('has failed if its policy forbids a retry of the release', () => {
+    const chart = chartLine({ spec: { failurePolicy: 'abort' } });
+    expect(chartsIn(chart, ...failing(0, ''), ...failedRelease)[0]?.state).toBe('failed');
+  });
+
+  test('names the cause of a retry, and no failure', () => {
+    expect(chartsIn(chartLine({}), ...failing(0, noCrds))[0]?.reason).toBe(
+      'Helm will retry: Required CRDs are missing.',
+    );
   });
 });
 
