@@ -1,4 +1,4 @@
-# Waits for cluster DNS. It must follow the charts and manifests, which may bring the network plugin.
+# Waits for cluster DNS, and checks the other add-ons. It must follow the charts and manifests, which may bring the network plugin.
 
 - name: Cluster DNS
   hosts: "{{ lookup('setting', 'server_group') }}:{{ lookup('setting', 'agent_group') }}"
@@ -8,4 +8,8 @@
   steps:
     - name: Cluster DNS
       k3s_dns:
+      run_once: true
+    # Last, because the run ends with the names of the add-ons that are still starting. To wait for them, add `wait: true`.
+    - name: Check k3s' own add-ons
+      k3s_addons:
       run_once: true

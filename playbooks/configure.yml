@@ -64,7 +64,3 @@
     - name: Objects of own manifests
       k3s_applied_manifests:
       run_once: true
-    # A warning names the add-ons that cannot start. To wait for them, add `wait: true`.
-    - name: Check k3s' own add-ons
-      k3s_addons:
-      run_once: true

@@ -6,7 +6,7 @@ import type { ClusterSummary } from '../k3s/up/usable-cluster.ts';
 import type { Palette } from './color.ts';
 
 /**
- * The last lines of `up`: the cluster's name and version, and the command to type.
+ * The last lines of `up`: the cluster's name and version, the add-ons that are still starting, and the command to type.
  * @param readByKubectl the kubeconfig files that kubectl reads without a flag
  */
 export function clusterSummaryView(
@@ -14,7 +14,13 @@ export function clusterSummaryView(
   palette: Palette,
   readByKubectl: readonly string[] = kubeconfigFiles(undefined),
 ): string {
-  return `${stateLine(cluster, palette)}\n${commandLine(cluster, readByKubectl)}`;
+  const { starting = [] } = cluster;
+  const addons = `${palette.yellow('Still starting')}: ${starting.join(', ')}. To wait: fleet status --wait`;
+  return [
+    stateLine(cluster, palette),
+    ...(starting.length === 0 ? [] : [addons]),
+    commandLine(cluster, readByKubectl),
+  ].join('\n');
 }
 
 /**

@@ -15,6 +15,11 @@ const command = 'kubectl --context shop get nodes';
 
 it.each<[Partial<ClusterSummary>, string, string]>([
   [{}, 'is ready: k3s v1.36.4+k3s1, 3 nodes.', command],
+  [
+    { starting: ['traefik', 'servicelb'] },
+    'is ready: k3s v1.36.4+k3s1, 3 nodes.',
+    `Still starting: traefik, servicelb. To wait: fleet status --wait\n${command}`,
+  ],
   [{ ready: 2 }, 'runs k3s v1.36.4+k3s1; 2 of 3 nodes are Ready.', command],
   [
     { dns: 'off', because: 'CoreDNS is disabled' },

@@ -30,7 +30,8 @@ test('with --yes a new cluster is announced when it begins, and the last lines n
   const { stderr } = await lab.cli.run(['up', '--yes', '--limit', '!agent-2'], { expect: 0 });
   expect(dangers(stderr)).toEqual(['Begin a new cluster on server-1']);
   expect(stderr).not.toContain('warning');
-  expect(result(stderr).trimEnd().split('\n').slice(3)).toEqual([
+  const lines = result(stderr).replace(/^Still starting: .*\n/m, '');
+  expect(lines.trimEnd().split('\n').slice(3)).toEqual([
     'Untested in the pod network: no node has flannel.',
     `Cluster k3s-ansible is ready: k3s ${newer}, 2 nodes.`,
     expect.stringMatching(/^kubectl .*--context k3s-ansible get nodes$/),

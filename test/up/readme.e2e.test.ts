@@ -7,13 +7,13 @@ import { defaultK3sVersion, k3sArtifacts, realReleases } from '../fleet/k3s-arti
 import { startReleaseServer } from '../fleet/release-server.ts';
 import { startLab } from './lab.ts';
 
-/** What depends on the machine's speed is left out: waits, the duration, and which hosts share a line. */
+/** What depends on the machine's speed is left out: waits, starting add-ons, the duration, and which hosts share a line. */
 function lasting(log: string): readonly string[] {
   return (
     log
       .trimEnd()
       .split('\n')
-      .filter((line) => !/(^|: )(still |waiting up to )/.test(line))
+      .filter((line) => !/(^|: )([Ss]till |waiting up to )/.test(line))
       // The stand-in has no pod network.
       .filter((line) => realReleases() !== undefined || !line.startsWith('Untested in the pod network'))
       .flatMap((line) => {

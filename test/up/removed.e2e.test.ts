@@ -46,7 +46,7 @@ test('the log of a first up of three nodes has at most 30 lines', () => {
   const withoutWaits = log
     .trimEnd()
     .split('\n')
-    .filter((line) => !/(^|: )(still |waiting up to )/.test(line));
+    .filter((line) => !/(^|: )([Ss]till |waiting up to )/.test(line));
   expect(withoutWaits.length, log).toBeLessThanOrEqual(30 - 4);
 });
 

@@ -1,7 +1,8 @@
-import { dirname } from 'node:path/posix';
 import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
+import type { HelmAttempts } from '../charts/chart-errors.ts';
+import { attemptFields, attemptsOf } from '../charts/facts/helm-job-log.ts';
 import {
   condition,
   identity,
@@ -13,7 +14,6 @@ import {
   timeAt,
 } from '../facts/kubectl-get.ts';
 import { lastError } from '../facts/last-error.ts';
-import { isNewCluster } from '../facts/new-cluster.ts';
 import { isLate, lastEventsIn, withPodEvents } from '../facts/pod-events.ts';
 import { binaryPath } from '../rules/paths.ts';
 
@@ -34,6 +34,8 @@ export interface AddonPod {
   readonly reason: string;
   /** From its status or its last event. */
   readonly message: string;
+  /** Of the pod of a Helm job. */
+  readonly attempts?: HelmAttempts;
 }
 
 interface AddonDeployment {
@@ -44,7 +46,7 @@ interface AddonDeployment {
 }
 
 export type AddonPods =
-  /** The add-ons have run since this version was installed, and are not checked again. */
+  /** The add-ons have run with this version and these nodes, and are not checked again. */
   | { readonly kind: 'ran' }
   | { readonly kind: 'unavailable'; readonly because: string }
   | {
@@ -53,13 +55,18 @@ export type AddonPods =
       readonly enabled: readonly string[];
       /** By name. */
       readonly deployments: ReadonlyMap<string, AddonDeployment>;
-      /** By HelmChart name: whether its install job exists. */
+      /** By HelmChart name: whether its install job has succeeded. */
       readonly charts: ReadonlyMap<string, boolean>;
       readonly pods: readonly AddonPod[];
     };
 
 /** Cleared by a reboot. Outdated once the k3s binary is newer, because that ships newer add-ons. */
-export const addonsRanMarker = '/run/k3s/fleet-addons-ran';
+const ranMarker = '/run/k3s/fleet-addons-ran';
+
+/** @param setup see `addonPods` */
+export function recordAddonsRan(setup: string): ShellScript {
+  return sh`mkdir -p /run/k3s && echo ${setup} > ${ranMarker}`;
+}
 
 const waiting = (part: string) =>
   stringAt(
@@ -75,7 +82,8 @@ const items = new ObjectTable(
     desired: jsonAt('.spec.replicas', 1),
     available: jsonAt('.status.availableReplicas', 0),
     job: stringAt('.status.jobName'),
-    phase: stringAt('.status.phase'),
+    succeeded: jsonAt('.status.succeeded', 0),
+    ...attemptFields,
     ready: condition('Ready', 'status'),
     waitingReasons: waiting('reason'),
     schedulingReason: condition('PodScheduled', 'reason'),
@@ -89,21 +97,20 @@ const isStuck = `${items.awk('ready').text} == "False" && ${items.awk('phase').t
 
 /** Lists the workloads of kube-system, for `parseWorkloads`. */
 export const listWorkloads: ShellScript = sh`echo "now $(date +%s)"
-items=$(${kubectlGet('deployments.apps,pods,helmcharts.helm.cattle.io')} -n kube-system ${items.output}) || exit
+items=$(${kubectlGet('deployments.apps,jobs.batch,pods,helmcharts.helm.cattle.io')} -n kube-system ${items.output}) || exit
 printf '%s\\n' "$items" | ${withPodEvents(isStuck, 'kube-system')}`;
 
 /**
  * @param folder `server/manifests`
- * @param evenIfNew also queries a cluster under a minute old, where add-ons are still starting and kubectl takes up to a second
+ * @param setup names the settings that start further pods when they change. The API is not queried once the add-ons have run with them
  */
-export function addonPods(folder: string, evenIfNew = true): Fact<AddonPods> {
+export function addonPods(folder: string, setup: string): Fact<AddonPods> {
   return {
-    key: `k3s:addon-pods:${folder}:${evenIfNew}`,
-    sh: sh`if [ ${addonsRanMarker} -nt ${binaryPath} ]; then echo ran; exit 0; fi
+    key: `k3s:addon-pods:${folder}:${setup}`,
+    sh: sh`if [ ${ranMarker} -nt ${binaryPath} ] && read -r ran < ${ranMarker} && [ "$ran" = ${setup} ]; then echo ran; exit 0; fi
 enabled=
 for one in ${Object.keys(addonsWithPods)}; do [ ! -e ${folder}/"$one" ] || { echo "enabled $one"; enabled=yes; }; done
 [ -n "$enabled" ] || exit 0
-${evenIfNew ? sh`` : sh`! ${isNewCluster(dirname(folder))} || exit 0`}
 ${listWorkloads}`,
     parse: (answer) => {
       const { stdout, code } = answer;
@@ -134,7 +141,11 @@ export function parseWorkloads(stdout: string): Extract<AddonPods, { kind: 'seen
       { desired, available, failure: message || undefined },
     ]),
   );
-  const charts = new Map(ofKind('HelmChart').map(({ name, job }) => [name, job !== '']));
+  const unfinished = ofKind('Job').flatMap(({ name, succeeded }) => (succeeded === 0 ? name : []));
+  const charts = new Map(
+    ofKind('HelmChart').map(({ name, job }) => [name, job !== '' && !unfinished.includes(job)]),
+  );
+  const helmPods = ofKind('Pod').filter(({ name }) => name.startsWith('helm-install-'));
   const lastEvent = lastEventsIn(stdout);
   const pods = ofKind('Pod').map(
     (pod): AddonPod => ({
@@ -144,6 +155,12 @@ export function parseWorkloads(stdout: string): Extract<AddonPods, { kind: 'seen
       ageS: Math.round(nowS - (pod.createdAtS ?? nowS)),
       reason: pod.waitingReasons.split(' ')[0] || pod.schedulingReason,
       message: causeOf(pod, lastEvent({ ...pod, namespace: 'kube-system' })),
+      attempts: helmPods.includes(pod)
+        ? attemptsOf(
+            pod,
+            helmPods.filter((other) => other !== pod),
+          )
+        : undefined,
     }),
   );
   const enabled = linesOf(stdout, 'enabled').flatMap((file) => addonsWithPods[file] ?? []);

@@ -1,10 +1,9 @@
 import { argumentsOf, flag } from '../../ansible/steps/arguments.ts';
 import { run } from '../../ansible/steps/run-action.ts';
-import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { commaParts } from '../../core/words.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, type Fact } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
 import { k3sStep } from '../node/k3s-step.ts';
@@ -13,7 +12,7 @@ import { k3sNode } from '../node/node.ts';
 import { usesCustomCni } from '../node/readiness.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type AddonProblem, addonProblems, mayRecover, problemsText } from './addon-health.ts';
-import { type AddonPods, addonPods, addonsRanMarker, withoutDisabled } from './addon-pods.ts';
+import { type AddonPods, addonPods, recordAddonsRan, withoutDisabled } from './addon-pods.ts';
 import { addonsNotRunning } from './error-codes.ts';
 
 const args = argumentsOf([], {
@@ -26,6 +25,12 @@ interface Observed {
   readonly addons: AddonPods;
 }
 
+/** The result of `k3s_addons`. */
+export type AddonsState = {
+  /** The add-ons that are not running yet, and probably will. */
+  readonly starting?: readonly string[];
+};
+
 /**
  * Runs on one server of the cluster: `run_once`. Pods that are not running do not fail the step, because the cause may be outside
  * the cluster (a registry, a network plugin to be installed later).
@@ -34,20 +39,15 @@ export const k3sAddonsStep = k3sStep<typeof args, Observed>({
   name: 'k3s_addons',
   k3s: { isDocumented: true },
   summary:
-    'Checks that the enabled k3s add-ons are running: CoreDNS, local storage, metrics-server, Traefik. A warning names the pods that cannot start, and the reason. Skipped once they have run with the installed version.',
+    'Checks that the enabled k3s add-ons are running: CoreDNS, local storage, metrics-server, Traefik and its ServiceLB pods. Names those that are still starting. A warning names the pods that cannot start, and the reason. Skipped once they have run with the installed version, the same hosts and the same list in disable.',
   does: ({ wait }) => hostless(wait === true ? 'wait for the add-ons' : 'check the add-ons'),
   readsOnly: true,
   args,
   examples: ['- k3s_addons: {wait: true}\n  run_once: true\n', '- k3s_addons:\n  run_once: true\n'],
-  look: (args, host) => ({
-    // Check mode queries a new cluster too: `fleet status` is how users check the add-ons right after the installation.
-    addons: ask(
-      addonPods(manifestsFolder(host), args.wait === true || host.vars.get('ansible_check_mode') === true),
-    ),
-  }),
+  look: (_args, host) => ({ addons: ask(addonPodsOn(host)) }),
   plan(observed, args, host): Plan<Observed> {
     const node = k3sNode(host);
-    const disabled = commaParts(k3sSetting(node, 'disable') ?? '');
+    const disabled = disabledOn(host);
     const addons = withoutDisabled(observed.addons, disabled);
     if (addons.kind === 'ran') return unchanged('the add-ons have already run with this k3s version');
     if (addons.kind === 'unavailable') return unchanged(`the API does not answer: ${addons.because}`);
@@ -59,7 +59,7 @@ export const k3sAddonsStep = k3sStep<typeof args, Observed>({
     if (problems.length === 0) {
       return change(
         `${addons.enabled.join(', ')} run`,
-        [run('record that they run', sh`mkdir -p /run/k3s && touch ${addonsRanMarker}`)],
+        [run('record that they run', recordAddonsRan(setupOf(host)))],
         { does: ['record that the add-ons run'], changesNothing: true, after: { addons: { kind: 'ran' } } },
       );
     }
@@ -72,15 +72,27 @@ export const k3sAddonsStep = k3sStep<typeof args, Observed>({
       });
     }
     const stuck = problems.filter((problem) => !mayRecover(problem));
-    if (stuck.length === 0)
-      return unchanged(`still starting: ${problems.map(({ addon }) => addon).join(', ')}`);
+    const starting = problems.filter(mayRecover).map(({ addon }) => addon);
+    const result: AddonsState = { starting };
+    if (stuck.length === 0) return unchanged(`still starting: ${starting.join(', ')}`, result);
     const pods = stuck.flatMap(({ pod }) => pod?.name ?? []);
-    return unchangedBut(
-      'some k3s add-ons are not running',
-      addonsNotRunning({ addons: stuck, pods, waitsForNetwork }),
-    );
+    const warning = addonsNotRunning({ addons: stuck, pods, waitsForNetwork });
+    return { ...unchangedBut('some k3s add-ons are not running', warning), result };
   },
 });
+
+function disabledOn(host: HostView): readonly string[] {
+  return commaParts(k3sSetting(k3sNode(host), 'disable') ?? '');
+}
+
+/** A new node gets a ServiceLB pod. */
+function setupOf(host: HostView): string {
+  return `hosts=${host.fleet.hosts.size},disable=${disabledOn(host).join()}`;
+}
+
+function addonPodsOn(host: HostView): Fact<AddonPods> {
+  return addonPods(manifestsFolder(host), setupOf(host));
+}
 
 /** Never fails: a later step reports the add-ons that are not running. */
 function addonsWait(
@@ -91,7 +103,7 @@ function addonsWait(
   let end: number | undefined;
   return waitUntil({
     what: 'the add-ons of k3s to run',
-    fact: addonPods(manifestsFolder(host)),
+    fact: addonPodsOn(host),
     holds: (now) => {
       end ??= Date.now() + scaled(seconds * 1000);
       const problems = problemsIn(now);

@@ -32,7 +32,8 @@ ${listWorkloads}`,
       const { desired = 1, available = 0 } = workloads.deployments.get('coredns') ?? {};
       if (available > 0) return { kind: 'running' };
       if (desired === 0) return { kind: 'off', because: 'CoreDNS is scaled to 0' };
-      const { because = 'it has no running pod', pod } = addonProblems(workloads, false)[0] ?? {};
+      const { because = 'it has no running pod', pod } =
+        addonProblems(workloads, false).find(({ addon }) => addon === 'coredns') ?? {};
       return { kind: 'pending', because, pod };
     },
     volatile: true,

@@ -2,6 +2,7 @@ import type { CompiledPlay } from '../../ansible/playbook/compile-play.ts';
 import type { FleetError } from '../../core/errors.ts';
 import type { AnyStep } from '../../engine/step.ts';
 import { allEntries, stepsOf } from '../../engine/tasks/entries.ts';
+import { type AddonsState, k3sAddonsStep } from '../addons/addons.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
 import { apiNotReached } from '../host/error-codes.ts';
 import type { KubeconfigOutcome } from '../kubeconfig/fetch-kubeconfig.ts';
@@ -19,7 +20,7 @@ import { type ApprovalOptions, applyRun, type RunOutcome, succeeded } from '../o
 import { apiFailureOf } from '../preflight/facts/api-access.ts';
 
 /** What a user needs after `up`. */
-export interface ClusterSummary extends ClusterState {
+export interface ClusterSummary extends ClusterState, AddonsState {
   readonly name: string;
   /** Absent if the run had no server. */
   readonly kubeconfig?: KubeconfigResult;
@@ -88,7 +89,8 @@ export async function applyUntilUsable(
   if (!succeeded(outcome) || state === undefined) return { ...outcome, ...merged };
   if (kubeconfig !== undefined && !isServerOutIn(results.get(k3sKubeconfigStep)))
     await warnWithoutApiAccess(run, context);
-  return { ...outcome, ...merged, cluster: { ...state, name: run.clusterName, ...merged } };
+  const { starting } = (results.get(k3sAddonsStep) ?? {}) as AddonsState;
+  return { ...outcome, ...merged, cluster: { ...state, starting, name: run.clusterName, ...merged } };
 }
 
 /** Pods that wait for each other or for cluster DNS end a run before the test, which then names the cause. */

@@ -1,7 +1,3 @@
-import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type AddonPod, type AddonPods, addonPods } from '../../../src/k3s/addons/addon-pods.ts';
 import { k3sAddonsStep } from '../../../src/k3s/addons/addons.ts';
@@ -27,6 +23,16 @@ const seen = (pods: readonly AddonPod[], available: number, more: Partial<Observ
   ...more,
 });
 const pulling = { phase: 'Pending', isReady: false, reason: 'ImagePullBackOff', message: 'no such host' };
+const withTraefik = (isInstalled: boolean): Partial<Observed> => ({
+  enabled: ['coredns', 'traefik'],
+  charts: new Map([['traefik', isInstalled]]),
+});
+const retried = (attempts: AddonPod['attempts']): Observed =>
+  seen(
+    [pod('helm-install-traefik-x', { isReady: false, reason: 'CrashLoopBackOff', ageS: 90, attempts })],
+    1,
+    withTraefik(false),
+  );
 
 describe("k3s' own add-ons", () => {
   const plan = async (addons: AddonPods, args: object = {}, vars: Record<string, unknown> = {}) =>
@@ -51,10 +57,12 @@ describe("k3s' own add-ons", () => {
       'a chart whose job waits',
       seen([pod('helm-install-traefik-x', { ...pulling, ageS: 60 })], 1, {
         enabled: ['coredns', 'traefik'],
-        charts: new Map([['traefik', true]]),
+        charts: new Map([['traefik', false]]),
       }),
       false,
     ],
+    ['a job that waits for its CRDs', retried({ failures: 5, areOthersBusy: true }), true],
+    ['a job that keeps failing', retried({ failures: 5, areOthersBusy: false }), false],
   ])(
     'are awaited only if that can help, and named if they cannot start: %s',
     async (_name, addons, helps) => {
@@ -96,52 +104,55 @@ describe("k3s' own add-ons", () => {
     expect(await plan({ ...none, enabled: [] })).not.toHaveProperty('warning');
   });
 
-  it.each([
-    ['by a run that may have begun the cluster a moment ago', {}, {}, false],
-    ['by a plan, for which somebody waits', {}, { ansible_check_mode: true }, true],
-    ['to wait for them', { wait: true }, {}, true],
-  ])('are asked for %s', async (_who, args, vars, evenIfNew) => {
-    const { addons } = k3sAddonsStep.look(args, (await nodesOf({ vars }))('s1'));
-    const { key } = addonPods('/var/lib/rancher/k3s/server/manifests', evenIfNew);
-    expect(addons).toMatchObject({ fact: { key } });
+  const noPodYet = new Map(['coredns', 'traefik'].map((name) => [name, { desired: 1, available: 0 }]));
+
+  it.each<[string, Observed, readonly string[] | undefined]>([
+    ['Helm runs', seen([pod('helm-install-traefik-x')], 1, withTraefik(false)), ['traefik']],
+    ['no pod exists', seen([], 0, { ...withTraefik(true), deployments: noPodYet }), ['coredns', 'traefik']],
+    ['a port is closed', seen([pod('svclb-traefik-1', { phase: 'Pending' })], 1), ['servicelb']],
+    ['a node is down', seen([pod('svclb-traefik-1', { isReady: false })], 1), undefined],
+    [
+      'another is stuck',
+      seen([pod('coredns-1', { ...pulling, ageS: 60 })], 0, withTraefik(false)),
+      ['traefik'],
+    ],
+  ])('are named while they start: %s', async (_name, addons, starting) => {
+    expect(await plan(addons)).toMatchObject(starting ? { result: { starting } } : { changesNothing: true });
   });
 
-  it('are starting in a cluster that has just begun, without a question to its API', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'fleet-addons-'));
-    for (const name of ['manifests', 'tls']) mkdirSync(join(folder, name));
-    writeFileSync(join(folder, 'manifests/coredns.yaml'), '');
-    writeFileSync(join(folder, 'tls/server-ca.crt'), '');
-    const asked = async () => {
-      const fact = addonPods(join(folder, 'manifests'), false);
-      const answer = spawnSync('sh', ['-c', String(fact.sh)], {
-        encoding: 'utf8',
-        env: { PATH: process.env.PATH },
-      });
-      return fact.parse({ ...answer, code: answer.status ?? 1 });
-    };
-    expect(await plan(await asked())).toEqual({ verdict: 'unchanged', because: 'still starting: coredns' });
-    const before = Date.now() / 1000 - 90;
-    utimesSync(join(folder, 'tls/server-ca.crt'), before, before);
-    // There is no kubectl here.
-    expect(await asked()).toMatchObject({ kind: 'unavailable' });
-    rmSync(folder, { recursive: true });
+  it('are checked again with another node or another list in disable', async () => {
+    const setups = [{}, { agents: ['a9'] }, { vars: { server_config_yaml: 'disable: [traefik]' } }];
+    const scripts = setups.map(async (setup) =>
+      JSON.stringify(
+        k3sAddonsStep.look({}, (await nodesOf({ servers: ['s1'], agents: [], ...setup }))('s1')),
+      ),
+    );
+    expect(new Set(await Promise.all(scripts)).size).toBe(3);
   });
 
   it('are read from one answer of kubectl', () => {
+    const pending = (name: string): string =>
+      `item Pod\t${name}\t2026-12-20T02:00:30Z\t\t\t\t\tPending${'\t'.repeat(6)}`;
     const stdout = [
       'enabled coredns.yaml',
       'enabled metrics-server',
       'now 1797732060',
-      'item Deployment\tcoredns\t2026-12-20T02:00:00Z\t1\t\t\t\t\t\t\t\t',
-      'item HelmChart\ttraefik\t2026-12-20T02:00:00Z\t\t\thelm-install-traefik\t\t\t\t\t\t',
-      'item Pod\tcoredns-1\t2026-12-20T02:00:30Z\t\t\t\tPending\tFalse\tImagePullBackOff\t\t\tno such host',
-      'item Pod\tcoredns-2\t2026-12-20T02:00:30Z\t\t\t\tPending\t\t\tUnschedulable\t0/1 nodes are available\t',
+      'item Deployment\tcoredns\t2026-12-20T02:00:00Z\t1',
+      'item HelmChart\ttraefik\t2026-12-20T02:00:00Z\t\t\thelm-install-traefik',
+      'item HelmChart\ttraefik-crd\t2026-12-20T02:00:00Z\t\t\thelm-install-traefik-crd',
+      'item Job\thelm-install-traefik\t2026-12-20T02:00:00Z',
+      'item Job\thelm-install-traefik-crd\t2026-12-20T02:00:00Z\t\t\t\t1',
+      `${pending('coredns-1')}False\tImagePullBackOff\t\t\tno such host`,
+      `${pending('coredns-2')}\t\tUnschedulable\t0/1 nodes are available\t`,
     ].join('\n');
-    expect(addonPods('/m').parse({ code: 0, stdout, stderr: '' })).toEqual({
+    expect(addonPods('/m', '').parse({ code: 0, stdout, stderr: '' })).toEqual({
       kind: 'seen',
       enabled: ['coredns', 'metrics-server'],
       deployments: new Map([['coredns', { desired: 1, available: 0 }]]),
-      charts: new Map([['traefik', true]]),
+      charts: new Map([
+        ['traefik', false],
+        ['traefik-crd', true],
+      ]),
       pods: [
         expect.objectContaining({ name: 'coredns-1', reason: 'ImagePullBackOff', message: 'no such host' }),
         expect.objectContaining({

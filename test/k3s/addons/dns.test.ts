@@ -108,18 +108,18 @@ describe('cluster DNS', () => {
     ['item Deployment\tcoredns\t\t2\t1\n', { kind: 'running' }],
     ['item Deployment\tcoredns\t\t0\t\n', { kind: 'off', because: 'CoreDNS is scaled to 0' }],
     [
-      'item Deployment\tcoredns\t\t1\t\nitem Pod\tcoredns-1\t\t\t\t\tPending\tFalse\tErrImagePull\t\t\tno such host\n',
+      'item Deployment\tcoredns\t\t1\t\nitem Pod\tcoredns-1\t\t\t\t\t\tPending\t\t\t\t\t\tFalse\tErrImagePull\t\t\tno such host\n',
       { kind: 'pending', because: 'pod coredns-1 is ErrImagePull: no such host' },
     ],
     [
-      'item Deployment\tcoredns\t\t1\t\t\t\t\t\t\t\t  exceeded quota\n',
+      'item Deployment\tcoredns\t\t1\t\t\t\t\t\t\t\t\t\t\t\t\t\t  exceeded quota\n',
       { because: 'its pods cannot be created: exceeded quota' },
     ],
     ...[
       ['ContainerCreating', ''],
       ['CrashLoopBackOff', 'back-off 10s'],
     ].map(([reason, message]): [string, Partial<DnsState>] => [
-      `item Deployment\tcoredns\nitem Pod\tcoredns-1\t\t\t\t\tPending\tFalse\t${reason}\t\t\t${message}\npod-event \tkube-system\tcoredns-1\tWarning\tFailed\trunc failed\n`,
+      `item Deployment\tcoredns\nitem Pod\tcoredns-1\t\t\t\t\t\tPending\t\t\t\t\t\tFalse\t${reason}\t\t\t${message}\npod-event \tkube-system\tcoredns-1\tWarning\tFailed\trunc failed\n`,
       { because: `pod coredns-1 is ${reason}: runc failed` },
     ]),
   ])('is read from %j', (stdout, state) => {

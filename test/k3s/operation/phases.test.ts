@@ -64,5 +64,5 @@ test.each(['rollback', 'rollback-start', 'rollback-finish'])('%s.yml ends as sit
   const ofUp = await endOf('site');
   expect(ofUp).toEqual(expect.arrayContaining(['Share the virtual address', "Check k3s' own add-ons"]));
   const own = ['Wait for the workloads', 'Remove the baseline of the workloads'];
-  expect(await endOf(name)).toEqual(ofUp.toSpliced(-1, 0, ...own));
+  expect(await endOf(name)).toEqual(ofUp.toSpliced(-2, 0, ...own));
 });

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { k3sAddonsStep } from '../../../src/k3s/addons/addons.ts';
 import { k3sDnsStep } from '../../../src/k3s/addons/dns.ts';
 import { k3sKubeconfigStep } from '../../../src/k3s/kubeconfig/kubeconfig.ts';
 import type { ClusterRun } from '../../../src/k3s/operation/cluster-run.ts';
@@ -25,6 +26,7 @@ function finding(
   return async ({ plays: [play] }) => {
     play?.onResult?.(k3sKubeconfigStep, { context: 'shop', path: '/config' });
     play?.onResult?.(k3sDnsStep, { dns });
+    play?.onResult?.(k3sAddonsStep, { starting: ['traefik'] });
     return { status, errors: [], plan: [] };
   };
 }
@@ -35,6 +37,7 @@ it('a run that succeeds describes the cluster, and a dry run does not', async ()
   expect((await outcome(false)).cluster).toEqual({
     name: 'shop',
     dns: 'running',
+    starting: ['traefik'],
     kubeconfig: { context: 'shop', path: '/config' },
   });
   expect((await outcome(true)).cluster).toBeUndefined();
