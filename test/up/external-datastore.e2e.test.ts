@@ -109,7 +109,7 @@ for (const [rows, options] of databases)
     });
 
     if (name === 'PostgreSQL') {
-      test('that is down is reported without its password before anything is changed', async () => {
+      test('that is down is reported without its password before anything is changed', variant, async () => {
         await on(lab, 'database-1', 'systemctl stop postgresql@15-main');
         await expectUntouched(async () => {
           const up = await lab.cli.up({ expect: 1 });

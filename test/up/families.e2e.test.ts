@@ -112,7 +112,7 @@ test('the facts of each family are right', async () => {
   });
 });
 
-describe('problems that k3s would only show by hanging', () => {
+describe('problems that k3s would only show by hanging', variant, () => {
   test('stop the run before anything is changed', async () => {
     const address = node('debian').address;
     await Promise.all([

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { parseReached, reachOf } from '../../src/k3s/preflight/facts/reach.ts';
 import type { Finding } from '../../src/k3s/preflight/finding.ts';
+import { variant } from '../fleet/variants.ts';
 import { endedAs, errorsOf } from './fleet-cli.ts';
 import { clusterNodes, type Lab, on, startLab } from './lab.ts';
 
@@ -75,7 +76,8 @@ test('a new agent is refused while the limit keeps the server closed, and joins 
   expect((await clusterNodes(lab.cli))['agent-1']?.ready).toBe(true);
 });
 
-test('a closed API is a warning beside the kubectl line, but none behind a jump host', async () => {
+test('a closed API is a warning beside the kubectl line, but none behind a jump host', variant, async () => {
+  await everywhere('systemctl enable -q --now nftables');
   const vars = { firewall_api_clients: ['192.0.2.0/24'] };
   await lab.nodes.writeInventory(vars);
   const { stderr } = await lab.cli.run(['up', '--yes'], { expect: 0 });
@@ -94,7 +96,7 @@ test('a closed API is a warning beside the kubectl line, but none behind a jump 
   expect((await lab.cli.run(['up', '--yes'], { expect: 0 })).stderr).not.toContain('warning');
 });
 
-test('a running node without rules of fleet only gets a warning', async () => {
+test('a running node without rules of fleet only gets a warning', variant, async () => {
   await lab.nodes.writeInventory({ firewall_api_clients: ['192.0.2.0/24'] });
   await on(
     lab,

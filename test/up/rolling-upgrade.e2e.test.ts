@@ -249,14 +249,16 @@ spec:
   });
 
   test('two minor versions in one command: the API stays available, and no object is lost', async () => {
-    // The previous test drains these nodes.
+    // The previous test has drains, and a second agent.
     await write({ drain: false });
+    const limit = ['--limit', '!agent-2'];
+    const before = await lab.versions();
     const watch = await ReadyzWatch.start(lab.nodes.servers, lab.cli.kubeconfig);
     const writer = new ObjectWriter(lab);
     let upgraded: Ended;
     try {
       upgraded = await lab.cli.run(
-        ['upgrade', '--to', third, '--upgrade-path', 'auto', '--yes', '--output', 'json'],
+        ['upgrade', '--to', third, '--upgrade-path', 'auto', ...limit, '--yes', '--output', 'json'],
         { expect: 0 },
       );
     } finally {
@@ -264,7 +266,7 @@ spec:
       await watch.stop();
     }
     expect(upgraded.stderr).toContain(`Now set k3s_version: ${third} in the inventory`);
-    expect(await lab.versions()).toEqual(all(third));
+    expect(await lab.versions()).toEqual({ ...all(third), 'agent-2': before['agent-2'] });
     expect(await lab.cordoned()).toEqual([]);
     const down = lab.nodes.servers.map(
       ({ name }) => `${name} ${watch.rounds.filter(({ ready }) => !ready.includes(name)).length} times`,
@@ -284,7 +286,7 @@ spec:
     const snapshots = await on(lab, saver, 'ls /var/lib/rancher/k3s/server/db/snapshots');
     expect(snapshots).toContain(`fleet-before-${third.replace('+', '-')}-`);
     await write({ k3s_version: third });
-    const again = await lab.cli.up();
+    const again = await lab.cli.up({ args: limit });
     expect(endedAs(again.events, 'changed')).toEqual([]);
     for (const node of lab.nodes.nodes) expect(await remains(lab, node), node.name).toEqual([]);
   });

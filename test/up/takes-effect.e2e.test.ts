@@ -54,7 +54,7 @@ describe('a server and an agent that were changed by hand', () => {
     expect(await invocation()).toBe(before);
   });
 
-  test('another flannel-backend restarts the agent too, also after --limit', async () => {
+  test('another flannel-backend restarts the agent too, also after --limit', variant, async () => {
     const agentStart = (): Promise<string> => on(lab, 'agent-1', 'systemctl show -p InvocationID k3s-agent');
     const before = await agentStart();
     await set({ server_config_yaml: `${vars.server_config_yaml}flannel-backend: host-gw\n` });
