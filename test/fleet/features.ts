@@ -70,7 +70,7 @@ export const features: Readonly<Record<string, Feature>> = {
       ...inK3s('upgrade'),
     ],
   },
-  workloads: { pages: ['workloads'], tests: [...inUp('workloads', 'harm'), ...inK3s('workloads')] },
+  workloads: { pages: ['workloads'], tests: [...inUp('workloads', 'harm', 'addons'), ...inK3s('workloads')] },
   locks: { pages: ['locks'], tests: [...inUp('killed-runs'), 'up/takeover/', 'engine/locks/'] },
   certificates: {
     pages: ['certificates', 'trust', 'hardening'],

@@ -8,6 +8,10 @@ const nodePort = 30080;
 /** A pod that finds this file on its node exits at its start. */
 export const crashMarker = '/srv/web/crash';
 
+/** The image of k3s' own archive that has a shell, httpd and nslookup. */
+export const busyboxImage = (nodes: FakeFleet): Promise<string> =>
+  on({ nodes }, 'server-1', `k3s ctr images ls -q | grep -m 1 'busybox:[^@]*$'`);
+
 /** Returns when both replicas answer through every node. They have no PodDisruptionBudget, and run on the agents. */
 export async function deployWebService(
   nodes: FakeFleet,
@@ -18,7 +22,7 @@ export async function deployWebService(
   const agents = '{matchExpressions: [{key: node-role.kubernetes.io/control-plane, operator: DoesNotExist}]}';
   const affinity =
     onAgents === 'required' ? `{nodeSelectorTerms: [${agents}]}` : `[{weight: 100, preference: ${agents}}]`;
-  const image = await on({ nodes }, 'server-1', `k3s ctr images ls -q | grep -m 1 'busybox:[^@]*$'`);
+  const image = await busyboxImage(nodes);
   await on(
     { nodes },
     'server-1',
@@ -57,26 +61,48 @@ done`,
   );
 }
 
+/** One request or lookup. */
+export interface Attempt {
+  /** The node that it went to, or came from. */
+  readonly node: string;
+  /** When it began, in milliseconds since 1970. */
+  readonly at: number;
+  readonly failure: string | undefined;
+}
+
 /** Sends ten requests a second, each on a new connection and without a retry. */
 export class WebClient {
-  readonly #answers: Promise<boolean>[] = [];
-  readonly #timer = setInterval(() => this.#answers.push(this.#request()), 100).unref();
+  readonly #attempts: Promise<Attempt>[] = [];
+  readonly #timer = setInterval(() => this.#attempts.push(this.#request()), 100).unref();
 
-  /** @param via the node whose port is used. It may be changed, as a load balancer would before that node reboots */
-  constructor(public via: FakeNode) {}
+  /**
+   * @param via the node whose port is used. It may be changed, as a load balancer would before that node reboots
+   * @param ingressHost asks the Ingress on port 80 for this host, instead of the Service's node port
+   */
+  constructor(
+    public via: FakeNode,
+    readonly ingressHost?: string,
+  ) {}
 
-  async stop(): Promise<{ readonly sent: number; readonly failed: number }> {
+  async stop(): Promise<{ readonly sent: number; readonly failed: number; readonly attempts: Attempt[] }> {
     clearInterval(this.#timer);
-    const answers = await Promise.all(this.#answers);
-    return { sent: answers.length, failed: answers.filter((isOk) => !isOk).length };
+    const attempts = await Promise.all(this.#attempts);
+    const failed = attempts.filter(({ failure }) => failure !== undefined).length;
+    return { sent: attempts.length, failed, attempts };
   }
 
-  #request(): Promise<boolean> {
+  #request(): Promise<Attempt> {
+    const began = { node: this.via.name, at: Date.now() };
+    const host = this.ingressHost;
+    const target = host === undefined ? { port: nodePort } : { port: 80, headers: { host } };
     return new Promise((resolve) => {
-      const options = { agent: false, signal: AbortSignal.timeout(3000) };
-      get(`http://${this.via.address}:${nodePort}/index.html`, options, (response) =>
-        resolve(response.resume().statusCode === 200),
-      ).on('error', () => resolve(false));
+      const options = { ...target, agent: false, signal: AbortSignal.timeout(3000) };
+      get(`http://${this.via.address}/index.html`, options, (response) => {
+        const { statusCode } = response.resume();
+        resolve({ ...began, failure: statusCode === 200 ? undefined : `status ${statusCode}` });
+      }).on('error', ({ code, message }: NodeJS.ErrnoException) =>
+        resolve({ ...began, failure: code === 'ABORT_ERR' ? 'timeout' : (code ?? message) }),
+      );
     });
   }
 }
