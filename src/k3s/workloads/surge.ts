@@ -27,7 +27,8 @@ export function surgingPod(
 ): Pod | undefined {
   if (!workload.allowsSurge) return undefined;
   const own = availablePods(workload).filter(({ isReleased }) => !isReleased);
-  const pod = releasedPod(workload, node) ?? (own.length === 1 ? own[0] : undefined);
+  const isLast = own.length === 1 && whyRefused(workload) === undefined;
+  const pod = releasedPod(workload, node) ?? (isLast ? own[0] : undefined);
   return pod?.node === node && pod.replicaSet && !pod.isCrashLooping && hasOtherNode(pod, state, leaving)
     ? pod
     : undefined;
@@ -35,6 +36,14 @@ export function surgingPod(
 
 export function releasedPod(workload: Workload, node: string): Pod | undefined {
   return availablePods(workload).find((pod) => pod.isReleased && pod.node === node);
+}
+
+/** Why a quota or the scheduler admits no further pod of a workload. */
+function whyRefused(workload: Workload): string | undefined {
+  const pods = workload.pods.filter(
+    ({ isUnschedulable, isTerminating }) => isUnschedulable && !isTerminating,
+  );
+  return pods.length > 0 || workload.problem !== '' ? causeOf({ ...workload, pods }) : undefined;
 }
 
 /** How far the surge of one workload has come. */
@@ -51,6 +60,7 @@ export interface Turn {
   readonly reason: string;
   readonly evicts?: Pod;
   readonly releases?: Pod;
+  /** The wait has a deadline of its own, unless it is for an eviction. */
   readonly isSurge?: true;
 }
 
@@ -85,14 +95,14 @@ export function advanceSurge(
   const ready = pod.isReleased ? readyReplacements(workload, pod, state) : [];
   if (ready.some(({ runsForS }) => runsForS >= moment.provenAfterS))
     return waits(`pod ${pod.name} is next`, { evicts: pod });
-  if (ready.length > 0) return waits(`its new pod ${ready[0]?.name} has only just started`);
-  const unschedulable = others.find(({ isUnschedulable }) => isUnschedulable);
-  if (unschedulable !== undefined || workload.problem !== '')
-    return fails(causeOf({ ...workload, pods: unschedulable === undefined ? [] : [unschedulable] }));
+  const refused = ready.length === 0 ? whyRefused(workload) : undefined;
+  if (refused !== undefined) return fails(refused);
   if (pod.isReleased && others.length > 0 && others.every(({ node }) => node === pod.node))
     return fails(`its new pod is on ${pod.node} too`);
   if (!pod.isReleased && surge.refusals >= mostRefusedReleases) return fails(`the API answers "${refusal}"`);
-  const cause = causeOf({ ...workload, pods: others });
+  const cause = ready[0]
+    ? `pod ${ready[0].name} has only just started`
+    : causeOf({ ...workload, pods: others });
   if (elapsedS - sinceS >= scaled(moment.timeoutS))
     return fails(`no new pod is ready after ${scaled(moment.timeoutS)} s (${cause})`);
   if (pod.isReleased) return waits(`pod ${pod.name} serves until a new one is ready (${cause})`);

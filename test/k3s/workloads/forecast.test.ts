@@ -2,7 +2,17 @@ import { expect, it } from 'vitest';
 import type { Disruption } from '../../../src/k3s/workloads/disruption.ts';
 import { forecastOf, lossesOfRemoval } from '../../../src/k3s/workloads/forecast.ts';
 import type { WorkloadState } from '../../../src/k3s/workloads/workload-state.ts';
-import { app, budget, type Cells, crashing, node, podsOf, stateOf, surging } from './objects.ts';
+import {
+  app,
+  budget,
+  type Cells,
+  crashing,
+  node,
+  podsOf,
+  stateOf,
+  surging,
+  unschedulable,
+} from './objects.ts';
 
 const ofA = (more: Partial<Disruption> = {}): Disruption[] => [
   { host: 'host-a', node: 'a', drains: 'yes', reboots: false, changesRole: false, ...more },
@@ -86,6 +96,7 @@ it.each<[string, Cells[], boolean, Partial<Disruption>?]>([
   ['ReadWriteOncePod', withVolume('ReadWriteOncePod'), false],
   ['a disk without a claim', surging([{ node: 'a', inlineDisks: '{"lun":0}' }]), false],
   ['no other node', [...tainted, ...surging(['a'])], false],
+  ['a peer that fits nowhere', surging(['a', unschedulable()], { desired: 2 }), false],
   ['minAvailable: 1', withBudget({ minAvailable: 1 }), true],
   ['minAvailable: 2', withBudget({ minAvailable: 2, desiredHealthy: 2 }), false],
   ['minAvailable: 100%', withBudget({ minAvailable: '100%' }), false],

@@ -207,6 +207,12 @@ it.each<[string, Cells[][], string[], Partial<Move>?]>([
     ['wait', 'wait', notMovedCode],
     { workloadTimeoutS: 5 },
   ],
+  [
+    'also if the new pod starts again and again',
+    Array(3).fill(moving({ node: 'b', starts: ago(1) })),
+    ['wait', 'wait', notMovedCode],
+    { workloadTimeoutS: 5 },
+  ],
   ['and is not released again', [moving(unschedulable(0)), surging(['a'])], [notMovedCode, notMovedCode]],
   [
     'but is moved if the replacement comes after all',
