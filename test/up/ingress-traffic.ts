@@ -9,6 +9,9 @@ const lookupLog = `${lookupFolder}/log`;
 const onServer = (nodes: FakeFleet, script: string): Promise<string> =>
   on({ nodes }, 'server-1', `set -e\n${script}`);
 
+/** Traefik sends requests to a pod that ends until it has heard of it. A drain takes only a last replica out of its Service first. */
+const preStop = "lifecycle: {preStop: {exec: {command: [sleep, '5']}}}";
+
 const hostOf = (page: string): string => `${page}.test`;
 
 /** A Deployment with its Service and Ingress. Without a rule of affinity: it may run on every node. */
@@ -30,8 +33,7 @@ spec:
         image: ${await busyboxImage(nodes)}
         command: [sh, -c, 'trap exit TERM; echo hello > /tmp/index.html; httpd -f -p 8080 -h /tmp & wait']
         readinessProbe: {httpGet: {path: /index.html, port: 8080}, periodSeconds: 1, timeoutSeconds: 3}
-        # Traefik sends requests to a pod that ends until it has heard of it, and applies changes only every 2 s.
-        lifecycle: {preStop: {exec: {command: [sleep, '5']}}}
+        ${replicas > 1 ? preStop : ''}
 ---
 apiVersion: v1
 kind: Service

@@ -26,11 +26,16 @@ export interface ReplicaSetOfPod {
   readonly templateHash: string;
 }
 
+interface NamedPod {
+  readonly namespace: string;
+  readonly name: string;
+}
+
 const inTime = (): string => `--request-timeout=${scaled(4)}s`;
 
 /** One patch, because a ReplicaSet removes its owner reference from a pod that it controls and no longer selects. */
 export function releaseScript(
-  { namespace, name }: { readonly namespace: string; readonly name: string },
+  { namespace, name }: NamedPod,
   { uid, templateHash }: ReplicaSetOfPod,
 ): ShellScript {
   const metadata = {
@@ -39,6 +44,15 @@ export function releaseScript(
     ownerReferences: [{ uid, controller: false }],
   };
   return sh`${kubectl} patch pod ${name} -n ${namespace} -p ${JSON.stringify({ metadata })} ${inTime()}`;
+}
+
+/**
+ * Takes a pod out of its Services while it still answers, by marking it as not ready like the node lifecycle controller does. Its
+ * kubelet corrects the mark within 10 s (`syncPeriod` in pkg/kubelet/status), so nothing has to take it back.
+ */
+export function withdrawScript({ namespace, name }: NamedPod): ShellScript {
+  const status = { conditions: [{ type: 'Ready', status: 'False', reason: 'ReplacedForDrain' }] };
+  return sh`${kubectl} patch pod ${name} -n ${namespace} --subresource=status -p ${JSON.stringify({ status })} ${inTime()}`;
 }
 
 const pods = new ObjectTable({

@@ -2,7 +2,7 @@ import { linesOf } from '../../ansible/facts/answer-lines.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { cordonScript, drainBaselineScript, markMoveScript } from '../node/drain-script.ts';
-import { releaseScript } from '../node/released-pods.ts';
+import { releaseScript, withdrawScript } from '../node/released-pods.ts';
 import {
   atAnyRevision,
   type Baseline,
@@ -25,7 +25,7 @@ import { drainBaselineText, type OpenRollout } from './facts/rollout-record.ts';
 import type { WorkloadReading } from './facts/workloads.ts';
 import { lossesOfRemoval } from './forecast.ts';
 import { fits, isTiedToNode } from './placement.ts';
-import { advanceSurge, releasedPod, type Surge, surgingPod, type Turn } from './surge.ts';
+import { type Advance, advanceSurge, releasedPod, type Surge, surgingPod, type Turn } from './surge.ts';
 import { shortfallText, unreadableText } from './unavailable.ts';
 import {
   availablePods,
@@ -254,14 +254,21 @@ function evictNext(
     if (advanced !== undefined) surges.set(workload.uid, advanced.surge);
     return advanced?.turn;
   };
-  const turns = reading.workloads.flatMap(
+  const own = reading.workloads.map(
     (workload) =>
-      (releasedPod(workload, move.node) ? undefined : oneAtATime(workload)) ?? lastReplica(workload) ?? [],
+      (releasedPod(workload, move.node) ? undefined : oneAtATime(workload)) ?? lastReplica(workload),
   );
+  // `kubectl drain` would evict these pods next. Now their termination overlaps with the start of the replacements.
+  const spare = (own.some((turn) => turn?.isSurge) ? reading.workloads : [])
+    .filter((workload, index) => own[index] === undefined && servesElsewhere(workload, move.node))
+    .flatMap(availablePods)
+    .filter(({ uid }) => movable.has(uid) && !known.requested.has(uid));
+  const turns = own.filter((turn) => turn !== undefined);
   const releases = turns.flatMap(({ releases }) => releases ?? []).slice(0, mostRequestsPerPoll);
-  const evictions = turns
-    .flatMap(({ evicts }) => evicts ?? [])
-    .slice(0, mostRequestsPerPoll - releases.length);
+  const evictions = [...turns.flatMap(({ evicts }) => evicts ?? []), ...spare].slice(
+    0,
+    mostRequestsPerPoll - releases.length,
+  );
   const refusals = evictions.flatMap((pod) => {
     const refusal = refusalIn(answer?.stdout ?? '', pod.uid);
     return refusal === undefined ? [] : { ...refusal, reason: refusalText(pod, refusal) };
@@ -281,7 +288,11 @@ function evictNext(
   const requests = [
     ...(releases.length === 0 ? [] : [sh`${markMoveScript(move.node)} || exit 1`]),
     ...releases.flatMap(requestRelease),
-    ...evictions.map((pod) => evictionScript(pod, pod.uid, 'evict')),
+    ...evictions.map((pod) =>
+      turns.some(({ evicts, withdraws }) => evicts === pod && withdraws)
+        ? requestWithdrawal(pod)
+        : evictionScript(pod, pod.uid, 'evict'),
+    ),
   ];
   const unmoved = reading.workloads.flatMap((workload) => {
     const failure = surges.get(workload.uid)?.failure;
@@ -300,13 +311,17 @@ function evictNext(
   };
 }
 
+function servesElsewhere(workload: Workload, node: string): boolean {
+  return availablePods(workload).some((pod) => pod.node !== node && !pod.isReleased);
+}
+
 /** While the drain waits for others, a pod that it has released may still get its replacement, also after a failure or in a rollout. */
 function surgeOf(
   move: Move,
   workload: Workload,
   known: Surge | undefined,
   { reading: state, answer, elapsedS }: Poll<WorkloadState>,
-): ReturnType<typeof advanceSurge> | undefined {
+): Advance | undefined {
   if (workload.desired === 0 || move.rollout?.ignored.includes(workload.uid)) return undefined;
   const begun = known && releasedPod(workload, move.node);
   const pod = begun ?? (known?.failure ? undefined : surgingPod(workload, move.node, state, move.leaving));
@@ -315,9 +330,9 @@ function surgeOf(
     state,
     elapsedS,
     refusal: linesOf(answer?.stdout ?? '', `unreleased ${pod.uid}`)[0]?.trim(),
+    isEvictionRefused: refusalIn(answer?.stdout ?? '', pod.uid) !== undefined,
     timeoutS: move.workloadTimeoutS,
-    provenAfterS: limitS(provenAfterS, move),
-    taintedForS: limitS(unschedulableAfterS, move),
+    limitS: (seconds) => limitS(seconds, move),
   });
 }
 
@@ -326,6 +341,12 @@ function requestRelease(pod: Pod): readonly ShellScript[] {
   return [
     sh`said=$(${releaseScript(pod, pod.replicaSet)} 2>&1) || printf 'unreleased %s %s\\n' ${pod.uid} "$(printf %s "$said" | tr '\\n' ' ')"`,
   ];
+}
+
+/** A budget judges a pod that is not ready more kindly, so it is asked before. */
+function requestWithdrawal(pod: Pod): ShellScript {
+  return sh`refusal=$(${evictionScript(pod, pod.uid, 'dry run')})
+if [ -n "$refusal" ]; then printf '%s\\n' "$refusal"; else ${withdrawScript(pod)} > /dev/null; fi`;
 }
 
 function turnOf(

@@ -5,6 +5,7 @@ import {
   availablePods,
   availableReplicas,
   type Pod,
+  provenAfterS,
   titleOf,
   type Workload,
   type WorkloadState,
@@ -14,6 +15,15 @@ import {
 
 /** The first patch may have met a restart of the API or of a webhook. */
 const mostRefusedReleases = 2;
+
+/** The kubelet may correct the first mark at once, and then leaves the next alone for 10 s. */
+const mostWithdrawals = 2;
+
+/** Traefik applies changes every 2 s, and kube-proxy every second. A poll has passed before a withdrawal is seen. */
+const proxiesFollowInS = 1.5;
+
+/** The node lifecycle controller removes the taints of a node that is back every 5 s (`node-monitor-period`). */
+const taintedForS = 12;
 
 /**
  * The pod of a workload that leaves its node only after a replacement. A pod that is released already comes first.
@@ -34,8 +44,8 @@ export function surgingPod(
     : undefined;
 }
 
-export function releasedPod(workload: Workload, node: string): Pod | undefined {
-  return availablePods(workload).find((pod) => pod.isReleased && pod.node === node);
+export function releasedPod({ pods }: Workload, node: string): Pod | undefined {
+  return pods.find((pod) => pod.isReleased && !pod.isTerminating && pod.node === node);
 }
 
 /** Why a quota or the scheduler admits no further pod of a workload. */
@@ -46,11 +56,13 @@ function whyRefused(workload: Workload): string | undefined {
   return pods.length > 0 || workload.problem !== '' ? causeOf({ ...workload, pods }) : undefined;
 }
 
-/** How far the surge of one workload has come. */
+/** How far the surge of one workload has come. Times are seconds since the first poll of the drain. */
 export interface Surge {
-  /** When it began, in seconds since the first poll of the drain. */
   readonly sinceS: number;
   readonly refusals: number;
+  /** How often the old pod has been taken out of its Services, and since when it is seen to be. */
+  readonly withdrawals: number;
+  readonly withdrawnAtS?: number | undefined;
   /** Why the pod is left to `kubectl drain`. */
   readonly failure?: string;
 }
@@ -59,6 +71,8 @@ export interface Surge {
 export interface Turn {
   readonly reason: string;
   readonly evicts?: Pod;
+  /** The eviction is a dry run. If the API allows it, the pod is taken out of its Services. */
+  readonly withdraws?: true;
   readonly releases?: Pod;
   /** The wait has a deadline of its own, unless it is for an eviction. */
   readonly isSurge?: true;
@@ -69,32 +83,36 @@ interface Moment {
   readonly elapsedS: number;
   /** The API's answer, if it has refused to release the pod since the last poll. */
   readonly refusal: string | undefined;
+  readonly isEvictionRefused: boolean;
   readonly timeoutS: number;
-  /** How long the replacement must have run. */
-  readonly provenAfterS: number;
-  /** How long a node may keep its taint after it is Ready and uncordoned. */
-  readonly taintedForS: number;
+  /** Shortens a mere precaution, so that it ends before the deadline. */
+  readonly limitS: (seconds: number) => number;
 }
 
 /** Without a turn, the surge has failed. */
+export interface Advance {
+  readonly surge: Surge;
+  readonly turn?: Turn;
+}
+
 export function advanceSurge(
   workload: Workload,
   pod: Pod,
   known: Surge | undefined,
   moment: Moment,
-): { readonly surge: Surge; readonly turn?: Turn } {
-  const { state, elapsedS, refusal } = moment;
-  const { sinceS = elapsedS, refusals = 0 } = known ?? {};
-  const surge = { sinceS, refusals: refusals + Number(refusal !== undefined) };
-  const waits = (reason: string, more?: Omit<Turn, 'reason'>): ReturnType<typeof advanceSurge> => ({
+): Advance {
+  const { state, elapsedS, refusal, limitS } = moment;
+  const { sinceS = elapsedS, refusals = 0, withdrawals = 0 } = known ?? {};
+  const surge = { sinceS, refusals: refusals + Number(refusal !== undefined), withdrawals };
+  const ready = pod.isReleased ? readyReplacements(workload, pod, state) : [];
+  if (ready.some(({ runsForS }) => runsForS >= limitS(provenAfterS)))
+    return handOver(workload, pod, { ...surge, withdrawnAtS: known?.withdrawnAtS }, moment);
+  const waits = (reason: string, more?: Pick<Turn, 'releases'>): Advance => ({
     surge,
     turn: { reason: `${titleOf(workload)}: ${reason}`, isSurge: true, ...more },
   });
-  const fails = (failure: string): ReturnType<typeof advanceSurge> => ({ surge: { ...surge, failure } });
+  const fails = (failure: string): Advance => ({ surge: { ...surge, failure } });
   const others = workload.pods.filter(({ isReleased, isTerminating }) => !isReleased && !isTerminating);
-  const ready = pod.isReleased ? readyReplacements(workload, pod, state) : [];
-  if (ready.some(({ runsForS }) => runsForS >= moment.provenAfterS))
-    return waits(`pod ${pod.name} is next`, { evicts: pod });
   const refused = ready.length === 0 ? whyRefused(workload) : undefined;
   if (refused !== undefined) return fails(refused);
   if (pod.isReleased && others.length > 0 && others.every(({ node }) => node === pod.node))
@@ -110,9 +128,31 @@ export function advanceSurge(
   const targets = [...state.nodes.values()].filter(
     (node) => canTake(node, pod) && node.cordonedBy === undefined,
   );
-  return targets.length > 0 && targets.every(hasPassingTaint) && elapsedS - sinceS < moment.taintedForS
+  return targets.length > 0 && targets.every(hasPassingTaint) && elapsedS - sinceS < limitS(taintedForS)
     ? waits(`${targets[0]?.name} does not accept pods yet`)
     : waits(`pod ${pod.name} gets a replacement`, { releases: pod });
+}
+
+/** Traefik, CoreDNS and most applications stop answering at SIGTERM, which reaches them before the proxies hear of the eviction. */
+function handOver(workload: Workload, pod: Pod, known: Surge, moment: Moment): Advance {
+  const { elapsedS, isEvictionRefused, limitS } = moment;
+  const turn = {
+    reason: `${titleOf(workload)}: pod ${pod.name} is next`,
+    isSurge: true,
+    evicts: pod,
+  } as const;
+  if (pod.isReady) {
+    // After a refusal, the API is asked first again.
+    const withdrawals = isEvictionRefused ? 0 : known.withdrawals;
+    const surge = { ...known, withdrawals: withdrawals + 1, withdrawnAtS: undefined };
+    return { surge, turn: withdrawals < mostWithdrawals ? { ...turn, withdraws: true } : turn };
+  }
+  const { withdrawnAtS = elapsedS } = known;
+  const surge = { ...known, withdrawnAtS };
+  return {
+    surge,
+    turn: elapsedS - withdrawnAtS >= limitS(proxiesFollowInS) ? turn : { reason: turn.reason },
+  };
 }
 
 /** A pod on a node that is drained at the same time may be evicted at any moment. */

@@ -316,6 +316,8 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
           expect(requests).toContainEqual(
             expect.stringMatching(`/pods/${metadata.name}/eviction(?!.*dryRun)`),
           );
+        const withdrawn = ({ name }: App) => requests.some((url) => url.match(`/pods/${name}-[^/]*/status`));
+        expect(apps.filter(withdrawn)).toEqual(moved);
         const titles = (all: readonly App[]) => all.map(({ name }) => `Deployment default/${name}`).sort();
         const [planned] = ofKind(ended.events, 'waves-planned');
         expect(planned?.moved).toEqual(titles([...moved, ...refused]));

@@ -43,6 +43,7 @@ function decisions(
     });
     state = decision.state;
     if (decision.waitsFor === undefined) return (decision.failure ?? decision.warning)?.code ?? 'drain';
+    if (decision.script?.text.includes('--subresource=status')) return 'withdraw';
     const releases = [...(decision.script?.text ?? '').matchAll(/patch pod '?([\w-]+)/g)];
     if (releases.length > 0) return `release ${releases.map(([, name]) => name)}`;
     return (
@@ -148,6 +149,7 @@ it.each<[string, Cells[][], string[]]>([
 const notMovedCode = 'REPLICA_NOT_MOVED';
 const moving = (...others: (string | Cells)[]) =>
   surging([released('a'), ...others], { reported: others.length });
+const withdrawn = surging([{ ...released('a'), ready: 'False' }, 'b']);
 const tainted = { taints: [{ key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' }] };
 const overQuota = [{ type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' }];
 
@@ -160,15 +162,33 @@ it.each<[string, Cells[][], string[], Partial<Move>?]>([
       moving(starting('b')),
       moving({ node: 'b', starts: ago(1) }),
       moving('b'),
+      withdrawn,
+      withdrawn,
       surging([{ ...released('a'), ...terminating('a') }, 'b']),
     ],
-    ['release web-0', 'wait', 'wait', 'wait', 'web-0', 'drain'],
+    ['release web-0', 'wait', 'wait', 'wait', 'withdraw', 'wait', 'web-0', 'drain'],
   ],
+  [
+    'leaves its Services again if its kubelet has put it back',
+    [moving('b'), withdrawn, moving('b'), withdrawn, withdrawn],
+    ['withdraw', 'wait', 'withdraw', 'wait', 'web-0'],
+  ],
+  ['is evicted even if it stays in them', Array(3).fill(moving('b')), ['withdraw', 'withdraw', 'web-0']],
   ['moves with all others', [[...surging(['a']), ...surging(['a'], { name: 'db' })]], ['release web-0,db-0']],
   [
     'may be one of several that are broken',
     [surging(['a', crashing('b')], { desired: 2 })],
     ['release web-0'],
+  ],
+  [
+    'leaves time to evict the pods that have a peer, once',
+    Array(2).fill([
+      ...moving(starting('b')),
+      ...app(['a', 'b'], { name: 'pair' }),
+      ...app(['a'], { name: 'db' }),
+      ...app(['a', starting('b')], { name: 'young' }),
+    ]),
+    ['pair-0', 'wait'],
   ],
   ['is not one with a ready peer', [surging(['a', 'b'], { desired: 2 })], ['drain']],
   ['waits for minReadySeconds', [surging([released('a'), 'b'], { reported: 0 })], ['wait']],
@@ -182,7 +202,7 @@ it.each<[string, Cells[][], string[], Partial<Move>?]>([
     [surging([released('b'), 'a'])],
     ['release web-1'],
   ],
-  ['is taken over from a killed run', [moving('b')], ['web-0']],
+  ['is taken over from a killed run', [moving('b')], ['withdraw']],
   [
     'keeps serving when a rollout begins meanwhile',
     [surging(['a']), surging([released('a'), starting('b')], { replicas: 1, updatedReplicas: 0 })],
@@ -217,7 +237,7 @@ it.each<[string, Cells[][], string[], Partial<Move>?]>([
   [
     'but is moved if the replacement comes after all',
     [moving(unschedulable(0)), moving('b')],
-    [notMovedCode, 'web-0'],
+    [notMovedCode, 'withdraw'],
   ],
   ['needs none if it is scaled to zero', [surging([released('a')], { desired: 0 })], ['drain']],
   ['stays with drain_delete_emptydir: false', [surging([{ node: 'a', emptyDirs: '{}' }])], ['drain']],
@@ -238,6 +258,11 @@ it('gives up a release that the API has refused twice', () => {
     'release web-0',
     notMovedCode,
   ]);
+});
+
+it('asks only by dry runs while the eviction of a released pod is deferred', () => {
+  const refusal = 'Error from server (TooManyRequests): later';
+  expect(decisions(Array(4).fill(moving('b')), {}, refusal)).toEqual(Array(4).fill('withdraw'));
 });
 
 it('releases a pod whose budget has none to spare', () => {
