@@ -91,8 +91,8 @@ const longhornAdvice =
   'Longhorn blocks the drain while this node has the last healthy replica of a volume, or an attached volume. Wait for rebuilds, give such volumes a second replica, or set node-drain-policy in Longhorn to block-for-eviction-if-contains-last-replica.';
 
 /**
- * Cordons the node, puts its released pods back, and evicts its pods. After a failure the node is uncordoned, and the last line of stderr has the fix. kubectl's
- * own timeout covers only the evictions, and the run that would end a hanging request may have been killed.
+ * Cordons the node, puts its released pods back, and evicts its pods. After a failure the node is uncordoned, and the last line of stderr
+ * has the fix. kubectl's own timeout covers only the evictions, and the run that would end a hanging request may have been killed.
  * @param purpose what the node is drained for: a k3s version, `reboot` or `removal`
  */
 export function drainScript(

@@ -4,6 +4,7 @@ import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { listed } from '../../core/words.ts';
 import type { Fact } from '../../engine/fact.ts';
+import { kubectlGet, onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { kubectl } from '../rules/paths.ts';
 import type { EvictionObstacle } from './error-codes.ts';
 import { isTiedToNode } from './placement.ts';
@@ -58,21 +59,27 @@ export function podGroups({ budgets }: WorkloadState, nodes: readonly string[]):
  * @param key under which `refusalIn` finds the answer
  */
 export function evictionScript(
-  { namespace, name, uid }: Pod,
+  { namespace, name, uid, resourceVersion }: Pod,
   key: string,
-  mode: 'evict' | 'dry run',
+  mode: 'evict' | 'evict if unchanged' | 'dry run',
 ): ShellScript {
+  const preconditions = mode === 'evict if unchanged' ? { uid, resourceVersion } : { uid };
   const eviction = {
     apiVersion: 'policy/v1',
     kind: 'Eviction',
     metadata: { namespace, name },
-    deleteOptions: { preconditions: { uid }, dryRun: mode === 'evict' ? undefined : ['All'] },
+    deleteOptions: { preconditions, dryRun: mode === 'dry run' ? ['All'] : undefined },
   };
   // Admission webhooks see only the query.
-  const path = `/api/v1/namespaces/${namespace}/pods/${name}/eviction${mode === 'evict' ? '' : '?dryRun=All'}`;
+  const path = `/api/v1/namespaces/${namespace}/pods/${name}/eviction${mode === 'dry run' ? '?dryRun=All' : ''}`;
   // kubectl prints the code and the causes of the API's Status only with -v=4.
-  return sh`said=$(printf %s ${JSON.stringify(eviction)} | ${kubectl} create --raw ${path} -f - -v=4 --request-timeout=${scaled(4)}s 2>&1) ||
+  const request = sh`said=$(printf %s ${JSON.stringify(eviction)} | ${kubectl} create --raw ${path} -f - -v=4 --request-timeout=${scaled(4)}s 2>&1) ||
   printf 'refused %s %s\\n' ${key} "$(printf %s "$said" | tr '\\n' ' ')"`;
+  if (mode !== 'evict if unchanged') return request;
+  // After an eviction that fails on its precondition, a budget counts the pod as disrupted for two minutes (`DeletionTimeout`).
+  return sh`if [ "$(${kubectlGet(['pod', name], 4)} -n ${namespace} ${onlyField(stringAt('.metadata.resourceVersion'))})" = ${resourceVersion} ]; then
+${request}
+fi`;
 }
 
 /** A pod that is gone and an API that is away are no refusals. */

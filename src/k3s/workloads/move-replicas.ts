@@ -50,6 +50,9 @@ const youngForS = 90;
 /** Each is a call of kubectl, and all must end within a minute. */
 const mostRequestsPerPoll = 10;
 
+/** The longer a hand-over takes, the likelier the kubelet marks the old pod as ready again. */
+const handOverPollMs = 200;
+
 /** A refusal counts as final if it lasts this long: the status of a budget lags behind its pods. */
 const finalAfterS = 5;
 
@@ -259,7 +262,7 @@ function evictNext(
       (releasedPod(workload, move.node) ? undefined : oneAtATime(workload)) ?? lastReplica(workload),
   );
   // `kubectl drain` would evict these pods next. Now their termination overlaps with the start of the replacements.
-  const spare = (own.some((turn) => turn?.isSurge) ? reading.workloads : [])
+  const spare = (own.some((turn) => turn?.phase) ? reading.workloads : [])
     .filter((workload, index) => own[index] === undefined && servesElsewhere(workload, move.node))
     .flatMap(availablePods)
     .filter(({ uid }) => movable.has(uid) && !known.requested.has(uid));
@@ -276,7 +279,7 @@ function evictNext(
   const final = refusals.find(({ isRetried }) => !isRetried);
   const refusedSinceS = final && (known.refusedSinceS ?? elapsedS);
   const requested = new Set([...known.requested, ...evictions.map(({ uid }) => uid)]);
-  const surgePolls = known.surgePolls + Number(turns.some(({ isSurge, evicts }) => isSurge && !evicts));
+  const surgePolls = known.surgePolls + Number(turns.some(({ phase }) => phase === 'replacement'));
   const state = { ...known, mostHere, evictions, requested, refusedSinceS, surges, surgePolls };
   if (final !== undefined && elapsedS - (refusedSinceS ?? elapsedS) >= limitS(finalAfterS, move))
     return {
@@ -288,11 +291,10 @@ function evictNext(
   const requests = [
     ...(releases.length === 0 ? [] : [sh`${markMoveScript(move.node)} || exit 1`]),
     ...releases.flatMap(requestRelease),
-    ...evictions.map((pod) =>
-      turns.some(({ evicts, withdraws }) => evicts === pod && withdraws)
-        ? requestWithdrawal(pod)
-        : evictionScript(pod, pod.uid, 'evict'),
-    ),
+    ...evictions.map((pod) => {
+      const { mode = 'evict' } = turns.find(({ evicts }) => evicts === pod) ?? {};
+      return mode === 'withdraw' ? requestWithdrawal(pod) : evictionScript(pod, pod.uid, mode);
+    }),
   ];
   const unmoved = reading.workloads.flatMap((workload) => {
     const failure = surges.get(workload.uid)?.failure;
@@ -301,6 +303,8 @@ function evictNext(
   return {
     state,
     progress: known.rounds + requested.size + surgePolls,
+    nextPollInMs:
+      refusals.length === 0 && turns.some(({ phase }) => phase === 'hand-over') ? handOverPollMs : undefined,
     warning: unmoved.length === 0 ? undefined : replicaNotMoved({ node: move.node, reasons: unmoved }),
     waitsFor:
       [...refusals, ...turns]

@@ -19,7 +19,7 @@ const mostRefusedReleases = 2;
 /** The kubelet may correct the first mark at once, and then leaves the next alone for 10 s. */
 const mostWithdrawals = 2;
 
-/** Traefik applies changes every 2 s, and kube-proxy every second. A poll has passed before a withdrawal is seen. */
+/** Traefik applies changes every 2 s, and kube-proxy every second. About 0.5 s pass before a withdrawal is seen. */
 const proxiesFollowInS = 1.5;
 
 /** The node lifecycle controller removes the taints of a node that is back every 5 s (`node-monitor-period`). */
@@ -63,19 +63,20 @@ export interface Surge {
   /** How often the old pod has been taken out of its Services, and since when it is seen to be. */
   readonly withdrawals: number;
   readonly withdrawnAtS?: number | undefined;
+  readonly hasRequestedEviction?: true;
   /** Why the pod is left to `kubectl drain`. */
-  readonly failure?: string;
+  readonly failure?: string | undefined;
 }
 
 /** Why the drain must wait for a workload, and what is done meanwhile. */
 export interface Turn {
   readonly reason: string;
   readonly evicts?: Pod;
-  /** The eviction is a dry run. If the API allows it, the pod is taken out of its Services. */
-  readonly withdraws?: true;
+  /** `withdraw` is a dry run: if the API allows it, the pod is taken out of its Services. Default: `evict`. */
+  readonly mode?: 'withdraw' | 'evict' | 'evict if unchanged';
   readonly releases?: Pod;
-  /** The wait has a deadline of its own, unless it is for an eviction. */
-  readonly isSurge?: true;
+  /** Set for a surge. The wait for the replacement has a deadline of its own. */
+  readonly phase?: 'replacement' | 'hand-over';
 }
 
 interface Moment {
@@ -106,10 +107,10 @@ export function advanceSurge(
   const surge = { sinceS, refusals: refusals + Number(refusal !== undefined), withdrawals };
   const ready = pod.isReleased ? readyReplacements(workload, pod, state) : [];
   if (ready.some(({ runsForS }) => runsForS >= limitS(provenAfterS)))
-    return handOver(workload, pod, { ...surge, withdrawnAtS: known?.withdrawnAtS }, moment);
+    return handOver(workload, pod, { ...known, ...surge, failure: undefined }, moment);
   const waits = (reason: string, more?: Pick<Turn, 'releases'>): Advance => ({
     surge,
-    turn: { reason: `${titleOf(workload)}: ${reason}`, isSurge: true, ...more },
+    turn: { reason: `${titleOf(workload)}: ${reason}`, phase: 'replacement', ...more },
   });
   const fails = (failure: string): Advance => ({ surge: { ...surge, failure } });
   const others = workload.pods.filter(({ isReleased, isTerminating }) => !isReleased && !isTerminating);
@@ -136,22 +137,21 @@ export function advanceSurge(
 /** Traefik, CoreDNS and most applications stop answering at SIGTERM, which reaches them before the proxies hear of the eviction. */
 function handOver(workload: Workload, pod: Pod, known: Surge, moment: Moment): Advance {
   const { elapsedS, isEvictionRefused, limitS } = moment;
-  const turn = {
-    reason: `${titleOf(workload)}: pod ${pod.name} is next`,
-    isSurge: true,
-    evicts: pod,
-  } as const;
+  const waits: Turn = { reason: `${titleOf(workload)}: pod ${pod.name} is next`, phase: 'hand-over' };
+  const turn = { ...waits, evicts: pod };
   if (pod.isReady) {
     // After a refusal, the API is asked first again.
     const withdrawals = isEvictionRefused ? 0 : known.withdrawals;
     const surge = { ...known, withdrawals: withdrawals + 1, withdrawnAtS: undefined };
-    return { surge, turn: withdrawals < mostWithdrawals ? { ...turn, withdraws: true } : turn };
+    return { surge, turn: withdrawals < mostWithdrawals ? { ...turn, mode: 'withdraw' } : turn };
   }
   const { withdrawnAtS = elapsedS } = known;
   const surge = { ...known, withdrawnAtS };
+  if (elapsedS - withdrawnAtS < limitS(proxiesFollowInS)) return { surge, turn: waits };
+  // The kubelet may have corrected the mark since the poll. Only the first request checks that: some pods change all the time.
   return {
-    surge,
-    turn: elapsedS - withdrawnAtS >= limitS(proxiesFollowInS) ? turn : { reason: turn.reason },
+    surge: { ...surge, hasRequestedEviction: true },
+    turn: { ...turn, mode: known.hasRequestedEviction ? 'evict' : 'evict if unchanged' },
   };
 }
 

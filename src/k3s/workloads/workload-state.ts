@@ -70,6 +70,7 @@ export interface Pod {
   readonly replicaSet?: ReplicaSetOfPod | undefined;
   /** A drain has taken it out of its ReplicaSet. */
   readonly isReleased: boolean;
+  readonly resourceVersion: string;
   readonly hasEmptyDir: boolean;
   /** It names a disk without a claim. */
   readonly hasInlineDisk: boolean;

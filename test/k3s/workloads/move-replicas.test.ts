@@ -44,6 +44,7 @@ function decisions(
     state = decision.state;
     if (decision.waitsFor === undefined) return (decision.failure ?? decision.warning)?.code ?? 'drain';
     if (decision.script?.text.includes('--subresource=status')) return 'withdraw';
+    if (decision.script?.text.includes('resourceVersion')) return 'evict if unchanged';
     const releases = [...(decision.script?.text ?? '').matchAll(/patch pod '?([\w-]+)/g)];
     if (releases.length > 0) return `release ${releases.map(([, name]) => name)}`;
     return (
@@ -166,12 +167,12 @@ it.each<[string, Cells[][], string[], Partial<Move>?]>([
       withdrawn,
       surging([{ ...released('a'), ...terminating('a') }, 'b']),
     ],
-    ['release web-0', 'wait', 'wait', 'wait', 'withdraw', 'wait', 'web-0', 'drain'],
+    ['release web-0', 'wait', 'wait', 'wait', 'withdraw', 'wait', 'evict if unchanged', 'drain'],
   ],
   [
     'leaves its Services again if its kubelet has put it back',
-    [moving('b'), withdrawn, moving('b'), withdrawn, withdrawn],
-    ['withdraw', 'wait', 'withdraw', 'wait', 'web-0'],
+    [moving('b'), withdrawn, withdrawn, moving('b'), withdrawn, withdrawn],
+    ['withdraw', 'wait', 'evict if unchanged', 'withdraw', 'wait', 'web-0'],
   ],
   ['is evicted even if it stays in them', Array(3).fill(moving('b')), ['withdraw', 'withdraw', 'web-0']],
   ['moves with all others', [[...surging(['a']), ...surging(['a'], { name: 'db' })]], ['release web-0,db-0']],

@@ -81,6 +81,7 @@ export const objectTable = new ObjectTable(
     emptyDirs: stringAt('.spec.volumes[*].emptyDir'),
     inlineDisks: stringAt(...diskTypes.split(' ').map((type) => `.spec.volumes[*].${type}`)),
     releasedHash,
+    resourceVersion: stringAt('.metadata.resourceVersion'),
     containerIds: stringAt(`${containers}.containerID`),
     restarts: wordsAt(`${containers}.restartCount`),
     starts: wordsAt(`${containers}.state.running.startedAt`),

@@ -53,6 +53,7 @@ export function podOf(row: ObjectRow, { nowS, nodes, volumes, lastEvent }: Surro
     containerIds,
     replicaSet: set.kind === 'ReplicaSet' && templateHash !== '' ? { uid: set.uid, templateHash } : undefined,
     isReleased: isReleased(row),
+    resourceVersion: row.resourceVersion,
     hasEmptyDir: row.emptyDirs !== '',
     hasInlineDisk: row.inlineDisks !== '',
     singleNodeClaims: bound
