@@ -70,8 +70,14 @@ async function feed(
     return;
   }
   let sourceError: Error | undefined;
+  let hasScriptEnded = false;
+  // `pipeline` passes the end of stdin on to the source, as an error.
+  for (const event of ['close', 'error'])
+    stdin.once(event, () => {
+      hasScriptEnded = true;
+    });
   source.once('error', (error: Error) => {
-    sourceError = error;
+    if (!hasScriptEnded) sourceError = error;
   });
   try {
     await pipeline(source, stdin);
