@@ -88,7 +88,7 @@ export class RunningWork {
     for (const key of this.#all.keys()) this.#end(key);
   }
 
-  /** What is running now: `still running: download k3s v1.34.1+k3s1 (45s, 12.0 MB of 68.0 MB)`; the figures are of the host that began first. */
+  /** What is running now: `still running: download k3s v1.34.1+k3s1 (45s, fetching URL: 12.0 MB of 68.0 MB)`; the figures are of the host that began first. */
   reminders(): readonly { readonly hosts: readonly string[]; readonly text: string }[] {
     const all = [...this.#all.values()].map((work) => ({ ...work, activity: activityOf(work) }));
     return groupBy(all, ({ activity }) => activity).map((alike) => {
@@ -132,8 +132,10 @@ function activityOf({ action, awaited, reasons }: Work): string {
   return reasons?.printed.addToReminder(awaited.text) === false ? awaited.what : awaited.text;
 }
 
-function progressText({ done, total, unit }: StampedEventOf<'task-progress'>): string | undefined {
+/** With the text, because one task may move several files, or download a file before it sends it. */
+function progressText({ text, done, total, unit }: StampedEventOf<'task-progress'>): string | undefined {
   if (done === undefined) return undefined;
   const format = unit === 'bytes' ? formatBytes : String;
-  return total === undefined || total === 0 ? format(done) : `${format(done)} of ${format(total)}`;
+  const of = total === undefined || total === 0 ? '' : ` of ${format(total)}`;
+  return `${oneLine(text)}: ${format(done)}${of}`;
 }

@@ -215,7 +215,7 @@ describe('a silent log', () => {
     send({ ...waits('b', 'it is still running'), slow: true } as Event);
     vi.advanceTimersByTime(2 * MAX_SILENCE_MS);
     expect(out.text).toBe(
-      'a, b: still running: download k3s v1 (30s, 1.0 MB of 68.0 MB)\na, b: still running: download k3s v1 (1m 00s, 1.0 MB of 68.0 MB)\n',
+      'a, b: still running: download k3s v1 (30s, sending: 1.0 MB of 68.0 MB)\na, b: still running: download k3s v1 (1m 00s, sending: 1.0 MB of 68.0 MB)\n',
     );
   });
 
