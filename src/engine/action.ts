@@ -125,7 +125,17 @@ interface UploadSpread {
   readonly address: string;
   /** How many hosts may need the file, including this one. */
   readonly peers: number;
+  /** If set, every host gets an upload until the link from the control node proves slow. */
+  readonly onSlowLink?: {
+    /** Set if the host may then download the file itself. */
+    readonly url?: string | undefined;
+    /** Replaces `does` of the change when the file is there. */
+    readonly did?: ((origin: Origin) => string) | undefined;
+  };
 }
+
+/** Where a host has got a file from. */
+export type Origin = { readonly from: 'control' | 'url' } | { readonly from: 'host'; readonly host: string };
 
 /** Limits uploads, so that they leave bandwidth for others. */
 export interface UploadPace {

@@ -1,5 +1,6 @@
 import { formatDeadline } from '../core/duration-text.ts';
 import { kept } from '../core/once-per.ts';
+import { TransferRate } from '../core/transfer-rate.ts';
 import { count, oneLine } from '../core/wording.ts';
 import type { HostDanger } from '../engine/approval/danger-groups.ts';
 import type { StampedEvent } from '../engine/event.ts';
@@ -14,7 +15,7 @@ import {
   waitKey,
 } from './renderer.ts';
 import { imperativeOf } from './task-words.ts';
-import { isComplete, progressText, TransferRate } from './transfer-text.ts';
+import { isComplete, progressText } from './transfer-text.ts';
 
 type TaskActivity = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;
 

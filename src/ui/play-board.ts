@@ -2,6 +2,7 @@ import { formatDeadline, formatDuration } from '../core/duration-text.ts';
 import { hostsInWords } from '../core/host-names.ts';
 import { kept } from '../core/once-per.ts';
 import { shortReason } from '../core/shortened.ts';
+import { TransferRate } from '../core/transfer-rate.ts';
 import { count, oneLine, taskTitle } from '../core/wording.ts';
 import type { StampedEvent } from '../engine/event.ts';
 import { isFailedLogin, problemIn } from '../engine/events/event-error.ts';
@@ -18,7 +19,7 @@ import {
 } from './renderer.ts';
 import { historyLines, type StageEntry } from './stage-history.ts';
 import { imperativeOf } from './task-words.ts';
-import { isComplete, progressText, TransferRate } from './transfer-text.ts';
+import { isComplete, progressText } from './transfer-text.ts';
 
 type Finished = StampedEventOf<'task-finished'>;
 type TaskActivity = StampedEventOf<'task-started' | 'task-waiting' | 'task-progress'>;

@@ -1,11 +1,12 @@
 import type { PullProgress } from '../airgap/pull-context.ts';
 import { formatDuration } from '../core/duration-text.ts';
 import { kept } from '../core/once-per.ts';
+import { TransferRate } from '../core/transfer-rate.ts';
 import { count, formatBytes, oneLine } from '../core/wording.ts';
 import type { Palette } from './color.ts';
 import type { Frame, LiveContent, Row, Summary } from './live-content.ts';
 import { completeFileLine, isComplete } from './stage-lines.ts';
-import { TransferRate, transferText } from './transfer-text.ts';
+import { transferText } from './transfer-text.ts';
 
 /** Downloads on a terminal: the bytes, rate and remaining time of all files, and a row for each file that is not complete. */
 export class PullBoard implements LiveContent {

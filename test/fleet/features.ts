@@ -15,7 +15,7 @@ export const features: Readonly<Record<string, Feature>> = {
     pages: ['first-cluster', 'contexts'],
     tests: [
       ...inUp('up', 'readme', 'faults', 'interrupted', 'first-start', 'releases', 'pods'),
-      ...inUp('own-disk', 'linked-paths', 'ipv6'),
+      ...inUp('own-disk', 'linked-paths', 'ipv6', 'slow-link'),
       ...inK3s('all-steps', 'facts', 'kubeconfig', 'load', 'node', 'operation', 'rules', 'up'),
     ],
   },

@@ -44,7 +44,6 @@ const accepted: readonly (readonly [codes: readonly number[], text: RegExp, reas
   [[2119, 2120], /^(?:read_mounts|on_files)/, 'its arguments are optional'],
   [[2317], /^on_own\(\)/, 'defaults that some scripts replace'],
   [[1010], /ping -M do/, 'an argument of ping'],
-  [[2217], /while sleep 1/, 'sleep must not keep the channel open'],
   [[2218], /^patient /, 'each use comes with the same definition'],
   [[2067], /-exec "\$UNKNOWN"/, 'the terminator is in the interpolated command'],
   [[2215], /^(?:-[no] |--ignore-not-found)/, 'options that only a run joins to their command'],

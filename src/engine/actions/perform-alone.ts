@@ -10,8 +10,8 @@ import { interrupted, pause } from '../hosts/interruption.ts';
 import { checksumIn, fetchText, fetchVerified, releaseAlternative } from '../http/download.ts';
 import { retryTimeoutMs } from '../http/web-retry.ts';
 import { handoverOf } from '../locks/fence.ts';
+import { deliverFile } from '../transfer/delivery.ts';
 import { type LocalFile, localFile } from '../transfer/local-file.ts';
-import { uploadFile } from '../transfer/upload.ts';
 import { type ScriptedAction, scriptOf } from './action-script.ts';
 import { commandFailed } from './action-text.ts';
 import { collectFile } from './collect.ts';
@@ -49,16 +49,11 @@ export async function performAlone(
         (text, done, total) => report.progress(text, done, total),
         (reason) => report.waiting('a download', reason, retryTimeoutMs),
       );
-      await acting(
-        uploadFile(
-          session,
-          action,
-          file,
-          deadlineMs,
-          (sent) => report.progress(`sending ${action.path}`, sent, file.size),
-          (send) => locks.fenced(session, send),
-        ),
+      const origin = await acting(
+        deliverFile(session, action, file, deadlineMs, report, (send) => locks.fenced(session, send)),
       );
+      const phrase = action.spread?.onSlowLink?.did?.(origin);
+      if (phrase !== undefined) report.did(phrase);
       const sum = { stdout: `${file.sha256}  -\n`, stderr: '', code: 0 };
       for (const fact of action.summedFor ?? []) observed.set(fact.key, session.learn(fact, sum));
       return;

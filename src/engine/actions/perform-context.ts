@@ -45,5 +45,8 @@ export interface ActionReport {
   /** Called after an action that may have reported `waiting` or `slow`. */
   actionEnded(): void;
   progress(text: string, doneBytes: number, totalBytes: number | undefined): void;
+  message(text: string): void;
+  /** What the change has done, instead of its `does`. */
+  did(phrase: string): void;
   warning(notice: Notice): void;
 }

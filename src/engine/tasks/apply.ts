@@ -128,6 +128,10 @@ export class Applier {
           isWaiting = false;
         },
         progress: (text, done, total) => report.progress(ready, text, done, total),
+        message: (text) => report.message(ready, text),
+        did: (phrase) => {
+          ready.did = phrase;
+        },
         warning: (notice) => report.warning(ready, notice),
       },
     };

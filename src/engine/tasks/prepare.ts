@@ -25,6 +25,8 @@ export interface NamedTask {
   readonly secrets?: readonly Secret[];
   /** In ms since the epoch. */
   startedAt?: number;
+  /** What its change has done, if only the run could tell. */
+  did?: string;
 }
 
 /** A task for one host and, in a loop, for one item, with its arguments templated and checked. */

@@ -72,9 +72,10 @@ export class TaskReport {
   }
 
   #summary(
-    { task, args }: NamedTask & { readonly args?: unknown },
-    change: AnyChange | undefined,
+    { task, args, did }: NamedTask & { readonly args?: unknown },
+    planned: AnyChange | undefined,
   ): ChangeSummary | undefined {
+    const change = planned !== undefined && did !== undefined ? { ...planned, does: [did] } : planned;
     return task.noLog ? undefined : this.context.summarize?.({ task, args, change });
   }
 

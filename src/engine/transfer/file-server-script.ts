@@ -47,13 +47,11 @@ cat > /dev/null`;
 }
 
 /**
- * Fetches the file from `serveScript` into `$part`, without a proxy, and prints `at N` every second. Exits with `noToolExit` if the host
+ * Fetches the file from `serveScript` into `$part`, without a proxy. Exits with `noToolExit` if the host
  * has no program for it. Minimal Debian and Ubuntu have only Perl, Alpine has only BusyBox, and the other families have curl.
  */
 export function fetchScript(address: string, port: number, secret: string): ShellScript {
   return sh`FLEET_SECRET=${secret}
-( while sleep 1 > /dev/null 2>&1 < /dev/null; do echo "at $(stat -c %s -- "$part" 2> /dev/null || echo 0)"; done ) & teller=$!
-trap 'kill $teller 2> /dev/null' EXIT; trap 'exit 1' HUP INT PIPE TERM
 if command -v curl > /dev/null 2>&1; then
   printf 'url = "http://%s:%s/%s"\\n' ${urlHost(address)} ${port} "$FLEET_SECRET" | curl -fsS --noproxy '*' --connect-timeout ${scaled(5)} --speed-limit 1000 --speed-time ${scaled(30)} -K - -o "$part"
 elif perl -MIO::Socket::IP -e 1 2> /dev/null; then
@@ -66,6 +64,5 @@ elif busybox nc --help > /dev/null 2>&1; then
   }
 else
   exit ${noToolExit}
-fi || exit 1
-kill $teller 2> /dev/null; trap - EXIT`;
+fi || exit 1`;
 }

@@ -3,18 +3,14 @@ import { isIP } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { startDeadline } from '../../core/deadline.ts';
 import { deferred } from '../../core/deferred.ts';
-import { kept, oncePer } from '../../core/once-per.ts';
 import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import type { Upload } from '../action.ts';
+import { formatBytes } from '../../core/wording.ts';
+import type { Origin } from '../action.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import { serveScript } from './file-server-script.ts';
-import type { LocalFile } from './local-file.ts';
+import { waitReportedAfterMs } from './upload-pace.ts';
 
-/** For smaller files, starting a server takes longer than sending them. */
-const spreadFromBytes = 16 * 1024 * 1024;
-/** With fewer hosts, peer-to-peer transfer saves too little. */
-const minPeers = 3;
 /** How many hosts fetch from one at the same time. Each round triples the number of hosts that have the file. */
 const servedAtOnce = 2;
 /** If direct uploads make no progress for this long, the other hosts stop waiting for them. */
@@ -24,6 +20,7 @@ const untilListeningMs = 10_000;
 /** A host that has a file and can serve it to others. */
 interface Seeder {
   readonly session: HostSession;
+  /** For a name, the address that ssh has reached is used. */
   readonly address: string;
   readonly path: string;
   readonly sizeBytes: number;
@@ -43,12 +40,20 @@ export interface Offer {
 /** `unable`: the host has no program to fetch with. */
 export type Fetched = 'fetched' | 'failed' | 'unable';
 
-/** The two ways to bring a file to a host. */
-export interface TransferMethods {
-  /** Uploads from the control node. After the last byte, the host checksums and flushes the file without reporting progress. */
-  readonly direct: (onProgress: (isAll: boolean) => void) => Promise<void>;
+/** The ways to bring a file to a host. */
+interface TransferMethods {
+  /**
+   * Without a peer. After the last byte, the host checksums and flushes the file without reporting progress.
+   * @returns `undefined` if it has given way to another host
+   */
+  readonly direct: (onProgress: (arrivedBytes: number) => void) => Promise<Origin | undefined>;
   /** Lets the host fetch the file from a peer. */
   readonly fetch: (offer: Offer) => Promise<Fetched>;
+  /** While it holds, the host neither waits for a peer nor fetches from one. */
+  readonly isDirectForAll: () => boolean;
+  /** After this time without a peer the host gets the file directly. */
+  readonly waitMs: number;
+  readonly onWait: (reason: string) => void;
 }
 
 /**
@@ -56,26 +61,37 @@ export interface TransferMethods {
  * get a direct upload. If the first host cannot serve, others get an upload until one can. Nothing is relayed through the control node:
  * that would cost its uplink as much as an upload, and its downlink too.
  */
-class Swarm {
+export class Swarm {
   readonly #donors: Seeder[] = [];
-  #direct = 0;
+  /** The hosts that are getting the file directly, and how many bytes they have. */
+  readonly #direct = new Map<Receiver, number>();
   #lastProgress = 0;
   #wake: (() => void)[] = [];
 
-  async bring(of: Receiver, methods: TransferMethods): Promise<void> {
+  /** @throws the errors of `methods.direct` */
+  async bring(of: Receiver, methods: TransferMethods): Promise<Origin> {
+    const began = performance.now();
     for (let isAble = true; ; ) {
       const able = this.#donors.filter((seeder) => seeder.isAble);
       const [free] = able
         .filter(({ serving }) => serving < servedAtOnce)
         .sort((a, b) => a.serving - b.serving);
-      if (isAble && free !== undefined) {
+      if (
+        !isAble ||
+        methods.isDirectForAll() ||
+        (free === undefined && performance.now() - began > methods.waitMs) ||
+        (able.length === 0 && this.#mayBeSentDirectly())
+      ) {
+        const origin = await this.#sendDirectly(of, methods);
+        if (origin !== undefined) return origin;
+      } else if (free !== undefined) {
         const outcome = await this.#fetchFrom(free, methods);
-        if (outcome === 'fetched') return this.#join(of);
+        if (outcome === 'fetched') {
+          this.#join(of);
+          return { from: 'host', host: free.session.host };
+        }
         if (outcome !== 'no offer') isAble = false;
-        continue;
-      }
-      if (!isAble || (able.length === 0 && this.#mayBeSentDirectly())) return this.#sendDirectly(of, methods);
-      await this.#nextChange();
+      } else if (!(await this.#nextChange())) methods.onWait(this.#waitReason(of));
     }
   }
 
@@ -84,8 +100,17 @@ class Swarm {
    * to the number of those hosts.
    */
   #mayBeSentDirectly(): boolean {
-    const isStalled = this.#direct > 0 && performance.now() - this.#lastProgress > stalledAfterMs;
-    return this.#direct < Math.max(1, this.#donors.length) || isStalled;
+    const { size } = this.#direct;
+    const isStalled = size > 0 && performance.now() - this.#lastProgress > stalledAfterMs;
+    return size < Math.max(1, this.#donors.length) || isStalled;
+  }
+
+  #waitReason({ sizeBytes }: Receiver): string {
+    const [furthest] = [...this.#direct].sort(([, one], [, other]) => other - one);
+    if (furthest === undefined || this.#donors.some(({ isAble }) => isAble))
+      return 'the nodes that have it are serving others';
+    const [{ session }, arrived] = furthest;
+    return `${session.host} has ${Math.floor((100 * arrived) / sizeBytes)}% of ${formatBytes(sizeBytes)}`;
   }
 
   #join(of: Receiver): void {
@@ -93,17 +118,20 @@ class Swarm {
     this.#wakeAll();
   }
 
-  async #sendDirectly(of: Receiver, methods: TransferMethods): Promise<void> {
-    this.#direct += 1;
+  async #sendDirectly(of: Receiver, methods: TransferMethods): Promise<Origin | undefined> {
+    this.#direct.set(of, 0);
     this.#lastProgress = performance.now();
     try {
-      await methods.direct((isAll) => {
-        this.#lastProgress = isAll ? Number.POSITIVE_INFINITY : performance.now();
+      const origin = await methods.direct((arrived) => {
+        this.#direct.set(of, arrived);
+        this.#lastProgress = arrived === of.sizeBytes ? Number.POSITIVE_INFINITY : performance.now();
+        if (methods.isDirectForAll()) this.#wakeAll();
       });
       // Before the waiting hosts are woken, which would otherwise find no host that has the file.
-      this.#join(of);
+      if (origin !== undefined) this.#join(of);
+      return origin;
     } finally {
-      this.#direct -= 1;
+      this.#direct.delete(of);
       this.#wakeAll();
     }
   }
@@ -127,12 +155,13 @@ class Swarm {
     }
   }
 
-  #nextChange(): Promise<void> {
+  /** @returns false if nothing has changed for some seconds */
+  #nextChange(): Promise<boolean> {
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, stalledAfterMs);
+      const timer = setTimeout(resolve, waitReportedAfterMs, false);
       this.#wake.push(() => {
         clearTimeout(timer);
-        resolve();
+        resolve(true);
       });
     });
   }
@@ -142,32 +171,6 @@ class Swarm {
     this.#wake = [];
     for (const wake of waking) wake();
   }
-}
-
-/**
- * By sha256, for the whole run: a server that got a file early can pass it to the agents later. Hosts of other runs in this process
- * belong to other clusters, whose networks may have the same addresses.
- */
-const swarmsOf = oncePer((_run: object) => new Map<string, Swarm>());
-
-/** Whether a file is distributed from peer to peer. */
-export function isSpread(upload: Upload, file: LocalFile): boolean {
-  return upload.spread !== undefined && upload.spread.peers >= minPeers && file.size >= spreadFromBytes;
-}
-
-/** Transfers a file to a host, from a peer or directly. @throws the errors of `methods.direct` */
-export async function spreadFile(
-  session: HostSession,
-  upload: Upload,
-  file: LocalFile,
-  methods: TransferMethods,
-): Promise<void> {
-  const named = upload.spread?.address ?? '';
-  const address = isIP(named) ? named : await addressReached(session);
-  // Without an address other hosts cannot reach it.
-  if (address === '') return methods.direct(() => {});
-  const swarm = kept(swarmsOf(session.clock), file.sha256, () => new Swarm());
-  await swarm.bring({ session, address, path: upload.path, sizeBytes: file.size }, methods);
 }
 
 /**
@@ -194,13 +197,15 @@ function serverLifeS(sizeBytes: number): number {
 async function serve(
   seeder: Seeder,
 ): Promise<{ readonly offer: Offer; readonly stop: () => Promise<void> } | undefined> {
+  const address = isIP(seeder.address) ? seeder.address : await addressReached(seeder.session);
+  if (address === '') return undefined;
   const lifeS = serverLifeS(seeder.sizeBytes);
   const secret = randomBytes(24).toString('hex');
   const stdin = new PassThrough();
   let stdout = '';
   const { promise: listening, resolve: onPort } = deferred<number | undefined>();
   const ended = seeder.session
-    .runBeside(serveScript(seeder.address, seeder.path, secret, scaled(lifeS)), {
+    .runBeside(serveScript(address, seeder.path, secret, scaled(lifeS)), {
       stdin,
       deadlineMs: lifeS * 1000,
       onStdout: (chunk) => {
@@ -225,5 +230,5 @@ async function serve(
     stdin.end();
     return undefined;
   }
-  return { offer: { address: seeder.address, port, secret }, stop };
+  return { offer: { address, port, secret }, stop };
 }

@@ -2,6 +2,9 @@ import pLimit, { type LimitFunction } from 'p-limit';
 import { kept } from '../../core/once-per.ts';
 import type { UploadPace } from '../action.ts';
 
+/** A shorter wait for another transfer is not reported. */
+export const waitReportedAfterMs = 3_000;
+
 const places = new Map<number, LimitFunction>();
 const buckets = new Map<number, Bucket>();
 
@@ -9,9 +12,16 @@ const buckets = new Map<number, Bucket>();
 export function withUploadSlot<Result>(
   pace: UploadPace | undefined,
   work: () => Promise<Result>,
+  onWait: (uploadsAhead: number, atOnce: number) => void,
 ): Promise<Result> {
   if (pace === undefined) return work();
-  return kept(places, pace.atOnce, () => pLimit(pace.atOnce))(work);
+  const limit = kept(places, pace.atOnce, () => pLimit(pace.atOnce));
+  const ahead = limit.activeCount + limit.pendingCount;
+  const timer = setTimeout(onWait, waitReportedAfterMs, ahead, pace.atOnce);
+  return limit(() => {
+    clearTimeout(timer);
+    return work();
+  });
 }
 
 /** Resolves when the rate limit allows sending `bytes`. */

@@ -4,11 +4,14 @@ import type { DeclaredProblem } from '../../core/declare-error.ts';
 import { deferred } from '../../core/deferred.ts';
 import { FleetError } from '../../core/errors.ts';
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { scaled } from '../../core/timeout-factor.ts';
+import { count } from '../../core/wording.ts';
 import type { Answer } from '../../ssh/connection.ts';
-import type { Upload, UploadPace } from '../action.ts';
+import type { Upload } from '../action.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import { resumed } from '../hosts/resume.ts';
 import type { Fence, SendFenced } from '../locks/fence.ts';
+import { canDownloadScript } from './download-script.ts';
 import {
   uploadDamaged,
   uploadIncomplete,
@@ -16,11 +19,10 @@ import {
   uploadRefused,
   uploadUnwritable,
 } from './error-codes.ts';
-import { fetchScript, noToolExit } from './file-server-script.ts';
 import { type LocalFile, readSize } from './local-file.ts';
-import { type Fetched, isSpread, type Offer, spreadFile } from './spread.ts';
+import type { UploadFlow } from './upload-flow.ts';
 import { awaitBandwidth, withUploadSlot } from './upload-pace.ts';
-import { exits, receiveScript } from './upload-script.ts';
+import { exits, ReceiverOutput, receiveScript } from './upload-script.ts';
 
 /** A paced upload uses smaller chunks, so that a slow link stays usable for other traffic. */
 const pacedReadSize = 64 * 1024;
@@ -30,9 +32,10 @@ const progressEveryMs = 100;
 /** The slowest link for which deadlines are long enough: they grow with the size of the file. */
 export const slowestBytesPerMs = 50;
 
-function slowest(pace: UploadPace | undefined): number {
-  if (pace?.bytesPerSecond === undefined) return slowestBytesPerMs;
-  return Math.min(slowestBytesPerMs, pace.bytesPerSecond / 1000 / pace.atOnce / 2);
+export function transferDeadlineMs({ upload: { pace }, file, deadlineMs }: Sending): number {
+  const paced =
+    pace?.bytesPerSecond === undefined ? slowestBytesPerMs : pace.bytesPerSecond / 1000 / pace.atOnce / 2;
+  return deadlineMs + file.size / Math.min(slowestBytesPerMs, paced);
 }
 
 /**
@@ -43,10 +46,9 @@ const bufferCount = 6;
 
 /** The bytes of a file, from the byte that the host asks for. */
 async function* chunksOf(
-  file: LocalFile,
+  { file, upload: { pace }, onProgress }: Sending,
   resumeOffset: Promise<number | undefined>,
-  pace: UploadPace | undefined,
-  onProgress: (arrivedBytes: number) => void,
+  flow: UploadFlow | undefined,
 ): AsyncGenerator<Buffer> {
   const from = await resumeOffset;
   if (from === undefined || from >= file.size) return;
@@ -55,7 +57,7 @@ async function* chunksOf(
       ? fileChunks(file, from, pace?.bytesPerSecond !== undefined)
       : skipBytes(file.read(), from);
   let sent = from;
-  for await (const chunk of chunks) {
+  for await (const chunk of flow?.admit(chunks, from) ?? chunks) {
     await awaitBandwidth(chunk.length, pace);
     yield chunk;
     sent += chunk.length;
@@ -91,106 +93,85 @@ async function* fileChunks(file: LocalFile, from: number, isPaced: boolean): Asy
   }
 }
 
+/** Receives what a transfer does. */
+export interface TransferReport {
+  progress(text: string, doneBytes: number, totalBytes: number): void;
+  waiting(what: string, reason: string, deadlineMs: number): void;
+  message(text: string): void;
+}
+
 /** One upload to one host. */
-interface Sending {
+export interface Sending {
   readonly session: HostSession;
   readonly upload: Upload;
   readonly file: LocalFile;
   /** Excludes the transfer time, which is added by file size. */
   readonly deadlineMs: number;
-  readonly onProgress: (arrivedBytes: number) => void;
+  /** @param text default: that the file is being sent */
+  readonly onProgress: (arrivedBytes: number, text?: string) => void;
+  readonly report: TransferReport;
   readonly fenced: SendFenced;
 }
 
-/**
- * Uploads a file to a host. It resumes after a lost connection, and from a partial file that an earlier run left.
- * @throws FleetError UPLOAD_DAMAGED on a checksum mismatch, UPLOAD_NO_SPACE before anything is sent, UPLOAD_REFUSED by `validate`,
- * UPLOAD_FAILED with the host's output
- */
-export async function uploadFile(
-  session: HostSession,
-  upload: Upload,
-  file: LocalFile,
-  deadlineMs: number,
-  onProgress: (arrivedBytes: number) => void,
-  fenced: SendFenced,
-): Promise<void> {
-  const sending: Sending = {
-    fenced,
-    session,
-    upload,
-    file,
-    deadlineMs,
-    onProgress: throttledProgress(file.size, onProgress),
-  };
-  const direct = (onMoved: (isAll: boolean) => void): Promise<void> =>
-    withUploadSlot(upload.pace, () =>
-      sendWithResume({
-        ...sending,
-        onProgress: (arrived) => {
-          onMoved(arrived === file.size);
-          sending.onProgress(arrived);
-        },
-      }),
-    );
-  if (!isSpread(upload, file)) return direct(() => {});
-  await spreadFile(session, upload, file, { direct, fetch: (offer) => fetchFromHost(sending, offer) });
-}
-
 /** Reports progress at most every 100 ms, and at the end, because each report is kept in the journal. */
-export function throttledProgress(
-  size: number,
-  onProgress: (arrivedBytes: number) => void,
-): (arrivedBytes: number) => void {
+export function throttledProgress(size: number, onProgress: Sending['onProgress']): Sending['onProgress'] {
   let reportedAt = Number.NEGATIVE_INFINITY;
-  return (arrived) => {
+  return (arrived, text) => {
     const now = performance.now();
     if (arrived < size && now - reportedAt < progressEveryMs) return;
     reportedAt = now;
-    onProgress(arrived);
+    onProgress(arrived, text);
   };
 }
 
 /** The lock is checked again at the end of the transfer. A stalled transfer is ended, because it would go on writing to the file. */
-function fencedReceive({ session, upload, file }: Sending, fence: Fence, fill: ShellScript): ShellScript {
+export function fencedReceive(
+  { session, upload, file }: Sending,
+  fence: Fence,
+  fill: ShellScript,
+): ShellScript {
   return fence.around(receiveScript(upload, file, fill, fence.check), {
     restartsAs: `${session.host} ${upload.path}`,
   });
 }
 
-/** Lets the host fetch the whole file from another one. If that is interrupted, the rest is sent directly. */
-async function fetchFromHost(sending: Sending, { address, port, secret }: Offer): Promise<Fetched> {
-  const { session, file, deadlineMs, onProgress, fenced } = sending;
-  const fetch = lines(sh`: > "$part"`, fetchScript(address, port, secret));
-  try {
-    const answer = await fenced((fence) =>
-      session.runBeside(fencedReceive(sending, fence, fetch), {
-        deadlineMs: deadlineMs + file.size / slowestBytesPerMs,
-        onStdout: (chunk) => {
-          const at = /at (\d+)\n/.exec(chunk.toString('latin1'))?.[1];
-          if (at !== undefined) onProgress(Number(at));
-        },
-      }),
-    );
-    if (answer.code === 0) onProgress(file.size);
-    return answer.code === 0 ? 'fetched' : answer.code === noToolExit ? 'unable' : 'failed';
-  } catch (thrown) {
-    // Sending it directly opens the connection again, or reports why it cannot.
-    if (thrown instanceof FleetError) return 'failed';
-    throw thrown;
-  }
+/** Runs `work` as soon as `uploads` allows one more, and reports the wait for that. */
+export function withUploadSlotFor<Result>(sending: Sending, work: () => Promise<Result>): Promise<Result> {
+  const { upload, report } = sending;
+  return withUploadSlot(upload.pace, work, (ahead, atOnce) =>
+    report.waiting(
+      'its turn to upload',
+      `the control node sends ${count(atOnce, 'file')} at a time (uploads)`,
+      scaled(Math.ceil(ahead / atOnce) * transferDeadlineMs(sending)),
+    ),
+  );
 }
 
-async function sendWithResume(sending: Sending): Promise<void> {
+/** An upload whose pace the reports of the host decide. */
+interface Watched {
+  readonly flow: UploadFlow;
+  /** The host is asked whether it could download the file. */
+  readonly mayDownload: boolean;
+}
+
+/**
+ * Uploads a file to a host. It resumes after a lost connection, and from a partial file that an earlier run left.
+ * @returns false if its flow was stopped before the end
+ * @throws FleetError UPLOAD_DAMAGED on a checksum mismatch, UPLOAD_NO_SPACE before anything is sent, UPLOAD_REFUSED by `validate`,
+ * UPLOAD_FAILED with the host's output
+ */
+export async function sendWithResume(sending: Sending, watched?: Watched): Promise<boolean> {
   let begun = 0;
   let isSecond = false;
+  let isSent = false;
   const attempt = async (): Promise<void> => {
     const answer = await sending.fenced((fence) =>
-      send(sending, fence, (have) => {
+      send(sending, fence, watched, (have) => {
         begun = have;
       }),
     );
-    if (answer.code === 0) return;
+    isSent = answer.code === 0;
+    if (isSent || watched?.flow.isStopped === true) return;
     if (answer.code !== exits.damaged || begun === 0 || isSecond)
       throw new FleetError({ ...uploadProblem(sending, answer), host: sending.session.host });
     // The partial file may be corrupt, if the script of a lost connection was still writing to it: retry once from the start.
@@ -198,29 +179,37 @@ async function sendWithResume(sending: Sending): Promise<void> {
     await attempt();
   };
   await resumed(sending.session, attempt, () => begun);
+  return isSent;
 }
 
-async function send(sending: Sending, fence: Fence, onBegin: (have: number) => void): Promise<Answer> {
-  const { session, upload, file, deadlineMs, onProgress } = sending;
+const canDownloadLine = 'can download\n';
+
+async function send(
+  sending: Sending,
+  fence: Fence,
+  watched: Watched | undefined,
+  onBegin: (have: number) => void,
+): Promise<Answer> {
+  const { session } = sending;
+  const { flow, mayDownload = false } = watched ?? {};
   const { promise: resumeOffset, resolve: begin } = deferred<number | undefined>();
-  let stdout = '';
-  const onStdout = (chunk: Buffer): void => {
-    stdout += chunk.toString('utf8');
-    const have = /^have (\d+)\n/.exec(stdout)?.[1];
-    if (have === undefined) return;
-    onBegin(Number(have));
-    begin(Number(have));
-  };
+  const output = new ReceiverOutput((report, bytes) => {
+    if (report === 'at') return flow?.report(bytes, output.text.startsWith(canDownloadLine));
+    flow?.begin(bytes);
+    onBegin(bytes);
+    begin(bytes);
+  });
+  const fill = lines(
+    ...(mayDownload ? [sh`if ${canDownloadScript}; then printf %s ${canDownloadLine}; fi`] : []),
+    sh`cat >> "$part" || { rm -f -- "$part"; exit 1; }`,
+  );
   try {
-    const answer = await session.runBeside(
-      fencedReceive(sending, fence, sh`cat >> "$part" || { rm -f -- "$part"; exit 1; }`),
-      {
-        stdin: Readable.from(chunksOf(file, resumeOffset, upload.pace, onProgress), { objectMode: false }),
-        deadlineMs: deadlineMs + file.size / slowest(upload.pace),
-        onStdout,
-      },
-    );
-    return { ...answer, stdout: stdout.replace(/^have \d+\n/, '') };
+    const answer = await session.runBeside(fencedReceive(sending, fence, fill), {
+      stdin: Readable.from(chunksOf(sending, resumeOffset, flow), { objectMode: false }),
+      deadlineMs: transferDeadlineMs(sending),
+      onStdout: output.read,
+    });
+    return { ...answer, stdout: output.text.replace(canDownloadLine, '') };
   } finally {
     begin(undefined);
   }

@@ -32,7 +32,7 @@ export const downloadVariables = {
     read: (values, name) => (values.wordOrFlag(name, ['auto']) === false ? 'off' : 'auto'),
     default: 'auto',
     description:
-      'Whether nodes pass large files from airgap_dir on to each other. `auto`: with three or more nodes, files of 16 MiB or more are sent once and passed from node to node. `false`: this machine sends the files to every node.',
+      'Whether nodes pass large files on to each other. `auto`: with three or more nodes, files of airgap_dir of 16 MiB or more are sent once and passed from node to node, and so is k3s after a slow upload (see `binary_source`). `false`: this machine sends the files to every node.',
   }),
   uploads: number({
     scope: 'node',
@@ -66,11 +66,11 @@ export const downloadVariables = {
     default: 'https://update.k3s.io/v1-release/channels',
     description: `The URL of the channel server, which resolves a channel or minor version (\`stable\`, \`${exampleMinor}\`) to a k3s version.`,
   }),
-  binary_source: oneOf(['control', 'node'])({
+  binary_source: oneOf(['auto', 'control', 'node'])({
     scope: 'node',
-    default: 'control',
+    default: 'auto',
     description:
-      'Whether this machine downloads k3s and sends it to the nodes (`control`), or every node downloads it (`node`).',
+      'How k3s reaches the nodes. `control`: this machine downloads it and sends it to every node. `node`: every node downloads it. `auto`: as `control`, but if the upload is slow, one node tries to download k3s, and the nodes pass it on.',
   }),
   k3s_install_script: text({
     scope: 'node',

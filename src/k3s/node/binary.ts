@@ -1,10 +1,10 @@
 import { sha256Of } from '../../ansible/facts/file.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
-import { scaled } from '../../core/timeout-factor.ts';
-import type { Action } from '../../engine/action.ts';
+import type { Action, Origin } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, type HostView, type Refuse, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import { downloadCommand } from '../../engine/transfer/download-script.ts';
 import { type AirgapFile, binaryIn } from '../facts/airgap-folder.ts';
 import {
   type InstalledBinary,
@@ -29,7 +29,7 @@ import { type K3sNodeView, k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { askAirgapFolder, askRelease, askServerData, askService } from './queries.ts';
 import { restoreLabels } from './selinux-labels.ts';
-import { transferOptions, uploadLimits } from './upload-options.ts';
+import { releaseOptions, transferOptions } from './upload-options.ts';
 
 /** The installed and desired versions, and the sources of the binary. */
 export interface ObservedBinary {
@@ -135,7 +135,8 @@ interface BinaryTransfer {
   readonly stagedFile: string;
   /** Unknown before a download. */
   readonly sizeBytes?: number;
-  to(path: string): Action;
+  /** @param did describes the way that a release has taken, if the run chooses it */
+  to(path: string, did?: (origin: Origin) => string): Action;
 }
 
 export function binaryTransfer(host: HostView, observed: ObservedBinary): BinaryTransfer | Refuse {
@@ -201,7 +202,7 @@ function transferFor(host: HostView, observed: ObservedBinary, arch: K3sArch): B
   const sums = { url: `${base}/sha256sum-${arch}.txt`, name: binaryName(arch) };
   return {
     stagedFile: stagedFrom(url),
-    to: (path) =>
+    to: (path, did) =>
       settings.binarySource === 'node'
         ? downloadOnNode(url, sums, path, settings.downloadTimeoutS)
         : {
@@ -209,7 +210,7 @@ function transferFor(host: HostView, observed: ObservedBinary, arch: K3sArch): B
             source: { from: 'release', url, sums },
             path,
             ...attributes,
-            pace: uploadLimits(settings),
+            ...releaseOptions(node, host, url, did),
           },
   };
 }
@@ -227,6 +228,7 @@ function downloadOnNode(
   path: string,
   timeoutS: number,
 ): Action {
+  const retries = 4;
   return {
     kind: 'run',
     what: `fetch ${url} on the host and verify it`,
@@ -235,11 +237,10 @@ function downloadOnNode(
     deadlineMs: timeoutS * 1000,
     script: sh`set -e; umask 077
 temporary=${`${path}.fleet-download~`}; trap 'rm -f "$temporary" "$temporary.sums"' EXIT
-fetch() { if command -v curl > /dev/null; then curl -fsSL --retry 4 --connect-timeout ${scaled(15)} -o "$2" "$1"; else wget -q -T ${scaled(60)} -O "$2" "$1"; fi; }
-fetch ${sums.url} "$temporary.sums"
+( ${downloadCommand(sums.url, sh`"$temporary.sums"`, retries)} )
 sum=$(awk -v name=${sums.name} '$2 == name || $2 == "*" name { print $1 }' "$temporary.sums")
 [ -n "$sum" ] || { echo ${`${sums.url} holds no sha256 for ${sums.name}`} >&2; exit 1; }
-fetch ${url} "$temporary"
+( ${downloadCommand(url, sh`"$temporary"`, retries)} )
 if command -v openssl > /dev/null; then got=$(openssl dgst -sha256 -r "$temporary"); else got=$(sha256sum "$temporary"); fi
 [ "\${got%% *}" = "$sum" ] || { echo ${`${url} has another sha256 than published`}": \${got%% *}" >&2; exit 1; }
 chown root:root "$temporary"; chmod 0755 "$temporary"; sync "$temporary" 2> /dev/null || sync

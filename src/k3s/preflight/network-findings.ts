@@ -307,7 +307,7 @@ const downloadCheck = outsideCheck.situation({
 /** The URLs from which this machine downloads k3s for the nodes, and whether it reaches them. */
 function downloadSources({ settings }: K3sNodeView): ControlFact<readonly SourceReached[]> {
   const urls = [
-    ...(settings.binarySource === 'control' ? [settings.artifactUrl] : []),
+    ...(settings.binarySource === 'node' ? [] : [settings.artifactUrl]),
     ...(settings.k3sInstallScript === undefined ? [settings.k3sInstallUrl] : []),
   ].filter((url) => /^https?:/.test(url) && URL.canParse(url));
   return sourcesReached(settings.airgapDir === undefined ? [...new Set(urls)] : []);

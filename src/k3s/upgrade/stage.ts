@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { sh } from '../../core/shell.ts';
+import type { Origin } from '../../engine/action.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { binaryQueries, binaryTransfer, isRelease, isStaged, type ObservedBinary } from '../node/binary.ts';
@@ -48,7 +49,7 @@ export const k3sStageStep = nodeStep<ObservedBinary & ObservedSpace>({
           danger: 'none',
           script: sh`mkdir -p -m 0755 ${stagedFolder} && find ${stagedFolder} -type f ! -name ${`.fleet-${posix.basename(path)}-*`} -exec rm -f {} +`,
         },
-        transfer.to(path),
+        transfer.to(path, (origin) => originPhrase(origin, wanted)),
         ...(isFirst ? [beginToUnpack(path, node.settings.k3sServerLocation)] : []),
       ],
       {
@@ -59,10 +60,15 @@ export const k3sStageStep = nodeStep<ObservedBinary & ObservedSpace>({
   },
 });
 
-/** Only a node with `binary_source: node` downloads anything. The control node may have the binary in its cache. */
-function transferPhrase({ airgapDir, binarySource }: NodeSettings, { text }: K3sVersion): string {
-  if (airgapDir !== undefined) return `copy k3s ${text} from airgap_dir`;
-  return binarySource === 'node' ? `download k3s ${text}` : `copy k3s ${text} from the control node`;
+/** The way that a plan names. The control node may have the binary in its cache. */
+function transferPhrase({ airgapDir, binarySource }: NodeSettings, version: K3sVersion): string {
+  if (airgapDir !== undefined) return `copy k3s ${version.text} from airgap_dir`;
+  return originPhrase({ from: binarySource === 'node' ? 'url' : 'control' }, version);
+}
+
+function originPhrase(origin: Origin, { text }: K3sVersion): string {
+  if (origin.from === 'url') return `download k3s ${text}`;
+  return `copy k3s ${text} from ${origin.from === 'host' ? origin.host : 'the control node'}`;
 }
 
 /** After a cancelled upgrade, the nodes that were not upgraded still have its staged binary. */

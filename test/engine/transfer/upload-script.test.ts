@@ -33,6 +33,7 @@ describe.each(shells.map((words) => [words.join(' '), words] as const))('in %s',
       readonly validate?: Upload['validate'];
       /** Run before the script, in the same shell. */
       readonly prelude?: typeof takesIn;
+      readonly isDownload?: boolean;
     } = {},
   ) => {
     const path = join(folder, 'own.tar');
@@ -51,7 +52,7 @@ describe.each(shells.map((words) => [words.join(' '), words] as const))('in %s',
     if (given.arrived !== undefined) writeFileSync(part, given.arrived);
     const script = lines(
       given.prelude ?? sh``,
-      receiveScript(upload, file, given.fill ?? takesIn, sh`:`),
+      receiveScript(upload, file, given.fill ?? takesIn, sh`:`, given.isDownload),
     ).text;
     const [program = 'sh', ...options] = shell;
     const child = spawn(program, [...options, '-c', script], { stdio: 'pipe' });
@@ -61,7 +62,7 @@ describe.each(shells.map((words) => [words.join(' '), words] as const))('in %s',
     child.stdin.on('error', () => {});
     child.stdin.end(given.sent ?? content.subarray(given.arrived?.length ?? 0));
     const code = await new Promise((resolve) => child.on('close', resolve));
-    return { code, said, path, part };
+    return { code, said: said.replace(/^at \d+\n/gm, ''), path, part };
   };
 
   describe.each([
@@ -119,6 +120,25 @@ describe.each(shells.map((words) => [words.join(' '), words] as const))('in %s',
       expect(said).toMatch(/differ|EOF/);
       expect(readdirSync(folder)).toEqual([]);
     });
+  });
+
+  it('a download leaves the upload of the same file its part, and its disk space', async () => {
+    const content = randomBytes(100 * 1024);
+    const arrived = content.subarray(0, 10);
+    const withFree = (kib: number) =>
+      receiving(content, {
+        arrived,
+        sent: content,
+        isDownload: true,
+        prelude: sh`df() { printf 'head\\n/dev/x 0 0 ${kib} 0 /\\n'; }; id() { echo 1000; }`,
+      });
+    expect(await withFree(199)).toMatchObject({
+      code: exits.full,
+      said: '200 KiB are needed, 199 KiB are free\n',
+    });
+    const { code, part } = await withFree(200);
+    expect(code).toBe(0);
+    expect(readFileSync(part)).toEqual(arrived);
   });
 
   it('a very large file is written to disk while it arrives', async () => {

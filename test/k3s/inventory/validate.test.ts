@@ -327,7 +327,7 @@ describe('settings', () => {
       extraInstallEnvs: { B: 'true' },
       serverConfigYaml: 'a:\n  - 1\n',
       apiEndpoint: 'fd00::1',
-      binarySource: 'control',
+      binarySource: 'auto',
       k3sServerLocation: '/var/lib/rancher/k3s',
       nodeReadyTimeoutS: 300,
     });

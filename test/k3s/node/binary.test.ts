@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
 import { Secret } from '../../../src/core/secret.ts';
 import { sh } from '../../../src/core/shell.ts';
@@ -179,6 +179,51 @@ describe('the binary', () => {
     expect(onNode).toMatchObject({ actions: [{ deadlineMs: 60_000 }] });
     expect(scriptsIn(onNode)).toMatch(
       /sha256sum-amd64\.txt[\s\S]*\[ "\$\{got%% \*\}" = "\$sum" \][\s\S]*mv -f "\$temporary" \/usr\/local\/bin\/k3s/,
+    );
+  });
+
+  describe('on a slow link', () => {
+    const spreadWith = async (vars: Record<string, unknown>) => {
+      const { stage } = await planned({ nodes: { vars } });
+      const actions = stage.verdict === 'change' ? stage.actions : [];
+      return actions.find((action) => action.kind === 'upload')?.spread;
+    };
+    beforeEach(() => {
+      for (const name of ['http_proxy', 'https_proxy', 'all_proxy', 'no_proxy'])
+        for (const each of [name, name.toUpperCase()]) vi.stubEnv(each, '');
+      return () => vi.unstubAllEnvs();
+    });
+
+    it.each([
+      {},
+      { binary_source: 'auto' },
+      { extra_service_envs: ['HTTPS_PROXY=http://proxy:3128', 'NO_PROXY=github.com'] },
+    ])('may be downloaded by a node with %j', async (vars) => {
+      expect((await spreadWith(vars))?.onSlowLink?.url).toBe(`${release}/k3s`);
+    });
+
+    it.each([
+      { artifact_url: 'https://me:secret@mirror.example.org/k3s' },
+      { artifact_url: 'https://mirror.example.org/get?token=secret&file=' },
+      { artifact_url: 'http://127.0.0.1:8000' },
+      { artifact_url: 'http://[::1]:8000' },
+      { extra_service_envs: ['HTTPS_PROXY=http://proxy:3128'] },
+      { extra_service_envs: ['ALL_PROXY=socks5://proxy'] },
+      { extra_install_envs: { https_proxy: 'proxy:3128' } },
+    ])('is only passed on with %j', async (vars) => {
+      expect((await spreadWith(vars))?.onSlowLink).toMatchObject({ url: undefined });
+    });
+
+    it('is only passed on if the control node needs a proxy', async () => {
+      vi.stubEnv('https_proxy', 'http://proxy:3128');
+      expect((await spreadWith({}))?.onSlowLink).toMatchObject({ url: undefined });
+    });
+
+    it.each([{ binary_source: 'control' }, { airgap_spread: false }])(
+      'is sent to every node with %j',
+      async (vars) => {
+        expect(await spreadWith(vars)).toBeUndefined();
+      },
     );
   });
 

@@ -12,7 +12,7 @@ import { Secret } from '../../../src/core/secret.ts';
 import { sh } from '../../../src/core/shell.ts';
 import type { Upload } from '../../../src/engine/action.ts';
 import type { HostSession } from '../../../src/engine/hosts/host-session.ts';
-import { uploadFile } from '../../../src/engine/transfer/upload.ts';
+import { deliverFile } from '../../../src/engine/transfer/delivery.ts';
 import { stagedBeside } from '../../../src/engine/transfer/upload-script.ts';
 import { fetchSnapshot, pathIn } from '../../../src/k3s/snapshots/download.ts';
 import { readSource, type SnapshotSource } from '../../../src/k3s/snapshots/download-source.ts';
@@ -140,12 +140,12 @@ describe('an encrypted snapshot', () => {
       group: String(gid),
     };
     writeFileSync(stagedBeside(path, sha256), snapshot.subarray(0, 100_000));
-    await uploadFile(
+    await deliverFile(
       session as HostSession,
       upload,
       source,
       60_000,
-      () => {},
+      { progress: () => {}, waiting: () => {}, message: () => {} },
       (send) => send({ around: (script) => script, check: sh`:` }),
     );
     expect(snapshot.equals(readFileSync(path))).toBe(true);
