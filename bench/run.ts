@@ -19,6 +19,7 @@ import { outage } from './outage.ts';
 import { planCost } from './plan-cost.ts';
 import { rerun } from './rerun.ts';
 import { rolloutQueries } from './rollout-queries.ts';
+import { slowLink } from './slow-link.ts';
 import { startup } from './startup.ts';
 import { stepsOnOneHost } from './steps-on-one-host.ts';
 import { type Workbench, withWorkbench } from './workbench.ts';
@@ -31,7 +32,7 @@ const { values, positionals } = parseArgs({
     nodes: { type: 'string' },
     /** For `install`: how many of the nodes are servers. */
     servers: { type: 'string', default: '1' },
-    /** For `install`, `rollout` and `rerun`: the `dist/fleet.js` of another build. */
+    /** For `install`, `slow-link`, `rollout` and `rerun`: the `dist/fleet.js` of another build. */
     beside: { type: 'string', multiple: true, default: [] },
     /** Of k3s-ansible: for `install`, `rerun` and `outage`. */
     checkout: { type: 'string' },
@@ -59,6 +60,9 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
     case 'install':
       for (const count of counts([3]))
         say(await firstInstallation(workbench, { count, servers: Number(values.servers), rounds, checkout }));
+      return measured('slow-link', workbench);
+    case 'slow-link':
+      for (const count of counts([3])) say(await slowLink(workbench, count, rounds));
       return;
     case 'startup':
       say(await startup(workbench, { rounds: values.quick ? 5 : 31 }));
@@ -102,7 +106,7 @@ async function measured(part: string, workbench: Workbench): Promise<void> {
       return;
     default:
       throw new Error(
-        `unknown part ${part}; the parts are install, rollout, startup, steps, plan-cost, hosts, rerun, outage, poll, inventories, clusters, status-all`,
+        `unknown part ${part}; the parts are install, slow-link, rollout, startup, steps, plan-cost, hosts, rerun, outage, poll, inventories, clusters, status-all`,
       );
   }
 }

@@ -13,7 +13,7 @@ export const withoutAddons = 'disable: [traefik, servicelb, metrics-server, loca
 export async function nodesForCluster(
   { folder }: Workbench,
   count: number,
-  { servers = 1, ...more }: Pick<NodesWanted, 'ansible'> & { readonly servers?: number } = {},
+  { servers = 1, ...more }: Pick<NodesWanted, 'ansible' | 'mounts'> & { readonly servers?: number } = {},
 ): Promise<FakeFleet> {
   const vars = {
     airgap_dir: await airgapFolder(await k3sArtifacts(), defaultK3sVersion),
