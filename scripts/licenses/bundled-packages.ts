@@ -21,11 +21,6 @@ const suppliedTexts: Readonly<Record<string, { readonly file: string; readonly s
   saxes: { file: 'saxes.txt', source: 'LICENSE in github.com/lddubeau/saxes' },
 };
 
-/** Code of other projects that a package contains without its licence, by the directory that holds it. */
-const vendoredTexts: Readonly<Record<string, { readonly file: string; readonly source: string }>> = {
-  'undici/lib/llhttp': { file: 'llhttp.txt', source: 'lib/llhttp: llhttp, as in the LICENSE of Node.js' },
-};
-
 const licenseFile = /^(?:(?:un)?licen[cs]e|copying)(?:[-.][\w.-]*)?$/i;
 const noticeFile = /^(?:notice|third[-_]?party)/i;
 
@@ -92,10 +87,7 @@ function readPackage(folder: string, paths: readonly string[]): BundledPackage {
   const texts = [
     ...own,
     ...['.', ...directories].flatMap((directory) => textsIn(directory, noticeFile)),
-    ...directories.flatMap((directory) => [
-      ...textsIn(directory, licenseFile),
-      ...supplied(vendoredTexts[`${name}/${directory}`]),
-    ]),
+    ...directories.flatMap((directory) => textsIn(directory, licenseFile)),
     ...paths.flatMap((source) => legalComments(read(source)).map((text) => ({ source, text }))),
   ];
   return { name, version, license: declared.join(' OR '), texts };

@@ -1,11 +1,12 @@
+import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
-import { createServer } from 'node:https';
+import type { IncomingMessage } from 'node:http';
+import { Agent, createServer, get } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { Agent, request as send } from 'undici';
 import { type Certificate, faulty, type Injection } from '../fleet/release-server.ts';
 
 /** An HTTPS server with a CA of its own in front of a folder or of another server; it does to answers what a test injects. */
@@ -29,7 +30,7 @@ export async function startFaultFront(
 ): Promise<FaultFront> {
   let injections: { match: RegExp; fault: Injection['fault']; left: number }[] = [];
   const requests: FaultFront['requests'] = [];
-  const agent = new Agent({ connect: { ca: certificate.ca } });
+  const agent = new Agent({ ca: certificate.ca, keepAlive: true });
   const server = createServer({ key: certificate.key, cert: certificate.cert }, (request, response) => {
     const url = new URL(request.url ?? '/', 'https://any');
     const path = decodeURIComponent(url.pathname);
@@ -75,7 +76,7 @@ export async function startFaultFront(
     stop: async () => {
       server.closeAllConnections();
       await new Promise((resolve) => server.close(resolve));
-      await agent.close();
+      agent.destroy();
     },
   };
 }
@@ -117,10 +118,13 @@ async function fromServer(
   const passed = ['accept', 'authorization', 'range'].flatMap((name) =>
     typeof asked[name] === 'string' ? [[name, asked[name]] as const] : [],
   );
-  const { statusCode, headers, body } = await send(`${origin}${path}`, {
-    dispatcher: agent,
-    headers: Object.fromEntries(passed),
-  });
+  const sent = get(`${origin}${path}`, { agent, headers: Object.fromEntries(passed) });
+  // A later failure also ends the body.
+  const [body] = (await once(
+    sent.on('error', () => {}),
+    'response',
+  )) as [IncomingMessage];
+  const { statusCode = 502, headers } = body;
   const back = [
     'content-type',
     'content-length',

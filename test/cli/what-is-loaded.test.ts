@@ -22,7 +22,7 @@ function loadedFiles(args: readonly string[], ended: Partial<Ended>): readonly U
 /** From Node.js 22 on, fleet also loads its code for the compile cache. */
 const compileCacheBytes = 'enableCompileCache' in Module ? 9_000 : 0;
 
-// The parser of the command line, yaml, typebox, ajv, undici and ssh2 have more than 100 kB each.
+// The parser of the command line, yaml, typebox, ajv and ssh2 have more than 100 kB each.
 test.each([
   '--version',
   'help',

@@ -46,9 +46,6 @@ describe('the build', () => {
   test.each([
     ['fleet', 'Apache License\n'],
     ['saxes, whose package has none', 'Copyright (c) Isaac Z. Schlueter'],
-    ['llhttp in undici', 'Copyright Fedor Indutny'],
-    ['fetch in undici', '--- lib/web/fetch/LICENSE'],
-    ['ws in undici', 'Einar Otto Stangvik'],
   ])('has the licence of %s', (_, text) => {
     expect(built.text).toContain(text);
   });

@@ -75,6 +75,13 @@ export const downloadDamaged = declareError('DOWNLOAD_DAMAGED', {
   example: { url: 'https://mirror.example.com/k3s', got: '60303ae2…', published: '9f86d081…' },
 });
 
+export const downloadDamagedOrShort = downloadDamaged.variant({
+  message: ({ url, got, published }: { url: string; got: string; published: string }) =>
+    `${url} sent no length and has sha256 ${got}, but the published checksum is ${published}`,
+  fix: 'The download is damaged or was broken off each time, and was discarded. Check the mirror or proxy it came through.',
+  example: { url: 'https://mirror.example.com/k3s', got: '60303ae2…', published: '9f86d081…' },
+});
+
 export const sumMissing = declareError('SUM_MISSING', {
   explanation: 'The checksum file of a release has no entry for a file, so fleet cannot verify that file.',
   message: ({ url, name }: { url: string; name: string }) => `${url} lists no sha256 for ${name}`,

@@ -1,3 +1,4 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { FleetError } from '../../core/errors.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 
@@ -6,15 +7,24 @@ export class HttpStatusError extends Error {
   constructor(
     readonly status: number,
     statusText: string,
-    readonly headers: { get(name: string): string | null },
+    readonly headers: IncomingHttpHeaders,
   ) {
     super(`${status} ${statusText}`.trim());
   }
 }
 
-/** A response that ended before its last byte. */
-export class TruncatedResponse extends Error {
-  readonly code = 'ECONNRESET';
+/** A failure that fleet has found itself. Its message is the reason. */
+export class WebError extends Error {
+  constructor(
+    reason: string,
+    readonly kind: Omit<WebFailure, 'reason'> = { isTransient: false },
+  ) {
+    super(reason);
+  }
+}
+
+export function timedOut(afterMs: number): WebError {
+  return new WebError(`nothing arrived for ${afterMs / 1000} s`, { isTransient: true, isTimeout: true });
 }
 
 /** Why a request failed, and whether the same one may succeed later. */
@@ -30,12 +40,9 @@ interface WebFailure {
 /** OpenSSL's codes for a chain of certificates that ends at no trusted CA. */
 const untrusted = /SELF_SIGNED_CERT|^UNABLE_TO_(?:GET_ISSUER_CERT|VERIFY_LEAF_SIGNATURE)/;
 
-const timeouts = ['ETIMEDOUT', 'UND_ERR_BODY_TIMEOUT', 'UND_ERR_CONNECT_TIMEOUT', 'UND_ERR_HEADERS_TIMEOUT'];
-
 /**
  * Transient failures of networks and busy servers. All others are permanent: unknown host names and schemes, untrusted certificates, full
  * disks.
- * @see https://github.com/nodejs/undici/blob/v7.x/docs/docs/api/Errors.md
  */
 const transientCodes = new Set([
   'EAI_AGAIN',
@@ -46,35 +53,37 @@ const transientCodes = new Set([
   'ENETDOWN',
   'ENETUNREACH',
   'EPIPE',
-  'UND_ERR_SOCKET',
-  ...timeouts,
+  'ETIMEDOUT',
 ]);
 
 /** @throws FleetError if fleet itself has refused something in the course of the request */
 export function webFailureOf(error: unknown): WebFailure {
-  // fetch wraps every cause in a TypeError, sometimes twice.
   const inner = innermost(error);
   if (inner instanceof FleetError) throw inner;
+  if (inner instanceof WebError) return { reason: inner.message, ...inner.kind };
   if (inner instanceof HttpStatusError)
-    return { reason: inner.message, isTransient: isTransient(inner.status) };
-  const refused = /^Proxy response \((\d+)\)/.exec(inner instanceof Error ? inner.message : '');
-  if (refused !== null)
-    return { reason: `the proxy answered ${refused[1]}`, isTransient: isTransient(Number(refused[1])) };
-  const code = inner instanceof Error && 'code' in inner ? String(inner.code) : '';
+    return { reason: inner.message, isTransient: isTransientStatus(inner.status) };
+  const code = codeOf(inner);
   return {
-    reason: inner instanceof TruncatedResponse ? inner.message : whyFailed(inner),
+    // The codes of Node's HTTP parser.
+    reason: code.startsWith('HPE_') ? `the answer is not valid HTTP (${whyFailed(inner)})` : whyFailed(inner),
     isTransient: transientCodes.has(code),
     isUntrusted: untrusted.test(code),
-    isTimeout: timeouts.includes(code) || (inner instanceof Error && inner.name === 'TimeoutError'),
+    isTimeout: code === 'ETIMEDOUT' || (inner instanceof Error && inner.name === 'TimeoutError'),
   };
 }
 
-function innermost(error: unknown): unknown {
-  return error instanceof Error && !(error instanceof FleetError) && error.cause instanceof Error
-    ? innermost(error.cause)
-    : error;
+export function codeOf(error: unknown): string {
+  return error instanceof Error && 'code' in error ? String(error.code) : '';
 }
 
-function isTransient(status: number): boolean {
+/** Node wraps the reason of an abort, and the failures of a name's several addresses. */
+function innermost(error: unknown): unknown {
+  if (error instanceof FleetError || !(error instanceof Error)) return error;
+  const inner = error instanceof AggregateError ? error.errors[0] : error.cause;
+  return inner instanceof Error ? innermost(inner) : error;
+}
+
+export function isTransientStatus(status: number): boolean {
   return status >= 500 || status === 429 || status === 408;
 }

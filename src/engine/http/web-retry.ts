@@ -22,6 +22,8 @@ export interface WebOptions {
   readonly firstPauseMs?: number;
   /** For each attempt as a whole. Default: none, as long as bytes keep coming. */
   readonly deadlineMs?: number;
+  /** How long a server may send nothing. Default 60,000. */
+  readonly idleMs?: number;
   /** The mode of downloaded files. Default 0644. */
   readonly fileMode?: number;
   /** Follows the advice to check the connection, in the `fix` of the error. */
@@ -38,9 +40,7 @@ export const retryTimeoutMs = 5 * 60_000;
 interface RetryHooks {
   readonly access?: Access;
   /** How many bytes have arrived: as long as they grow, attempts do not run out. */
-  readonly progress?: () => Promise<number>;
-  /** Removes the cause of a failure with this status. @returns whether there was one */
-  readonly repair?: (status: number) => Promise<boolean>;
+  readonly progress?: () => number;
   /** Whether curl can make the same request without a password or a form. */
   readonly isPlain?: boolean;
 }
@@ -53,15 +53,10 @@ export async function withRetries<Result>(
   url: string,
   options: WebOptions,
   attempt: (onOrigin: OnOrigin) => Promise<Result>,
-  {
-    access,
-    progress = async () => 0,
-    repair = async () => false,
-    isPlain = access === undefined,
-  }: RetryHooks = {},
+  { access, progress = () => 0, isPlain = access === undefined }: RetryHooks = {},
 ): Promise<Result> {
   const { attempts = 6, firstPauseMs = 500, onRetry = () => {} } = options;
-  let furthest = await progress();
+  let furthest = progress();
   let hasAuthenticated = false;
   let since = Date.now();
   let failedAttempts = 0;
@@ -74,17 +69,10 @@ export async function withRetries<Result>(
     const { isTransient, ...failure } = webFailureOf(cause);
     const { status, headers } = cause instanceof HttpStatusError ? cause : {};
     if (status === 401 && access !== undefined && !hasAuthenticated) {
-      hasAuthenticated = await access.challenged(headers?.get('www-authenticate') ?? '');
+      hasAuthenticated = await access.challenged(headers?.['www-authenticate'] ?? '');
       if (hasAuthenticated) return 0;
     }
-    if (status !== undefined && (await repair(status))) {
-      furthest = 0;
-      if (failedAttempts === 0) {
-        failedAttempts = 1;
-        return 0;
-      }
-    }
-    const now = await progress();
+    const now = progress();
     if (now > furthest) {
       failedAttempts = 0;
       since = Date.now();
@@ -93,7 +81,7 @@ export async function withRetries<Result>(
     }
     failedAttempts += 1;
     furthest = Math.max(furthest, now);
-    const asked = secondsOf(headers?.get('retry-after')) * 1000;
+    const asked = secondsOf(headers?.['retry-after']) * 1000;
     const own = firstPauseMs * 2 ** (failedAttempts - 1);
     const pauseMs = Math.min(longestPauseMs, Math.max(asked, own));
     const isTooLate = Date.now() + pauseMs - since > retryTimeoutMs;
@@ -122,8 +110,8 @@ export async function withRetries<Result>(
 }
 
 /** `retry-after` is a number of seconds or a date. Anything else counts as 0. */
-function secondsOf(header: string | null | undefined): number {
-  if (header == null) return 0;
+function secondsOf(header: string | undefined): number {
+  if (header === undefined) return 0;
   const seconds = /^\d+$/.test(header.trim()) ? Number(header) : (Date.parse(header) - Date.now()) / 1000;
   return Number.isNaN(seconds) ? 0 : Math.max(0, seconds);
 }

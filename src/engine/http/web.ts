@@ -1,21 +1,27 @@
-import { open, rm, stat } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
+import type { IncomingMessage } from 'node:http';
 import { basename, dirname, join } from 'node:path';
-import type { Dispatcher, Response } from 'undici';
-import { dialOptions } from '../../core/dial-options.ts';
+import type { SecureContext } from 'node:tls';
 import { FleetError, usageError } from '../../core/errors.ts';
+import { version } from '../../core/fleet-version.ts';
 import { replaceFile } from '../../core/local-system.ts';
 import { readNamedFile } from '../../core/readable.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { sha256Of } from '../transfer/local-file.ts';
-import { addressPassword, downloadDamaged, downloadTooLarge } from './error-codes.ts';
-import { dispatcherByEnvironment } from './proxy-dispatcher.ts';
+import { addressPassword, downloadDamaged, downloadDamagedOrShort } from './error-codes.ts';
 import { trustingContext } from './trusted-cas.ts';
-import { HttpStatusError, TruncatedResponse } from './web-failure.ts';
+import { isOpenEnded } from './web-body.ts';
+import { bytesOf } from './web-bytes.ts';
+import type { WebConnections, WebRequest } from './web-connections.ts';
+import { WebError } from './web-failure.ts';
+import { type OnProgress, Part, PerhapsTruncated } from './web-part.ts';
+import { followRedirects } from './web-redirects.ts';
 import { type Access, type OnOrigin, shownAddress, type WebOptions, withRetries } from './web-retry.ts';
 
-/** How long a server may send nothing. A large file may take as long as its bytes keep coming. */
-const idleTimeoutMs = 60_000;
-const connectTimeoutMs = 15_000;
+const defaultHeaders: WebRequest['headers'] = {
+  accept: '*/*',
+  'accept-encoding': 'identity',
+  'user-agent': `fleet/${version}`,
+};
 const largestTextBytes = 4 * 1024 * 1024;
 
 export interface Answer {
@@ -33,12 +39,17 @@ export interface Asking {
   readonly largestBytes?: number;
 }
 
-export type OnProgress = (doneBytes: number, totalBytes: number | undefined) => void;
+export type { OnProgress };
+
+interface Opened {
+  readonly connections: WebConnections;
+  readonly secureContext: SecureContext;
+}
 
 /** The only HTTP client. It uses the proxies that curl would use, retries failed requests, and resumes large files. */
 export class Web {
   readonly #options: WebOptions;
-  #dispatcher: Promise<Dispatcher> | undefined;
+  #opened: Promise<Opened> | undefined;
 
   constructor(options: WebOptions = {}) {
     this.#options = options;
@@ -52,25 +63,19 @@ export class Web {
   /** @throws FleetError DOWNLOAD_FAILED, DOWNLOAD_TOO_LARGE */
   answer(url: string, asking: Asking = {}): Promise<Answer> {
     const { accept, access, form, largestBytes = largestTextBytes } = asking;
+    const headers: WebRequest['headers'] = accept === undefined ? {} : { accept };
+    const read = async (onOrigin: OnOrigin): Promise<readonly [Answer, isCertain: boolean]> => {
+      const response = await this.#request(url, onOrigin, access, headers, form);
+      const mediaType = response.headers['content-type']?.split(';')[0]?.trim().toLowerCase() ?? '';
+      return [{ bytes: await bytesOf(response, url, largestBytes), mediaType }, !isOpenEnded(response)];
+    };
     const attempt = async (onOrigin: OnOrigin): Promise<Answer> => {
-      const response = await this.#request(
-        url,
-        onOrigin,
-        access,
-        accept === undefined ? {} : { accept },
-        form,
-      );
-      const chunks: Uint8Array[] = [];
-      let size = 0;
-      for await (const chunk of bodyOf(response)) {
-        size += chunk.length;
-        if (size > largestBytes) {
-          throw new FleetError(downloadTooLarge({ url: shownAddress(url), largestBytes }));
-        }
-        chunks.push(chunk);
-      }
-      const type = response.headers.get('content-type') ?? '';
-      return { bytes: Buffer.concat(chunks), mediaType: type.split(';')[0]?.trim().toLowerCase() ?? '' };
+      const [first, isCertain] = await read(onOrigin);
+      if (isCertain || form !== undefined) return first;
+      // Without a length or a checksum, only a second answer can show that one was broken off.
+      const [second, isSecondCertain] = await read(onOrigin);
+      if (isSecondCertain || !isOneCutShort(first.bytes, second.bytes)) return second;
+      throw new WebError('it has no length, and was broken off', { isTransient: true });
     };
     return withRetries(url, this.#options, attempt, {
       access,
@@ -90,106 +95,55 @@ export class Web {
     onProgress: OnProgress,
     access?: Access,
   ): Promise<void> {
-    const part = partOf(path);
-    if ((await sizeOf(part)) > 0 && (await sha256Of(part)) === sha256) return replaceFile(part, path);
+    const part = new Part(partOf(path), sha256, this.#options.fileMode ?? 0o644, onProgress);
+    const attempt = (onOrigin: OnOrigin): Promise<string> =>
+      part.complete((headers) => this.#request(url, onOrigin, access, headers));
+    const about = { url: shownAddress(url), published: sha256 };
     for (let isSecond = false; ; isSecond = true) {
-      const resumed = await this.#fetchPart(url, part, onProgress, access);
-      const got = await sha256Of(part);
-      if (got === sha256) return replaceFile(part, path);
-      await rm(part, { force: true });
-      // The mirror may have changed the file between two attempts: retry once from the start.
-      if (resumed && !isSecond) continue;
-      throw new FleetError(downloadDamaged({ url: shownAddress(url), got, published: sha256 }));
-    }
-  }
-
-  /** @returns whether it continued an earlier download */
-  async #fetchPart(
-    url: string,
-    part: string,
-    onProgress: OnProgress,
-    access: Access | undefined,
-  ): Promise<boolean> {
-    const before = await sizeOf(part);
-    let from = before;
-    const attempt = async (onOrigin: OnOrigin): Promise<void> => {
-      from = await sizeOf(part);
-      const response = await this.#request(
-        url,
-        onOrigin,
+      const got = await withRetries(url, this.#options, attempt, {
         access,
-        from === 0 ? {} : { range: `bytes=${from}-` },
-      );
-      const isRest =
-        response.status === 206 &&
-        response.headers.get('content-range')?.startsWith(`bytes ${from}-`) === true;
-      if (!isRest) from = 0;
-      const length = Number(response.headers.get('content-length') ?? Number.NaN);
-      const total = Number.isNaN(length) ? undefined : from + length;
-      const handle = await open(part, from === 0 ? 'w' : 'r+', this.#options.fileMode ?? 0o644);
-      try {
-        let at = from;
-        for await (const chunk of bodyOf(response)) {
-          await handle.write(chunk, 0, chunk.length, at);
-          at += chunk.length;
-          onProgress(at, total);
-        }
-        await handle.sync();
-        if (total !== undefined && at < total)
-          throw new TruncatedResponse(`it ended after ${at} of ${total} bytes`);
-      } finally {
-        await handle.close();
-      }
-    };
-    await withRetries(url, this.#options, attempt, {
-      access,
-      progress: () => sizeOf(part),
-      repair: async (status) => {
-        // The server has no bytes after these: the file is complete, or has been replaced.
-        if (status === 416) await rm(part, { force: true });
-        return status === 416;
-      },
-    });
-    return before > 0 || from > 0;
+        progress: () => part.reachedBytes,
+      }).catch(async (error: unknown) => {
+        if (!(error instanceof FleetError && error.cause instanceof PerhapsTruncated)) throw error;
+        await rm(partOf(path), { force: true });
+        throw new FleetError(downloadDamagedOrShort({ ...about, got: error.cause.got }));
+      });
+      if (got === sha256) return replaceFile(partOf(path), path);
+      await rm(partOf(path), { force: true });
+      // The mirror may have changed the file between two attempts: retry once from the start.
+      if (!part.isResumed || isSecond) throw new FleetError(downloadDamaged({ ...about, got }));
+      part.reachedBytes = 0;
+    }
   }
 
   async #request(
     url: string,
     onOrigin: OnOrigin,
     access: Access | undefined,
-    headers: Record<string, string>,
-    form?: Readonly<Record<string, string>>,
-  ): Promise<Response> {
+    headers: WebRequest['headers'],
+    form?: WebRequest['form'],
+  ): Promise<IncomingMessage> {
     refusePassword(url);
-    // Loaded only for a download: at startup it would cost every command 40 ms.
-    const { fetch } = await import('./undici.ts');
-    this.#dispatcher ??= this.#open();
-    const { deadlineMs } = this.#options;
-    const response = await fetch(url, {
-      dispatcher: (await this.#dispatcher).compose((dispatch) => (request, handler) => {
-        onOrigin(String(request.origin));
-        return dispatch(request, handler);
-      }),
-      redirect: 'follow',
-      ...(deadlineMs === undefined ? {} : { signal: AbortSignal.timeout(scaled(deadlineMs)) }),
-      // When redirected to another origin, fetch removes the authorization.
-      headers: { 'accept-encoding': 'identity', ...headers, ...(await access?.headers()) },
-      ...(form === undefined ? {} : { method: 'POST', body: new URLSearchParams(form) }),
+    this.#opened ??= this.#open();
+    const { connections, secureContext } = await this.#opened;
+    const { deadlineMs, idleMs = 60_000 } = this.#options;
+    const signal = deadlineMs === undefined ? undefined : AbortSignal.timeout(scaled(deadlineMs));
+    const first = { url: new URL(url), headers: { ...defaultHeaders, ...headers }, form };
+    return followRedirects(first, await access?.headers(), (request) => {
+      onOrigin(request.url.origin);
+      return connections.send(request, { secureContext, idleMs, deadlineMs, signal });
     });
-    if (response.ok) return response;
-    await response.body?.cancel();
-    throw new HttpStatusError(response.status, response.statusText, response.headers);
   }
 
-  async #open(): Promise<Dispatcher> {
-    const { caFiles = [], deadlineMs = connectTimeoutMs } = this.#options;
+  async #open(): Promise<Opened> {
+    // Loaded only for a download: node:http and node:tls would slow down the start of every command.
+    const { WebConnections } = await import('./web-connections.ts');
+    const { caFiles = [] } = this.#options;
     const named = caFiles.map((file) => readNamedFile(file, 'Give a file with certificates in PEM.'));
-    const secureContext = await trustingContext(await Promise.all(named));
-    return dispatcherByEnvironment(scaled(idleTimeoutMs), {
-      timeout: scaled(connectTimeoutMs),
-      ...dialOptions(scaled(Math.min(connectTimeoutMs, deadlineMs))),
-      secureContext,
-    });
+    return {
+      secureContext: await trustingContext(await Promise.all(named)),
+      connections: new WebConnections(),
+    };
   }
 }
 
@@ -205,13 +159,7 @@ function refusePassword(url: string): void {
   throw usageError(addressPassword({ host }));
 }
 
-async function sizeOf(path: string): Promise<number> {
-  return stat(path).then(
-    ({ size }) => size,
-    () => 0,
-  );
-}
-
-function bodyOf(response: Response): AsyncIterable<Uint8Array> {
-  return (response.body ?? []) as AsyncIterable<Uint8Array>;
+function isOneCutShort(one: Buffer, other: Buffer): boolean {
+  const common = Math.min(one.length, other.length);
+  return one.length !== other.length && one.compare(other, 0, common, 0, common) === 0;
 }

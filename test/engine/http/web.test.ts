@@ -131,7 +131,7 @@ describe('a request that failed', () => {
 
   it.each([
     ['an unknown scheme', 'oci://127.0.0.1/charts', 'DOWNLOAD_FAILED', /unknown scheme/],
-    ['a port that fetch blocks', 'http://127.0.0.1:22/', 'DOWNLOAD_FAILED', /bad port/],
+    ['no URL', 'http://[', 'DOWNLOAD_FAILED', /Invalid URL/],
     ['a password in its address', 'http://me:word@127.0.0.1/', 'ADDRESS_PASSWORD', /^((?!word@).)*$/],
   ])('with %s is not', async (_what, url, code, message) => {
     const onRetry = vi.fn();
