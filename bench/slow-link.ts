@@ -52,16 +52,14 @@ export async function slowLink(workbench: Workbench, count: number, rounds: numb
   };
   const cases: readonly Case[] = [
     unlimited,
-    ...[...workbench.builds]
-      .slice(1)
-      .map(
-        ([name, packed]): Case => ({
-          name: `no limit, ${name}`,
-          isLimited: false,
-          command: (nodes) => fleetUp({ packed }, nodes),
-          against: [unlimited],
-        }),
-      ),
+    ...[...workbench.builds].slice(1).map(
+      ([name, packed]): Case => ({
+        name: `no limit, ${name}`,
+        isLimited: false,
+        command: (nodes) => fleetUp({ packed }, nodes),
+        against: [unlimited],
+      }),
+    ),
     onNodes,
     { name: `${limit}, nodes reach the release page`, isLimited: true, command, against: [onNodes] },
     transfer,

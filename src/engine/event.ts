@@ -281,7 +281,10 @@ export const eventSchemas = [
     error: Type.Optional(errorSchema),
     durationMs,
   }),
-  event('message', 'A message of a playbook (`debug`).', { ...task, text: Type.String() }),
+  event('message', 'A message of a playbook (`debug`), or of an upload that takes another way.', {
+    ...task,
+    text: Type.String(),
+  }),
   event('warning', 'A warning. The run continues.', {
     ...errorSchema.properties,
     dangers,

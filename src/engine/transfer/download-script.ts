@@ -2,14 +2,16 @@ import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 
 /**
- * Downloads a URL on a host, with curl or wget. The program replaces the shell, so the script belongs in a subshell.
+ * Downloads a URL on a host, with curl or wget. The program replaces the shell, so the script belongs in a subshell. Debian's
+ * BusyBox has no `wget -T`, and crashes on it.
  * @param path a word of the shell
  */
 export function downloadCommand(url: string, path: ShellScript, retries: number): ShellScript {
   return sh`if command -v curl > /dev/null; then
   exec curl -fsSL --retry ${retries} --connect-timeout ${scaled(15)} --speed-limit 1 --speed-time ${scaled(60)} -o ${path} ${url}
 fi
-exec wget -q -T ${scaled(60)} -O ${path} ${url}`;
+case $(wget --help 2>&1) in *' -T'*) exec wget -q -T ${scaled(60)} -O ${path} ${url} ;; esac
+exec wget -q -O ${path} ${url}`;
 }
 
 /** Succeeds on a host that has a program for `downloadCommand`, and no proxy in its environment. */

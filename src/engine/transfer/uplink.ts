@@ -7,14 +7,15 @@ const sampleMs = 2_000;
 const muchLeftMs = 10_000;
 /** Longer than the time over which a rate is averaged. */
 const settledAfterMs = 6_000;
-/** An upload that is alone on a shared link gets at least twice its share. */
-const sharedFromFactor = 1.5;
+/** What an upload gains on a shared link if others stop: 1.5 if one of three does, as beside the file of another architecture. */
+const sharedFromFactor = 1.4;
 
 /** What was measured when the link proved slow. */
 interface SlowLink {
   readonly at: number;
   /** Of all uploads together. */
   readonly bytesPerSecond: number;
+  /** Those that had begun to arrive. */
   readonly uploads: number;
   /** The upload that went on. */
   readonly lead: UploadFlow;
@@ -81,7 +82,8 @@ export class Uplink {
     );
     const bytesPerSecond = flows.reduce((sum, { arrival }) => sum + arrival.bytesPerSecond, 0);
     if (lead === undefined || bytesPerSecond === 0) return;
-    this.#slow = { at: performance.now(), bytesPerSecond, uploads: flows.length, lead };
+    const uploads = flows.filter(({ arrival }) => arrival.bytesPerSecond > 0).length;
+    this.#slow = { at: performance.now(), bytesPerSecond, uploads, lead };
     for (const other of others) other.stop();
     const waiting = others.length === 0 ? '' : ', so the other nodes wait to copy the file from this one';
     this.#flows.get(lead)?.(`the upload is slow (${formatBytes(bytesPerSecond)}/s)${waiting}`);

@@ -35,7 +35,8 @@ export const slowestBytesPerMs = 50;
 export function transferDeadlineMs({ upload: { pace }, file, deadlineMs }: Sending): number {
   const paced =
     pace?.bytesPerSecond === undefined ? slowestBytesPerMs : pace.bytesPerSecond / 1000 / pace.atOnce / 2;
-  return deadlineMs + file.size / Math.min(slowestBytesPerMs, paced);
+  // Whole minutes, because waits show it.
+  return deadlineMs + Math.ceil(file.size / Math.min(slowestBytesPerMs, paced) / 60_000) * 60_000;
 }
 
 /**

@@ -37,6 +37,7 @@ const programs = {
   none: [],
   /** It passes files on, but downloads none. */
   perl: [...serving, 'perl'],
+  wget: [...serving, 'perl', 'wget'],
   /** Its curl reaches no other host. */
   firewalled: serving,
   /** Its environment names a proxy. */

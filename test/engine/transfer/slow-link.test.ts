@@ -3,6 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { Upload } from '../../../src/engine/action.ts';
+import { hasProgram } from '../../fleet/programs.ts';
 import { deliver, type HostKind, type Link, randomFile } from './local-hosts.ts';
 
 /** A release goes to every host until the link proves slow. Then one host tries its URL, and the others copy it from that one. */
@@ -102,6 +103,10 @@ describe.concurrent('on a slow link', () => {
 
   it('a single host downloads it too', async () => {
     expect((await delivered({ hosts: ['any'], page: serves })).origins).toEqual(['url']);
+  });
+
+  it.skipIf(!hasProgram('wget'))('a host with wget downloads it too', async () => {
+    expect((await delivered({ hosts: ['wget'], page: serves })).origins).toEqual(['url']);
   });
 
   it('hosts that wait for their turn get no upload', async () => {
