@@ -10,7 +10,8 @@ function connected(): LocalConnection {
 }
 
 it('a script may end while its stdin is still open', async () => {
-  const answer = await connected().run(sh`exec <&-; echo done; exit 3`, {
+  // Its output ends later than its stdin.
+  const answer = await connected().run(sh`(sleep 0.2; echo done) & exit 3`, {
     deadlineMs: 20_000,
     stdin: new PassThrough(),
   });

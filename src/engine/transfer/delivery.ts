@@ -72,11 +72,7 @@ export async function deliverFile(
           ? sendDirectly(watched)
           : uploadOrDownload(watched, uplink, onSlowLink.url);
       },
-      fetch: async (offer) => {
-        const fetched = await fetchFromHost(sending, offer);
-        if (fetched === 'failed') uplink.peerFailed();
-        return fetched;
-      },
+      fetch: (offer) => fetchFromHost(sending, offer),
       isDirectForAll: () => onSlowLink !== undefined && uplink.takesAll,
       waitMs,
       onWait: (reason) => report.waiting('another node to pass the file on', reason, waitMs),

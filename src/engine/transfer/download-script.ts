@@ -23,7 +23,7 @@ export const canDownloadScript: ShellScript = sh`{ command -v curl || command -v
  */
 export function downloadScript(url: string): ShellScript {
   return sh`exec 7<&0
-( ulimit -c 0; ulimit -f $((want / 512 + 1)); ${downloadCommand(url, sh`"$part"`, 0)} ) > /dev/null & download=$!
+( trap '' XFSZ; ulimit -f $((want / 512 + 1)); ${downloadCommand(url, sh`"$part"`, 0)} ) > /dev/null & download=$!
 ( read -r _ <&7; kill "$download" ) > /dev/null 2>&1 & watch=$!
 wait "$download" 2> /dev/null; over=$?
 kill "$watch" 2> /dev/null

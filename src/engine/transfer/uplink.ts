@@ -12,7 +12,6 @@ const sharedFromFactor = 1.4;
 
 /** What was measured when the link proved slow. */
 interface SlowLink {
-  readonly at: number;
   /** Of all uploads together. */
   readonly bytesPerSecond: number;
   /** Those that had begun to arrive. */
@@ -30,14 +29,13 @@ export class Uplink {
   #slow: SlowLink | undefined;
   /** False if each host has a slow link of its own, so that waiting for another gains nothing. */
   #isShared: boolean | undefined;
+  /** Since when nothing competes with the upload that went on. */
+  #aloneSince = 0;
   #download: 'untried' | 'tried' | 'works' = 'untried';
-  #hasPeerFailed = false;
 
   /** Whether no host has a reason to wait for another. */
   get takesAll(): boolean {
-    if (this.#slow === undefined || this.#isShared === false) return true;
-    // Hosts that are closed to each other, as by a firewall, each download the file.
-    return this.#download === 'works' && this.#hasPeerFailed;
+    return this.#slow === undefined || this.#isShared === false;
   }
 
   /** What one upload can reach, once the link has proved slow. */
@@ -59,17 +57,18 @@ export class Uplink {
     }
   }
 
-  /** Called after each report of an upload. @param downloadBytesPerSecond what its host receives besides it */
-  judge(flow: UploadFlow, downloadBytesPerSecond: number): void {
+  /** Called after each report of an upload. @param isAlone false while a download of its host receives bytes */
+  judge(flow: UploadFlow, isAlone: boolean): void {
     const slow = this.#slow;
     if (slow === undefined) {
       if (flow.arrival.ageMs >= sampleMs) this.#keepOneIfSlow();
       return;
     }
     if (flow !== slow.lead || slow.uploads === 1 || this.#isShared !== undefined) return;
-    if (performance.now() - slow.at < settledAfterMs) return;
+    if (!isAlone) this.#aloneSince = performance.now();
+    if (performance.now() - this.#aloneSince < settledAfterMs) return;
     const share = slow.bytesPerSecond / slow.uploads;
-    this.#isShared = flow.arrival.bytesPerSecond + downloadBytesPerSecond >= sharedFromFactor * share;
+    this.#isShared = flow.arrival.bytesPerSecond >= sharedFromFactor * share;
     if (!this.#isShared) this.#flows.get(flow)?.('the upload is no faster alone, so the others go on too');
   }
 
@@ -83,13 +82,14 @@ export class Uplink {
     const bytesPerSecond = flows.reduce((sum, { arrival }) => sum + arrival.bytesPerSecond, 0);
     if (lead === undefined || bytesPerSecond === 0) return;
     const uploads = flows.filter(({ arrival }) => arrival.bytesPerSecond > 0).length;
-    this.#slow = { at: performance.now(), bytesPerSecond, uploads, lead };
+    this.#slow = { bytesPerSecond, uploads, lead };
+    this.#aloneSince = performance.now();
     for (const other of others) other.stop();
     const waiting = others.length === 0 ? '' : ', so the other nodes wait to copy the file from this one';
     this.#flows.get(lead)?.(`the upload is slow (${formatBytes(bytesPerSecond)}/s)${waiting}`);
   }
 
-  /** Whether the host of this upload is to download the file now. One host tries; others follow only if it has succeeded. */
+  /** Whether the host of this upload is to download the file now. One host tries. If that works, so may those that no peer can serve. */
   grantsDownload(flow: UploadFlow): boolean {
     if (this.#slow === undefined || !flow.canDownload || flow.isStopped || this.#download === 'tried')
       return false;
@@ -99,9 +99,5 @@ export class Uplink {
 
   downloadWorked(): void {
     this.#download = 'works';
-  }
-
-  peerFailed(): void {
-    this.#hasPeerFailed = true;
   }
 }

@@ -41,7 +41,7 @@ export async function uploadOrDownload(
 
   const compare = (): void => {
     const other = isDownloading && download?.isCancelled === false ? download : undefined;
-    uplink.judge(flow, other?.arrival.bytesPerSecond ?? 0);
+    uplink.judge(flow, other === undefined || other.arrival.bytes === 0);
     if (download === undefined && url !== undefined && uplink.grantsDownload(flow))
       hasDownloaded = startDownload(url);
     const uploadLeftMs = flow.arrival.leftMs(Math.max(flow.arrival.bytesPerSecond, uplink.bytesPerSecond));

@@ -17,21 +17,18 @@ class SlowLink {
   isOpen = false;
   /** The hosts that bytes have gone to, in their order. */
   readonly receivers: number[] = [];
-  readonly #freeAt = new Map<number, number>();
-
-  constructor(private readonly isShared: boolean) {}
+  bytesPerMs = 300;
+  #freeAt = 0;
 
   readonly carry: Link = (chunks, host) => this.#carry(chunks, host);
 
   async *#carry(chunks: AsyncIterable<Buffer>, host: number): AsyncIterable<Buffer> {
-    const lane = this.isShared ? 0 : host;
     for await (const chunk of chunks) {
       for (let at = 0; at < chunk.length; at += pieceBytes) {
         const piece = chunk.subarray(at, at + pieceBytes);
         // A late timer is made up for, so that a busy machine does not change the rate.
-        const end = Math.max(performance.now() - 200, this.#freeAt.get(lane) ?? 0) + piece.length / 300;
-        this.#freeAt.set(lane, end);
-        if (!this.isOpen) await delay(end - performance.now());
+        this.#freeAt = Math.max(performance.now() - 200, this.#freeAt) + piece.length / this.bytesPerMs;
+        if (!this.isOpen) await delay(this.#freeAt - performance.now());
         this.receivers.push(host);
         yield piece;
       }
@@ -45,13 +42,14 @@ interface Case {
   readonly page?: (response: ServerResponse, link: SlowLink) => unknown;
   /** The link becomes fast after this line. */
   readonly opensAt?: RegExp;
-  readonly isShared?: boolean;
+  /** The link becomes very slow after this line. */
+  readonly narrowsAt?: RegExp;
   readonly isFast?: boolean;
   readonly pace?: Upload['pace'];
 }
 
-async function delivered({ hosts = three, page, opensAt, isShared = true, isFast = false, pace }: Case) {
-  const link = new SlowLink(isShared);
+async function delivered({ hosts = three, page, opensAt, narrowsAt, isFast = false, pace }: Case) {
+  const link = new SlowLink();
   link.isOpen = isFast;
   let requests = 0;
   const server = createServer((_request, response) => {
@@ -68,6 +66,7 @@ async function delivered({ hosts = three, page, opensAt, isShared = true, isFast
       spread: { onSlowLink: { url } },
       link: link.carry,
       onLine: (line) => {
+        if (narrowsAt?.test(line)) link.bytesPerMs = 10;
         if (opensAt?.test(line)) link.isOpen = true;
       },
     });
@@ -161,15 +160,15 @@ describe.concurrent('on a slow link', () => {
     expect(said).toMatch(message);
   });
 
-  it('hosts with slow links of their own do not wait for each other', async () => {
-    const { copies, said } = await delivered({ isShared: false, opensAt: /no faster alone/ });
+  it('all uploads go on if one is no faster alone', async () => {
+    const { copies, said } = await delivered({ narrowsAt: /is slow/, opensAt: /no faster alone/ });
     expect(said).toMatch(/the upload is no faster alone, so the others go on too/);
     expect(copies).toBe(3);
   });
 });
 
 it.concurrent('a host that waits for its turn to upload says so', async () => {
-  const link = new SlowLink(true);
+  const link = new SlowLink();
   const { lines } = await deliver({
     hosts: ['any', 'any', 'any'],
     content,

@@ -186,7 +186,7 @@ describe('the binary', () => {
     const spreadWith = async (vars: Record<string, unknown>) => {
       const { stage } = await planned({ nodes: { vars } });
       const actions = stage.verdict === 'change' ? stage.actions : [];
-      return actions.find((action) => action.kind === 'upload')?.spread;
+      return actions.flatMap((action) => (action.kind === 'upload' ? [action.spread] : []))[0];
     };
     beforeEach(() => {
       for (const name of ['http_proxy', 'https_proxy', 'all_proxy', 'no_proxy'])
