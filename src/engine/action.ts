@@ -3,7 +3,7 @@ import type { Secret } from '../core/secret.ts';
 import type { ShellScript } from '../core/shell.ts';
 import type { Answer } from '../ssh/connection.ts';
 import type { DangerKind, DangerSubject } from './danger.ts';
-import type { ControlFact, Fact } from './fact.ts';
+import type { ControlFact, Fact, FactReader } from './fact.ts';
 
 /** The closed set of operations on a host. */
 export type Action = Run | Write | Remove | Upload | Wait | Reboot | Save | Collect | Pause;
@@ -188,6 +188,8 @@ export interface Wait {
   readonly warnings?: () => readonly DeclaredProblem[];
   /** For a wait in stages: the deadline starts again whenever this number grows. */
   readonly progress?: () => number;
+  /** Other work that the condition may depend on. Its reason is shown instead, and the deadline is paused while it makes progress. */
+  readonly delay?: DelayWatch | undefined;
   /** Takes back what `retry` has done. It runs if the wait fails or is interrupted. */
   readonly undo?: ShellScript | undefined;
   /** At the deadline the work continues instead of failing. */
@@ -199,6 +201,20 @@ export interface Wait {
    * `standard` have them separately: see `waitTimedOut` and `waitHopeless`.
    */
   readonly fault?: (reason: string, standard: WaitProblem) => WaitProblem;
+}
+
+/** Work on some host that holds up a wait. */
+export interface Delay {
+  readonly reason: string;
+  /** It makes no progress, so the deadline runs. */
+  readonly isStalled: boolean;
+}
+
+export interface DelayWatch {
+  /** Called with each poll, before `holds`. */
+  update(ask: FactReader['askAgain']): Promise<void>;
+  /** As of the last update. It must end or stall at some time, or else the wait would never end. */
+  readonly current: Delay | undefined;
 }
 
 /** Reboots the host and waits until it responds with a new boot id. */

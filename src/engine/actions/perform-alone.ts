@@ -68,6 +68,7 @@ export async function performAlone(
           signal,
           (reason) => report.waiting(action.what, reason, scaled(action.deadlineMs)),
           (script) => context.beforeChange(actor).then(() => locks.act(actor, script)),
+          task.askInRun,
         ),
       );
       for (const warning of action.warnings?.() ?? []) report.warning(warning);

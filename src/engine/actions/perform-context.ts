@@ -1,4 +1,4 @@
-import type { Fact } from '../fact.ts';
+import type { Fact, FactReader } from '../fact.ts';
 import type { ControlFacts } from '../facts/control-facts.ts';
 import type { HostSession } from '../hosts/host-session.ts';
 import type { Locks } from '../locks/locks.ts';
@@ -33,6 +33,8 @@ export interface ActingTask {
   ownFacts(): readonly Fact<unknown>[];
   /** The session with another host, as the task's user. */
   sessionOf(host: string): HostSession;
+  /** Queries any host of the run, as the task's user. */
+  readonly askInRun: FactReader['askAgain'];
 }
 
 /** Receives the progress of one change. */

@@ -6,7 +6,7 @@ import { scaled, slowHostAdvice } from '../../core/timeout-factor.ts';
 import type { Answer } from '../../ssh/connection.ts';
 import type { Wait, WaitProblem } from '../action.ts';
 import { type FailedWait, waitHopeless, waitTimedOut } from '../error-codes.ts';
-import type { Fact } from '../fact.ts';
+import type { Fact, FactReader } from '../fact.ts';
 import type { Known } from '../hosts/fact-store.ts';
 import { isUnreachable } from '../hosts/host-error.ts';
 import type { HostSession } from '../hosts/host-session.ts';
@@ -26,6 +26,7 @@ export type ActInWait = (script: ShellScript) => Promise<Answer>;
  * Polls a fact until its condition is met, and returns the last result. An unreachable host is retried for two minutes, because it may be
  * rebooting.
  * @param act absent for a wait that only observes
+ * @param ask queries the hosts for the wait's `delay`
  * @throws FleetError WAIT_TIMED_OUT or WAIT_HOPELESS, with the last reason and the evidence from the host; the connection error if the
  * host stays unreachable; INTERRUPTED as soon as the signal fires
  */
@@ -35,9 +36,10 @@ export async function waitUntilHolds(
   signal: AbortSignal,
   onReason: (reason: string) => void,
   act?: ActInWait,
+  ask?: FactReader['askAgain'],
 ): Promise<Known | undefined> {
   try {
-    return await pollUntilHolds(wait, session, signal, onReason, act);
+    return await pollUntilHolds(wait, session, signal, onReason, act, ask);
   } catch (error) {
     // The wait's own error is the more useful one.
     if (wait.undo !== undefined) await act?.(wait.undo).catch(() => {});
@@ -51,6 +53,7 @@ async function pollUntilHolds(
   signal: AbortSignal,
   onReason: (reason: string) => void,
   act: ActInWait | undefined,
+  ask: FactReader['askAgain'] | undefined,
 ): Promise<Known | undefined> {
   const startedAt = awakeMs();
   let deadline = startedAt + scaled(wait.deadlineMs);
@@ -58,6 +61,7 @@ async function pollUntilHolds(
   let lastReason: string | undefined;
   let first: { readonly value: unknown } | undefined;
   let reachedAt = startedAt;
+  let polledAt = startedAt;
   let positiveProbes = 0;
   for (;;) {
     if (
@@ -66,7 +70,8 @@ async function pollUntilHolds(
     )
       positiveProbes += 1;
     const askedAt = awakeMs();
-    const known = await poll(wait.fact, session);
+    // Together, so that queries of the same host share the round trip.
+    const [known] = await Promise.all([poll(wait.fact, session), ask && wait.delay?.update(ask)]);
     const verdict =
       known === undefined ? 'no answer' : 'error' in known ? known.error.message : wait.holds(known.value);
     if (verdict === true) return known;
@@ -80,12 +85,17 @@ async function pollUntilHolds(
       hopeless = wait.hopeless?.(known.value, first.value);
     }
     if (hopeless !== undefined) throw await hopelessError(wait, session, hopeless);
+    const delay = wait.delay?.current;
+    const reason = delay?.reason ?? verdict;
+    const sinceLastPollMs = awakeMs() - polledAt;
+    polledAt += sinceLastPollMs;
+    if (delay?.isStalled === false) deadline += sinceLastPollMs;
     const reached = wait.progress?.() ?? 0;
     if (reached > progress) [progress, deadline] = [reached, awakeMs() + scaled(wait.deadlineMs)];
     if (awakeMs() >= deadline && wait.isOptional === true) return known;
-    if (awakeMs() >= deadline) throw await timeoutError(wait, session, verdict);
-    if (verdict !== lastReason) onReason(verdict);
-    lastReason = verdict;
+    if (awakeMs() >= deadline) throw await timeoutError(wait, session, reason);
+    if (reason !== lastReason) onReason(reason);
+    lastReason = reason;
     const again = known !== undefined && 'value' in known ? wait.retry?.(known.value) : undefined;
     const answer = again === undefined ? undefined : await act?.(again);
     if (answer !== undefined) wait.retried?.(answer);

@@ -12,6 +12,7 @@ import type { HostSession } from '../hosts/host-session.ts';
 import { asRoot } from '../hosts/sessions.ts';
 import type { Play } from '../play.ts';
 import type { Notice } from '../step.ts';
+import { askInRun } from '../tasks/ask-in-run.ts';
 import type { RunContext } from '../tasks/run-context.ts';
 import type { RolloutRun, WaveGate } from '../waves.ts';
 
@@ -100,10 +101,14 @@ export class BetweenWaves implements RolloutRun {
   async wait({ host, wait, askedOn }: WaveGate, onClosed?: () => void): Promise<void> {
     const session = this.context.sessionOf(askedOn, asRoot);
     let reportEnd = (): void => {};
-    const opened = await waitUntilHolds(wait, session, this.signal, (reason) => {
+    const onReason = (reason: string): void => {
       onClosed?.();
       reportEnd = this.announceWait({ host, what: wait.what, deadlineMs: wait.deadlineMs }, reason);
-    }).finally(() => reportEnd());
+    };
+    const ask = askInRun(this.context, asRoot);
+    const opened = await waitUntilHolds(wait, session, this.signal, onReason, undefined, ask).finally(() =>
+      reportEnd(),
+    );
     storeWaitResult(wait, opened, session);
   }
 

@@ -10,6 +10,7 @@ import { type HostSession, isConnectionLost } from '../hosts/host-session.ts';
 import { interrupted } from '../hosts/interruption.ts';
 import type { Task } from '../play.ts';
 import type { AnyChange } from '../step.ts';
+import { askInRun } from './ask-in-run.ts';
 import { type Decider, isOnlyShown } from './decide.ts';
 import { notConverged, performedInCheckMode } from './error-codes.ts';
 import type { ReadyTask } from './prepare.ts';
@@ -109,6 +110,7 @@ export class Applier {
       environment: () => view.environment?.() ?? {},
       ownFacts: () => decider.ownFacts(ready),
       sessionOf: (host) => context.sessionOf(host, task.become),
+      askInRun: askInRun(context, task.become),
       report: {
         started: () => {
           if (change.warning !== undefined) report.warning(ready, change.warning);

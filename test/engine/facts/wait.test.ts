@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { FleetError } from '../../../src/core/errors.ts';
 import { raw } from '../../../src/core/shell.ts';
-import { waitUntil } from '../../../src/engine/action.ts';
+import { type Delay, waitUntil } from '../../../src/engine/action.ts';
 import { storeWaitResult, waitUntilHolds } from '../../../src/engine/facts/wait.ts';
 import { afterWave } from '../../../src/engine/rolling/after-wave.ts';
 import { BetweenWaves } from '../../../src/engine/rolling/between-waves.ts';
@@ -32,6 +32,7 @@ async function waited(host: ReturnType<typeof answering>, more: object = {}): Pr
       host.session
         .batch([{ script }], { deadlineMs: 1000 })
         .then(() => ({ stdout: '', stderr: '', code: 0 })),
+    async () => undefined,
   );
   storeWaitResult(wait, known, host.session);
   return reasons;
@@ -58,6 +59,25 @@ describe('a wait', () => {
     expect(await slow({ progress: () => ++stage })).toEqual(['one', 'two', 'three']);
     await expect(slow({ progress: () => 1 })).rejects.toMatchObject({ code: 'WAIT_TIMED_OUT' });
     expect(await slow({ isOptional: true })).toEqual(['one']);
+  });
+
+  it('shows the reason of a delay, and pauses its deadline unless the delay has stalled', async () => {
+    vi.useFakeTimers({ toFake: ['Date'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const delayed = (...delays: (Delay | undefined)[]) => {
+      const delay = {
+        current: undefined as Delay | undefined,
+        update: async () => {
+          passTime(40);
+          delay.current = delays.shift();
+        },
+      };
+      return waited(answering({ state: ['one', 'two', 'three', 'ready'] }), { delay });
+    };
+    const importing = { reason: 'importing', isStalled: false };
+    expect(await delayed(undefined, importing, importing)).toEqual(['one', 'importing']);
+    await expect(delayed(undefined, importing, undefined)).rejects.toThrow(/for it: three/);
+    await expect(delayed(undefined, { reason: 'stuck', isStalled: true })).rejects.toThrow(/for it: stuck/);
   });
 
   it('spares a costly question until a cheap one says that the condition may hold', async () => {
