@@ -3,9 +3,12 @@ import { run } from '../../ansible/steps/run-action.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { commaParts } from '../../core/words.ts';
 import { type Wait, waitUntil } from '../../engine/action.ts';
-import { ask, type Fact } from '../../engine/fact.ts';
+import { ask, askEach, type Fact, type Queries } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, unchanged, unchangedBut } from '../../engine/step.ts';
+import { delaysPods, type ImageImport } from '../facts/image-import.ts';
+import { companions } from '../host/companions.ts';
+import { importFacts, importsInCluster } from '../node/import-watch.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
@@ -23,6 +26,8 @@ const args = argumentsOf([], {
 
 interface Observed {
   readonly addons: AddonPods;
+  /** By host. Absent without `airgap_dir`. */
+  readonly imports?: ReadonlyMap<string, ImageImport | undefined>;
 }
 
 /** The result of `k3s_addons`. */
@@ -44,7 +49,7 @@ export const k3sAddonsStep = k3sStep<typeof args, Observed>({
   readsOnly: true,
   args,
   examples: ['- k3s_addons: {wait: true}\n  run_once: true\n', '- k3s_addons:\n  run_once: true\n'],
-  look: (_args, host) => ({ addons: ask(addonPodsOn(host)) }),
+  look: (_args, host) => ({ addons: ask(addonPodsOn(host)), ...askImports(host) }),
   plan(observed, args, host): Plan<Observed> {
     const node = k3sNode(host);
     const disabled = disabledOn(host);
@@ -64,15 +69,17 @@ export const k3sAddonsStep = k3sStep<typeof args, Observed>({
       );
     }
     const waitsForNetwork = usesCustomCni(node);
+    const isImporting = [...(observed.imports?.values() ?? [])].some(delaysPods);
+    const mayStart = (problem: AddonProblem): boolean => isImporting || mayRecover(problem);
     if (args.wait === true) {
-      if (waitsForNetwork || !problems.some(mayRecover)) return unchanged('waiting would not help');
+      if (waitsForNetwork || !problems.some(mayStart)) return unchanged('waiting would not help');
       return change(problemsText(problems), [addonsWait(host, node.settings.nodeReadyTimeoutS, problemsIn)], {
         changesNothing: true,
         imperative: true,
       });
     }
-    const stuck = problems.filter((problem) => !mayRecover(problem));
-    const starting = problems.filter(mayRecover).map(({ addon }) => addon);
+    const stuck = problems.filter((problem) => !mayStart(problem));
+    const starting = problems.filter(mayStart).map(({ addon }) => addon);
     const result: AddonsState = { starting };
     if (stuck.length === 0) return unchanged(`still starting: ${starting.join(', ')}`, result);
     const pods = stuck.flatMap(({ pod }) => pod?.name ?? []);
@@ -94,24 +101,41 @@ function addonPodsOn(host: HostView): Fact<AddonPods> {
   return addonPods(manifestsFolder(host), setupOf(host));
 }
 
+function askImports(host: HostView): Queries<Pick<Observed, 'imports'>> {
+  const facts = importFacts(
+    k3sNode(host),
+    companions(host).map(({ name }) => name),
+  );
+  if (facts.size === 0) return {};
+  const query = askEach([...facts.keys()], (name) => facts.get(name) as Fact<ImageImport>);
+  return { imports: { ...query, isContext: true, isStable: true } } as Queries<Pick<Observed, 'imports'>>;
+}
+
 /** Never fails: a later step reports the add-ons that are not running. */
 function addonsWait(
   host: HostView,
   seconds: number,
   problemsIn: (observed: AddonPods) => readonly AddonProblem[],
 ): Wait {
+  const delay = importsInCluster(k3sNode(host));
   let end: number | undefined;
   return waitUntil({
     what: 'the add-ons of k3s to run',
     fact: addonPodsOn(host),
     holds: (now) => {
+      const isImporting = delay.current?.isStalled === false;
+      if (isImporting) end = undefined;
       end ??= Date.now() + scaled(seconds * 1000);
       const problems = problemsIn(now);
       if (now.kind === 'unavailable') return Date.now() > end || now.because;
-      return Date.now() > end || !problems.some(mayRecover) || problemsText(problems);
+      return (
+        Date.now() > end || !problems.some((one) => isImporting || mayRecover(one)) || problemsText(problems)
+      );
     },
-    // A backstop: the deadline in `holds` expires first.
+    // A backstop for the deadline in `holds`.
     deadlineMs: (seconds + 60) * 1000,
+    isOptional: true,
+    delay,
     everyMs: 1000,
   });
 }

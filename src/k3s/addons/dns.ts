@@ -3,6 +3,7 @@ import { type Wait, waitUntil } from '../../engine/action.ts';
 import { askEach } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { K3sNode } from '../facts/nodes.ts';
+import { importsInCluster } from '../node/import-watch.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { type ObservedNodes, ownNode } from '../node/own-node.ts';
@@ -110,6 +111,7 @@ function dnsWait(node: K3sNodeView): Wait {
     fact: dnsStateOn(node),
     holds: (now) => now.kind !== 'pending' || now.because,
     deadlineMs: node.settings.nodeReadyTimeoutS * 1000,
+    delay: importsInCluster(node),
     fault: (_reason, { message }) => dnsNotReady({ reason: message }),
   });
 }

@@ -20,7 +20,7 @@ import {
 } from '../facts/airgap-folder.ts';
 import { type AirgapInspection, airgapInspection, nothingInspected } from '../facts/airgap-inspection.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
-import { type ImageArchives, imageArchives } from '../facts/images.ts';
+import { type ImageArchives, imageArchives, imagesFolderIn } from '../facts/images.ts';
 import type { SelinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { hasPolicyPackage, installerOf } from '../host/selinux-obstacles.ts';
 import type { K3sNodeView } from '../node/node.ts';
@@ -66,9 +66,8 @@ export function airgapQueries(node: K3sNodeView): Queries<ObservedAirgap> {
   };
 }
 
-/** The directory from which k3s imports images when it starts. @see https://docs.k3s.io/installation/airgap */
 export function imagesFolderOf({ settings }: Pick<K3sNodeView, 'settings'>): string {
-  return `${settings.k3sServerLocation}/agent/images`;
+  return imagesFolderIn(settings.k3sServerLocation);
 }
 
 /** Uploads a file from airgap_dir to a directory on the node. */

@@ -1,13 +1,13 @@
 import { lines, raw, type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { jsonText } from '../../core/whole-number.ts';
-import type { Action, Wait } from '../../engine/action.ts';
+import type { Action, DelayWatch, Wait } from '../../engine/action.ts';
 import { onlyField, stringAt } from '../facts/kubectl-get.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
 import { waitOnApi } from '../node/wait-obstacles.ts';
 import { objectReady } from '../rules/object-readiness.ts';
 import { kubectl } from '../rules/paths.ts';
-import { isFinal, isHelmTimeout, retryReason } from './chart-errors.ts';
+import { isFinal, isHelmTimeout, isPermanent, retryReason } from './chart-errors.ts';
 import { type NextSpec, policy, removedFields } from './chart-spec.ts';
 import { accessSecretName, type DesiredChart, type SecretData } from './desired-chart.ts';
 import { chartInstallFailed, chartNotRunning } from './error-codes.ts';
@@ -32,11 +32,12 @@ export function chartActions(
   next: NextSpec,
   there: HelmChart | undefined,
   isSame: boolean,
+  delay: DelayWatch,
 ): readonly Action[] {
   const { chart } = desired;
   const { name } = chart;
   return [
-    ...(there?.state === 'installing' ? [idleWait(chart)] : []),
+    ...(there?.state === 'installing' ? [idleWait(chart, delay)] : []),
     {
       kind: 'run',
       what:
@@ -49,7 +50,7 @@ export function chartActions(
       script: applyScript(desired, next, there),
       deadlineMs: 300_000,
     },
-    ...installWaits(chart),
+    ...installWaits(chart, delay),
   ];
 }
 
@@ -64,13 +65,13 @@ export function loginAction(chart: string, access: SecretData): Action {
 }
 
 /** Waits for Helm, and then for the pods. */
-export function installWaits(chart: Chart): readonly Action[] {
-  return [installWait(chart), ...(chart.wait ? runningWaits(chart) : [])];
+export function installWaits(chart: Chart, delay: DelayWatch): readonly Action[] {
+  return [installWait(chart, delay), ...(chart.wait ? runningWaits(chart, delay) : [])];
 }
 
 /** Waits for the pods of a chart that is installed. */
-export function runningWaits(chart: Chart): readonly Action[] {
-  return [runningWait(chart), clearAwaited(chart)];
+export function runningWaits(chart: Chart, delay: DelayWatch): readonly Action[] {
+  return [runningWait(chart, delay), clearAwaited(chart)];
 }
 
 function applyScript(desired: DesiredChart, next: NextSpec, there: HelmChart | undefined): ShellScript {
@@ -173,7 +174,7 @@ const retryEveryMs = 10_000;
 /** k3s creates no new job if a change does not affect Helm, so stop waiting for one after this time. */
 const beginsWithinMs = 60_000;
 
-function installWait(chart: Chart): Wait {
+function installWait(chart: Chart, delay: DelayWatch): Wait {
   let retryAt = 0;
   let since: number | undefined;
   return waitOnApi({
@@ -188,10 +189,14 @@ function installWait(chart: Chart): Wait {
     },
     hopeless: (run) => {
       if ('unavailable' in run || !run.hasBegun || run.error === '') return undefined;
-      return isFinal(run) ? run.error : undefined;
+      // Helm's own timeout runs on during an import.
+      return (delay.current === undefined ? isFinal(run) : isPermanent(run.error)) ? run.error : undefined;
     },
     retry: (run) => {
-      if ('unavailable' in run || !run.hasBegun || run.status !== 'failed') return undefined;
+      if ('unavailable' in run || !run.hasBegun) return undefined;
+      // After the import, a new job has all of its attempts.
+      const hasUsedAttempts = delay.current !== undefined && run.error !== '' && isFinal(run);
+      if (run.status !== 'failed' && !hasUsedAttempts) return undefined;
       const now = Date.now();
       if (now < retryAt) return undefined;
       retryAt = now + retryEveryMs;
@@ -205,11 +210,12 @@ function installWait(chart: Chart): Wait {
         hasTimedOut: isHelmTimeout(reason),
       }),
     deadlineMs: (chart.timeoutS + startsWithinS) * 1000,
+    delay,
   });
 }
 
 /** Helm is not interrupted, even if it works with old settings. */
-function idleWait(chart: Chart): Wait {
+function idleWait(chart: Chart, delay: DelayWatch): Wait {
   return waitOnApi({
     what: `Helm to end its work on ${chart.name}`,
     fact: helmRun(chart.name, chart.namespace),
@@ -218,6 +224,7 @@ function idleWait(chart: Chart): Wait {
         ? run.unavailable
         : run.isComplete || run.error !== '' || !run.status.startsWith('pending') || 'Helm is running',
     deadlineMs: (chart.timeoutS + startsWithinS) * 1000,
+    delay,
   });
 }
 
@@ -228,7 +235,7 @@ function progressOf(run: Exclude<HelmRun, { unavailable: string }>): string {
   return run.status === '' ? 'the Helm job is starting' : 'Helm is running';
 }
 
-function runningWait(chart: Chart): Wait {
+function runningWait(chart: Chart, delay: DelayWatch): Wait {
   return waitOnApi({
     what: `the pods of ${chart.name} to run`,
     fact: helmWorkloads(chart.name, chart.namespace),
@@ -241,6 +248,7 @@ function runningWait(chart: Chart): Wait {
       chartNotRunning({ chart: chart.name, namespace: chart.namespace, timeoutS: chart.timeoutS, reason }),
     evidence: troubledPods(chart.namespace),
     deadlineMs: chart.timeoutS * 1000,
+    delay,
   });
 }
 

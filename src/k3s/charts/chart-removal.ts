@@ -1,5 +1,5 @@
 import { sh } from '../../core/shell.ts';
-import type { Action, Wait } from '../../engine/action.ts';
+import type { Action, DelayWatch, Wait } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { waitOnApi } from '../node/wait-obstacles.ts';
 import { kubectl } from '../rules/paths.ts';
@@ -40,7 +40,7 @@ export function planRemovals(
   };
 }
 
-export function removalActions(chart: HelmChart): readonly Action[] {
+export function removalActions(chart: HelmChart, delay: DelayWatch): readonly Action[] {
   const { name } = chart;
   return [
     {
@@ -52,7 +52,7 @@ export function removalActions(chart: HelmChart): readonly Action[] {
 ${kubectl} delete helmcharts.helm.cattle.io ${name} -n kube-system --wait=false > /dev/null`,
       deadlineMs: 60_000,
     },
-    goneWait(chart),
+    goneWait(chart, delay),
     {
       kind: 'run',
       what: `delete the Secrets of ${name}`,
@@ -62,7 +62,7 @@ ${kubectl} delete helmcharts.helm.cattle.io ${name} -n kube-system --wait=false 
   ];
 }
 
-export function goneWait({ name, targetNamespace }: HelmChart): Wait {
+export function goneWait({ name, targetNamespace }: HelmChart, delay: DelayWatch): Wait {
   return waitOnApi({
     what: `Helm to uninstall ${name}`,
     fact: helmRun(name, targetNamespace),
@@ -71,6 +71,7 @@ export function goneWait({ name, targetNamespace }: HelmChart): Wait {
         ? run.unavailable
         : !run.isThere || (run.error === '' ? 'Helm is running' : run.error),
     deadlineMs: 600_000,
+    delay,
     fault: (reason) => chartUninstallFailed({ chart: name, reason }),
   });
 }

@@ -1,4 +1,4 @@
-import type { Action } from '../../engine/action.ts';
+import type { Action, DelayWatch } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import type { Diff, Refuse, ShortDiff } from '../../engine/step.ts';
 import type { Chart } from '../inventory/charts/chart.ts';
@@ -34,6 +34,7 @@ export class ChartWork {
 
   constructor(
     private readonly there: KnownCharts,
+    private readonly delay: DelayWatch,
     withSecurityLevel: readonly string[] = [],
   ) {
     this.withSecurityLevel = new Set(withSecurityLevel);
@@ -42,7 +43,7 @@ export class ChartWork {
   }
 
   remove(chart: HelmChart, holdings: readonly Holding[]): void {
-    this.actions.push(...removalActions(chart));
+    this.actions.push(...removalActions(chart, this.delay));
     this.reasons.push(`${chart.name} is no longer in the inventory or is marked absent`);
     this.phrases.push(`uninstall the chart ${chart.name}`);
     this.dangers.push(removalDanger(chart, holdings));
@@ -60,12 +61,12 @@ export class ChartWork {
     if (there !== undefined && there.owner !== 'fleet') return chartTakenRefusal(there);
     if (there !== undefined && there.targetNamespace !== chart.namespace)
       return chartMovedRefusal(chart, there);
-    if (found?.state === 'removing') this.actions.push(goneWait(found));
+    if (found?.state === 'removing') this.actions.push(goneWait(found, this.delay));
     this.#labelNamespace(chart);
     const next = nextSpec(desired, there, this.there.secrets);
     if (there === undefined || !isSameSpec(next.spec, there)) {
       const because = there === undefined ? 'not installed' : 'differs';
-      this.#change(desired, next, there, chartActions(desired, next, there, false), because);
+      this.#change(desired, next, there, chartActions(desired, next, there, false, this.delay), because);
       const diff = specDiff(desired, next, there);
       this.diffs.push(diff);
       this.shortDiffs.push({ ...diff, syntax: 'yaml' });
@@ -76,12 +77,12 @@ export class ChartWork {
     } else if (there.state === 'failed' || there.reason !== '') {
       // A new job does not have to sit out the kubelet's back-off.
       const because = there.state === 'failed' ? `failed: ${there.reason}` : there.reason;
-      this.#change(desired, next, there, chartActions(desired, next, there, true), because);
+      this.#change(desired, next, there, chartActions(desired, next, there, true, this.delay), because);
       this.phrases.push(`retry the chart ${chart.name}`);
     } else {
-      if (there.state === 'installing') this.#wait(chart, installWaits(chart), 'Helm is running');
+      if (there.state === 'installing') this.#wait(chart, installWaits(chart, this.delay), 'Helm is running');
       else if (there.isAwaited && chart.wait)
-        this.#wait(chart, runningWaits(chart), 'its pods have not all become ready yet');
+        this.#wait(chart, runningWaits(chart, this.delay), 'its pods have not all become ready yet');
       this.#login(desired);
     }
     return undefined;

@@ -16,6 +16,7 @@ import { isAlreadyProvided, playbookServices } from '../facts/techno-tim-service
 import type { Chart } from '../inventory/charts/chart.ts';
 import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
 import { firstServerOf } from '../node/cluster-nodes.ts';
+import { importsInCluster } from '../node/import-watch.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askAirgapFolder } from '../node/queries.ts';
@@ -120,7 +121,7 @@ function planned(
   const there = 'unavailable' in found ? noCharts : found;
   if (!installed.takesSecrets && desired.some(({ secretValues }) => secretValues !== undefined))
     return secretsRefused(desired);
-  const work = new ChartWork(there, installed.withSecurityLevel);
+  const work = new ChartWork(there, importsInCluster(k3sNode(host)), installed.withSecurityLevel);
   const names = new Set(desired.map(({ chart }) => chart.name));
   const absent = new Set(charts.flatMap(({ state, name }) => (state === 'absent' ? [name] : [])));
   const others = there.charts.filter(

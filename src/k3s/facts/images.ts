@@ -13,6 +13,11 @@ export interface ImageArchive {
 /** Archives in the directory from which k3s imports images at every start, by name. */
 export type ImageArchives = ReadonlyMap<string, ImageArchive>;
 
+/** The directory from which k3s imports images. @see https://docs.k3s.io/installation/airgap */
+export function imagesFolderIn(dataFolder: string): string {
+  return `${dataFolder}/agent/images`;
+}
+
 /**
  * fleet's record of the archives that it has written, one per line: sha256, size, modification time, kind, inode, name. If size, time
  * and inode are unchanged, the node does not read the archive again. The kind is `k3s` for the images of k3s; earlier releases write

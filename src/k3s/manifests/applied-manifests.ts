@@ -8,6 +8,7 @@ import type { Wait } from '../../engine/action.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, type Plan, unchanged } from '../../engine/step.ts';
+import { importsInCluster } from '../node/import-watch.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import { k3sNode } from '../node/node.ts';
@@ -133,6 +134,7 @@ const objectsOf = oncePer(({ content }: LocalManifest) => parseManifest(content)
 
 function appliedWait(desired: LocalManifests, host: HostView): Wait {
   const { settings, config, extraArgs } = k3sNode(host);
+  const delay = importsInCluster(k3sNode(host));
   const failingSince = new Map<string, number>();
   const isFinal = ({ name, reason }: ManifestState): boolean => {
     const since = failingSince.get(name) ?? Date.now();
@@ -157,11 +159,14 @@ function appliedWait(desired: LocalManifests, host: HostView): Wait {
         ? states.unavailable
         : describedManifests(unappliedIn(states.manifests, desired)) || true,
     hopeless: (states) => {
+      // A manifest may need the CRDs or the webhook of a pod that waits for its image.
+      if (delay.current !== undefined) failingSince.clear();
       if ('unavailable' in states) return undefined;
       const failed = unappliedIn(states.manifests, desired).filter(({ state }) => state === 'failed');
       return describedManifests(failed.filter(isFinal)) || undefined;
     },
     fault: (reason) => manifestWaitFailed({ reason }),
     deadlineMs: Math.max(settings.nodeReadyTimeoutS, minTimeoutS) * 1000,
+    delay,
   });
 }

@@ -9,6 +9,7 @@ import { effectiveSetting } from '../rules/effective-setting.ts';
 import { type Flannel, findLeftovers, flannel, isWrittenSince } from './facts/flannel.ts';
 import { type SettingsRecord, settingsRecord } from './facts/settings-record.ts';
 import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
+import { importsBeforeStart } from './import-watch.ts';
 import { nodeStep } from './node-step.ts';
 import { askInstallation, askService } from './queries.ts';
 
@@ -72,6 +73,7 @@ export const k3sFlannelLeftoversStep = nodeStep<Observed>({
         fact: flannel(k3sServerLocation),
         holds: (now) => hasStarted(now) || 'it has not written its subnet.env yet',
         deadlineMs: nodeReadyTimeoutS * 1000,
+        delay: importsBeforeStart(node),
       });
       return change('flannel is starting', [wait, cleanUp], { imperative: true, after });
     }

@@ -4,6 +4,7 @@ import type { HostView } from '../../engine/step.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
 import {
   agentNode,
+  apiReady,
   type K3sNode,
   type K3sNodes,
   k3sNodes,
@@ -21,6 +22,7 @@ import {
 import { type K3sProcess, whyNotReady } from './facts/ready.ts';
 import { mayBeReady } from './facts/start-probes.ts';
 import { withProcess } from './facts/with-process.ts';
+import { importsBeforeStart } from './import-watch.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { inDataFolder } from './queries.ts';
 import { brief, startFailure, startProgress, withAdvice } from './start-failure.ts';
@@ -126,6 +128,7 @@ export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wai
     obstacle: ({ value, process }) =>
       process.state === 'active' ? rejectionIn(value) : stoppedService(process),
     glance: mayBeReady(role),
+    delay: importsBeforeStart(node),
     tells: role === 'server' ? { fact: k3sNodes, from: ({ value }) => value } : undefined,
     deadlineMs: settings.nodeReadyTimeoutS * 1000,
     // k3s may be in a crash loop.
@@ -135,8 +138,19 @@ export function nodeWait(node: K3sNodeView, name: string, mustVote = false): Wai
   });
 }
 
+export function apiWait(node: K3sNodeView): Wait {
+  return waitUnlessBlocked({
+    what: `the API of ${node.host} to be ready`,
+    fact: apiReady,
+    holds: (ready) => ready,
+    obstacle: (ready) => rejectionIn({ unavailable: ready }),
+    deadlineMs: node.settings.nodeReadyTimeoutS * 1000,
+    delay: importsBeforeStart(node),
+  });
+}
+
 /** Waits until the Node of a server has the `EtcdIsVoter` condition, so that other clients see the member too. */
-export function reportWait({ settings }: K3sNodeView, name: string): Wait {
+export function reportWait(node: K3sNodeView, name: string): Wait {
   return waitOnApi({
     what: `the leader of etcd to report the member of ${name}`,
     fact: k3sNodes,
@@ -148,7 +162,8 @@ export function reportWait({ settings }: K3sNodeView, name: string): Wait {
         'the etcd leader reports members every 15 s'
       );
     },
-    deadlineMs: settings.nodeReadyTimeoutS * 1000,
+    deadlineMs: node.settings.nodeReadyTimeoutS * 1000,
+    delay: importsBeforeStart(node),
   });
 }
 

@@ -41,6 +41,7 @@ import { whyNotReady } from './facts/ready.ts';
 import { hasFinishedStarting } from './facts/start-probes.ts';
 import { followAddress, mayHaveMoved } from './follow-address.ts';
 import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
+import { importsBeforeStart } from './import-watch.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from './node.ts';
 import { hasAddressOf } from './node-owner.ts';
 import { nodeStep } from './node-step.ts';
@@ -305,6 +306,7 @@ export function startWait(node: K3sNodeView, before: InUse, continues = false, n
       node.servers.length > 0 && { retry: (now: StartState) => dropRejectedCertificate(node, now) }),
     glance: hasFinishedStarting(node.role),
     deadlineMs: node.settings.k3sStartTimeoutS * 1000,
+    delay: importsBeforeStart(node),
     ...failsWithK3s<StartState>(node.role, 'started', (now, first) => {
       // The cause of an exit before the wait may have been corrected since.
       const hadExited = continues && isOld(first) && first.ending !== undefined;

@@ -4,6 +4,7 @@ import { sh } from '../../core/shell.ts';
 import { askEach, askStable, type Fact } from '../../engine/fact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, unchanged } from '../../engine/step.ts';
+import { importsInCluster } from '../node/import-watch.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { type Baseline, baselineOf, shortfalls } from '../workloads/baseline.ts';
@@ -83,7 +84,7 @@ const settleS = 60;
 export function awaitWorkloads(
   baseline: Baseline,
   timeoutS: number,
-  { reading, elapsedS }: Poll<WorkloadReading>,
+  { reading, elapsedS, delay }: Poll<WorkloadReading>,
 ): Omit<Decision<never>, 'state'> {
   if ('unavailable' in reading) return { waitsFor: unreadableText(reading) };
   const required = shortfalls(baseline, reading);
@@ -101,7 +102,7 @@ export function awaitWorkloads(
   );
   if (others.length === 0) return {};
   const mayCome = hasTime && (elapsedS < settleS || others.some((one) => areStarting([one])));
-  return mayCome
+  return mayCome || delay?.isStalled === false
     ? { waitsFor: shortfallText(others) }
     : { warning: workloadsStillDown({ shortfalls: shortfallText(others) }) };
 }
@@ -128,6 +129,7 @@ export const k3sRollbackWorkloadsStep = k3sStep({
       fact: workloadsSinceRollback(workloadExempt, nodes),
       about: host.name,
       deadlineMs: workloadTimeoutS * 1000,
+      delay: importsInCluster(k3sNode(host)),
       initial: undefined,
       decide: (state, poll) => ({ state, ...awaitWorkloads(baseline, workloadTimeoutS, poll) }),
       timedOut: (waited) => workloadsNotBack({ waited }),

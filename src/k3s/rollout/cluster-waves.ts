@@ -17,15 +17,14 @@ import type {
   WaveSource,
 } from '../../engine/waves.ts';
 import { k3sDnsStep } from '../addons/dns.ts';
-import { apiReady } from '../facts/nodes.ts';
 import { type Cluster, firstNodeOf } from '../inventory/cluster.ts';
 import { pausePoints, type RolloutPause } from '../inventory/rollout-pauses.ts';
 import { type NodeSettings, settingsOf } from '../inventory/settings.ts';
 import { k3sBinaryStep } from '../node/binary.ts';
+import { importsInCluster } from '../node/import-watch.ts';
 import { type K3sNodeView, k3sNode, nodeNameOf, observedNodeName } from '../node/node.ts';
 import { askIdentity, askRelease } from '../node/queries.ts';
-import { nodeWait, reportWait } from '../node/readiness.ts';
-import { rejectionIn, waitUnlessBlocked } from '../node/wait-obstacles.ts';
+import { apiWait, nodeWait, reportWait } from '../node/readiness.ts';
 import type { ClusterWave, DesiredCluster, Gate, ObservedHost, Policy } from '../planner/cluster-plan.ts';
 import { viewOf as clusterView } from '../planner/cluster-view.ts';
 import { planCluster } from '../planner/plan-cluster.ts';
@@ -78,7 +77,8 @@ class ClusterWaveSource implements WaveSource {
     if (workloads === undefined || !settings.workloadGate) return undefined;
     const servers = this.cluster.servers.map(({ name }) => name);
     const watchS = pressureWatchS(process.env.FLEET_PRESSURE_WATCH);
-    return WorkloadGate.open(run, { ...workloads, servers, settings, watchS });
+    const delay = importsInCluster(k3sNode(viewOf(firstNodeOf(this.cluster), this.fleet)));
+    return WorkloadGate.open(run, { ...workloads, servers, settings, watchS, delay });
   });
 
   constructor(
@@ -340,20 +340,9 @@ class ClusterWaveSource implements WaveSource {
   }
 
   #waits(gate: Gate): readonly WaveGate[] {
-    if (gate.kind === 'api') return gate.servers.map((server) => this.#apiGate(server));
+    if (gate.kind === 'api') return gate.servers.flatMap((host) => this.#nodeGate(host, apiWait));
     const wait = (node: K3sNodeView, name: string): Wait => nodeWait(node, name, gate.kind === 'voter');
     return gate.hosts.flatMap((host) => this.#nodeGate(host, wait));
-  }
-
-  #apiGate(server: string): WaveGate {
-    const wait = waitUnlessBlocked({
-      what: `the API of ${server} to be ready`,
-      fact: apiReady,
-      holds: (ready) => ready,
-      obstacle: (ready) => rejectionIn({ unavailable: ready }),
-      deadlineMs: this.#deadlineMs(server),
-    });
-    return { host: server, askedOn: server, wait };
   }
 
   /** Polls the node itself: the API shows it as Ready for 40 s after k3s has exited. */
@@ -363,11 +352,6 @@ class ClusterWaveSource implements WaveSource {
     const node = k3sNode(viewOf(host, this.fleet));
     const nodeName = this.#nodeNames.get(name) ?? nodeNameOf(node, name);
     return [{ host: name, askedOn: name, wait: wait(node, nodeName) }];
-  }
-
-  #deadlineMs(name: string): number {
-    const host = this.cluster.nodes.find((node) => node.name === name);
-    return host === undefined ? 0 : settingsOf(host).nodeReadyTimeoutS * 1000;
   }
 }
 

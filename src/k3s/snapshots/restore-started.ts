@@ -6,6 +6,7 @@ import { change, type Plan } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { type StartState, startState } from '../facts/start.ts';
+import { importsBeforeStart } from '../node/import-watch.ts';
 import { type K3sNodeView, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askService } from '../node/queries.ts';
@@ -62,6 +63,7 @@ export const k3sRestoreStartedStep = nodeStep<BeforeStart>({
       holds: (now) =>
         now.state === 'active' || now.lastLog.includes(refused) || `it is ${now.state}: ${now.lastLog}`,
       deadlineMs: settings.k3sStartTimeoutS * 1000,
+      delay: importsBeforeStart(node),
       obstacle: stoppedService,
       ...failsWithK3s<StartState>(role, 'started', (now, first) =>
         withAdvice(startFailure(now, first), node),

@@ -4,6 +4,7 @@ import { change, type Plan, unchanged } from '../../engine/step.ts';
 import { kubeletKubeconfig } from '../facts/api-get.ts';
 import { type Kept, kept } from '../facts/kept.ts';
 import { firstServerOf } from '../node/cluster-nodes.ts';
+import { importsOnNode } from '../node/import-watch.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { whyNotOwnNode } from '../node/node-owner.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -93,6 +94,7 @@ export const k3sNodeCheckStep = nodeStep<Observed>({
             node.role === 'agent' ? kubeletKubeconfig(node.settings.k3sServerLocation) : undefined,
           ),
           deadlineMs: (check.watchS + podTimeoutS + node.settings.nodeReadyTimeoutS) * 1000,
+          delay: importsOnNode(node),
           undo: deleteTestPod(name),
           initial: {},
           decide: (state, poll) => checkNode(terms, state, poll),

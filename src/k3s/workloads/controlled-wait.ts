@@ -1,7 +1,7 @@
 import { awakeMs } from '../../core/awake-clock.ts';
 import type { DeclaredProblem } from '../../core/declare-error.ts';
 import type { ShellScript } from '../../core/shell.ts';
-import { type Wait, waitUntil } from '../../engine/action.ts';
+import { type Delay, type Wait, waitUntil } from '../../engine/action.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
 
@@ -11,6 +11,8 @@ export interface Poll<Reading> {
   readonly elapsedS: number;
   /** The output of the last decision's script. */
   readonly answer?: Answer | undefined;
+  /** While there is one, a pod that does not start is no evidence. */
+  readonly delay?: Delay | undefined;
 }
 
 /** Without `waitsFor` and `failure`, the wait has ended well. */
@@ -27,7 +29,7 @@ export interface Decision<State> {
 }
 
 interface Controller<State, Reading>
-  extends Pick<Wait, 'what' | 'host' | 'actsOn' | 'deadlineMs' | 'undo' | 'isOptional'> {
+  extends Pick<Wait, 'what' | 'host' | 'actsOn' | 'deadlineMs' | 'undo' | 'isOptional' | 'delay'> {
   readonly fact: Fact<Reading>;
   /** The host that its errors name: the server that is polled is not their cause. */
   readonly about: string;
@@ -53,7 +55,8 @@ export function controlledWait<State, Reading>({
     isPreparation: true,
     holds: (reading) => {
       startedAtMs ??= awakeMs();
-      last = decide(last.state, { reading, answer, elapsedS: (awakeMs() - startedAtMs) / 1000 });
+      const elapsedS = (awakeMs() - startedAtMs) / 1000;
+      last = decide(last.state, { reading, answer, elapsedS, delay: wait.delay?.current });
       answer = undefined;
       return last.failure?.message ?? last.waitsFor ?? true;
     },

@@ -6,6 +6,7 @@ import { type Impact, type ImpactCheck, impactCheck } from '../../engine/impact.
 import type { K3sNode } from '../facts/nodes.ts';
 import { firstServerOf, type ServerAnswer } from '../node/cluster-nodes.ts';
 import { drainAction, forRemoval, ownsCordon, uncordonScript } from '../node/drain-script.ts';
+import { importsInCluster } from '../node/import-watch.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { controlledWait } from './controlled-wait.ts';
 import { budgetBlocksDrain, drainStopped, workloadsUnreadable, workloadUnavailable } from './error-codes.ts';
@@ -53,6 +54,7 @@ export function drainActions(
     about: view.host,
     fact: drainedWorkloads(view),
     deadlineMs: workloadTimeoutS * 1000,
+    delay: importsInCluster(view),
     undo: uncordonScript(node.name, ownsCordon(node)),
     timedOut: (waited: string) =>
       ofWave === undefined

@@ -233,7 +233,7 @@ function evictNext(
   move: Move,
   known: MoveState,
   { baseline, movable }: NonNullable<MoveState['start']>,
-  { reading, answer, elapsedS }: Poll<WorkloadState>,
+  { reading, answer, elapsedS, delay }: Poll<WorkloadState>,
 ): Decision<MoveState> {
   const mostHere = new Map(known.mostHere);
   const raised = baseline.map((one) => ({
@@ -253,7 +253,7 @@ function evictNext(
     return turnOf(move, workload, here.length > 1 ? leaving.at(-1) : undefined, short.get(workload), reading);
   };
   const lastReplica = (workload: Workload): Turn | undefined => {
-    const advanced = surgeOf(move, workload, surges.get(workload.uid), { reading, answer, elapsedS });
+    const advanced = surgeOf(move, workload, surges.get(workload.uid), { reading, answer, elapsedS, delay });
     if (advanced !== undefined) surges.set(workload.uid, advanced.surge);
     return advanced?.turn;
   };
@@ -324,7 +324,7 @@ function surgeOf(
   move: Move,
   workload: Workload,
   known: Surge | undefined,
-  { reading: state, answer, elapsedS }: Poll<WorkloadState>,
+  { reading: state, answer, elapsedS, delay }: Poll<WorkloadState>,
 ): Advance | undefined {
   if (workload.desired === 0 || move.rollout?.ignored.includes(workload.uid)) return undefined;
   const begun = known && releasedPod(workload, move.node);
@@ -336,6 +336,7 @@ function surgeOf(
     refusal: linesOf(answer?.stdout ?? '', `unreleased ${pod.uid}`)[0]?.trim(),
     isEvictionRefused: refusalIn(answer?.stdout ?? '', pod.uid) !== undefined,
     timeoutS: move.workloadTimeoutS,
+    isDelayed: delay?.isStalled === false,
     limitS: (seconds) => limitS(seconds, move),
   });
 }

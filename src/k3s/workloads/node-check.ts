@@ -122,7 +122,7 @@ function harmIn({ node, pods }: NodeReading, { before, isRepeated }: NodeCheck):
 function testWithPod(
   check: NodeCheck,
   state: CheckState,
-  { reading, elapsedS, answer }: Poll<NodeReading>,
+  { reading, elapsedS, answer, delay }: Poll<NodeReading>,
 ): Decision<CheckState> {
   const { node, pods } = reading;
   const pod = pods.find(({ name }) => name === testPodName(node.name));
@@ -148,6 +148,8 @@ function testWithPod(
   // `harmIn` has excused these refusals.
   if (pod.phase === 'Running' || /^(?:OutOf|Evicted$)/.test(pod.failureReason)) return ended();
   if (pod.failureReason !== '') return { state, failure: failed(check, reading, failureText(pod)) };
+  // The pod gets its full time once its image is there.
+  if (delay !== undefined) return { state: { createdAtS: elapsedS }, waitsFor };
   // Any error of a container shows that it has a sandbox.
   const trouble = podTrouble({ status: pod, madeAtS: 0, nodeName: node.name }, 0);
   if (trouble?.isError === true) return ended(`its test pod has a sandbox, but ${trouble.reason}`);

@@ -86,6 +86,8 @@ interface Moment {
   readonly refusal: string | undefined;
   readonly isEvictionRefused: boolean;
   readonly timeoutS: number;
+  /** The new pod may be waiting for the import of its image, so its time has not begun. */
+  readonly isDelayed: boolean;
   /** Shortens a mere precaution, so that it ends before the deadline. */
   readonly limitS: (seconds: number) => number;
 }
@@ -103,7 +105,8 @@ export function advanceSurge(
   moment: Moment,
 ): Advance {
   const { state, elapsedS, refusal, limitS } = moment;
-  const { sinceS = elapsedS, refusals = 0, withdrawals = 0 } = known ?? {};
+  const { refusals = 0, withdrawals = 0 } = known ?? {};
+  const sinceS = known === undefined || moment.isDelayed ? elapsedS : known.sinceS;
   const surge = { sinceS, refusals: refusals + Number(refusal !== undefined), withdrawals };
   const ready = pod.isReleased ? readyReplacements(workload, pod, state) : [];
   if (ready.some(({ runsForS }) => runsForS >= limitS(provenAfterS)))

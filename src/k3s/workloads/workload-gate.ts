@@ -1,5 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
 import type { ShellScript } from '../../core/shell.ts';
+import type { DelayWatch } from '../../engine/action.ts';
 import type { Notice } from '../../engine/step.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
@@ -46,6 +47,7 @@ export interface GateOptions extends Omit<GateRequest, 'timeoutS'> {
   /** Inventory names. */
   readonly servers: readonly string[];
   readonly settings: Pick<NodeSettings, 'workloadExempt' | 'workloadTimeoutS' | 'workloadSurge'>;
+  readonly delay?: DelayWatch;
 }
 
 /** Holds the waves of one run until the workloads are back. It reads, waits and writes; gate-state.ts and gate-waits.ts decide. */
@@ -60,9 +62,9 @@ export class WorkloadGate {
 
   private constructor(
     private readonly run: RolloutRun,
-    { servers, settings, ...request }: GateOptions,
+    { servers, settings, delay, ...request }: GateOptions,
   ) {
-    this.#watch = new WorkloadWatch(run, servers, settings);
+    this.#watch = new WorkloadWatch(run, servers, settings, delay);
     this.#store = new RecordStore(run, servers);
     this.#request = { ...request, timeoutS: settings.workloadTimeoutS };
     this.#surges = settings.workloadSurge;

@@ -1,4 +1,4 @@
-import { type Wait, waitUntil } from '../../engine/action.ts';
+import { type DelayWatch, type Wait, waitUntil } from '../../engine/action.ts';
 import type { RolloutRun } from '../../engine/waves.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { type WorkloadReading, workloadsFact } from './facts/workloads.ts';
@@ -25,6 +25,7 @@ export class WorkloadWatch {
     private readonly run: RolloutRun,
     servers: readonly string[],
     private readonly settings: Pick<NodeSettings, 'workloadExempt' | 'workloadTimeoutS'>,
+    private readonly delay?: DelayWatch,
   ) {
     this.#servers = servers;
   }
@@ -87,6 +88,7 @@ export class WorkloadWatch {
       holds: (reading) =>
         'unavailable' in reading ? unreadableText(reading) : (whyNot(this.#accept(reading)) ?? true),
       deadlineMs: this.settings.workloadTimeoutS * 1000,
+      delay: this.delay,
       progress: () => [...this.#rebuilt.values()].reduce((sum, percent) => sum + percent, 0),
       ...options,
     });

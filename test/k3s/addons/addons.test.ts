@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import type { Wait } from '../../../src/engine/action.ts';
+import type { FactReader } from '../../../src/engine/fact.ts';
 import { type AddonPod, type AddonPods, addonPods } from '../../../src/k3s/addons/addon-pods.ts';
 import { k3sAddonsStep } from '../../../src/k3s/addons/addons.ts';
 import { actionsIn, decided, nodesOf } from '../rules/inventory-of.ts';
@@ -75,6 +77,23 @@ describe("k3s' own add-ons", () => {
       expect('warning' in (await plan(addons))).toBe(!helps);
     },
   );
+
+  it('are still starting while any node imports an archive', async () => {
+    const host = (await nodesOf({ agents: ['a1'], vars: { airgap_dir: '/srv' } }))('s1');
+    const addons = seen([pod('coredns-1', { ...pulling, ageS: 60 })], 0);
+    const running = { kind: 'running', archive: 'a.tar', readBytes: 1, sizeBytes: 2 };
+    const planWith = (found: object, args = {}) =>
+      decided(k3sAddonsStep, { addons, imports: new Map([['a1', found]]) }, host, args);
+    expect(planWith({ kind: 'idle' })).toHaveProperty('warning');
+    expect(planWith(running)).not.toHaveProperty('warning');
+    expect(planWith(running)).toMatchObject({ result: { starting: ['coredns'] } });
+
+    const waiting = planWith(running, { wait: true });
+    const wait = (waiting.verdict === 'change' ? waiting.actions[0] : expect.unreachable()) as Wait;
+    expect(wait.holds(addons)).toBe(true);
+    await wait.delay?.update((async () => running) as FactReader['askAgain']);
+    expect(wait.holds(addons)).not.toBe(true);
+  });
 
   it('do not count if they are disabled, although k3s has not deleted their files yet', async () => {
     const addons = seen([pod('coredns-1')], 1, { enabled: ['coredns', 'local-path-provisioner', 'traefik'] });

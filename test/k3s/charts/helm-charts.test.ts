@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, describe, expect, it } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
+import type { Delay, Wait } from '../../../src/engine/action.ts';
 import type { HostView } from '../../../src/engine/step.ts';
+import { installWaits } from '../../../src/k3s/charts/chart-actions.ts';
 import { chartFiles } from '../../../src/k3s/charts/chart-files.ts';
 import { desiredChart, durationOf } from '../../../src/k3s/charts/desired-chart.ts';
 import type { HelmChart } from '../../../src/k3s/charts/facts/helm-charts.ts';
@@ -203,6 +205,24 @@ describe('a chart that failed', () => {
       does: ['retry the chart web'],
     });
   });
+
+  it.each([
+    ['context deadline exceeded', 'failed', true],
+    ['the CRD is missing', '', true],
+    ['no chart version found', '', false],
+  ])(
+    'with "%s" during an import of images gets a new job, if that can help',
+    async (error, status, helps) => {
+      const [chart = expect.unreachable()] = settingsOf(await hostWith([web])).charts;
+      const run = { hasBegun: true, error, status, failures: 4, areOthersBusy: false };
+      const waitWith = (current: Delay | undefined) =>
+        installWaits(chart, { current, update: async () => {} })[0] as Wait;
+      expect(waitWith(undefined).hopeless?.(run, run)).toBe(error);
+      const delayed = waitWith({ reason: 'importing', isStalled: false });
+      expect(delayed.hopeless?.(run, run)).toBe(helps ? undefined : error);
+      if (helps) expect(delayed.retry?.(run)).toBeDefined();
+    },
+  );
 
   it('or is still at work, is waited for', async () => {
     const host = await hostWith([{ ...web, wait: true }]);

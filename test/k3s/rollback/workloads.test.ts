@@ -25,3 +25,9 @@ test.each<[what: string, pod: Cells, isInBaseline: boolean, elapsedS: number, ou
   });
   expect(waitsFor ?? warning?.code ?? 'done').toMatch(outcome);
 });
+
+test('a restored pod is awaited while a node imports its images', () => {
+  const delay = { reason: 'importing', isStalled: false };
+  const poll = { reading: stateOf(app([starting('a')])), elapsedS: 300, delay };
+  expect(awaitWorkloads([], 600, poll)).toEqual({ waitsFor: expect.stringContaining('0 of 1 replicas') });
+});

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import type { Delay } from '../../../src/engine/action.ts';
 import { baselineOf } from '../../../src/k3s/workloads/baseline.ts';
 import {
   awaitReplicas,
@@ -30,6 +31,7 @@ function decisions(
   more: Partial<Move> = {},
   refusal?: string,
   output = '',
+  delay?: Delay,
 ): string[] {
   let state = notMoved;
   return polls.map((poll, index) => {
@@ -40,6 +42,7 @@ function decisions(
       reading: stateOf(poll),
       elapsedS: 3 * index,
       answer,
+      delay,
     });
     state = decision.state;
     if (decision.waitsFor === undefined) return (decision.failure ?? decision.warning)?.code ?? 'drain';
@@ -364,3 +367,15 @@ it.each<[string, (string | Cells)[], boolean, string?]>([
   const { waitsFor, warning } = awaitReplicas({ ...move, ...removal }, stateOf([begun, ...app(pods)]));
   expect([waitsFor === undefined, warning?.code]).toEqual([isDone, code]);
 });
+
+it.each([
+  [false, 'wait'],
+  [true, notMovedCode],
+])(
+  'a surge outlasts its deadline only for an import that makes progress (stalled: %s)',
+  (isStalled, last) => {
+    const polls = Array(3).fill(moving(starting('b')));
+    const delay = { reason: 'importing', isStalled };
+    expect(decisions(polls, { workloadTimeoutS: 5 }, undefined, '', delay).at(-1)).toBe(last);
+  },
+);

@@ -28,6 +28,8 @@ interface Case {
   /** `null` if it cannot be created. */
   readonly pod?: Cells | null;
   readonly events?: string;
+  /** When the import of an archive ends. */
+  readonly importsForS?: number;
 }
 
 /** Polls once a second. */
@@ -41,6 +43,7 @@ function checked({
   pods = oldPods,
   pod = {},
   events,
+  importsForS = 0,
 }: Case) {
   const objects = (own: Cells | undefined, more: Cells[]) => [
     node('a', { allocatable, ...own }),
@@ -76,6 +79,7 @@ function checked({
         reading,
         elapsedS,
         answer,
+        delay: elapsedS < importsForS ? { reason: 'importing', isStalled: false } : undefined,
       },
     );
     state = decision.state;
@@ -159,6 +163,8 @@ it.each<[string, Case, number]>([
   ],
   ['one without a network plugin', { before: { ready: 'False' }, pod: pending }, 0],
   ['one whose sandbox fails only at first', { events: noSandbox, atS: 30 }, 30],
+  ['one that imports its images first', { events: noSandbox, importsForS: 60, atS: 90 }, 90],
+  ['one that starts pods during an import', { importsForS: 60, watchS: 20 }, 20],
 ])('%s passes', (_, given, elapsedS) => {
   expect(checked(given)).toMatchObject({ elapsedS, failure: undefined, warning: undefined });
 });
