@@ -1,6 +1,6 @@
 /**
  * Agents by the thousand, for which one machine has no containers. Each is an SSH server on a loopback address that answers as one real
- * agent does, under its own name. The real server is reached through one more, which repeats that agent's Node for each copy. Copies can
+ * agent does, under its own name. The real server is reached through one more, which repeats that agent's Node and token for each copy. Copies can
  * only be queried.
  */
 import { createHash } from 'node:crypto';
@@ -14,6 +14,8 @@ import { promisify } from 'node:util';
 import pLimit from 'p-limit';
 import ssh2, { type ClientChannel, type ServerChannel } from 'ssh2';
 import { parse, stringify } from 'yaml';
+import { Secret } from '../src/core/secret.ts';
+import { newOwnToken } from '../src/k3s/rules/bootstrap-token.ts';
 import type { FakeFleet, FakeNode } from '../test/fleet/nodes.ts';
 
 /** What tells a copy from its original. */
@@ -22,6 +24,8 @@ interface Identity {
   readonly address: string;
   readonly machineId: string;
   readonly mac: string;
+  /** The bootstrap token, `ID.SECRET`. Empty if the agents have the server's token. */
+  readonly token: string;
 }
 
 interface Output {
@@ -57,10 +61,14 @@ export class CopiedAgents implements AsyncDisposable {
     if (server === undefined || agent === undefined) throw new Error('copies need a server and an agent');
     // Without curl, fleet lists the Nodes as it does in a large cluster: by kubectl, one on each line.
     await nodes.exec(server, 'rm -f /usr/bin/curl');
-    const { stdout } = await nodes.exec(agent, 'cat /etc/machine-id /sys/class/net/eth0/address');
+    const { stdout } = await nodes.exec(
+      agent,
+      'cat /etc/machine-id /sys/class/net/eth0/address /etc/systemd/system/k3s-agent.service.env',
+    );
     const [machineId = '', mac = ''] = stdout.split('\n');
+    const token = /\b[a-z0-9]{6}\.[a-z0-9]{16}\b/.exec(stdout)?.[0] ?? '';
     const copies = Array.from({ length: hosts - nodes.nodes.length }, (_, index) => copyNumber(index + 1));
-    const agents = new CopiedAgents(nodes, { ...agent, machineId, mac }, copies);
+    const agents = new CopiedAgents(nodes, { ...agent, machineId, mac, token }, copies);
     const [toServer, toAgent] = [await agents.#connect(server), await agents.#connect(agent)];
     await agents.#listen(server.name, '127.0.0.1', (command, channel) =>
       agents.#relay(toServer, command, channel),
@@ -146,8 +154,9 @@ export class CopiedAgents implements AsyncDisposable {
   }
 
   #withCopies(line: string): string {
-    if (!line.startsWith(`${this.original.name}\t`)) return line;
-    return line + this.copies.map((copy) => renamed(line, this.original, copy)).join('');
+    const { original } = this;
+    if (!line.startsWith(`${original.name}\t`) && !line.includes(listedToken(original))) return line;
+    return line + this.copies.map((copy) => renamed(line, original, copy)).join('');
   }
 
   async #answer(agent: ssh2.Client, copy: Identity, command: string, channel: ServerChannel): Promise<void> {
@@ -191,11 +200,18 @@ function copyNumber(number: number): Identity {
   const name = `copy-${number}`;
   const address = `127.1.${Math.floor(number / 250)}.${(number % 250) + 1}`;
   const machineId = createHash('md5').update(name).digest('hex');
-  return { name, address, machineId, mac: `02${machineId.slice(0, 10).replaceAll(/../g, ':$&')}` };
+  const mac = `02${machineId.slice(0, 10).replaceAll(/../g, ':$&')}`;
+  return { name, address, machineId, mac, token: newOwnToken(new Secret('bench'), name).reveal() };
+}
+
+/** How a line in the server's list of tokens begins: see `agentTokens`. */
+function listedToken({ token }: Identity): string {
+  return `"1 ${token.slice(0, 6)} `;
 }
 
 function renamed(words: string, from: Identity, to: Identity): string {
-  return words
+  return (from.token === '' ? words : words.replaceAll(from.token, to.token))
+    .replaceAll(listedToken(from), listedToken(to))
     .replaceAll(from.name, to.name)
     .replaceAll(from.address, to.address)
     .replaceAll(from.machineId, to.machineId)
