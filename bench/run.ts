@@ -32,7 +32,7 @@ const { values, positionals } = parseArgs({
     nodes: { type: 'string' },
     /** For `install`: how many of the nodes are servers. */
     servers: { type: 'string', default: '1' },
-    /** For `install`, `slow-link`, `rollout` and `rerun`: the `dist/fleet.js` of another build. */
+    /** For `install`, `slow-link`, `rollout`, `rerun` and `hosts`: the `dist/fleet.js` of another build. */
     beside: { type: 'string', multiple: true, default: [] },
     /** Of k3s-ansible: for `install`, `rerun` and `outage`. */
     checkout: { type: 'string' },
