@@ -59,12 +59,13 @@ export const k3sPreflightStep = nodeStep<Observed>({
       release: askRelease(node),
     };
   },
-  followUp: (observed, _args, host) => retestQueries(observed, host),
+  followUp: (observed, _args, host) => retestQueries(firstCheckedHosts(observed, host)),
   plan(observed, _node, host): Plan<Observed> {
     // `k3s_install` warns about overrides. They do not stop a plan that is only made to report drift.
     const isReportedLater = ({ check, severity }: Finding): boolean =>
       check === overrideCheck.name && (severity === 'warning' || inputOf(host, 'reports_drift'));
-    const all = findingsOf(observed, host).filter(
+    const hosts = ('retest reached' in observed ? retestedHosts : firstCheckedHosts)(observed, host);
+    const all = findingsOf(hosts).filter(
       (finding) =>
         finding.host === host.name && !isReportedLater(finding) && finding.check !== serverTokenCheck.name,
     );
@@ -92,12 +93,13 @@ const serversOutside = oncePer((nodes: readonly Host[], servers: readonly string
   servers.filter((server) => !nodes.some(({ name }) => name === server)),
 );
 
-/** Calculates a result once for all nodes of a cluster, as long as the query results are the same. */
-function oncePerResults<Result>(
-  compute: (hosts: readonly CheckedHost[]) => Result,
-): (observed: Observed, host: HostView) => Result {
+/** Makes the checked hosts once for all nodes of a cluster, as long as the query results are the same. */
+function oncePerResults(): (observed: Observed, host: HostView) => readonly CheckedHost[] {
   /** Keyed by the first node of each cluster. */
-  const cache = new WeakMap<object, { readonly inputs: readonly unknown[]; readonly result: Result }>();
+  const cache = new WeakMap<
+    object,
+    { readonly inputs: readonly unknown[]; readonly hosts: readonly CheckedHost[] }
+  >();
   return ({ release: next, ...results }, host) => {
     const release = finalRelease(host, next);
     const nodes = companions(host);
@@ -106,12 +108,16 @@ function oncePerResults<Result>(
     const last = cache.get(key);
     const isKnown =
       last?.inputs.length === inputs.length && last.inputs.every((one, index) => isSame(one, inputs[index]));
-    const result = isKnown ? last.result : compute(checkedHosts({ ...results, release }, host));
+    const hosts = isKnown ? last.hosts : checkedHosts({ ...results, release }, host);
     // The next node probably gets these very maps, which are compared at once.
-    cache.set(key, { inputs, result });
-    return result;
+    cache.set(key, { inputs, hosts });
+    return hosts;
   };
 }
+
+// Two caches, because each node asks first without the results of the retests, and then with them.
+const firstCheckedHosts = oncePerResults();
+const retestedHosts = oncePerResults();
 
 function checkedHosts(
   { release, serverReports, ...results }: Observed,
@@ -119,21 +125,24 @@ function checkedHosts(
 ): readonly CheckedHost[] {
   const nodes = companions(host);
   const excluded = excludedNodes(k3sNode(host).cluster.nodes, nodes);
-  const resultOf = (name: string, node: Host): unknown =>
-    (results[name] as ReadonlyMap<string, unknown> | undefined)?.get(node.name);
+  const byNode = (name: string) => results[name] as ReadonlyMap<string, unknown> | undefined;
+  const readers = queries.map(([name, query]): ((node: Host) => readonly [string, unknown]) => {
+    if ('onControl' in query) return () => [name, results[name]];
+    const [retested, first] = [byNode(`retest ${name}`), byNode(name)];
+    return (node) => [name, retested?.get(node.name) ?? first?.get(node.name)];
+  });
   return nodes.flatMap((node) => {
-    const own = queries.map(([name, query]) => [
-      name,
-      'onControl' in query ? results[name] : (resultOf(`retest ${name}`, node) ?? resultOf(name, node)),
-    ]);
+    const own = readers.map((read) => read(node));
     const run = { askedMs: slowQueryMs, release, excluded, serverReports };
     return checkedHost(node, host.fleet, Object.fromEntries(own), run) ?? [];
   });
 }
 
-const findingsOf = oncePerResults((hosts): readonly Finding[] => runChecks(allChecks, hosts));
+const findingsOf = oncePer((hosts: readonly CheckedHost[]): readonly Finding[] =>
+  runChecks(allChecks, hosts),
+);
 
-const retestQueries = oncePerResults((hosts): Partial<Queries<Observed>> | undefined => {
+const retestQueries = oncePer((hosts: readonly CheckedHost[]): Partial<Queries<Observed>> | undefined => {
   const retests = retestsOf(hosts);
   if (retests.size === 0) return undefined;
   const askAgain = (name: keyof Retest) =>
