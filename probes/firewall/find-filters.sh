@@ -1,7 +1,7 @@
 #!/bin/sh
 # Finds the rules of a node that drop or reject packets, and has test-copy.bash test each set of them. It prints:
 #
-#   filter LABEL ID…               the paths that these rules close
+#   filter LABEL ID...               the paths that these rules close
 #   filter LABEL untested REASON   why they could not be tested
 #   client ADDRESS                 where the SSH connection comes from; only with a filter, as is the next
 #   balancer ADDRESS
@@ -64,7 +64,7 @@ untested() {
   printf 'filter %s untested %s\n' "$1" "$(printf '%s\n' "$2" | tail -n 1)"
 }
 
-# LABEL COMMAND…, after this command has failed to print rules.
+# LABEL COMMAND..., after this command has failed to print rules.
 unreadable() {
   label=$1
   shift

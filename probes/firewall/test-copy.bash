@@ -1,6 +1,6 @@
 #!/bin/bash
 # Runs in a new network namespace, which ends with it. It loads the firewall rules from its input, and lets the kernel judge one
-# packet of each path. Its last line is `closed ID…`, or the reason of its failure. It fails if a packet has not reached the rules,
+# packet of each path. Its last line is `closed ID...`, or the reason of its failure. It fails if a packet has not reached the rules,
 # except for VRRP, which only Python can send.
 
 # `program` is nft or a variant of iptables, whose lines begin with `4`, `6` or `set`. `paths` has lines `ID PROTOCOL PORT FROM
