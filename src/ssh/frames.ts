@@ -128,16 +128,11 @@ function itemCommand(
   index: number,
   halves: string,
 ): string {
-  const run = [
-    `( eval ${quoted(script)} ) </dev/null; fleet_code=$?`,
-    ...(mustSucceed ? ['[ "$fleet_code" = 0 ] || fleet_go=0'] : []),
-  ];
-  return [
-    ...(mustSucceed || needsSuccess
-      ? ['if [ "$fleet_go" = 1 ]; then', ...run, 'else fleet_code=skipped; fi']
-      : run),
-    `printf '%s%s ${index} %s\\n' ${halves} "$fleet_code"; printf '%s%s ${index}\\n' ${halves} >&2`,
-  ].join('\n');
+  const evaluate = `( eval ${quoted(script)} ) </dev/null; fleet_code=$?`;
+  const run = mustSucceed ? `${evaluate}\n[ "$fleet_code" = 0 ] || fleet_go=0` : evaluate;
+  const guarded =
+    mustSucceed || needsSuccess ? `if [ "$fleet_go" = 1 ]; then\n${run}\nelse fleet_code=skipped; fi` : run;
+  return `${guarded}\nprintf '%s%s ${index} %s\\n' ${halves} "$fleet_code"; printf '%s%s ${index}\\n' ${halves} >&2`;
 }
 
 function sharedCommand(
@@ -200,7 +195,8 @@ const GATHERED = `{ { fleet_batch | ${IN_BLOCKS} >&4 2>/dev/null; } 2>&1 | ${IN_
 function sameQueriesFrom(items: readonly BatchItem[], first: number): readonly AskedOfMany[] {
   const alike: AskedOfMany[] = [];
   const kind = items[first]?.ofMany;
-  for (const { ofMany } of items.slice(first)) {
+  for (let index = first; index < items.length; index += 1) {
+    const ofMany = items[index]?.ofMany;
     if (ofMany === undefined || kind === undefined || !isSameQuery(kind, ofMany)) break;
     alike.push(ofMany);
   }
