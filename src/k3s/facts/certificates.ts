@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto';
+import { cacheByString } from '../../core/once-per.ts';
 import { sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import { isAuthority } from '../rules/certificate-files.ts';
@@ -11,6 +12,11 @@ export interface Expiry {
 }
 
 const mark = '--- fleet: certificate ';
+
+const validTo = (pem: string): string => new X509Certificate(pem).validTo;
+
+/** All nodes of a cluster have the same CAs. */
+const authorityValidTo = cacheByString(validTo);
 
 /** The certificates of a node, sorted by expiry. */
 export interface NodeCertificates {
@@ -39,7 +45,9 @@ awk -v mark=${mark} 'FNR == 1 { print mark FILENAME } /BEGIN CERTIFICATE/, /END 
         .flatMap((part): Expiry[] => {
           const path = part.slice(0, part.indexOf('\n'));
           try {
-            const at = new Date(new X509Certificate(part.slice(path.length + 1)).validTo);
+            const at = new Date(
+              (isAuthority(path) ? authorityValidTo : validTo)(part.slice(path.length + 1)),
+            );
             return [{ path, at, days: daysUntil(at, Number(nowS) * 1000) }];
           } catch {
             // The file has a key instead, or is being written.
