@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { oncePer } from '../../core/once-per.ts';
 import type { Installation } from '../facts/installation.ts';
 import { type MergedUnit, mergedUnit } from '../rules/merged-unit.ts';
 import { binaryPath } from '../rules/paths.ts';
@@ -6,14 +7,23 @@ import type { K3sNodeView } from './node-view.ts';
 import { writtenSettings } from './written-settings.ts';
 
 /** The service as it starts with the files on disk. */
-export function installedUnit(there: Installation): MergedUnit {
+export const installedUnit = oncePer((there: Installation): MergedUnit => {
   const { program = binaryPath, args } = there;
   const env = new Map([...there.env].map(([name, value]) => [name, value.reveal()]));
   return merged(there, args && [program, ...args], env);
-}
+});
 
 /** The service as it starts after `fleet up`, which leaves the user's files in place. */
 export function desiredUnit(node: K3sNodeView, there: Installation): MergedUnit {
+  return desiredUnits(there)(node);
+}
+
+/** Several steps and checks of each node read it. */
+const desiredUnits = oncePer((there: Installation) =>
+  oncePer((node: K3sNodeView) => unitAfterUp(node, there)),
+);
+
+function unitAfterUp(node: K3sNodeView, there: Installation): MergedUnit {
   const command = [binaryPath, node.role, ...node.extraArgs];
   // Edits of the unit itself last until the install script runs again.
   const isRewritten =

@@ -1,3 +1,4 @@
+import { isIPv4 } from 'node:net';
 import { contains, firstOf, formatAddress, type Network, parseNetwork, withPrefix } from '../../core/ip.ts';
 
 /** The settings of k3s for the networks of pods and services. */
@@ -31,6 +32,7 @@ export function normalCidrs(text: string): string {
 
 /** Addresses as k3s reads them: `fd00:0::a` is `fd00::a`. Other strings only lose their whitespace. */
 export function normalAddresses(text: string): string {
+  if (isIPv4(text)) return text;
   return text
     .replaceAll(/\s/g, '')
     .split(',')

@@ -90,11 +90,14 @@ export function isSet(key: string, { args, configs }: Pick<SettingSources, 'args
 /** A later file replaces the value of an earlier one, unless its key ends with `+`. */
 function writtenIn(configs: SettingSources['configs'], key: string): readonly string[] | undefined {
   let values: readonly string[] | undefined;
-  for (const [written, value] of configs.flatMap((config) => Object.entries(config))) {
-    if (value === undefined || longName(written.replace(/\+$/, '')) !== key) continue;
-    const items = [value].flat().map((item) => (item === null ? '' : String(item)));
-    values = written.endsWith('+') ? [...(values ?? []), ...items] : items;
-  }
+  for (const config of configs)
+    for (const written of Object.keys(config)) {
+      const appends = written.endsWith('+');
+      if (longName(appends ? written.slice(0, -1) : written) !== key || config[written] === undefined)
+        continue;
+      const items = [config[written]].flat().map((item) => (item === null ? '' : String(item)));
+      values = appends ? [...(values ?? []), ...items] : items;
+    }
   return values;
 }
 
