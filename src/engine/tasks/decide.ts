@@ -1,5 +1,5 @@
 import { FleetError } from '../../core/errors.ts';
-import { kept } from '../../core/once-per.ts';
+import { kept, oncePer } from '../../core/once-per.ts';
 import {
   type ControlFact,
   correctedAnswers,
@@ -348,9 +348,10 @@ export function isOnlyShown(context: RunContext, task: Task): boolean {
   return task.checkMode === true || isOnlyPlanned(context, task);
 }
 
-function controlFactsOf(queries: Queries<Record<string, unknown>>): ControlFact<unknown>[] {
-  return Object.values(queries).flatMap((asked) => (asked.of === 'control' ? [asked.fact] : []));
-}
+/** Most tasks have the same queries on all hosts. */
+const controlFactsOf = oncePer((queries: Queries<Record<string, unknown>>): readonly ControlFact<unknown>[] =>
+  Object.values(queries).flatMap((asked) => (asked.of === 'control' ? [asked.fact] : [])),
+);
 
 /** The query results in the form that a step's `plan` takes. @throws the FleetError of a fact that could not be read */
 function answersTo(
