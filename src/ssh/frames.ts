@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { oncePer } from '../core/once-per.ts';
 import { type AskedOfMany, quote, type ShellScript } from '../core/shell.ts';
+import { bytesOf } from '../core/user-text.ts';
 import type { Item } from './connection.ts';
 
 type BatchItem = Pick<Item, 'script' | 'ofMany' | 'mustSucceed' | 'needsSuccess' | 'overlaps'>;
@@ -94,7 +95,7 @@ export class FrameSplitter {
  * @param gathered see `BatchOptions.gathered`
  * @throws RangeError for a NUL byte in a script.
  */
-export function batchScript(nonce: string, items: readonly BatchItem[], gathered = false): string {
+export function batchScript(nonce: string, items: readonly BatchItem[], gathered = false): Buffer {
   const half = nonce.length / 2;
   const halves = `${nonce.slice(0, half)} ${nonce.slice(half)}`;
   const commands: string[] = [];
@@ -107,10 +108,10 @@ export function batchScript(nonce: string, items: readonly BatchItem[], gathered
         ? sharedCommand(item.ofMany, alike, index, halves)
         : itemCommand(item, index, halves);
     const earlier = item.overlaps ? commands.splice(firstOverlapped) : [];
-    commands.push(earlier.length === 0 ? command : overlapped(earlier.join('\n'), command));
+    for (const line of earlier.length === 0 ? [command] : overlapped(earlier, command)) commands.push(line);
     index += Math.max(1, alike.length);
   }
-  return [
+  const lines = [
     'fleet_batch() {',
     'fleet_go=1',
     `printf '%s%s start\\n' ${halves}; printf '%s%s start\\n' ${halves} >&2`,
@@ -119,8 +120,9 @@ export function batchScript(nonce: string, items: readonly BatchItem[], gathered
     gathered ? GATHERED : 'fleet_batch',
     // Emptied at the end, so that no item of a later batch can read the scripts of this one.
     'fleet_batch() { :; }',
-    '',
-  ].join('\n');
+  ];
+  // One by one, because a string of more than 128 kB is slow to allocate.
+  return Buffer.concat(lines.map((line) => bytesOf(`${line}\n`)));
 }
 
 function itemCommand(
@@ -155,14 +157,16 @@ function sharedCommand(
  * Runs two commands at once, with the output of one after the other. Each stream of the later one waits in a pipe for a line on
  * descriptor 6, so a full or read-only disk does not matter.
  */
-function overlapped(earlier: string, later: string): string {
+function overlapped(earlier: readonly string[], later: string): readonly string[] {
   const inTurn = '{ read -r fleet_turn <&6; cat; }';
   // `exec`, because BusyBox ash undoes the redirections of a group before an item's EXIT trap.
-  return `{ { ( exec >&5 5>&-
-${earlier}
-); printf '\\n\\n'; } | { { ( exec 2>&1 >&5 5>&- 6<&-
-${later}
-) | ${inTurn} >&2; } 5>&1 | ${inTurn}; } 6<&0; } 5>&1`;
+  return [
+    '{ { ( exec >&5 5>&-',
+    ...earlier,
+    "); printf '\\n\\n'; } | { { ( exec 2>&1 >&5 5>&- 6<&-",
+    later,
+    `) | ${inTurn} >&2; } 5>&1 | ${inTurn}; } 6<&0; } 5>&1`,
+  ];
 }
 
 /** Many hosts get the same scripts. */

@@ -1,6 +1,5 @@
 import { FleetError } from '../core/errors.ts';
 import { whyFailed } from '../core/system-failure.ts';
-import { bytesOf } from '../core/user-text.ts';
 import { BatchReader } from './batch-reader.ts';
 import type { ChannelEnd, ChannelOpener } from './channel.ts';
 import type { Answer, BatchOptions, Become, Item, Shell } from './connection.ts';
@@ -101,7 +100,7 @@ class FramedShell implements Shell {
           });
           this.#finish = finish;
           this.#watch(starting, program);
-          program.stdin.write(forStdin(bytesOf(script)));
+          program.stdin.write(forStdin(script));
         },
       );
     } catch (error) {
@@ -133,7 +132,7 @@ class FramedShell implements Shell {
 
 function ignore(): void {}
 
-function composeBatch(host: string, nonce: string, items: readonly Item[], gathered?: boolean): string {
+function composeBatch(host: string, nonce: string, items: readonly Item[], gathered?: boolean): Buffer {
   try {
     return batchScript(nonce, items, gathered);
   } catch (error) {
