@@ -11,11 +11,14 @@ import type { Intent, PreviewedHost } from '../waves.ts';
 export interface Preview extends PreviewedHost {
   readonly events: readonly Event[];
   readonly state: HostState;
+  /** The `revision` of the host's real state, from which `state` was copied. */
+  readonly copiedAt: number;
 }
 
 /** Dry-runs a play on one host, without changes, events or side effects. */
 export async function preview(context: RunContext, play: Play, host: Host): Promise<Preview> {
   const real = context.stateOf(host.name);
+  const copiedAt = real.revision;
   const state: HostState = {
     ...newHostState(),
     facts: real.facts,
@@ -43,18 +46,19 @@ export async function preview(context: RunContext, play: Play, host: Host): Prom
   // The previews of all hosts stay in memory together.
   state.lastScope = undefined;
   const { failed: error } = state;
-  if (error === undefined) return { host, intents, events, state };
-  return { host, intents, events, state, error, failsIn: failing[0] };
+  if (error === undefined) return { host, intents, events, state, copiedAt };
+  return { host, intents, events, state, copiedAt, error, failsIn: failing[0] };
 }
 
 /** Uses a preview as the host's run: sends its events and keeps its results. */
-export function replay(context: RunContext, { host, events, state }: Preview): void {
+export function replay(context: RunContext, { host, events, state, copiedAt }: Preview): void {
   const real = context.stateOf(host.name);
   for (const name of Object.keys(real.variables)) if (!(name in state.variables)) delete real.variables[name];
   Object.assign(real.variables, state.variables);
   Object.assign(real.included, state.included);
   real.facts = state.facts;
-  variablesChanged(context, host.name);
+  // Otherwise the variables are as they were, and the next play need not render them again.
+  if (state.revision > 0 || real.revision !== copiedAt) variablesChanged(context, host.name);
   for (const name of Object.keys(real.counts) as (keyof HostState['counts'])[])
     real.counts[name] += state.counts[name];
   if (state.failed !== undefined) real.failed = state.failed;

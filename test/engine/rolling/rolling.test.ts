@@ -521,6 +521,14 @@ describe('a rolling play after others', () => {
     expect(again[1]).toBe(again[0]);
   });
 
+  it('shows later plays the facts that a host without changes has set', async () => {
+    const where = await here();
+    const tell = play(`- debug: {msg: "{{ told | default('nothing') }}"}`);
+    const book = `${tell}${rolling('- set_fact: {told: something}')}${tell}`;
+    const { events } = await applied(where, book, { waves: new InOrder(['a']) });
+    expect(messagesIn(events)).toEqual(['a: nothing', 'a: something']);
+  });
+
   it('uses results that earlier plays registered without a change', async () => {
     const where = await here();
     await applied(where, marks);
