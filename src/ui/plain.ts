@@ -218,10 +218,10 @@ export class PlainRenderer implements Renderer {
 
   #taskFinished(event: StampedEventOf<'task-finished'>): void {
     const { host, summary, status, task } = event;
-    const begunFor = this.#begun.get(taskKey(event));
-    this.#begun.delete(taskKey(event));
     this.#work.finished(event);
     if (!this.options.verbose && this.#isQuiet(event)) return;
+    const begunFor = this.#begun.get(taskKey(event));
+    this.#begun.delete(taskKey(event));
     const text = taskLines(event, this.options, begunFor);
     if (summary !== undefined && !this.options.verbose) {
       if (this.#lastChange.get(host) === task + text) return;

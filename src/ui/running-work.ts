@@ -77,7 +77,7 @@ export class RunningWork {
   }
 
   finished(event: Parameters<typeof taskKey>[0]): void {
-    this.#end(taskKey(event));
+    if (this.#all.size > 0) this.#end(taskKey(event));
   }
 
   endAllOf(host: string): void {
