@@ -366,20 +366,22 @@ function answersTo(
     if ('error' in known) throw known.error;
     return known.value;
   };
-  const answers = Object.entries(queries).map(([name, asked]): [string, unknown] => {
+  const answerTo = (name: string, asked: (typeof queries)[string]): unknown => {
     const { key } = asked.fact;
-    if (asked.of === 'control') return [name, valueIn(control.get(key), key)];
-    if (asked.of === 'host') return [name, valueIn(answerOf(asked.host ?? own, key), key)];
+    if (asked.of === 'control') return valueIn(control.get(key), key);
+    if (asked.of === 'host') return valueIn(answerOf(asked.host ?? own, key), key);
     if (asked.of === 'attempt') {
       const known = answerOf(own, key);
-      return [name, known !== undefined && 'error' in known ? known.error : valueIn(known, key)];
+      return known !== undefined && 'error' in known ? known.error : valueIn(known, key);
     }
-    if (shared.has(name)) return [name, shared.get(name)];
+    if (shared.has(name)) return shared.get(name);
     const byHost = asked.hosts.map((host): [string, unknown] => {
       const known = answerOf(host, factAsked(asked, host).key);
       return [host, known !== undefined && 'value' in known ? known.value : undefined];
     });
-    return [name, new Map(byHost)];
-  });
-  return Object.fromEntries(answers);
+    return new Map(byHost);
+  };
+  const answers: Record<string, unknown> = {};
+  for (const [name, asked] of Object.entries(queries)) answers[name] = answerTo(name, asked);
+  return answers;
 }

@@ -31,8 +31,13 @@ export function currentScope(
     play.varsFiles,
     state.revision,
     context.hostvars.revision,
-    ...[published.vars, published.defaults, play.defaults].map(unlessEmpty),
-    ...[task.vars, task.defaults, task.params, task.loopVars].map(unlessEmpty),
+    unlessEmpty(published.vars),
+    unlessEmpty(published.defaults),
+    unlessEmpty(play.defaults),
+    unlessEmpty(task.vars),
+    unlessEmpty(task.defaults),
+    unlessEmpty(task.params),
+    unlessEmpty(task.loopVars),
   ];
   // A task may have changed the files of `vars_files`.
   const last = context.oneByOne || play.varsFiles !== undefined ? undefined : state.lastScope;
