@@ -34,11 +34,12 @@ export const etcdGetFunction: ShellScript = sh`etcd_get() {
 
 /**
  * Needs `etcdFunctions`. k3s disarms only the alarm of its own member, and etcd keeps that of a removed member for ever. A member
- * that is still full raises its alarm again. Fails if etcd does not answer. Source: `clearAlarms` in pkg/etcd of k3s.
+ * that is still full raises its alarm again. Prints the alarms, and fails if etcd does not answer. Source: `clearAlarms` in pkg/etcd of k3s.
  */
 export const disarmSpaceAlarms: ShellScript = sh`(
   alarms=$(etcd_post /v3/maintenance/alarm '{}') || exit 1
   for alarm in $(printf %s "$alarms" | tr -d ' ' | grep -o '"memberID":"[0-9]*","alarm":"NOSPACE"'); do
+    echo "$alarm"
     etcd_post /v3/maintenance/alarm '{"action":"DEACTIVATE",'"$alarm}" > /dev/null || exit 1
   done
 )`;

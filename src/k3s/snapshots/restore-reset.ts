@@ -73,20 +73,26 @@ const ownData: SnapshotPath = {
 };
 
 /**
- * The alarm NOSPACE of a former member fails the first write of k3s, which then stops etcd within 0.1 s, and may exit with 0. So etcd
- * runs once at an address where k3s does not find it, for as long as it takes to disarm the alarms.
+ * The alarm NOSPACE of a former member fails the first write of k3s, which then stops etcd within 0.1 s: with a panic or with exit code
+ * 0, depending on its version. So unless the reset has clearly worked, etcd runs once at an address where k3s does not find it, for as
+ * long as it takes to list and disarm the alarms. Without a write-ahead log that run would make an empty cluster.
  */
 function repeatWithoutAlarms(dataFolder: string): ShellScript {
-  return sh`is_full() { grep -qi 'failed to save bootstrap data.*database space exceeded' "$log"; }
-if is_full; then
-  ${etcdFunctions(dataFolder)}
+  return sh`${etcdFunctions(dataFolder)}
+had_alarm() {
+  if [ "$code" = 0 ] && grep -q 'membership has been reset' "$log"; then return 1; fi
+  [ -n "$(ls -A "$server/db/etcd/member/wal" 2> /dev/null)" ] || return 1
   rm -f "$server/db/reset-flag"
-  exec_reset --etcd-arg=listen-client-urls=https://127.0.0.2:2379 & waiting=$!
-  until ${disarmSpaceAlarms}; do sleep 1; kill -0 "$waiting" 2> /dev/null || break; done
+  (log=/dev/null; exec_reset --etcd-arg=listen-client-urls=https://127.0.0.2:2379) & waiting=$!
+  disarmed=
+  until disarmed=$disarmed$( ${disarmSpaceAlarms} ); do sleep 1; kill -0 "$waiting" 2> /dev/null || break; done
   kill "$waiting" 2> /dev/null; wait "$waiting"
+  [ -n "$disarmed" ]
+}
+if had_alarm; then
   rm -f "$server/db/reset-flag"
   (exec_reset); code=$?
-  if is_full; then code=1; echo 'This data exceeds the quota of etcd: raise quota-backend-bytes in etcd-arg.' >> "$log"; fi
+  if had_alarm; then code=1; echo 'This data exceeds the quota of etcd: raise quota-backend-bytes in etcd-arg.' >> "$log"; fi
 fi`;
 }
 
@@ -107,8 +113,8 @@ interface Observed {
 
 /** With some wrong settings k3s waits for ever, and only its log says why. It would exit with 0 after SIGTERM. */
 const resetLimitS = 900;
-/** Includes the copy of the database, and three runs of k3s. */
-const resetDeadlineMs = 4 * resetLimitS * 1000;
+/** Includes the copy of the database, and four runs of k3s. */
+const resetDeadlineMs = 5 * resetLimitS * 1000;
 
 export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
   name: 'k3s_restore_reset',

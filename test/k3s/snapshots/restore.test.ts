@@ -249,6 +249,9 @@ describe('resetting etcd', () => {
       fails?: boolean;
       stored?: boolean;
       alarm?: 'goes' | 'stays';
+      /** What k3s does while there is an alarm. */
+      onAlarm?: string;
+      onSuccess?: string;
       inServer?: string;
     } = {},
   ) => {
@@ -269,7 +272,7 @@ describe('resetting etcd', () => {
       join(root, 'curl'),
       `#!/bin/sh
 [ -e ${root}/etcd-runs ] || exit 7
-case $* in *DEACTIVATE*'"77"'*) [ ${more.alarm} = stays ] || rm ${root}/alarm ;; *) cat ${root}/alarm ;; esac`,
+case $* in *DEACTIVATE*'"77"'*) [ ${more.alarm} = stays ] || rm ${root}/alarm ;; *) cat ${root}/alarm; true ;; esac`,
       { mode: 0o755 },
     );
     const k3s = join(root, 'k3s');
@@ -278,14 +281,14 @@ case $* in *DEACTIVATE*'"77"'*) [ ${more.alarm} = stays ] || rm ${root}/alarm ;;
       `#!/bin/sh
 for arg; do case $arg in --cluster-reset-restore-path=*) path=\${arg#*=} ;; esac; done
 case $* in *listen-client-urls*) : > ${root}/etcd-runs; exec sleep 60 ;; esac
-[ ! -e ${root}/alarm ] || echo 'failed to save bootstrap data: etcdserver: mvcc: database space exceeded'
-[ -n "$path" ] || exit 0
+finish() { [ ! -e ${root}/alarm ] || { ${more.onAlarm ?? ':'}; }; ${more.onSuccess ?? "echo 'membership has been reset'"}; }
+[ -n "$path" ] || { finish; exit; }
 case $path in /*) ;; *) cp ${snapshots}/nightly.zip ${snapshots}/stored.zip; path=${snapshots}/$path ;; esac
 [ -e "$path" ] || exit 1
 case $path in *.zip) cp "${snapshots}$path" "${snapshots}\${path%.zip}" || exit 1; path=\${path%.zip} ;; esac
 cat "$path" > ${root}/restored
 cd ${server}; ${more.inServer ?? ''}
-${more.fails === true ? 'exit 1' : ''}`,
+${more.fails === true ? 'exit 1' : 'mkdir -p db/etcd/member/wal; touch db/etcd/member/wal/0.wal; finish'}`,
       { mode: 0o755 },
     );
     const vars = { k3s_server_location: join(root, 'data') };
@@ -306,6 +309,7 @@ ${more.fails === true ? 'exit 1' : ''}`,
       snapshots: readdirSync(snapshots).sort(),
       inServer: readdirSync(server),
       aside: readdirSync(join(server, `db-before-restore-${stamp}`)).sort(),
+      wasEtcdAsked: readdirSync(root).includes('etcd-runs'),
       isRecorded: readdirSync(root).includes('fleet-cluster.json'),
       oldTokens: readdirSync(old).map((file) => readFileSync(join(old, file), 'utf8')),
     };
@@ -336,9 +340,26 @@ ${more.fails === true ? 'exit 1' : ''}`,
     expect(inServer).toEqual(expect.arrayContaining(['token', 'mine-s1-1700000000']));
   });
 
-  it('disarms the alarm of a former member, and fails if an alarm stays although k3s exits with 0', async () => {
-    expect(await onDisk('nightly', { alarm: 'goes' })).toMatchObject({ status: 0, isRecorded: true });
-    expect(await onDisk('nightly', { alarm: 'stays' })).toMatchObject({ status: 1, isRecorded: false });
+  it.each([
+    "echo 'failed to save bootstrap data: etcdserver: mvcc: database space exceeded'; exit 0",
+    "echo 'panic: etcdserver: mvcc: database space exceeded'; exit 2",
+    'exit 0',
+  ])('disarms the alarm of a former member, and fails if it stays, when k3s does: %s', async (onAlarm) => {
+    const [goes, stays] = [
+      await onDisk('nightly', { alarm: 'goes', onAlarm }),
+      await onDisk('nightly', { alarm: 'stays', onAlarm }),
+    ];
+    expect(goes).toMatchObject({ status: 0, isRecorded: true, wasEtcdAsked: true });
+    expect(stays).toMatchObject({ status: 1, isRecorded: false });
+  });
+
+  it.each([
+    [{}, { status: 0, wasEtcdAsked: false }],
+    [{ onSuccess: 'echo done' }, { status: 0, wasEtcdAsked: true }],
+    [{ onSuccess: 'exit 3' }, { status: 3, wasEtcdAsked: true }],
+    [{ fails: true, alarm: 'goes' as const }, { status: 1, wasEtcdAsked: false }],
+  ])('without an alarm or a database, the exit code of k3s decides: %j', async (more, expected) => {
+    expect(await onDisk('nightly', more)).toMatchObject(expected);
   });
 
   it('keeps the token from before the restore, because later snapshots need it', async () => {
