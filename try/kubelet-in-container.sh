@@ -57,6 +57,33 @@ version = 2
 restrict_oom_score_adj = true
 END
 
+# k3s imports those files only from February 2026 on. Older releases need a template, which must not hide one of the user.
+own='# For a container.'
+for template in "$containerd"/config*.toml.tmpl; do
+  if grep -qsxF "$own" "$template"; then rm "$template"; fi
+done
+if [ "$minor" -lt 36 ] && [ -z "$(find "$containerd" -name 'config*.toml.tmpl')" ] && ! (echo -998 > /proc/self/oom_score_adj) 2> /dev/null; then
+  case $release in
+    # An import of containerd 1.7 would replace all settings of the plugin. Its parser lets a dotted key extend a table.
+    v1.2?.* | v1.30.* | v1.31.[0-5][+-]* | v1.32.[01][+-]*)
+      place "$containerd/config.toml.tmpl" << END
+$own
+{{ template "base" . }}
+[plugins]
+"io.containerd.grpc.v1.cri".restrict_oom_score_adj = true
+END
+      ;;
+    # containerd ignores the case of a key, but refuses the same spelling twice: the base of later patches has `imports`.
+    *)
+      place "$containerd/config-v3.toml.tmpl" << END
+$own
+Imports = ["$containerd/config-v3.toml.d/*.toml"]
+{{ template "base" . }}
+END
+      ;;
+  esac
+fi
+
 # Nodes that reach no registry import the images of their release from the folder that it came from. Those that fleet has copied are not
 # imported a second time, because the kubelet waits for all archives but the last.
 images=$data/agent/images
