@@ -1,11 +1,12 @@
-import { needs, newestPatches, supportedReleases } from '../../src/k3s/rules/supported-releases.ts';
+import { k3sFeatures } from '../../src/k3s/rules/k3s-features.ts';
+import { newestPatches, supportedReleases } from '../../src/k3s/rules/supported-releases.ts';
 import { code, page, table } from './markdown.ts';
 
 /** docs/reference/releases.md */
 export function releasesPage(): string {
   const { oldest, newest } = supportedReleases;
   const errors = (name: string): string => `[${code(name)}](errors.md#${name.toLowerCase()})`;
-  return page('k3s releases', 'src/k3s/rules/supported-releases.ts', [
+  return page('k3s releases', 'src/k3s/rules/supported-releases.ts and k3s-features.ts', [
     `fleet makes clusters of k3s **${oldest} to ${newest}**, every patch of them. Write one into \`k3s_version\`.`,
     table(
       ['Release', 'New cluster', 'Cluster that runs it'],
@@ -24,13 +25,19 @@ export function releasesPage(): string {
       ],
     ),
     `fleet knows all settings up to ${newestPatches.map(({ text }) => text).join(', ')}. In [newer releases](../validate.md#newer-k3s-releases), an unknown setting is only a warning.`,
-    `## Why not older than ${oldest}`,
-    `${oldest} is the first minor version of which every release has what fleet relies on:`,
+    '## Differences between versions',
+    `Later minor versions have each feature too. ${oldest} is the first minor version in which no command fails for lack of one. A source is a commit, pull request or file of k3s, unless it names another project.`,
     table(
-      ['What', 'First release', 'Without it fails'],
-      needs.map(({ what, command, since }) => [what, since, code(command)]),
+      ['Feature', 'Kind', 'First releases', 'What fleet does with older versions', 'Source'],
+      Object.values(k3sFeatures).map(({ what, kind, since, before, source }) => [
+        what,
+        kind,
+        [since].flat().join(', '),
+        before,
+        source,
+      ]),
     ),
-    'On an older version, fleet assumes that an etcd member votes if its node is Ready.',
+    'Your settings are checked against separate tables: [k3s flags and their values, and the flags of Kubernetes components](../validate.md), and [etcd versions and removed APIs](../upgrades.md).',
     '## A cluster of an older release that has to be built again',
     `For example, to restore a snapshot of it. Install the first server by hand with that release and the old token, as [k3s documents](https://docs.k3s.io/installation/configuration) (\`INSTALL_K3S_VERSION\`, \`K3S_TOKEN\`, \`server --cluster-init\`). Then \`fleet up\` treats it as a running cluster, and \`fleet snapshot restore\` works on it.`,
   ]);

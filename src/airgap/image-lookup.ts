@@ -1,12 +1,7 @@
 import { type ImageName, imageText, parseImageName } from '../k3s/rules/image-name.ts';
-import { isSince, type K3sVersion, parseVersion } from '../k3s/rules/version.ts';
+import { hasFeature } from '../k3s/rules/k3s-features.ts';
+import { type K3sVersion, parseVersion } from '../k3s/rules/version.ts';
 import { hexOf, type Manifest } from './registry.ts';
-
-/**
- * The first k3s versions that also store an imported image under the digest of its entry in `index.json`.
- * Source: `retagImages` in pkg/agent/containerd/containerd.go of k3s.
- */
-const digestNamesSince = ['v1.32.11+k3s1', 'v1.33.7+k3s1', 'v1.34.3+k3s1'];
 
 const nameKey = 'io.containerd.image.name';
 
@@ -48,7 +43,7 @@ export function archiveIndex(
     });
   const { tag, digest } = image;
   if (digest === undefined) return { text: textOf([entry(manifest, image, tag)]), indexes: [] };
-  if (releases.length > 0 && releases.every((release) => isSince(release, digestNamesSince))) {
+  if (releases.length > 0 && releases.every((release) => hasFeature(release, 'digestImageNames'))) {
     // k3s adds digests only to names with a tag.
     const tagged = { ...image, tag: tag ?? `sha256-${hexOf(digest)}`, digest: undefined };
     const [whole] = indexes;
@@ -91,6 +86,6 @@ export function releasesWithout(
   });
   return releases.filter((text) => {
     const release = parseVersion(text);
-    return !isAdded || release === undefined || !isSince(release, digestNamesSince);
+    return !isAdded || release === undefined || !hasFeature(release, 'digestImageNames');
   });
 }

@@ -1,23 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { k3sVariables } from '../../src/k3s/inventory/variables.ts';
+import { linesIn } from './source-lines.ts';
 
-const root = resolve(import.meta.dirname, '../..');
 const withDefault = Object.entries(k3sVariables).filter(([, variable]) => variable.default !== undefined);
-
-/** The lines without comments, each after the name of its file. */
-function linesIn(folder: string, files: RegExp) {
-  return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
-    .map((file) => `${folder}/${file.replaceAll('\\', '/')}`)
-    .filter((file) => files.test(file))
-    .flatMap((file) =>
-      readFileSync(join(root, file), 'utf8')
-        .split('\n')
-        .filter((line) => !/^\s*(?:#|\/\/|\/?\*)/.test(line))
-        .map((line) => `${file}: ${line.trim()}`),
-    );
-}
 
 /** Ansible's modules have their own defaults, also for an argument with the name of a variable. */
 const sources = linesIn('src', /^(?!src\/ansible\/|src\/k3s\/inventory\/\w+-variables\.ts).*\.ts$/);

@@ -1,6 +1,7 @@
 import { declareError } from '../../core/declare-error.ts';
 import { fileUnreadable } from '../../core/error-codes.ts';
 import { scaled } from '../../core/timeout-factor.ts';
+import { upgradeFor } from '../rules/k3s-features.ts';
 import { type Holding, holdingsText } from './holding.ts';
 
 export const chartInstallFailed = declareError('CHART_FAILED', {
@@ -188,7 +189,7 @@ export const chartSecretsExposed = declareError('CHART_SECRETS', {
     'The values of a chart contain secrets, and this k3s version cannot read values from a Secret.',
   message: ({ charts }: { charts: readonly string[] }) =>
     `the values of ${charts.join(', ')} contain secrets, which this k3s version would expose to anyone who can read HelmCharts`,
-  fix: 'Upgrade k3s: versions since April 2025 (v1.30.12, v1.31.8, v1.32.4 and later) read values from a Secret. Or configure the chart to use an existing Secret.',
+  fix: `${upgradeFor('chartValuesSecrets')} Or configure the chart to use an existing Secret.`,
   example: { charts: ['shop'] },
 });
 

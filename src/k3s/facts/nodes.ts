@@ -1,9 +1,10 @@
 import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
 import type { Answer } from '../../ssh/connection.ts';
+import { hasFeature } from '../rules/k3s-features.ts';
 import type { NodeMarks, Taint } from '../rules/node-marks.ts';
 import { binaryPath, defaultDataFolder, kubeconfigPath } from '../rules/paths.ts';
-import { isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
+import { type K3sVersion, parseVersion } from '../rules/version.ts';
 import { apiGet, apiGetAsKubelet, kubeletKubeconfig } from './api-get.ts';
 import {
   identity,
@@ -119,9 +120,6 @@ const memberAnnotation = 'etcd.k3s.cattle.io/node-name';
 const etcdLabel = 'node-role.kubernetes.io/etcd';
 
 type StringMap = Readonly<Record<string, string>>;
-
-/** The first versions that report etcd votes in the Node. @see https://github.com/k3s-io/k3s/pull/8724 and its backports */
-const reportsVotersSince = ['v1.25.16+k3s1', 'v1.26.11+k3s1', 'v1.27.8+k3s1', 'v1.28.4+k3s1'];
 
 const nodeTable = new ObjectTable({
   name: identity.name,
@@ -279,7 +277,7 @@ export function pressureIn(conditions: readonly StringMap[]): string[] {
 function cannotReportVoters(version: string, labels: StringMap): boolean {
   const release = parseVersion(version);
   const isMember = labels[etcdLabel] === 'true';
-  return isMember && release !== undefined && !isSince(release, reportsVotersSince);
+  return isMember && release !== undefined && !hasFeature(release, 'voterCondition');
 }
 
 function managedKeysIn(text: string | undefined): LabelsAndTaints['byFleet'] {

@@ -4,11 +4,12 @@ import { tokenSeed } from '../facts/agent-tokens.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
-import { bootstrapTokensSince, newOwnToken, ownTokenIn, withCaHash } from '../rules/bootstrap-token.ts';
+import { newOwnToken, ownTokenIn, withCaHash } from '../rules/bootstrap-token.ts';
 import { componentFlags } from '../rules/component-settings.ts';
 import { switchValue } from '../rules/effective-setting.ts';
+import { hasFeature } from '../rules/k3s-features.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
-import { isSince, type K3sVersion } from '../rules/version.ts';
+import type { K3sVersion } from '../rules/version.ts';
 import type { K3sNodeView } from './node.ts';
 import { k3sSetting, writtenSettings } from './written-settings.ts';
 import { writtenTokens } from './written-token.ts';
@@ -38,7 +39,7 @@ export function getsOwnToken({ settings, servers, peer }: K3sNodeView, version?:
   return (
     settings.agentBootstrapToken &&
     servers.length > 0 &&
-    (version === undefined || isSince(version, bootstrapTokensSince)) &&
+    (version === undefined || hasFeature(version, 'bootstrapTokens')) &&
     servers.every((server) => acceptsBootstrapTokens(peer(server)))
   );
 }

@@ -6,16 +6,11 @@ import type { Chart } from '../inventory/charts/chart.ts';
 import { isWithin, rangeOf, rangeText } from '../inventory/charts/known/address-range.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
 import { managerPlacement } from '../inventory/charts/known/longhorn.ts';
-import {
-  bgpProblems,
-  type Pool,
-  poolsOf,
-  releaseProblems,
-  strictAsnMinor,
-} from '../inventory/charts/known/problems.ts';
+import { bgpProblems, type Pool, poolsOf, releaseProblems } from '../inventory/charts/known/problems.ts';
 import { labelsAndTaints, tolerates } from '../inventory/charts/known/scheduling.ts';
 import { writtenNode } from '../inventory/written-node.ts';
 import { clusterCharts, iscsiFor } from '../node/cluster-charts.ts';
+import { hasFeature } from '../rules/k3s-features.ts';
 import { archOf } from '../rules/version.ts';
 import { type CheckedHost, isFresh } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
@@ -60,7 +55,7 @@ function bgpFindings(
   { host, release, installed }: CheckedHost,
   charts: readonly Chart[],
 ): readonly Problem[] {
-  const report = (installed?.minor ?? 0) >= strictAsnMinor ? warning : error;
+  const report = installed !== undefined && hasFeature(installed, 'strictIntegerFormats') ? warning : error;
   return bgpProblems(charts, release).map(({ because, fix }) => report(host, `the chart ${because}`, fix));
 }
 

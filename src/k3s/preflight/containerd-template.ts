@@ -2,12 +2,10 @@ import { ask } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { k3sSetting } from '../node/written-settings.ts';
-import { isSince, type K3sVersion } from '../rules/version.ts';
+import { hasFeature } from '../rules/k3s-features.ts';
+import type { K3sVersion } from '../rules/version.ts';
 import { containerdTemplateOutdated } from './error-codes.ts';
 import { containerdTemplate } from './facts/containerd-template.ts';
-
-/** These releases also prefer config-v3.toml.tmpl. Source: go.mod and pkg/agent/containerd/config.go of k3s. */
-const containerd2Since = ['v1.31.6+k3s1', 'v1.32.2+k3s1'];
 
 /**
  * Warns of a template that keeps containerd on the configuration of an earlier release.
@@ -19,11 +17,11 @@ export function containerdTemplateChecks(
   to: K3sVersion,
 ): readonly ImpactCheck[] {
   if (!runsContainerd(node)) return [];
-  const hasContainerd2 = isSince(to, containerd2Since);
+  const hasContainerd2 = hasFeature(to, 'containerd2');
   const paths = [...(hasContainerd2 ? ['config-v3.toml.tmpl'] : []), 'config.toml.tmpl'].map(
     (name) => `${node.settings.k3sServerLocation}/agent/etc/containerd/${name}`,
   );
-  const bringsContainerd2 = hasContainerd2 && !isSince(from, containerd2Since);
+  const bringsContainerd2 = hasContainerd2 && !hasFeature(from, 'containerd2');
   return [
     impactCheck({ template: ask(containerdTemplate(paths)) }, ({ template }) => {
       if (template === undefined || (template.hasBase && !template.hasReleasePath)) return {};

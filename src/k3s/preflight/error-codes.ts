@@ -4,10 +4,10 @@ import { refused } from '../../engine/error-codes.ts';
 import { settingInvalid } from '../inventory/error-codes.ts';
 import { inventoryOverridden } from '../node/error-codes.ts';
 import { agentNewer, datastoreAdded } from '../planner/error-codes.ts';
-import { upgradeForEncryption } from '../rules/encryption-releases.ts';
 import { versionTooNew } from '../rules/error-codes.ts';
 import { type EtcdUpgrade, suitableReleases } from '../rules/etcd-path.ts';
 import { exampleVersion } from '../rules/example-version.ts';
+import { upgradeFor } from '../rules/k3s-features.ts';
 import { evidenceOf, type FindingTexts, fixesOf } from './finding.ts';
 
 export const preflightWarnings = declareError('PREFLIGHT', {
@@ -92,7 +92,7 @@ export const encryptionEnabled = networkSettingChanged.variant<EncryptionChange>
 export const encryptionNeedsUpgrade = networkSettingChanged.variant({
   message: ({ installed }: EncryptionChange & { installed: string }) =>
     `the servers would encrypt Secrets, which this cluster has not done so far, and ${installed} cannot enable it on an existing cluster`,
-  fix: `Remove secrets-encryption from the inventory. ${upgradeForEncryption}`,
+  fix: `Remove secrets-encryption from the inventory. ${upgradeFor('enableEncryptionLater')}`,
   about: ({ setting }) => ({ settings: [setting] }),
   example: { setting: 'secrets-encryption', installed: 'v1.33.4+k3s1' },
 });

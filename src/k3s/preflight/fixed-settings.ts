@@ -34,8 +34,8 @@ import { bootstrapTokenIn } from '../rules/bootstrap-token.ts';
 import { normalCidrs } from '../rules/cidr.ts';
 import { clusterDnsOf, serviceNetwork } from '../rules/cluster-dns.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
-import { canEnableEncryptionLater } from '../rules/encryption-releases.ts';
 import { tokenDiffers } from '../rules/error-codes.ts';
+import { hasFeature } from '../rules/k3s-features.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
 import { configFolder } from '../rules/paths.ts';
 import {
@@ -175,7 +175,7 @@ function whyNotEncryption(
   if (current === desired) return undefined;
   if (!desired) return refuseWith(encryptionDisabled({ setting }));
   return refuseWith(
-    version === undefined || canEnableEncryptionLater(version)
+    version === undefined || hasFeature(version, 'enableEncryptionLater')
       ? encryptionEnabled({ setting })
       : encryptionNeedsUpgrade({ setting, installed: version.text }),
   );

@@ -1,15 +1,16 @@
 import { cgroupBoot } from '../host/facts/cgroup-boot.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
+import { hasFeature, k3sFeatures } from '../rules/k3s-features.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';
 import { defineCheck } from './define-check.ts';
 import { allowsCgroupV1 } from './facts/cgroup-v1.ts';
 import { error } from './finding.ts';
-import { cgroupV1Argument, isOlderKernel, nftablesKernel, refusesCgroupV1 } from './rules/release-needs.ts';
+import { cgroupV1Argument, isOlderKernel, nftablesKernel } from './rules/release-needs.ts';
 
 const cgroupV1Check = defineCheck({
   name: 'cgroup-v1',
-  seen: 'The host has cgroup v1, and the desired version is v1.35 or newer. Not checked on servers with `disable-agent`.',
+  seen: `The host has cgroup v1, and the desired version is ${k3sFeatures.cgroupV1Refused.since} or newer. Not checked on servers with \`disable-agent\`.`,
   why: 'In these versions the kubelet exits immediately on cgroup v1, which Kubernetes will drop altogether. An upgrade would stop at its first node.',
   fix: 'Use a system with cgroup v2 (Debian 11, Ubuntu 22.04, RHEL 9 and newer), or boot with `systemd.unified_cgroup_hierarchy=1` (OpenRC: `rc_cgroup_mode="unified"` in /etc/rc.conf). Until then, `kubelet-arg: ["fail-cgroupv1=false"]` in `server_config_yaml` and `agent_config_yaml` lets the kubelet start.',
   onRunningNode: 'error',
@@ -17,9 +18,9 @@ const cgroupV1Check = defineCheck({
   judge({ host, node, facts, setup, boot, release, installed, allowsCgroupV1: hostAllows }) {
     if (!runsKubelet(setup.desired)) return [];
     const version = facts.cgroupVersion ?? boot?.unmounted?.serviceMounts;
-    if (version !== 1 || release === undefined || !refusesCgroupV1(release)) return [];
+    if (version !== 1 || release === undefined || !hasFeature(release, 'cgroupV1Refused')) return [];
     if (hostAllows === true || k3sSetting(node, 'kubelet-arg')?.includes(cgroupV1Argument)) return [];
-    if (installed !== undefined && refusesCgroupV1(installed)) return [];
+    if (installed !== undefined && hasFeature(installed, 'cgroupV1Refused')) return [];
     const setting =
       facts.init === 'openrc'
         ? 'rc_cgroup_mode="unified" in /etc/rc.conf'

@@ -12,7 +12,6 @@ import { finalRelease } from '../node/coming-releases.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askRelease, askServersData, inDataFolder } from '../node/queries.ts';
-import { hasGatewayAddon } from '../rules/addons.ts';
 import { etcdDowngrade } from '../rules/error-codes.ts';
 import {
   etcdMinorOf,
@@ -20,9 +19,10 @@ import {
   precedesEtcdUpgrade,
   unpreparedEtcdUpgrades,
 } from '../rules/etcd-path.ts';
+import { type FeatureName, gainsFeature } from '../rules/k3s-features.ts';
 import { binaryPath } from '../rules/paths.ts';
 import { isNewerThanKnown, newerVersionWarning } from '../rules/supported-releases.ts';
-import { compareVersions, isSince, type K3sVersion, parseVersion } from '../rules/version.ts';
+import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
 import {
   etcdNeedsIntermediateVersion,
@@ -36,34 +36,31 @@ import { upgradeControllerCheck } from './upgrade-controller.ts';
 /** A version of the Traefik chart of k3s that does not accept all values of the one before it. */
 interface TraefikChart {
   readonly version: number;
-  /** The first k3s release with this chart in each minor version. Source: manifests/traefik.yaml of k3s. */
-  readonly since: readonly string[];
+  readonly feature: FeatureName;
   /** The breaking change. */
   readonly change: string;
 }
-
-const traefik3Since = ['v1.32.2+k3s1'];
 
 /** @see https://github.com/traefik/traefik-helm-chart/releases */
 const charts: readonly TraefikChart[] = [
   {
     version: 34,
-    since: traefik3Since,
+    feature: 'traefikChart34',
     change: 'it has Traefik 3 instead of 2, and certResolvers is called certificatesResolvers',
   },
   {
     version: 39,
-    since: ['v1.32.13+k3s1', 'v1.33.9+k3s1', 'v1.34.5+k3s1', 'v1.35.2+k3s1'],
+    feature: 'traefikChart39',
     change: 'it refuses unknown values, and HTTP options of ports are below ports.NAME.http',
   },
   {
     version: 40,
-    since: ['v1.33.13+k3s1', 'v1.34.9+k3s1', 'v1.35.6+k3s1', 'v1.36.2+k3s1'],
+    feature: 'traefikChart40',
     change: 'service.type is called service.spec.type, and kubernetesIngressNginx kubernetesIngressNGINX',
   },
   {
     version: 41,
-    since: ['v1.37.0-rc1+k3s1'],
+    feature: 'traefikChart41',
     change:
       'it refuses logs.general and logs.access, which are called log and accessLog, and providers.file.content is a map instead of a string',
   },
@@ -71,7 +68,7 @@ const charts: readonly TraefikChart[] = [
 
 /** The chart versions with breaking changes that an upgrade introduces, oldest first. */
 export function newTraefikCharts(from: K3sVersion, to: K3sVersion): readonly TraefikChart[] {
-  return charts.filter(({ since }) => isSince(to, since) && !isSince(from, since));
+  return charts.filter(({ feature }) => gainsFeature(from, to, feature));
 }
 
 export const k3sUpgradePathStep = nodeStep({
@@ -160,8 +157,8 @@ function versionChangeCheck(host: HostView, oldest: K3sVersion, desired: K3sVers
     });
     if (server === undefined || !hasChange) return {};
     const final = finalRelease(host, desired);
-    const getsTraefik3 = isSince(final, traefik3Since) && !isSince(oldest, traefik3Since);
-    const getsGatewayAddon = hasGatewayAddon(final) && !hasGatewayAddon(oldest);
+    const getsTraefik3 = gainsFeature(oldest, final, 'traefikChart34');
+    const getsGatewayAddon = gainsFeature(oldest, final, 'gatewayAddon');
     return {
       next: [
         upgradeControllerCheck(server, final),

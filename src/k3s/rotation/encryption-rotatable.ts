@@ -5,11 +5,7 @@ import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { ownServerOf } from '../node/own-server.ts';
 import { k3sSetting } from '../node/written-settings.ts';
-import {
-  canEnableEncryptionLater,
-  rotatesInOneStep,
-  rotatesInOneStepSince,
-} from '../rules/encryption-releases.ts';
+import { firstWithFeature, hasFeature } from '../rules/k3s-features.ts';
 import { encryptionNeedsUpgrade, encryptionNotEnabled } from './error-codes.ts';
 import { type EncryptionStatus, encryptionStatus } from './facts/encryption.ts';
 
@@ -42,14 +38,14 @@ export function keyRotationRefusal(
   node: K3sNodeView,
 ): Refuse | undefined {
   const { version } = installed;
-  if (version !== undefined && !rotatesInOneStep(version)) {
+  if (version !== undefined && !hasFeature(version, 'rotateKeys')) {
     return refuse(
       `${version.text} cannot rotate keys in one step`,
-      `Upgrade to ${rotatesInOneStepSince} or later first.`,
+      `Upgrade to ${firstWithFeature(version, 'rotateKeys')} or later first.`,
     );
   }
   if (isUnencrypted(status)) {
-    if (version !== undefined && !canEnableEncryptionLater(version)) {
+    if (version !== undefined && !hasFeature(version, 'enableEncryptionLater')) {
       return refuseWith(encryptionNeedsUpgrade({ version: version.text }));
     }
     if (k3sSetting(node, 'secrets-encryption') === 'true') return undefined;

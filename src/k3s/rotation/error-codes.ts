@@ -1,5 +1,5 @@
 import { declareError } from '../../core/declare-error.ts';
-import { upgradeForEncryption } from '../rules/encryption-releases.ts';
+import { upgradeFor } from '../rules/k3s-features.ts';
 
 const exampleFolder = '/home/ops/ca';
 
@@ -108,6 +108,6 @@ export const encryptionNotEnabled = declareError('NOT_ENCRYPTED', {
 export const encryptionNeedsUpgrade = encryptionNotEnabled.variant({
   message: ({ version }: { version: string }) =>
     `Secrets are not encrypted in this cluster, and ${version} cannot enable encryption on an existing cluster`,
-  fix: upgradeForEncryption,
+  fix: upgradeFor('enableEncryptionLater'),
   example: { version: 'v1.31.8+k3s1' },
 });

@@ -9,15 +9,10 @@ import {
   manifestReplacesAddon,
   manifestsShareAddon,
 } from './error-codes.ts';
+import { hasFeature } from './k3s-features.ts';
 import { assumedRelease } from './supported-releases.ts';
-import { isBeforeMinor, type K3sVersion } from './version.ts';
 
 export const gatewayAddon = 'gateway-api-crd';
-
-/** @see https://github.com/k3s-io/k3s/pull/14565 */
-export function hasGatewayAddon(version: K3sVersion): boolean {
-  return !isBeforeMinor(version, 'v1.37');
-}
 
 /**
  * The packaged add-ons of k3s, each with its component name for `disable`.
@@ -97,7 +92,7 @@ export const packagedFiles: readonly string[] = [...packaged].map(([name, compon
 
 /** Whether k3s itself has an add-on of this name that is not disabled. */
 export function isAddonOfK3s(addon: string, disabled: ReadonlySet<string>, k3sVersion = 'latest'): boolean {
-  if (addon === gatewayAddon && !hasGatewayAddon(assumedRelease(k3sVersion).version)) return false;
+  if (addon === gatewayAddon && !hasFeature(assumedRelease(k3sVersion).version, 'gatewayAddon')) return false;
   const component = packaged.get(addon);
   return component !== undefined && !disabled.has(component);
 }

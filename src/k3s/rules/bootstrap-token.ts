@@ -8,9 +8,6 @@ export interface BootstrapToken {
   readonly secret: Secret;
 }
 
-/** The first versions whose agents accept one. @see https://docs.k3s.io/cli/token#bootstrap */
-export const bootstrapTokensSince = ['v1.23.17+k3s1', 'v1.24.11+k3s1', 'v1.25.7+k3s1', 'v1.26.2+k3s1'];
-
 export function bootstrapTokenIn(token: Secret | undefined): BootstrapToken | undefined {
   const [, id, secret] =
     /^(?:K10[0-9a-f]{64}::)?([a-z0-9]{6})\.([a-z0-9]{16})$/.exec(token?.reveal() ?? '') ?? [];

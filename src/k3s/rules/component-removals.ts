@@ -10,7 +10,8 @@ import {
 } from './component-history.ts';
 import { type ComponentArgument, componentArguments } from './component-settings.ts';
 import { effectiveSetting, type SettingSources, switchValue } from './effective-setting.ts';
-import { etcdReplacement, withoutExperimentalEtcdFlags } from './etcd-removals.ts';
+import { etcdReplacement } from './etcd-removals.ts';
+import { hasFeature, k3sFeatures } from './k3s-features.ts';
 import type { Role } from './paths.ts';
 import type { InvalidValue } from './setting-problem.ts';
 import type { K3sVersion } from './version.ts';
@@ -72,14 +73,14 @@ export function removedArguments(
 
 /** etcd would exit on such a flag, but k3s passes its arguments in a config file, whose unknown keys etcd skips in silence. */
 function ignoredByEtcd(sources: SettingSources, version: K3sVersion): readonly RemovedArgument[] {
-  if (version.minor < withoutExperimentalEtcdFlags) return [];
+  if (!hasFeature(version, 'noExperimentalEtcdFlags')) return [];
   return componentArguments('etcd-arg', sources).flatMap(({ setting, text, flag, value }) => {
     const replacement = etcdReplacement(flag, value);
     if (replacement === undefined) return [];
     return {
       setting,
       value: text,
-      because: `has the flag ${flag}, which is removed from etcd 3.7 (k3s v1.${withoutExperimentalEtcdFlags} and later): etcd would ignore it`,
+      because: `has the flag ${flag}, which is removed from etcd 3.7 (k3s ${k3sFeatures.noExperimentalEtcdFlags.since} and later): etcd would ignore it`,
       fix: `Replace ${flag} with ${replacement}, which etcd 3.6 knows too.`,
       isFatal: false,
     };

@@ -1,23 +1,10 @@
 import { isMap, parseDocument } from 'yaml';
+import { type FeatureName, firstWithFeature, hasFeature } from './k3s-features.ts';
 import { type UnknownSetting, unknownSettings } from './known-flags.ts';
-import { compareVersions, type K3sVersion, mustParseVersion } from './version.ts';
+import type { K3sVersion } from './version.ts';
 
 /** Means all registries. */
 const everyRegistry = '*';
-
-/**
- * The first release of each minor version that can use `*`. Before, nodes with `*` did not pull from any registry.
- * @see https://github.com/k3s-io/k3s/issues/9728
- */
-const everyRegistrySince = ['v1.26.15+k3s1', 'v1.27.12+k3s1', 'v1.28.8+k3s1', 'v1.29.3+k3s1'].map(
-  mustParseVersion,
-);
-
-/** Later releases with the same bug, and the releases that fixed it. @see https://github.com/k3s-io/k3s/issues/11857 */
-const fixedIn: Readonly<Record<string, string>> = {
-  'v1.31.6+k3s1': 'v1.31.7+k3s1',
-  'v1.32.2+k3s1': 'v1.32.3+k3s1',
-};
 
 /**
  * registries.yaml for nodes with the embedded registry. k3s shares the images of registries with a mirror entry, so a file without
@@ -50,19 +37,17 @@ export function whyNoEmbeddedRegistry(
   const [unknown] = unknownSettings('server', version, { 'embedded-registry': true }, []);
   if (unknown !== undefined) return unknown;
   if (registries !== undefined && namesMirrors(registries)) return undefined;
-  const fix = (release: string): string =>
-    `List the registries under mirrors in registries_config_yaml, or use ${release} or newer.`;
-  const fixed = fixedIn[version.text];
-  if (fixed !== undefined) {
+  const fix = (feature: FeatureName): string =>
+    `List the registries under mirrors in registries_config_yaml, or use ${firstWithFeature(version, feature)} or newer.`;
+  if (hasFeature(version, 'containerd2') && !hasFeature(version, 'wildcardMirrorWithContainerd2')) {
     return {
       because: `needs a list of registries: with "${everyRegistry}" for all, nodes with ${version.text} can no longer pull images`,
-      fix: fix(fixed),
+      fix: fix('wildcardMirrorWithContainerd2'),
     };
   }
-  const since = everyRegistrySince.find(({ minor }) => minor === version.minor) ?? everyRegistrySince.at(-1);
-  if (since === undefined || compareVersions(version, since) >= 0) return undefined;
+  if (hasFeature(version, 'wildcardMirror')) return undefined;
   return {
     because: `needs a list of registries, because ${version.text} does not support the wildcard "${everyRegistry}"`,
-    fix: fix(since.text),
+    fix: fix('wildcardMirror'),
   };
 }

@@ -1,6 +1,3 @@
-/** The first minor version of k3s with etcd 3.7. */
-export const withoutExperimentalEtcdFlags = 37;
-
 /** The flags that became feature gates. Source: `ExperimentalFlagToFeatureMap` in server/features of etcd 3.6. */
 const gates: Readonly<Record<string, string>> = {
   'compact-hash-check-enabled': 'CompactHashCheck',

@@ -3,8 +3,9 @@ import type { Network } from '../../core/ip.ts';
 import { disabledComponents } from './addons.ts';
 import { type CidrSetting, normalCidrs, readCidr } from './cidr.ts';
 import { effectiveSetting, type SettingSources } from './effective-setting.ts';
+import { hasFeature } from './k3s-features.ts';
 import { defaultNetworks } from './network-needs.ts';
-import { isBeforeMinor, type K3sVersion } from './version.ts';
+import type { K3sVersion } from './version.ts';
 
 /** The networks of a cluster as k3s gets them, from any source. `undefined` where k3s uses its default. */
 export interface NetworkSettings {
@@ -21,7 +22,7 @@ export interface NetworkSettings {
   readonly family: 4 | 6 | undefined;
   /** How many nodes there are. */
   readonly nodes: number;
-  /** Whether the API server keeps a bitmap of the services' addresses, as it did before v1.34. */
+  /** Whether the API server keeps a bitmap of the services' addresses. */
   readonly hasBitmap: boolean;
   /** The variable or file that sets `cluster-cidr` …, or could. */
   readonly writtenIn: Readonly<Record<NetworkProblem['setting'], string>>;
@@ -68,7 +69,7 @@ export function networkSettings(sources: SettingSources, context: NetworkContext
     ),
     family: family === 4 || family === 6 ? family : context.family,
     nodes,
-    hasBitmap: version !== undefined && isBeforeMinor(version, 'v1.34'),
+    hasBitmap: version !== undefined && !hasFeature(version, 'noServiceBitmap'),
     writtenIn: {
       'cluster-cidr': writtenIn('cluster-cidr', 'cluster_cidr', variables.pods),
       'service-cidr': writtenIn('service-cidr', 'service_cidr', variables.services),

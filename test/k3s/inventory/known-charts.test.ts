@@ -225,7 +225,7 @@ describe('the check of an inventory', () => {
   };
   const peer = { name: 'peer', objects: [{ apiVersion: 'metallb.io/v1beta2', kind: 'BGPPeer' }] };
   const noPeers =
-    'cannot create or change a BGPPeer on Kubernetes 1.36 and newer, and k3s would be v1.36.3+k3s1';
+    'cannot create or change a BGPPeer on Kubernetes v1.36 and newer, and k3s would be v1.36.3+k3s1';
   type Row = [string, readonly unknown[], Readonly<Record<string, unknown>>, readonly string[]];
 
   test.each<Row>([

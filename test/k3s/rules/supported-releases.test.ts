@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
+import { firstWithFeature, hasFeature } from '../../../src/k3s/rules/k3s-features.ts';
 import {
   isTooOldForNewCluster,
-  needs,
   newerVersionWarning,
   supportedReleases,
 } from '../../../src/k3s/rules/supported-releases.ts';
-import { isBeforeMinor, mustParseVersion } from '../../../src/k3s/rules/version.ts';
+import { mustParseVersion, parseVersion } from '../../../src/k3s/rules/version.ts';
 
 it.each([
   ['v1.29.15+k3s1', { begins: false, isKnown: true }],
@@ -22,7 +22,22 @@ it.each([
   expect(newerVersionWarning(version) === undefined).toBe(isKnown);
 });
 
-it('has all that fleet needs in the oldest release for a new cluster', () => {
-  for (const { what, since } of needs)
-    expect(isBeforeMinor(mustParseVersion(`${since}+k3s1`), supportedReleases.oldest), what).toBe(true);
+it.each(['tokenRotate', 'voterCondition', 'agentCertificateRotate'] as const)(
+  'the oldest release for a new cluster has %s',
+  (feature) => {
+    expect(hasFeature(mustParseVersion(`${supportedReleases.oldest}.0+k3s1`), feature)).toBe(true);
+  },
+);
+
+it.each([
+  ['v1.30.6+k3s1', 'disarmsOnlyOwnAlarm', 'v1.30.7+k3s1'],
+  ['v1.31.2+k3s1', 'disarmsOnlyOwnAlarm', 'v1.31.3+k3s1'],
+  ['v1.31.14+k3s1', 'copiesOnlyEtcdDatabase', 'v1.32.11+k3s3'],
+  ['v1.35.0+k3s1', 'copiesOnlyEtcdDatabase', 'v1.35.0+k3s3'],
+  ['v1.34.12+k3s1', 'cgroupV1Refused', 'v1.35'],
+] as const)('%s lacks %s, which comes with %s', (text, feature, first) => {
+  const version = mustParseVersion(text);
+  expect(hasFeature(version, feature)).toBe(false);
+  expect(firstWithFeature(version, feature)).toBe(first);
+  expect(hasFeature(parseVersion(first) ?? mustParseVersion(`${first}.0-rc1+k3s1`), feature)).toBe(true);
 });

@@ -1,4 +1,5 @@
 import type { Network } from '../../../../core/ip.ts';
+import { hasFeature, k3sFeatures } from '../../../rules/k3s-features.ts';
 import type { K3sVersion } from '../../../rules/version.ts';
 import type { Chart } from '../chart.ts';
 import { type AddressRange, addressRange, rangeOf, rangesOverlap, rangeText } from './address-range.ts';
@@ -168,9 +169,6 @@ export function releaseProblems(
   });
 }
 
-/** The first Kubernetes minor version that rejects the AS numbers in the BGPPeer definition of MetalLB before 0.16. */
-export const strictAsnMinor = 36;
-
 /** @see https://github.com/metallb/metallb/issues/3034 */
 export function bgpProblems(
   charts: readonly Chart[],
@@ -180,15 +178,16 @@ export function bgpProblems(
   const hasPeer = present
     .flatMap(objectsOf)
     .some(({ kind, apiVersion }) => kind === 'BGPPeer' && String(apiVersion).startsWith('metallb.io/'));
-  if (!hasPeer || release === undefined || release.minor < strictAsnMinor) return [];
+  if (!hasPeer || release === undefined || !hasFeature(release, 'strictIntegerFormats')) return [];
+  const { since } = k3sFeatures.strictIntegerFormats;
   return present.flatMap(({ name, source }) =>
     source.from === 'repository' &&
     source.chart === 'metallb' &&
     /^0\.(?:\d|1[0-5])$/.test(minorVersionOf(source.version))
       ? [
           chartError(
-            `${name} ${source.version} cannot create or change a BGPPeer on Kubernetes 1.${strictAsnMinor} and newer, and k3s would be ${release.text}`,
-            `Choose version 0.16.1 or newer of MetalLB, or k3s_version: v1.${strictAsnMinor - 1}.`,
+            `${name} ${source.version} cannot create or change a BGPPeer on Kubernetes ${since} and newer, and k3s would be ${release.text}`,
+            `Choose version 0.16.1 or newer of MetalLB, or a k3s_version before ${since}.`,
           ),
         ]
       : [],

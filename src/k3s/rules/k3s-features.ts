@@ -1,0 +1,205 @@
+import { isBeforeMinor, isSince, type K3sVersion, mustParseVersion } from './version.ts';
+
+/** Something that fleet relies on, and that not every k3s version has. */
+export interface K3sFeature {
+  readonly kind: 'subcommand' | 'flag' | 'file' | 'API' | 'log text' | 'behavior' | 'component';
+  readonly what: string;
+  /** The first release in each minor version, oldest first, or a whole minor version. All later minor versions have it. */
+  readonly since: readonly `v1.${number}.${string}+k3s${number}`[] | `v1.${number}`;
+  /** A commit or pull request of k3s-io/k3s, unless it names another project. */
+  readonly source: string;
+  /** What fleet does with an older version. */
+  readonly before: string;
+}
+
+/**
+ * Every version threshold of fleet. The versions of user settings have their own tables: flag-names.ts, setting-values.ts,
+ * component-history.ts, etcd-path.ts and preflight/rules/removed-apis.ts.
+ */
+export const k3sFeatures = {
+  bootstrapTokens: {
+    kind: 'behavior',
+    what: 'Agents join with a bootstrap token',
+    since: ['v1.23.17+k3s1', 'v1.24.11+k3s1', 'v1.25.7+k3s1', 'v1.26.2+k3s1'],
+    source: '992e64993',
+    before: 'Agents get the shared token',
+  },
+  tokenRotate: {
+    kind: 'subcommand',
+    what: '`k3s token rotate`',
+    since: ['v1.28.3+k3s1'],
+    source: '#8265',
+    before: '`fleet rotate token` fails',
+  },
+  voterCondition: {
+    kind: 'API',
+    what: 'The Node condition `EtcdIsVoter`',
+    since: ['v1.25.16+k3s1', 'v1.26.11+k3s1', 'v1.27.8+k3s1', 'v1.28.4+k3s1'],
+    source: '#8724',
+    before: 'Assumes that an etcd member votes if its node is Ready',
+  },
+  wildcardMirror: {
+    kind: 'behavior',
+    what: 'The embedded registry accepts the mirror `*`',
+    since: ['v1.26.15+k3s1', 'v1.27.12+k3s1', 'v1.28.8+k3s1', 'v1.29.3+k3s1'],
+    source: '#9728',
+    before: 'Refuses `embedded_registry` without a list of mirrors',
+  },
+  agentCertificateRotate: {
+    kind: 'subcommand',
+    what: '`k3s certificate rotate` on agents',
+    since: ['v1.29.4+k3s1'],
+    source: '#9902',
+    before: '`fleet rotate certs` fails',
+  },
+  rotateKeys: {
+    kind: 'subcommand',
+    what: '`k3s secrets-encrypt rotate-keys` does the whole rotation',
+    since: ['v1.30.5+k3s1'],
+    source: '85e02e10d',
+    before: 'Refuses `fleet rotate encryption-keys`',
+  },
+  disarmsOnlyOwnAlarm: {
+    kind: 'behavior',
+    what: 'At its start, a server disarms only the `NOSPACE` alarm of its own etcd member',
+    since: ['v1.30.7+k3s1', 'v1.31.3+k3s1'],
+    source: '095e34d81',
+    before: 'Nothing to do: k3s disarms all alarms',
+  },
+  containerd2: {
+    kind: 'component',
+    what: 'containerd 2, and the template `config-v3.toml.tmpl`',
+    since: ['v1.31.6+k3s1', 'v1.32.2+k3s1'],
+    source: 'bc4597239',
+    before: 'Checks only `config.toml.tmpl` before an upgrade',
+  },
+  wildcardMirrorWithContainerd2: {
+    kind: 'behavior',
+    what: 'containerd 2 pulls images with the mirror `*`',
+    since: ['v1.31.7+k3s1', 'v1.32.3+k3s1'],
+    source: '#11857',
+    before: 'With containerd 2, refuses `embedded_registry` without a list of mirrors',
+  },
+  traefikChart34: {
+    kind: 'component',
+    what: 'Traefik 3, in chart 34',
+    since: ['v1.32.2+k3s1'],
+    source: '77cf99aa5',
+    before: 'Warns of custom values and routes before the upgrade',
+  },
+  chartValuesSecrets: {
+    kind: 'API',
+    what: '`valuesSecrets` of a HelmChart',
+    since: ['v1.30.12+k3s1', 'v1.31.8+k3s1', 'v1.32.4+k3s1'],
+    source: '2fdc6fab0',
+    before: 'Refuses secrets in the values of a chart, after reading the CRD',
+  },
+  noServiceBitmap: {
+    kind: 'behavior',
+    what: 'The API server keeps no bitmap of Service addresses',
+    since: 'v1.34',
+    source: 'Kubernetes: `DisableAllocatorDualWrite`',
+    before: 'Limits the size of `service_cidr`',
+  },
+  digestImageNames: {
+    kind: 'behavior',
+    what: 'An imported image also gets a name with its digest',
+    since: ['v1.32.11+k3s1', 'v1.33.7+k3s1', 'v1.34.3+k3s1'],
+    source: '`retagImages` in pkg/agent/containerd',
+    before: 'Writes that name into the image archive',
+  },
+  cgroupV1Refused: {
+    kind: 'behavior',
+    what: 'The kubelet exits on cgroup v1, unless `fail-cgroupv1` is false',
+    since: 'v1.35',
+    source: 'Kubernetes: `FailCgroupV1`',
+    before: 'Accepts hosts with cgroup v1',
+  },
+  enableEncryptionLater: {
+    kind: 'subcommand',
+    what: '`k3s secrets-encrypt enable` on a cluster that was created without encryption',
+    since: ['v1.32.11+k3s3', 'v1.33.7+k3s3', 'v1.34.3+k3s3', 'v1.35.0+k3s3'],
+    source: 'fd48cd623',
+    before: 'Refuses to enable `secrets-encryption`',
+  },
+  copiesOnlyEtcdDatabase: {
+    kind: 'file',
+    what: 'At its start, a server copies only the etcd database to `db/etcd-tmp`, not all of `db/etcd`',
+    since: ['v1.32.11+k3s3', 'v1.33.7+k3s3', 'v1.34.3+k3s3', 'v1.35.0+k3s3'],
+    source: 'd38b4b30c',
+    before: 'Also needs free space for the write-ahead logs',
+  },
+  traefikChart39: {
+    kind: 'component',
+    what: 'Traefik chart 39',
+    since: ['v1.32.13+k3s1', 'v1.33.9+k3s1', 'v1.34.5+k3s1', 'v1.35.2+k3s1'],
+    source: '019561dec',
+    before: 'Warns of custom values before the upgrade',
+  },
+  containerdDropIns: {
+    kind: 'file',
+    what: 'containerd imports `config.toml.d` and `config-v3.toml.d`',
+    since: ['v1.33.10+k3s1', 'v1.34.6+k3s1', 'v1.35.3+k3s1'],
+    source: 'b51167a99',
+    before: 'Nothing: fleet writes no drop-in',
+  },
+  strictIntegerFormats: {
+    kind: 'API',
+    what: 'The API server rejects the AS numbers in the BGPPeer CRD of MetalLB before 0.16',
+    since: 'v1.36',
+    source: 'metallb/metallb#3034',
+    before: 'Accepts a BGPPeer with those charts',
+  },
+  traefikChart40: {
+    kind: 'component',
+    what: 'Traefik chart 40',
+    since: ['v1.33.13+k3s1', 'v1.34.9+k3s1', 'v1.35.6+k3s1', 'v1.36.2+k3s1'],
+    source: '1e24944d7',
+    before: 'Warns of custom values before the upgrade',
+  },
+  traefikChart41: {
+    kind: 'component',
+    what: 'Traefik chart 41',
+    since: 'v1.37',
+    source: 'manifests/traefik.yaml',
+    before: 'Warns of custom values before the upgrade',
+  },
+  gatewayAddon: {
+    kind: 'component',
+    what: 'The add-on `gateway-api-crd`',
+    since: 'v1.37',
+    source: '#14565',
+    before: 'Accepts a manifest with that name, and warns of other Gateway API CRDs before the upgrade',
+  },
+  noExperimentalEtcdFlags: {
+    kind: 'flag',
+    what: 'etcd 3.7, which ignores the flags `experimental-*`',
+    since: 'v1.37',
+    source: 'go.mod',
+    before: 'Accepts them in `etcd-arg`',
+  },
+} as const satisfies Readonly<Record<string, K3sFeature>>;
+
+export type FeatureName = keyof typeof k3sFeatures;
+
+export function hasFeature(version: K3sVersion, name: FeatureName): boolean {
+  const { since } = k3sFeatures[name];
+  return typeof since === 'string' ? !isBeforeMinor(version, since) : isSince(version, since);
+}
+
+/** Whether an upgrade brings a feature. */
+export function gainsFeature(from: K3sVersion, to: K3sVersion, name: FeatureName): boolean {
+  return hasFeature(to, name) && !hasFeature(from, name);
+}
+
+/** The version to advise instead of one that lacks a feature: the nearest that has it. */
+export function firstWithFeature(version: K3sVersion, name: FeatureName): string {
+  const { since } = k3sFeatures[name];
+  if (typeof since === 'string') return since;
+  return since.find((first) => mustParseVersion(first).minor >= version.minor) ?? version.text;
+}
+
+/** The same advice for all minor versions. */
+export function upgradeFor(name: FeatureName): string {
+  return `Upgrade k3s first: ${[k3sFeatures[name].since].flat().join(', ')} and later versions support it.`;
+}
