@@ -1,4 +1,4 @@
-import { k3sFeatures } from '../../src/k3s/rules/k3s-features.ts';
+import { type K3sFeature, k3sFeatures } from '../../src/k3s/rules/k3s-features.ts';
 import { newestPatches, supportedReleases } from '../../src/k3s/rules/supported-releases.ts';
 import { code, page, table } from './markdown.ts';
 
@@ -6,6 +6,7 @@ import { code, page, table } from './markdown.ts';
 export function releasesPage(): string {
   const { oldest, newest } = supportedReleases;
   const errors = (name: string): string => `[${code(name)}](errors.md#${name.toLowerCase()})`;
+  const releases = (firsts: K3sFeature['since']): string => [firsts].flat().join(', ');
   return page('k3s releases', 'src/k3s/rules/supported-releases.ts and k3s-features.ts', [
     `fleet makes clusters of k3s **${oldest} to ${newest}**, every patch of them. Write one into \`k3s_version\`.`,
     table(
@@ -28,11 +29,11 @@ export function releasesPage(): string {
     '## Differences between versions',
     `Later minor versions have each feature too. ${oldest} is the first minor version in which no command fails for lack of one. A source is a commit, pull request or file of k3s, unless it names another project.`,
     table(
-      ['Feature', 'Kind', 'First releases', 'What fleet does with older versions', 'Source'],
-      Object.values(k3sFeatures).map(({ what, kind, since, before, source }) => [
+      ['Feature', 'Kind', 'First releases', 'What fleet does without it', 'Source'],
+      Object.values<K3sFeature>(k3sFeatures).map(({ what, kind, brokenSince, since, before, source }) => [
         what,
         kind,
-        [since].flat().join(', '),
+        `${releases(since)}${brokenSince === undefined ? '' : `; also before ${releases(brokenSince)}`}`,
         before,
         source,
       ]),

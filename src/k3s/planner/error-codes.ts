@@ -316,11 +316,18 @@ interface Skew extends VersionChange {
 
 export const versionTooOld = declareError('K3S_VERSION_OLD', {
   explanation:
-    'fleet creates no cluster with a k3s version this old. Existing clusters may be older, and can be upgraded.',
+    'The k3s version is too old for a new cluster, or cannot migrate SQLite to etcd. Existing clusters may be older, and can be upgraded.',
   message: ({ host, version }: VersionChange) =>
     `${host} would bootstrap a new cluster with ${version}, which lacks features that fleet needs: the oldest supported version is ${supportedReleases.oldest}`,
   fix: `Set k3s_version to a version from ${supportedReleases.oldest} to ${supportedReleases.newest}, or to stable. For the reasons, and for existing older clusters, see docs/reference/releases.md`,
   example: { host: 'server1', version: 'v1.27.4+k3s1' },
+});
+
+export const versionCannotMigrate = versionTooOld.variant({
+  message: ({ host, version }: VersionChange & { fixedIn: string }) =>
+    `${host} must migrate from SQLite to etcd, which fails with ${version}`,
+  fix: ({ fixedIn }) => `Set k3s_version to ${fixedIn} or later.`,
+  example: { host: 'server1', version: 'v1.32.5+k3s1', fixedIn: 'v1.32.6+k3s1' },
 });
 
 export const serverVersionUnknown = declareError('VERSION_UNKNOWN', {

@@ -1,3 +1,4 @@
+import { firstWithFeature, hasFeature } from '../rules/k3s-features.ts';
 import { isTooOldForNewCluster } from '../rules/supported-releases.ts';
 import { compareVersions, type K3sVersion, parseVersion, upgradeProblem } from '../rules/version.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
@@ -9,6 +10,7 @@ import {
   olderServerJoins,
   serversTooFarApart,
   serverVersionUnknown,
+  versionCannotMigrate,
   versionTooOld,
 } from './error-codes.ts';
 import { refused } from './refusal.ts';
@@ -24,7 +26,7 @@ const kubeletLag = 3;
 
 /** Why the desired versions cannot run together with those that are running. */
 export function whyNotVersions(view: ClusterView): RefusedCluster | undefined {
-  return whyNotBootstrapWith(view) ?? whyNotServers(view) ?? whyNotAgents(view);
+  return whyNotBootstrapWith(view) ?? whyNotMigrateWith(view) ?? whyNotServers(view) ?? whyNotAgents(view);
 }
 
 /** Only for a new cluster: an upgrade of a running one may pass through old versions. */
@@ -33,6 +35,18 @@ function whyNotBootstrapWith(view: ClusterView): RefusedCluster | undefined {
   for (const { host, target } of [...view.servers, ...view.agents]) {
     if (target === undefined || !isTooOldForNewCluster(target)) continue;
     return refused(versionTooOld({ host, version: target.text }), host);
+  }
+  return undefined;
+}
+
+function whyNotMigrateWith({ desired, servers }: ClusterView): RefusedCluster | undefined {
+  if (desired.datastore !== 'etcd') return undefined;
+  for (const { host, workable, observed, target, version } of servers) {
+    const release = target ?? version;
+    if (!workable || observed?.data !== 'sqlite' || !release || hasFeature(release, 'sqliteMigration'))
+      continue;
+    const fixedIn = firstWithFeature(release, 'sqliteMigration');
+    return refused(versionCannotMigrate({ host, version: release.text, fixedIn }), host);
   }
   return undefined;
 }

@@ -39,7 +39,7 @@ export function whyNoEmbeddedRegistry(
   if (registries !== undefined && namesMirrors(registries)) return undefined;
   const fix = (feature: FeatureName): string =>
     `List the registries under mirrors in registries_config_yaml, or use ${firstWithFeature(version, feature)} or newer.`;
-  if (hasFeature(version, 'containerd2') && !hasFeature(version, 'wildcardMirrorWithContainerd2')) {
+  if (!hasFeature(version, 'wildcardMirrorWithContainerd2')) {
     return {
       because: `needs a list of registries: with "${everyRegistry}" for all, nodes with ${version.text} can no longer pull images`,
       fix: fix('wildcardMirrorWithContainerd2'),

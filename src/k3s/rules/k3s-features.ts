@@ -1,14 +1,18 @@
 import { isBeforeMinor, isSince, type K3sVersion, mustParseVersion } from './version.ts';
 
+/** The first release in each minor version, oldest first, or a whole minor version. All later minor versions count too. */
+type FirstReleases = readonly `v1.${number}.${string}+k3s${number}`[] | `v1.${number}`;
+
 /** Something that fleet relies on, and that not every k3s version has. */
 export interface K3sFeature {
   readonly kind: 'subcommand' | 'flag' | 'file' | 'API' | 'log text' | 'behavior' | 'component';
   readonly what: string;
-  /** The first release in each minor version, oldest first, or a whole minor version. All later minor versions have it. */
-  readonly since: readonly `v1.${number}.${string}+k3s${number}`[] | `v1.${number}`;
+  /** For a regression that `since` has fixed: older releases have the feature. */
+  readonly brokenSince?: FirstReleases;
+  readonly since: FirstReleases;
   /** A commit or pull request of k3s-io/k3s, unless it names another project. */
   readonly source: string;
-  /** What fleet does with an older version. */
+  /** What fleet does with a version that lacks it. */
   readonly before: string;
 }
 
@@ -76,9 +80,10 @@ export const k3sFeatures = {
   wildcardMirrorWithContainerd2: {
     kind: 'behavior',
     what: 'containerd 2 pulls images with the mirror `*`',
+    brokenSince: ['v1.31.6+k3s1', 'v1.32.2+k3s1'],
     since: ['v1.31.7+k3s1', 'v1.32.3+k3s1'],
     source: '#11857',
-    before: 'With containerd 2, refuses `embedded_registry` without a list of mirrors',
+    before: 'Refuses `embedded_registry` without a list of mirrors',
   },
   traefikChart34: {
     kind: 'component',
@@ -100,6 +105,14 @@ export const k3sFeatures = {
     since: 'v1.34',
     source: 'Kubernetes: `DisableAllocatorDualWrite`',
     before: 'Limits the size of `service_cidr`',
+  },
+  sqliteMigration: {
+    kind: 'behavior',
+    what: '`cluster-init` migrates a SQLite database to etcd',
+    brokenSince: ['v1.30.13+k3s1', 'v1.31.9+k3s1', 'v1.32.5+k3s1', 'v1.33.1+k3s1'],
+    since: ['v1.30.14+k3s1', 'v1.31.10+k3s1', 'v1.32.6+k3s1', 'v1.33.2+k3s1'],
+    source: '5cc51edaf',
+    before: 'Refuses the migration',
   },
   digestImageNames: {
     kind: 'behavior',
@@ -183,8 +196,10 @@ export const k3sFeatures = {
 export type FeatureName = keyof typeof k3sFeatures;
 
 export function hasFeature(version: K3sVersion, name: FeatureName): boolean {
-  const { since } = k3sFeatures[name];
-  return typeof since === 'string' ? !isBeforeMinor(version, since) : isSince(version, since);
+  const { since, brokenSince }: K3sFeature = k3sFeatures[name];
+  const hasReached = (firsts: FirstReleases): boolean =>
+    typeof firsts === 'string' ? !isBeforeMinor(version, firsts) : isSince(version, firsts);
+  return hasReached(since) || (brokenSince !== undefined && !hasReached(brokenSince));
 }
 
 /** Whether an upgrade brings a feature. */

@@ -268,6 +268,20 @@ describe('a cluster that is there', () => {
       ['migrate s1', 'join s2', 'join s3'],
     ],
     [
+      'does not move to etcd with a release that fails to',
+      { servers: { s1: { ...busy, data: 'sqlite' }, s2: blank }, runs: 'v1.32.5+k3s1' },
+      'K3S_VERSION_OLD',
+    ],
+    [
+      'moves to etcd while it leaves that release',
+      {
+        servers: { s1: { ...busy, data: 'sqlite' }, s2: blank },
+        runs: 'v1.32.5+k3s1',
+        version: 'v1.32.6+k3s1',
+      },
+      ['migrate s1', 'join s2'],
+    ],
+    [
       'does not move to etcd while the limit leaves its server out',
       { servers: { s1: { ...busy, data: 'sqlite' }, s2: blank }, policy: { limit: ['s2'] } },
       'LIMIT_ORDER',

@@ -34,10 +34,15 @@ it.each([
   ['v1.31.2+k3s1', 'disarmsOnlyOwnAlarm', 'v1.31.3+k3s1'],
   ['v1.31.14+k3s1', 'copiesOnlyEtcdDatabase', 'v1.32.11+k3s3'],
   ['v1.35.0+k3s1', 'copiesOnlyEtcdDatabase', 'v1.35.0+k3s3'],
+  ['v1.32.5+k3s1', 'sqliteMigration', 'v1.32.6+k3s1'],
   ['v1.34.12+k3s1', 'cgroupV1Refused', 'v1.35'],
 ] as const)('%s lacks %s, which comes with %s', (text, feature, first) => {
   const version = mustParseVersion(text);
   expect(hasFeature(version, feature)).toBe(false);
   expect(firstWithFeature(version, feature)).toBe(first);
   expect(hasFeature(parseVersion(first) ?? mustParseVersion(`${first}.0-rc1+k3s1`), feature)).toBe(true);
+});
+
+it.each(['v1.29.15+k3s1', 'v1.32.4+k3s1', 'v1.33.0+k3s1'])('%s is from before a regression', (text) => {
+  expect(hasFeature(mustParseVersion(text), 'sqliteMigration')).toBe(true);
 });
