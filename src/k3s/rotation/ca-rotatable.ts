@@ -1,10 +1,12 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { ask, askControl } from '../../engine/fact.ts';
 import { type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askIdentities } from '../node/record-writes.ts';
 import type { ObservedIdentities } from '../planner/cluster-identity.ts';
+import { firstWithFeature, hasFeature } from '../rules/k3s-features.ts';
 import { differingCas } from './authorities.ts';
 import { caAlreadyInUse, caNotTrusted, caWithoutChain, rootKeyNotOnServer } from './error-codes.ts';
 import { type ServerAuthorities, serverAuthorities } from './facts/authorities.ts';
@@ -18,6 +20,7 @@ const args = argumentsOf([], {
 
 interface Observed {
   readonly identities: ObservedIdentities;
+  readonly installed: InstalledBinary;
   readonly server: ServerAuthorities;
   readonly own: CustomCas | undefined;
 }
@@ -37,13 +40,20 @@ export const k3sCaRotatableStep = k3sStep<typeof args, Observed>({
     const { k3sServerLocation } = k3sNode(host).settings;
     return {
       identities: askIdentities(k3sNode(host)),
+      installed: ask(installedBinary),
       server: ask(serverAuthorities(k3sServerLocation)),
       own: askControl(path === undefined ? noCustomCas : readCustomCas([path])),
     };
   },
-  plan({ identities, server, own }, _args, host): Plan<Observed> {
+  plan({ identities, installed: { version }, server, own }, _args, host): Plan<Observed> {
     if (phaseOn(identities, 'ca', host.name) === 'loaded')
       return unchanged('an interrupted rotation will continue with its CAs');
+    if (version !== undefined && !hasFeature(version, 'rotateCaKeepsCredentials')) {
+      return refuse(
+        `${version.text} drops the passwords and the encryption keys from the datastore when it rotates CAs`,
+        `Upgrade to ${firstWithFeature(version, 'rotateCaKeepsCredentials')} or later first.`,
+      );
+    }
     return own === undefined ? checkServerCanSign(server, host.name) : checkCustomCas(server, own);
   },
 });

@@ -177,7 +177,7 @@ cd ..; rm -rf work; touch made; sync`;
 
 /**
  * Writes the hash of the new root to the token, as k3s does at its next start, so that this node can use it in that
- * start.
+ * start. Without `rotateCaRenewsServingCertificate`, k3s would keep a certificate of the old root, which the next rotation drops.
  */
 function loadCasScript(node: K3sNodeView, record: RotationScripts): ShellScript {
   const folder = node.settings.k3sServerLocation;
@@ -191,6 +191,7 @@ ${ownServerCommand(ownServerOf(node), 'certificate', 'rotate-ca', `--path=${stag
   ${record.refused}
   exit "$code"
 }
+touch ${`${folder}/server/tls/dynamic-cert-regenerate`}
 sed "s/^K10[0-9a-f]*::/K10$sum::/" ${token} > ${`${token}.fleet-new`}
 mv ${`${token}.fleet-new`} ${token}
 sync

@@ -28,6 +28,13 @@ export const k3sFeatures = {
     source: '992e64993',
     before: 'Agents get the shared token',
   },
+  rotateCa: {
+    kind: 'subcommand',
+    what: '`k3s certificate rotate-ca`',
+    since: ['v1.26.2+k3s1'],
+    source: 'https://docs.k3s.io/cli/certificate',
+    before: '`fleet rotate ca` fails',
+  },
   tokenRotate: {
     kind: 'subcommand',
     what: '`k3s token rotate`',
@@ -62,6 +69,14 @@ export const k3sFeatures = {
     since: ['v1.30.5+k3s1'],
     source: '85e02e10d',
     before: 'Refuses `fleet rotate encryption-keys`',
+  },
+  rotateCaKeepsCredentials: {
+    kind: 'subcommand',
+    what: '`k3s certificate rotate-ca` keeps the passwords and the encryption keys in the datastore',
+    brokenSince: ['v1.30.5+k3s1', 'v1.31.1+k3s1'],
+    since: ['v1.30.6+k3s1', 'v1.31.2+k3s1'],
+    source: 'c6392c9ff',
+    before: 'Refuses `fleet rotate ca`',
   },
   disarmsOnlyOwnAlarm: {
     kind: 'behavior',
@@ -113,6 +128,13 @@ export const k3sFeatures = {
     since: ['v1.30.14+k3s1', 'v1.31.10+k3s1', 'v1.32.6+k3s1', 'v1.33.2+k3s1'],
     source: '5cc51edaf',
     before: 'Refuses the migration',
+  },
+  rotateCaRenewsServingCertificate: {
+    kind: 'subcommand',
+    what: '`k3s certificate rotate-ca` makes the next start renew the certificate on the API port',
+    since: ['v1.32.10+k3s1', 'v1.33.6+k3s1', 'v1.34.2+k3s1'],
+    source: '565d50a3b',
+    before: 'Requests that itself, with `tls/dynamic-cert-regenerate`',
   },
   digestImageNames: {
     kind: 'behavior',
@@ -216,5 +238,5 @@ export function firstWithFeature(version: K3sVersion, name: FeatureName): string
 
 /** The same advice for all minor versions. */
 export function upgradeFor(name: FeatureName): string {
-  return `Upgrade k3s first: ${[k3sFeatures[name].since].flat().join(', ')} and later versions support it.`;
+  return `Upgrade first: ${[k3sFeatures[name].since].flat().join(', ')} and later versions support it.`;
 }

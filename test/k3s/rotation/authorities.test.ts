@@ -11,6 +11,7 @@ import type { ServerAuthorities } from '../../../src/k3s/rotation/facts/authorit
 import { serverAuthorities } from '../../../src/k3s/rotation/facts/authorities.ts';
 import { type CustomCas, readCustomCas } from '../../../src/k3s/rotation/facts/custom-cas.ts';
 import { tokenHashOf } from '../../../src/k3s/rotation/rules/authorities.ts';
+import { parseVersion } from '../../../src/k3s/rules/version.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import { rotating } from '../rules/identities-of.ts';
 import {
@@ -123,9 +124,19 @@ describe('a new cluster starts with the authorities of its inventory', () => {
 });
 
 describe('the authorities of a cluster can be replaced', () => {
-  const rotatable = async (server: ServerAuthorities, own?: CustomCas, rotation = 'none') =>
+  const rotatable = async (
+    server: ServerAuthorities,
+    own?: CustomCas,
+    rotation = 'none',
+    k3s = 'v1.36.3+k3s1',
+  ) =>
     k3sCaRotatableStep.plan(
-      { server, own, identities: rotating('ca', rotation) } as never,
+      {
+        server,
+        own,
+        installed: { version: parseVersion(k3s) },
+        identities: rotating('ca', rotation),
+      } as never,
       {},
       (await nodesOf())('s1'),
     ) as AnyPlan;
@@ -145,6 +156,14 @@ describe('the authorities of a cluster can be replaced', () => {
       because: expect.stringContaining('openssl is not installed on s1'),
     });
     expect((await rotatable({ ...selfMade(), openssl: false }, two)).verdict).toBe('unchanged');
+  });
+
+  it('not with a release that loses credentials over it, unless the rotation has begun', async () => {
+    expect(await rotatable(selfMade(), undefined, 'none', 'v1.31.1+k3s1')).toMatchObject({
+      verdict: 'refuse',
+      fix: 'Upgrade to v1.31.2+k3s1 or later first.',
+    });
+    expect((await rotatable(selfMade(), undefined, 'loaded', 'v1.31.1+k3s1')).verdict).toBe('unchanged');
   });
 
   it('without the key of their root, new ones must be given', async () => {

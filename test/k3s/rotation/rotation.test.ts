@@ -208,6 +208,12 @@ describe('new authorities', () => {
     expect(script).toMatch(/^umask 077; set -e/);
   });
 
+  it('also sign the certificate of the API port, which older k3s versions would keep', async () => {
+    expect(scriptsIn(await rotation('none'))).toMatch(
+      /rotate-ca.*\ntouch \S+\/tls\/dynamic-cert-regenerate\n/s,
+    );
+  });
+
   it('are not created on a stopped server', async () => {
     expect((await rotation('none', { ...running, state: 'inactive' })).verdict).toBe('refuse');
   });
