@@ -63,6 +63,14 @@ export const k3sFeatures = {
     source: '#9902',
     before: '`fleet rotate certs` fails',
   },
+  localSnapshotCommands: {
+    kind: 'subcommand',
+    what: '`k3s etcd-snapshot` ignores `server` in the config files',
+    brokenSince: ['v1.27.13+k3s1', 'v1.28.9+k3s1', 'v1.29.4+k3s1'],
+    since: ['v1.27.16+k3s1', 'v1.28.12+k3s1', 'v1.29.7+k3s1', 'v1.30.3+k3s1'],
+    source: '37830fe17',
+    before: 'Names the local server with `--server`',
+  },
   rotateKeys: {
     kind: 'subcommand',
     what: '`k3s secrets-encrypt rotate-keys` does the whole rotation',

@@ -1,11 +1,15 @@
 import { type ShellScript, sh } from '../../core/shell.ts';
+import { hasFeature } from './k3s-features.ts';
 import { binaryPath, defaultDataFolder, kubeconfigPath } from './paths.ts';
+import type { K3sVersion } from './version.ts';
 
 /** The local server, for k3s commands that run on its host. */
 export interface OwnServer {
   readonly dataFolder: string;
   /** The port of the supervisor, if it is not that of the API. */
   readonly supervisorPort?: string | undefined;
+  /** Of the k3s binary. Only `etcd-snapshot` needs it. */
+  readonly version?: K3sVersion | undefined;
 }
 
 /**
@@ -15,17 +19,19 @@ export interface OwnServer {
  * @see https://docs.k3s.io/cli
  */
 export function ownServerCommand(
-  { dataFolder, supervisorPort }: OwnServer,
+  { dataFolder, supervisorPort, version }: OwnServer,
   ...words: readonly string[]
 ): ShellScript {
   const port = /^\d+$/.test(supervisorPort ?? '') ? `:${supervisorPort}` : '\\2';
+  // Such a k3s would call the server that it has joined through, and it refuses `-s` beside the `server` of its config.
+  const followsConfig = version !== undefined && !hasFeature(version, 'localSnapshotCommands');
   const edits = [
     's|//0\\.0\\.0\\.0:|//127.0.0.1:|',
     's|//\\[::\\]:|//[::1]:|',
     `s|^ *server: *\\(https://.*\\)\\(:[0-9]*\\)$|-s=\\1${port}|`,
     // The default needs no option, which the oldest releases do not have for all commands.
-    '/^-s=https:..127\\.0\\.0\\.1:6443$/d',
-    '/^-s=/p',
+    followsConfig ? 's/^-s=/--server=/' : '/^-s=https:..127\\.0\\.0\\.1:6443$/d',
+    '/^-[a-z-]*=/p',
   ].flatMap((edit) => ['-e', edit]);
   const address = sh`$(sed -n ${edits} ${kubeconfigPath} 2> /dev/null)`;
   const folder = dataFolder === defaultDataFolder ? [] : ['--data-dir', dataFolder];

@@ -141,7 +141,7 @@ function save(observed: Observed, host: HostView, name: string, label: string): 
     whyNoSpace(host.name, observed.space, savingNeeds(node, isSqlite)) ??
     whyNoSpace(host.name, observed.space, snapshotNeeds(isSqlite), ...next);
   if (full !== undefined) return full;
-  const action = saveAction(node, isSqlite, name, label, `as ${label}-…`);
+  const action = saveAction(node, observed.binary.version, isSqlite, name, label, `as ${label}-…`);
   const { folder = snapshotFolderOf(node), files = [] } = observed.snapshots.get(node.host) ?? {};
   const because =
     label === beforeEtcd

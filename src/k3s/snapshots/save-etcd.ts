@@ -3,6 +3,7 @@ import { caRotationFolder } from '../facts/ca-rotation.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { ownServerOf } from '../node/own-server.ts';
 import { type OwnServer, ownServerCommand } from '../rules/own-server.ts';
+import type { K3sVersion } from '../rules/version.ts';
 
 /** A substitute data directory during a CA rotation. Only root can read it. */
 const tokenFolder = '/run/fleet/etcd-snapshot';
@@ -13,8 +14,12 @@ const tokenFolder = '/run/fleet/etcd-snapshot';
  * directory.
  * @param name the prefix of the snapshot name; k3s adds the node and the time
  */
-export function saveEtcd(node: K3sNodeView, name: string | undefined): ShellScript {
-  const server = ownServerOf(node);
+export function saveEtcd(
+  node: K3sNodeView,
+  version: K3sVersion | undefined,
+  name: string | undefined,
+): ShellScript {
+  const server = { ...ownServerOf(node), version };
   const { dataFolder } = server;
   const save = (from: OwnServer): ShellScript =>
     ownServerCommand(from, 'etcd-snapshot', 'save', ...(name === undefined ? [] : ['--name', name]));

@@ -2,12 +2,14 @@ import { posix } from 'node:path';
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, askStable } from '../../engine/fact.ts';
 import { change, unchanged } from '../../engine/step.ts';
+import { installedBinary } from '../facts/binary.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { ownServerOf } from '../node/own-server.ts';
 import { ownServerCommand } from '../rules/own-server.ts';
+import type { K3sVersion } from '../rules/version.ts';
 import { snapshotFolder, storedSnapshots } from './facts/snapshots.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { commandsUseObjectStore, snapshotFolderOf } from './snapshot-folder.ts';
@@ -24,6 +26,7 @@ export const k3sSnapshotAbsentStep = k3sStep({
   examples: ['- k3s_snapshot_absent: {name: on-demand-server-1-1763682000}\n'],
   look: (_args, host) => ({
     snapshots: ask(snapshotFolder(snapshotFolderOf(k3sNode(host)))),
+    binary: askStable(installedBinary),
     stored: ask(storedSnapshots),
   }),
   plan(observed, args, host) {
@@ -45,7 +48,7 @@ export const k3sSnapshotAbsentStep = k3sStep({
               kind: 'run',
               what: `delete the snapshot ${args.name}`,
               subject: dangerSubject('snapshot', args.name),
-              script: deleteScript(node, args.name, isHere),
+              script: deleteScript(node, observed.binary.version, args.name, isHere),
             },
       ],
       {
@@ -65,8 +68,13 @@ export const k3sSnapshotAbsentStep = k3sStep({
  * k3s also deletes from the object store and from its records, but only while it runs on etcd, which a full disk prevents. It drops the
  * record of a missing file by itself. Source: `reconcileSnapshotData` in pkg/etcd.
  */
-function deleteScript(node: K3sNodeView, name: string, isOnDisk: boolean): ShellScript {
-  const command = ownServerCommand(ownServerOf(node), 'etcd-snapshot', 'delete', name);
+function deleteScript(
+  node: K3sNodeView,
+  version: K3sVersion | undefined,
+  name: string,
+  isOnDisk: boolean,
+): ShellScript {
+  const command = ownServerCommand({ ...ownServerOf(node), version }, 'etcd-snapshot', 'delete', name);
   if (!isOnDisk) return command;
   const halfDone = sh`echo 'The file on the server is deleted. Its copy in the object store stays until k3s can delete it.' >&2; exit 1`;
   return sh`( ${command}

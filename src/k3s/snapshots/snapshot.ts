@@ -1,7 +1,8 @@
 import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import type { Run } from '../../engine/action.ts';
-import { ask } from '../../engine/fact.ts';
+import { ask, askStable } from '../../engine/fact.ts';
 import { change, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
+import { installedBinary } from '../facts/binary.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
 import { k3sStep } from '../node/k3s-step.ts';
@@ -10,6 +11,7 @@ import { askIdentity } from '../node/queries.ts';
 import { askIdentities } from '../node/record-writes.ts';
 import { askSpace, whyNoSpace } from '../node/space.ts';
 import { hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
+import type { K3sVersion } from '../rules/version.ts';
 import { externalDatastoreHasNoSnapshots, snapshotSkipped } from './error-codes.ts';
 import { saveEtcd } from './save-etcd.ts';
 import { saveSqlite } from './save-sqlite.ts';
@@ -52,6 +54,7 @@ export const k3sSnapshotStep = k3sStep({
   look: (_args, host) => ({
     hostName: askIdentity(k3sNode(host)),
     data: ask(serverData(k3sNode(host).settings.k3sServerLocation)),
+    binary: askStable(installedBinary),
     api: ask(apiReady),
     space: askSpace(k3sNode(host), snapshotFolderOf(k3sNode(host))),
     identities: askIdentities(k3sNode(host)),
@@ -82,7 +85,16 @@ export const k3sSnapshotStep = k3sStep({
     const place = `to ${snapshotFolderOf(node)}${args.name === undefined ? '' : ` as ${args.name}-…`}`;
     return change(
       'a snapshot was requested',
-      [saveAction(node, isSqlite, observedNodeName(node, observed.hostName), args.name, place)],
+      [
+        saveAction(
+          node,
+          observed.binary.version,
+          isSqlite,
+          observedNodeName(node, observed.hostName),
+          args.name,
+          place,
+        ),
+      ],
       { imperative: true, touches: ['k3s:snapshots:*'] },
     );
   },
@@ -94,6 +106,7 @@ export const k3sSnapshotStep = k3sStep({
  */
 export function saveAction(
   node: K3sNodeView,
+  version: K3sVersion | undefined,
   isSqlite: boolean,
   nodeName: string,
   prefix: string | undefined,
@@ -105,6 +118,8 @@ export function saveAction(
     danger: 'none',
     survives: true,
     deadlineMs: 600_000,
-    script: isSqlite ? saveSqlite(node, `${prefix ?? 'on-demand'}-${nodeName}`) : saveEtcd(node, prefix),
+    script: isSqlite
+      ? saveSqlite(node, `${prefix ?? 'on-demand'}-${nodeName}`)
+      : saveEtcd(node, version, prefix),
   };
 }

@@ -368,6 +368,7 @@ describe('a snapshot', () => {
       {
         hostName: { inUse: 'S1' },
         data: { ...source(old), datastore },
+        binary: { version: parseVersion('v1.30.0+k3s1') },
         api,
         identities: identitiesOf(['s1']),
       },
@@ -375,6 +376,7 @@ describe('a snapshot', () => {
 
   it('is made by k3s for etcd, and by fleet for SQLite even if no API answers', async () => {
     expect(scriptsIn(await save('etcd'))).toMatch(/k3s etcd-snapshot save .* --name nightly\)$/m);
+    expect(scriptsIn(await save('etcd'))).toContain('--server=');
     expect(scriptsIn(await save('sqlite', true, 'refused'))).toContain('nightly-s1"-$(date +%s)".sqlite.tar');
     expect((await save('etcd', true, 'refused')).verdict).toBe('refuse');
   });

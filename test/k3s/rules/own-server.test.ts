@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { type OwnServer, ownServerCommand } from '../../../src/k3s/rules/own-server.ts';
 import { binaryPath, defaultDataFolder, kubeconfigPath } from '../../../src/k3s/rules/paths.ts';
+import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'fleet-own-server-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -52,6 +53,13 @@ describe('a command of k3s asks the server of its host', () => {
       { supervisorPort: '9345' },
       '-s=https://127.0.0.1:9345 ',
     ],
+    [
+      'in a release that would take the server from its config',
+      '127.0.0.1:6443',
+      { version: mustParseVersion('v1.30.2+k3s2') },
+      '--server=https://127.0.0.1:6443 ',
+    ],
+    ['in the release after it', '127.0.0.1:6443', { version: mustParseVersion('v1.30.3+k3s1') }, ''],
     ['with its own data folder', '127.0.0.1:6443', { dataFolder: '/mnt/k3s' }, '--data-dir /mnt/k3s '],
   ])('%s', (_case, address, server, options) => {
     const count = 4 + options.split(' ').length - 1;
