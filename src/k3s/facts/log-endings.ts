@@ -1,13 +1,16 @@
 import { raw } from '../../core/shell.ts';
 
+/** How a k3s without `shutdownRequestLogged` ends. It outlives the other parts that log this, such as its registry. */
+const componentExited =
+  ' level=error msg="(kubelet|kube-proxy|apiserver|scheduler|(cloud-)?controller-manager|containerd|cri-dockerd|flannel) exited: ';
+
 /**
  * Matches the log lines in which k3s gives a reason for exiting. A fatal error is the last line of a process; after a request to
  * shut down hundreds of lines may follow, and after a panic its stack. klog writes fatal errors of the Kubernetes components with
  * `F` and the date.
  * @see https://github.com/k3s-io/k3s/blob/main/pkg/signals/signals.go
  */
-const ending =
-  '( level=(fatal|panic) |Shutdown request received: |(^|]: )(panic: |fatal error: |F[0-9]{4} ))';
+const ending = `( level=(fatal|panic) |Shutdown request received: |${componentExited}|(^|]: )(panic: |fatal error: |F[0-9]{4} ))`;
 
 /** Matches systemd's log lines for a process that was killed or could not be executed. */
 const killedOrNotStarted = '(Failed at step|Failed to (load|execute|run)|OOM killer|code=(killed|dumped))';

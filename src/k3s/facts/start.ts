@@ -136,12 +136,12 @@ function endingsSince(lines: readonly string[], at: number): Endings {
 const startupNoise =
   / msg="(?:Sending HTTP|(?!Failed to ping).*(?:127\.0\.0\.1|\[::1\]):\d+: connect: connection refused)/;
 
+/** The last three are the join errors of an agent without `joinErrorPrefix`. Source: pkg/clientaccess of k3s. */
+const complaintLine =
+  / msg="(?:Waiting |Failed to (?:validate|test|get|retrieve|connect|start|ping) |failed to get CA certs|CA cert validation failed|token CA hash does not match)/;
+
 function complaintIn(lines: readonly string[]): StartState['complaint'] {
-  const complaints = lines
-    .filter((line) =>
-      / msg="(?:Waiting |Failed to (?:validate|test|get|retrieve|connect|start|ping) )/.test(line),
-    )
-    .map(messageOf);
+  const complaints = lines.filter((line) => complaintLine.test(line)).map(messageOf);
   const text = complaints.at(-1);
   return text === undefined
     ? undefined

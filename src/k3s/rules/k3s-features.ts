@@ -115,6 +115,13 @@ export const k3sFeatures = {
     source: '77cf99aa5',
     before: 'Warns of custom values and routes before the upgrade',
   },
+  joinErrorPrefix: {
+    kind: 'log text',
+    what: '`Failed to validate connection to cluster` before the join errors of an agent',
+    since: ['v1.30.12+k3s1', 'v1.31.8+k3s1', 'v1.32.4+k3s1'],
+    source: 'c11c06cad',
+    before: 'Reads the errors without it',
+  },
   chartValuesSecrets: {
     kind: 'API',
     what: '`valuesSecrets` of a HelmChart',
@@ -143,6 +150,13 @@ export const k3sFeatures = {
     since: ['v1.32.10+k3s1', 'v1.33.6+k3s1', 'v1.34.2+k3s1'],
     source: '565d50a3b',
     before: 'Requests that itself, with `tls/dynamic-cert-regenerate`',
+  },
+  shutdownRequestLogged: {
+    kind: 'log text',
+    what: '`Shutdown request received:` before the reason for an exit',
+    since: ['v1.32.10+k3s1', 'v1.33.6+k3s1', 'v1.34.2+k3s1'],
+    source: '274498fb4',
+    before: 'Reads `kubelet exited:` and the same for other components',
   },
   digestImageNames: {
     kind: 'behavior',

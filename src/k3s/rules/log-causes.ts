@@ -297,7 +297,7 @@ export const logCauses: readonly LogCause[] = [
     stays: true,
   },
   {
-    line: /Failed to validate connection to cluster/,
+    line: /Failed to validate connection to cluster|^failed to get CA certs/,
     cause: 'the API of the cluster does not answer or refuses the token',
     remark: 'check api_endpoint, the firewall for its port, and the token',
     final: false,

@@ -426,6 +426,15 @@ describe('a start in progress', () => {
     });
   });
 
+  it.each([
+    'token CA hash does not match the Cluster CA certificate hash: a != b',
+    'failed to get CA certs: Get "https://127.0.0.1:6444/cacerts": EOF',
+    'CA cert validation failed: tls: failed to verify certificate',
+  ])('knows the join error of an agent of v1.30.0: %s', (text) => {
+    const said = `Said=${line('error', text)}\n`;
+    expect(read(fact, systemd(`NRestarts=0\n${said}${said}`)).complaint).toEqual({ text, times: 2 });
+  });
+
   it('knows a database that refuses it', () => {
     const refused = 'Failed to ping database connection: pq: password authentication failed for user "k3s"';
     const said = `Said=${line('error', refused)}\n`.repeat(3);

@@ -297,6 +297,14 @@ Dec 17 19:16:15 s1 k3s[5361]: time="…" level=info msg="Starting k3s v1.36.3+k3
     }
   });
 
+  it.each(['dash', 'busybox'])('a component that ends k3s v1.33.3, in %s', (shell) => {
+    const exited = 'time="1" level=error msg="kubelet exited: unknown flag: --x"';
+    const log = ['time="1" level=error msg="etcd exited: x"', exited, 'I0101 another component'];
+    const journal = log.map((line) => `Dec 17 19:15:50 s1 k3s[1]: ${line}`);
+    expect(runIn(shell, sh`printf '%s\n' ${journal} | ${endingsOfStarts}`).stdout).toBe(`Start=!${exited}\n`);
+    expect(runIn(shell, sh`printf '%s\n' ${log} | ${endingsInFile}`).stdout).toBe(`Start=!${exited}\n`);
+  });
+
   it('the reasons in a log file, with their times', () => {
     const log = `time="2026-01-01T00:00:00Z" level=fatal msg="Error: one"
 time="2026-01-01T00:00:09Z" level=info msg="Starting k3s"

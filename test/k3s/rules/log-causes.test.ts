@@ -98,6 +98,7 @@ const lines: readonly (readonly [line: string, cause: RegExp, final: boolean])[]
     false,
   ],
   ['flag provided but not defined: -flanel-backend', /arguments/, true],
+  ['failed to get CA certs: Get "https://127.0.0.1:6444/cacerts": EOF', /api_endpoint/, false],
   ['yaml: line 3: mapping values are not allowed in this context', /config/, true],
   [
     'Failed to validate connection to cluster at https://10.0.0.1:6443: failed to get CA certs: Get "https://10.0.0.1:6443/cacerts": dial tcp 10.0.0.1:6443: connect: connection refused',
