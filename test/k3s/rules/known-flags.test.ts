@@ -34,6 +34,7 @@ describe('unknown settings of k3s', () => {
     ['misspelt', 'server', 'v1.33.4+k3s1', { 'tls-sans': 'a' }, /not a setting/, /`tls-san`/],
     ['with underscores', 'agent', 'v1.33.4+k3s1', { node_label: 'a' }, /not a setting/, /`node-label`/],
     ['removed', 'server', 'v1.26.1+k3s1', { 'no-deploy': 'traefik' }, /removed in v1\.26/, /`disable`/],
+    ['not on agents yet', 'agent', 'v1.30.1+k3s1', { 'enable-pprof': true }, /v1\.30\.2/, /upgrade/],
     ['not there yet', 'agent', 'v1.30.6+k3s1', { 'nonroot-devices': true }, /not in v1\.30\.6/, /upgrade/],
     [
       'of servers, on an agent',
@@ -147,4 +148,12 @@ describe('what must be the same on all servers', () => {
     expect(found?.isFatal).toBe(!['disable: servicelb', 'disable-kube-proxy'].includes(setting));
     expect(more).toEqual([]);
   });
+});
+
+it.each([
+  ['supervisor-port', 'v1.31.3+k3s1', 'v1.31.4+k3s1'],
+  ['supervisor-metrics', 'v1.30.1+k3s1', 'v1.30.2+k3s1'],
+])('servers know %s not in %s, but in %s', (setting, before, first) => {
+  expect(found('server', before, { [setting]: '1' })).toMatchObject([{ dependsOnRelease: true }]);
+  expect(found('server', first, { [setting]: '1' })).toEqual([]);
 });
