@@ -5,6 +5,7 @@ import { readOnlySystem } from '../facts/preflight.ts';
 import { selinuxPolicy } from '../host/facts/selinux-policy.ts';
 import { installerOf } from '../host/selinux-obstacles.ts';
 import { k3sSetting } from '../node/written-settings.ts';
+import { firstWithFeature, hasFeature } from '../rules/k3s-features.ts';
 import { archOf } from '../rules/version.ts';
 import { isFresh } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
@@ -83,12 +84,20 @@ const iptablesCheck = defineCheck({
   onRunningNode: 'warning',
   queries: { iptables },
   judge(observed) {
-    const { host, node, iptables: found } = observed;
+    const { host, node, release, iptables: found } = observed;
     const prefersBundled = k3sSetting(node, 'prefer-bundled-bin');
     if (found === undefined || !duplicatesRules(found) || prefersBundled === 'true') return [];
+    const evidence = `its iptables ${found.version} (${found.flavour}) adds the same rules again and again, until the node becomes unusable`;
+    if (
+      release !== undefined &&
+      node.configText === undefined &&
+      !hasFeature(release, 'dropInsWithoutConfig')
+    ) {
+      const first = firstWithFeature(release, 'dropInsWithoutConfig');
+      return [warning(host, evidence, `Use k3s ${first} or later, or install iptables 1.8.5 or newer.`)];
+    }
     // If fleet has written prefer-bundled-bin, k3s does not use the host's iptables.
     if (prefersBundled === undefined && !isFresh(observed)) return [];
-    const evidence = `its iptables ${found.version} (${found.flavour}) adds the same rules again and again, until the node becomes unusable`;
     const fix =
       prefersBundled === undefined
         ? 'Nothing to do: fleet makes k3s use its own iptables (prefer-bundled-bin). iptables 1.8.5 or newer can be used.'

@@ -71,6 +71,13 @@ export const k3sFeatures = {
     source: '37830fe17',
     before: 'Names the local server with `--server`',
   },
+  dropInsWithoutConfig: {
+    kind: 'file',
+    what: '`prefer-bundled-bin` in `config.yaml.d` counts also without a `config.yaml`',
+    since: ['v1.27.16+k3s1', 'v1.28.12+k3s1', 'v1.29.7+k3s1', 'v1.30.3+k3s1'],
+    source: 'e51494002',
+    before: 'Warns of a faulty iptables that k3s would use',
+  },
   rotateKeys: {
     kind: 'subcommand',
     what: '`k3s secrets-encrypt rotate-keys` does the whole rotation',

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { type HostFacts, parseHostFacts } from '../../../src/ansible/facts/host.ts';
 import { allowsCgroupV1 } from '../../../src/k3s/preflight/facts/cgroup-v1.ts';
+import { osChecks } from '../../../src/k3s/preflight/os-findings.ts';
 import { k3sPreflightStep } from '../../../src/k3s/preflight/preflight-step.ts';
 import { releaseChecks } from '../../../src/k3s/preflight/release-findings.ts';
 import { isOlderKernel } from '../../../src/k3s/preflight/rules/release-needs.ts';
@@ -123,4 +124,13 @@ describe('the kernel', () => {
   ])('%s is older than 5.13: %j', (kernel, isOlder) => {
     expect(isOlderKernel(kernel, '5.13')).toBe(isOlder);
   });
+});
+
+it.each([
+  ['v1.30.2+k3s2', /^Use k3s v1\.30\.3/],
+  ['v1.30.3+k3s1', /^Nothing to do/],
+])('a faulty iptables with %s, which may ignore the drop-in of fleet', async (release, fix) => {
+  const answers = { iptables: { version: '1.8.4', flavour: 'nf_tables' } } as const;
+  const findings = await findingsOf(osChecks, [{ name: 'a1', release, answers }]);
+  expect(findings.map((one) => one.fix)).toEqual([expect.stringMatching(fix)]);
 });
