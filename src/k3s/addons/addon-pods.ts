@@ -122,7 +122,7 @@ ${listWorkloads}`,
 }
 
 /**
- * k3s 1.36 writes the files of disabled add-ons at each start too, and deletes them in its first pass over the directory.
+ * With `stagesDisabledAddons`, k3s writes the files of disabled add-ons at each start too, and deletes them in its first pass.
  * @param disabled the components in k3s' setting `disable`
  */
 export function withoutDisabled(addons: AddonPods, disabled: readonly string[]): AddonPods {

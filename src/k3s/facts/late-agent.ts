@@ -8,7 +8,7 @@ import type { Role } from '../rules/paths.ts';
 export const kubeletListens = raw(`grep -Eqs ':280A [0-9A-F]+:0000 0A ' /proc/net/tcp6 /proc/net/tcp`);
 
 /**
- * Prints `ActiveState=active` for an agent that works but has not notified systemd yet. Since v1.34 its network policy controller
+ * Prints `ActiveState=active` for an agent that works but has not notified systemd yet. With `agentAwaitsHeartbeat`, it
  * first waits for a heartbeat that is newer than its own start, and the kubelet of an unchanged node sends one every five minutes
  * (k3s: pkg/agent/netpol/netpol.go). A listening kubelet shows that the servers have accepted the agent; node readiness is
  * checked through the API. Expects the output of `systemctl show` in `$shown`.

@@ -24,7 +24,7 @@ export const rolloutVariables = {
   k3s_start_timeout: seconds({
     scope: 'node',
     minimum: 1,
-    // Since v1.34 the network policy controller of an agent waits for a heartbeat that is newer than its own start, and the
+    // With `agentAwaitsHeartbeat`, an agent waits for a heartbeat that is newer than its own start, and the
     // kubelet of an unchanged node sends one every five minutes. (k3s: pkg/agent/netpol/netpol.go)
     default: 360,
     description:

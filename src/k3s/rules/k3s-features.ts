@@ -56,6 +56,13 @@ export const k3sFeatures = {
     source: '#9728',
     before: 'Refuses `embedded_registry` without a list of mirrors',
   },
+  snapshotFileObjects: {
+    kind: 'API',
+    what: 'ETCDSnapshotFile objects',
+    since: ['v1.28.4+k3s2'],
+    source: 'pkg/etcd/snapshot_controller.go',
+    before: 'Lists no snapshots of the object store',
+  },
   agentCertificateRotate: {
     kind: 'subcommand',
     what: '`k3s certificate rotate` on agents',
@@ -100,6 +107,20 @@ export const k3sFeatures = {
     source: '095e34d81',
     before: 'Nothing to do: k3s disarms all alarms',
   },
+  kubeletDropIns: {
+    kind: 'file',
+    what: "k3s keeps copies of the kubelet's configuration in `agent/etc/kubelet.conf.d`",
+    since: 'v1.32',
+    source: '6381ae93e',
+    before: 'Finds no copies to check or remove',
+  },
+  certificateRequests: {
+    kind: 'log text',
+    what: 'An agent whose Node is missing fails with `ContentLength=… with Body length 0`',
+    since: ['v1.30.9+k3s1', 'v1.31.5+k3s1', 'v1.32.1+k3s1'],
+    source: 'caeebc52b',
+    before: 'Nothing: the agent falls back to its token',
+  },
   containerd2: {
     kind: 'component',
     what: 'containerd 2, and the template `config-v3.toml.tmpl`',
@@ -143,6 +164,20 @@ export const k3sFeatures = {
     source: 'Kubernetes: `DisableAllocatorDualWrite`',
     before: 'Limits the size of `service_cidr`',
   },
+  renewal120Days: {
+    kind: 'behavior',
+    what: 'A start renews certificates that expire within 120 days, not 90',
+    since: ['v1.30.13+k3s1', 'v1.31.9+k3s1', 'v1.32.5+k3s1', 'v1.33.1+k3s1'],
+    source: '0b48e363b',
+    before: 'The same: it warns only of certificates that all versions renew',
+  },
+  imageImportCache: {
+    kind: 'file',
+    what: '`agent/images/.cache.json` limits the import to changed archives',
+    since: ['v1.30.13+k3s1', 'v1.31.9+k3s1', 'v1.32.5+k3s1', 'v1.33.1+k3s1'],
+    source: '67291090c',
+    before: 'Waits for the import of all archives',
+  },
   sqliteMigration: {
     kind: 'behavior',
     what: '`cluster-init` migrates a SQLite database to etcd',
@@ -164,6 +199,20 @@ export const k3sFeatures = {
     since: ['v1.32.10+k3s1', 'v1.33.6+k3s1', 'v1.34.2+k3s1'],
     source: '274498fb4',
     before: 'Reads `kubelet exited:` and the same for other components',
+  },
+  stagesDisabledAddons: {
+    kind: 'file',
+    what: 'A start writes the manifests of disabled add-ons too, and then deletes them',
+    since: ['v1.31.12+k3s1', 'v1.32.8+k3s1', 'v1.33.4+k3s1'],
+    source: '8fff7f573',
+    before: 'The same: it reads `disable`',
+  },
+  agentAwaitsHeartbeat: {
+    kind: 'behavior',
+    what: 'An agent notifies systemd only after the next heartbeat of its Node',
+    since: ['v1.32.10+k3s1', 'v1.33.6+k3s1', 'v1.34.2+k3s1'],
+    source: '7e253dbf0',
+    before: 'The same: an agent has started when its kubelet listens',
   },
   digestImageNames: {
     kind: 'behavior',
@@ -193,6 +242,13 @@ export const k3sFeatures = {
     source: 'd38b4b30c',
     before: 'Also needs free space for the write-ahead logs',
   },
+  refusesRemovedFirstServer: {
+    kind: 'log text',
+    what: 'A removed server without `server` exits with `tombstone file has been detected but --server is empty`',
+    since: ['v1.32.12+k3s1', 'v1.33.8+k3s1', 'v1.34.4+k3s1', 'v1.35.1+k3s1'],
+    source: '499e1b564',
+    before: 'Reads the file `db/etcd/tombstone`',
+  },
   traefikChart39: {
     kind: 'component',
     what: 'Traefik chart 39',
@@ -207,6 +263,13 @@ export const k3sFeatures = {
     source: 'b51167a99',
     before: 'Nothing: fleet writes no drop-in',
   },
+  unpacksBesideSnapshot: {
+    kind: 'file',
+    what: 'A restore unpacks a compressed snapshot beside it, not into `server`',
+    since: ['v1.33.10+k3s1', 'v1.34.6+k3s1', 'v1.35.3+k3s1'],
+    source: '4cc440f2c',
+    before: 'Removes the copy from `server`',
+  },
   strictIntegerFormats: {
     kind: 'API',
     what: 'The API server rejects the AS numbers in the BGPPeer CRD of MetalLB before 0.16',
@@ -220,6 +283,20 @@ export const k3sFeatures = {
     since: ['v1.33.13+k3s1', 'v1.34.9+k3s1', 'v1.35.6+k3s1', 'v1.36.2+k3s1'],
     source: '1e24944d7',
     before: 'Warns of custom values before the upgrade',
+  },
+  importedImageCount: {
+    kind: 'log text',
+    what: '`Imported N images from`',
+    since: ['v1.34.10+k3s1', 'v1.35.7+k3s1', 'v1.36.3+k3s1'],
+    source: 'aed887daf',
+    before: 'Reads the line without the number',
+  },
+  chartForceConflicts: {
+    kind: 'API',
+    what: '`forceConflicts` of a HelmChart',
+    since: ['v1.34.10+k3s1', 'v1.35.7+k3s1', 'v1.36.3+k3s1'],
+    source: '4f443a64e',
+    before: 'Lets the API drop the field',
   },
   traefikChart41: {
     kind: 'component',
