@@ -33,7 +33,7 @@ function section(title: string, lines: readonly string[]): readonly string[] {
   return lines.map((line, index) => `${(index === 0 ? title : '').padEnd(11)}${line}`);
 }
 
-function apiLines({ url, server, virtual }: ApiAddress, palette: Palette): readonly string[] {
+function apiLines({ url, server, virtual, answers, servers }: ApiAddress, palette: Palette): readonly string[] {
   if (url === undefined) return [];
   const places = virtual.map(({ address, heldBy }) => {
     const where =
@@ -46,8 +46,12 @@ function apiLines({ url, server, virtual }: ApiAddress, palette: Palette): reado
             : palette.red(`on ${nameList(heldBy)} at once`);
     return hostIn(url) === address ? where : `${address} ${where}`;
   });
-  if (places.length === 0) return [server === undefined ? url : `${url} on ${server}`];
-  return [`${url} ${places.join(', ')}`];
+  const where = places.length > 0 ? ` ${places.join(', ')}` : server === undefined ? '' : ` on ${server}`;
+  if (answers !== false) return [`${url}${where}`];
+  return [
+    `${url}${where}: ${palette.red('does not answer')}`,
+    ...servers.filter((one) => one.answers).map((one) => `${one.host} answers at ${one.url}`),
+  ];
 }
 
 /** The failed paths are printed with the error. */

@@ -5,7 +5,7 @@ import {
   clientUrl,
   httpsUrl,
   listenPortOf,
-  serverAt,
+  serverAtUrl,
   virtualAddresses,
 } from '../node/api-address.ts';
 import type { K3sNodeView } from '../node/node.ts';
@@ -31,9 +31,7 @@ export function clientAddress(
   apisDown: readonly string[] = [],
 ): ClientAddress {
   const url = clientUrl(node);
-  const named = URL.canParse(url)
-    ? serverAt(new URL(url).hostname.replace(/^\[|\]$/g, ''), node.cluster)
-    : undefined;
+  const named = serverAtUrl(url, node.cluster);
   const urlOf = (server: Host): string => httpsUrl(addressOf(server), listenPortOf(node.peer(server.name)));
   const isReachable = ({ name }: Host): boolean => identity.observed.get(name) !== undefined;
   const isDown = (server: Host): boolean => !isReachable(server) || apisDown.includes(server.name);

@@ -85,6 +85,10 @@ export function serverAt(address: string, { servers }: Cluster): Host | undefine
   );
 }
 
+export function serverAtUrl(url: string, cluster: Cluster): Host | undefined {
+  return URL.canParse(url) ? serverAt(new URL(url).hostname.replace(/^\[|\]$/g, ''), cluster) : undefined;
+}
+
 /** The port on which a server serves the API. */
 export function listenPortOf(server: K3sNodeView): number {
   return Number(k3sSetting(server, 'https-listen-port') ?? usualPort);

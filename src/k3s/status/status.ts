@@ -7,13 +7,14 @@ import type { Condition } from '../history/operation-table.ts';
 import { historyWarningIn, warningOf } from '../history/warnings.ts';
 import { hostDriftCodes } from '../node/overrides.ts';
 import { prepareClusterRun } from '../operation/cluster-run.ts';
+import { connectionsTo } from '../operation/connect.ts';
 import { Interrupted, note, type OperationContext, withNoticesOnly } from '../operation/context.ts';
 import { type LoadedCluster, withConnection } from '../operation/loaded-cluster.ts';
 import { withHostQueries } from '../operation/query-hosts.ts';
 import { maskProblem } from '../operation/quoted-secrets.ts';
 import { planRun } from '../operation/run.ts';
 import { SharedLogins } from '../operation/shared-logins.ts';
-import type { ApiAddress } from './api-address.ts';
+import { type ApiAddress, withProbe } from './api-address.ts';
 import { stillUnhealthy, waitWithoutServer } from './error-codes.ts';
 import type { NotRunning } from './facts/pods.ts';
 import type { NodeStatus } from './node-status.ts';
@@ -97,10 +98,15 @@ export async function clusterStatus(
   });
   if (waitMs !== undefined) await observing;
   const planning = driftOf(loaded, options, context);
+  const probing = observing.then(async (found): Promise<ObservedCluster> => {
+    const unreachable = found.nodes.flatMap(({ host, error }) => (error === undefined ? [] : host));
+    const connections = () => connectionsTo(loaded, context);
+    return { ...found, api: await withProbe(found.api, unreachable, connections) };
+  });
   // All connections must be closed before either error is thrown.
-  await Promise.allSettled([observing, planning]);
+  await Promise.allSettled([probing, planning]);
   await logins?.close();
-  const [observed, drift] = [await observing, await planning];
+  const [observed, drift] = [await probing, await planning];
   const report = redactor.maskDeep(reportOf(loaded, observed, drift), () => 'own');
   const { missing, errors, nodes, apiAnswers } = report;
   const areReady = apiAnswers && nodes.every(({ ready, error }) => ready === true && error === undefined);

@@ -38,7 +38,7 @@ function seen(
 ): ObservedCluster {
   return {
     ...{ apiAnswers: true, nodes: [node], unmanagedNodes: [], several: undefined, failures: [] },
-    api: { url: 'https://10.0.0.1:6443', server: 'server-1', virtual: [] },
+    api: { url: 'https://10.0.0.1:6443', server: 'server-1', virtual: [], servers: [] },
     services: { charts: [], pods: [], addresses: [], ...services },
     ...more,
   };
@@ -105,7 +105,7 @@ describe('below the nodes', () => {
     [undefined, 'on no reachable server'],
     [['server-1', 'server-2'], 'on server-1, server-2 at once'],
   ])('a virtual address that %j hold is %s', (heldBy, where) => {
-    const api = { url: 'https://10.0.0.10:6443', virtual: [{ address: '10.0.0.10', heldBy }] };
+    const api = { url: 'https://10.0.0.10:6443', virtual: [{ address: '10.0.0.10', heldBy }], servers: [] };
     expect(shown(seen({}, { api }))).toEqual([`API        https://10.0.0.10:6443 ${where}`]);
   });
 
@@ -126,7 +126,7 @@ describe('--wait', () => {
       },
       {
         nodes: [{ ...node, ready: false, reason: 'its k3s is inactive' }],
-        api: { url: 'https://10.0.0.10:6443', virtual: [{ address: '10.0.0.10', heldBy: [] }] },
+        api: { url: 'https://10.0.0.10:6443', virtual: [{ address: '10.0.0.10', heldBy: [] }], servers: [] },
       },
     );
     expect(healthProblems(bad)).toEqual([

@@ -29,7 +29,7 @@ const connectTimeoutS = 3;
  */
 export async function apiFailureOf(
   node: K3sNodeView,
-  { hasJumpHost }: OpenConnection,
+  open: OpenConnection,
   held?: readonly string[],
 ): Promise<ApiFailure | undefined> {
   const [first] = node.servers;
@@ -40,9 +40,7 @@ export async function apiFailureOf(
   const isAbsent =
     virtual !== undefined && clientUrl(server) === urlAt(virtual) && held?.includes(virtual) === false;
   const url = isAbsent ? urlAt(addressOf(firstNodeOf(node.cluster))) : clientUrl(server);
-  const isDirect = orElse(() => proxyFor(new URL(url)) === undefined, false);
-  // The login reports wrong settings of SSH.
-  if (!isDirect || (await hasJumpHost?.(first).catch(() => true))) return undefined;
+  if (!(await isDirect(url, first, open))) return undefined;
   const { hostname, port } = hostAndPort(new URL(url));
   const error = await connectionError(
     hostname,
@@ -57,4 +55,11 @@ export async function apiFailureOf(
       isRefused: error.code === 'ECONNREFUSED',
     }
   );
+}
+
+/** Whether the control node should reach a URL of this server without a proxy or a jump host. */
+export async function isDirect(url: string, server: string, { hasJumpHost }: OpenConnection): Promise<boolean> {
+  if (!orElse(() => proxyFor(new URL(url)) === undefined, false)) return false;
+  // The login reports wrong settings of SSH.
+  return !(await hasJumpHost?.(server).catch(() => true));
 }
