@@ -1,7 +1,9 @@
 import { FleetError } from '../../core/errors.ts';
 import { checkDrift, checkDriftOfAll } from '../../gitops/drift/check-drift.ts';
 import type { ClusterDrift } from '../../gitops/drift/cluster-drift.ts';
-import { clusterName } from '../../k3s/inventory/cluster.ts';
+import { viewOf } from '../../engine/step.ts';
+import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
+import { shownClusterName } from '../../k3s/kubeconfig/admin-contexts.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import type { InventoryOptions } from '../../k3s/operation/loaded-cluster.ts';
 import { driftLine, driftLineOfAll, isCheckoutBehind } from '../../ui/drift-line.ts';
@@ -24,7 +26,7 @@ export const drift: RunCommand = (invocation) => {
     const { drift: found, saveBaseline } = await checkDrift(loaded, options, context).finally(
       listenForInterrupts(),
     );
-    const named = { ...found, cluster: clusterName(loaded.fleet, loaded.cluster()) };
+    const named = { ...found, cluster: await shownClusterName(viewOf(firstNodeOf(loaded.cluster()), loaded.fleet)) };
     showDrift(invocation, [found], {
       json: () => found,
       line: () => driftLine(named),

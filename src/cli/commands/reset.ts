@@ -1,12 +1,20 @@
 import { hostsInWords } from '../../core/host-names.ts';
 import { oneLine } from '../../core/wording.ts';
+import { viewOf } from '../../engine/step.ts';
+import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
+import { shownClusterName } from '../../k3s/kubeconfig/admin-contexts.ts';
 import { resetCluster } from '../../k3s/removal/reset.ts';
 import type { RunCommand } from '../command.ts';
 import { existingCluster, runChange } from '../operate.ts';
 
 export const reset: RunCommand = (invocation) =>
   runChange(invocation, {
-    operation: resetCluster,
+    async operation(loaded, options, context) {
+      // The reset deletes the context that may have this name.
+      const cluster = await shownClusterName(viewOf(firstNodeOf(loaded.cluster()), loaded.fleet));
+      const { removed, ...outcome } = await resetCluster(loaded, options, context);
+      return { ...outcome, removed: removed && { ...removed, cluster } };
+    },
     requirements: existingCluster,
     asksForName: true,
     onSuccess: ({ removed }) => {

@@ -1,6 +1,8 @@
+import { orElse } from '../../core/or-else.ts';
 import type { Secret } from '../../core/secret.ts';
 import type { ControlFact } from '../../engine/fact.ts';
 import type { HostView } from '../../engine/step.ts';
+import { clusterName } from '../inventory/cluster.ts';
 import { k3sNode } from '../node/node.ts';
 import { existingContexts, identityOf } from './context-choice.ts';
 import { kubeconfigFiles, type LocalKubeconfig, localKubeconfig, localOf } from './facts/local-kubeconfig.ts';
@@ -33,4 +35,18 @@ export function adminContexts(
     const expires = adminExpiry(text, name);
     return expires === undefined ? [] : { name, path, text, expires };
   });
+}
+
+/**
+ * The name of the cluster in prompts and closing lines: that of its context, if `clusterName` is the context of another cluster on the
+ * control node.
+ */
+export async function shownClusterName(host: HostView): Promise<string> {
+  const node = k3sNode(host);
+  const name = clusterName(host.fleet, node.cluster);
+  const local = node.servers.length === 0 ? undefined : await readableKubeconfig(host).read();
+  const contexts = orElse(() => local && existingContexts(local, identityOf(node, host, [])), undefined) ?? [];
+  const foreign = contexts.find((one) => one.name === name && !one.isAtOwnAddress);
+  const own = foreign && contexts.find((one) => one.isAtOwnAddress && one.authority !== foreign.authority);
+  return own?.name ?? name;
 }

@@ -6,6 +6,7 @@ import { type Fleet, OPERATION_INPUTS } from '../../engine/fleet.ts';
 import { type HostView, viewOf } from '../../engine/step.ts';
 import { asData } from '../../engine/tasks/as-data.ts';
 import type { Activity } from '../history/operation-table.ts';
+import { shownClusterName } from '../kubeconfig/admin-contexts.ts';
 import { clusterName, firstNodeOf } from '../inventory/cluster.ts';
 import { ignoredInput } from '../inventory/input-check.ts';
 import { isInputName, type OperationInputs } from '../inventory/operation-inputs.ts';
@@ -29,6 +30,8 @@ export interface ClusterRun extends PlaybookRun {
   readonly clusterName: string;
   /** The value of `cluster_context`, which `--confirm` accepts too. */
   readonly clusterContext: string;
+  /** The name to ask for, which differs if another cluster has the context `clusterName`. */
+  readonly shownName: () => Promise<string>;
   /** The key of its `KeyedDigests`: the token, or empty if the inventory has none. */
   readonly digestKey: string;
   /** A server, if the inventory has one. */
@@ -70,6 +73,7 @@ export async function prepareClusterRun(
   const run = await preparePlaybook(narrowed, { command, path, isForCluster: true }, options, context);
   const settings = settingsOf(firstNodeOf(cluster));
   const name = clusterName(loaded.fleet, cluster);
+  const firstNode = viewOf(firstNodeOf(cluster), loaded.fleet);
   const steps = await loaded.steps(dirname(path));
   const explain = (error: FleetError, hostName: string): FleetError => {
     const host = written.hosts.get(hostName);
@@ -83,8 +87,9 @@ export async function prepareClusterRun(
     cluster: name,
     clusterName: name,
     clusterContext: settings.clusterContext,
+    shownName: () => shownClusterName(firstNode),
     digestKey: settings.token?.reveal() ?? '',
-    firstNode: viewOf(firstNodeOf(cluster), loaded.fleet),
+    firstNode,
     podNetwork: podNetworkRequest(cluster, loaded.fleet, [
       ...new Set([...cluster.servers, ...selectedNodes(loaded)]),
     ]),

@@ -32,7 +32,7 @@ export const wrongCluster = declareError('WRONG_CLUSTER', {
 
 export const oldClusterName = declareError('OLD_CLUSTER_NAME', {
   explanation:
-    'A cluster was named by k3s-ansible, the default of cluster_context, although it has a name of its own. Scripts may rely on that, so it is only a warning.',
+    'A cluster was named by k3s-ansible, the default of cluster_context, or by the kubeconfig context of another cluster, although it has a unique name. Scripts may rely on that, so it is only a warning.',
   message: ({ clusterName, given }: { clusterName: string; given: string }) =>
     `the cluster is called ${JSON.stringify(clusterName)}; ${JSON.stringify(given)} is accepted too, but may fit other clusters as well`,
   fix: ({ clusterName, given }) => `Write ${clusterName} instead of ${given}.`,

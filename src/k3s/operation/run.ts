@@ -95,8 +95,9 @@ export async function confirmAndApply(
 }
 
 interface ClusterNames {
+  readonly shownName: () => Promise<string>;
+  /** This name and the next are accepted with a warning, because scripts pass them. */
   readonly clusterName: string;
-  /** Accepted with a warning, because scripts pass it. */
   readonly clusterContext?: string;
 }
 
@@ -112,10 +113,10 @@ export async function confirmByNameAndApply(
   context: OperationContext,
 ): Promise<RunOutcome> {
   if (options.dryRun) return planRun(prepared, context);
-  const { clusterName } = prepared;
+  const clusterName = await prepared.shownName();
   const { question } = texts;
   if (options.clusterName !== undefined) {
-    requireName(prepared, options.clusterName, context);
+    requireName(prepared, clusterName, options.clusterName, context);
     return confirmAndApply(prepared, question, options, context);
   }
   const { confirm } = context;
@@ -123,18 +124,19 @@ export async function confirmByNameAndApply(
     throw usageError(clusterNameNeeded({ summary: texts.summary, clusterName }));
   }
   return applyIfConfirmed(prepared, context, async (request) => {
-    requireName(prepared, await confirm({ ...request, question, clusterName }), context);
+    requireName(prepared, clusterName, await confirm({ ...request, question, clusterName }), context);
     return true;
   });
 }
 
 function requireName(
-  { clusterName, clusterContext }: ClusterNames,
+  accepted: ClusterNames,
+  clusterName: string,
   answer: string | boolean,
   context: OperationContext,
 ): void {
   if (answer === clusterName) return;
-  if (answer !== clusterContext) throw usageError(wrongCluster({ clusterName, answer }));
+  if (answer !== accepted.clusterName && answer !== accepted.clusterContext) throw usageError(wrongCluster({ clusterName, answer }));
   warn(context, oldClusterName({ clusterName, given: answer }));
 }
 

@@ -5,6 +5,7 @@ import { allEntries, stepsOf } from '../../engine/tasks/entries.ts';
 import { type AddonsState, k3sAddonsStep } from '../addons/addons.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
 import { apiNotReached } from '../host/error-codes.ts';
+import { shownClusterName } from '../kubeconfig/admin-contexts.ts';
 import type { KubeconfigOutcome } from '../kubeconfig/fetch-kubeconfig.ts';
 import {
   isServerOutIn,
@@ -90,7 +91,8 @@ export async function applyUntilUsable(
   if (kubeconfig !== undefined && !isServerOutIn(results.get(k3sKubeconfigStep)))
     await warnWithoutApiAccess(run, context);
   const { starting } = (results.get(k3sAddonsStep) ?? {}) as AddonsState;
-  return { ...outcome, ...merged, cluster: { ...state, starting, name: run.clusterName, ...merged } };
+  const name = await shownClusterName(run.firstNode);
+  return { ...outcome, ...merged, cluster: { ...state, starting, name, ...merged } };
 }
 
 /** Pods that wait for each other or for cluster DNS end a run before the test, which then names the cause. */

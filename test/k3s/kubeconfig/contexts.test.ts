@@ -1,9 +1,13 @@
-import { describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { Secret } from '../../../src/core/secret.ts';
 import type { HostView } from '../../../src/engine/step.ts';
 import { clustersOf } from '../../../src/k3s/inventory/cluster.ts';
 import { uniqueName } from '../../../src/k3s/inventory/unique-names.ts';
+import { shownClusterName } from '../../../src/k3s/kubeconfig/admin-contexts.ts';
 import { k3sKubeconfigStep } from '../../../src/k3s/kubeconfig/kubeconfig.ts';
 import { mergeKubeconfig } from '../../../src/k3s/kubeconfig/rules/kubeconfig.ts';
 import { identitiesOf } from '../rules/identities-of.ts';
@@ -74,6 +78,22 @@ describe('a cluster without a cluster_context', () => {
     );
     const plan = decided(k3sKubeconfigStep, { identities, remote: ours, local: localOf(theirs) }, host);
     expect(leadsTo(saved(plan, theirs))).toEqual({ 'k3s-ansible': 'T1VSUw==' });
+  });
+
+  it('is shown under the name of its context only while another cluster has the usual name', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'fleet-contexts-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const host = await hostWith({ kubeconfig: join(folder, 'config') });
+    const own: [string, string, string] = [ownNameOf(host), '10.0.0.1', 'T1VSUw=='];
+    const shownWith = (text: string): Promise<string> => {
+      writeFileSync(join(folder, 'config'), text);
+      return shownClusterName(host);
+    };
+    expect(await shownWith(kubeconfigOf(['k3s-ansible', '10.9.9.9', 'VEhFSVJT'], own))).toBe(own[0]);
+    // The same cluster through a VPN.
+    expect(await shownWith(kubeconfigOf(['k3s-ansible', '10.9.9.9', 'T1VSUw=='], own))).toBe('k3s-ansible');
+    for (const text of [theirs, kubeconfigOf(own), '{ broken'])
+      expect(await shownWith(text)).toBe('k3s-ansible');
   });
 
   it('is called after its inventory if another one has the usual name, and is found again', async () => {

@@ -9,13 +9,15 @@ it.each([
     'NOBODY_TO_ASK',
     [{ code: 'OLD_CLUSTER_NAME', message: expect.stringContaining('"shop"') }],
   ],
+  ['lab', 'NOBODY_TO_ASK', [{ code: 'OLD_CLUSTER_NAME', fix: 'Write shop instead of lab.' }]],
   ['other', 'WRONG_CLUSTER', []],
 ])(
-  'the cluster shop with the default cluster_context, confirmed as %s',
+  'the cluster lab with the context shop and the default cluster_context, confirmed as %s',
   async (clusterName, code, warnings) => {
     const run = {
       ...({ command: 'reset' } as PreparedRun),
-      clusterName: 'shop',
+      shownName: async () => 'shop',
+      clusterName: 'lab',
       clusterContext: 'k3s-ansible',
     };
     const events: unknown[] = [];
