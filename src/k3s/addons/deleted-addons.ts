@@ -7,6 +7,8 @@ import type { ServerAddons } from './facts/server-addons.ts';
 export interface RunningAddons {
   readonly addons: readonly string[] | undefined;
   readonly isServiceLbUsed: boolean | undefined;
+  /** Disabled at the server's last start. k3s writes their manifests all the same, and deletes them only while its API works. */
+  readonly disabledBefore: readonly string[];
 }
 
 const consequences: ReadonlyMap<string, string> = new Map([
@@ -31,12 +33,12 @@ export function deletedAddons(
     hasCloudController,
   }: { readonly disabled: ReadonlySet<string>; readonly hasCloudController: boolean },
   { files, hasServiceLb }: ServerAddons,
-  { addons, isServiceLbUsed }: RunningAddons,
+  { addons, isServiceLbUsed, disabledBefore }: RunningAddons,
 ): readonly string[] {
-  const applied = files.filter(
-    (path) =>
-      isManifest(basename(path)) && (addons?.includes(addonOf(basename(path))) ?? !isSkipped(path, files)),
-  );
+  const isApplied = (path: string): boolean =>
+    addons?.includes(addonOf(basename(path))) ??
+    !(isSkipped(path, files) || disabledBefore.some((name) => disablesFile(name, path)));
+  const applied = files.filter((path) => isManifest(basename(path)) && isApplied(path));
   const deletesServiceLb = hasServiceLb && hasCloudController && isServiceLbUsed !== false;
   return [...disabled]
     .filter(

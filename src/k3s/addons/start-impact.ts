@@ -15,7 +15,7 @@ import { effectiveSetting, type SettingSources } from '../rules/effective-settin
 import { addonDeletion, deletedAddons } from './deleted-addons.ts';
 import { addonDisabledPartly } from './error-codes.ts';
 import { addonObjects, isServiceLbUsed } from './facts/addon-objects.ts';
-import { serverAddons } from './facts/server-addons.ts';
+import { newlyNamed, serverAddons } from './facts/server-addons.ts';
 import { revertedEdits } from './reverted-edits.ts';
 
 /** Adds to the steps that start a server what the start does to the add-ons of its cluster. */
@@ -59,12 +59,10 @@ function startImpact(host: HostView, settingsFrom: 'inventory' | 'disk'): readon
   };
   return [
     impactCheck(queries, ({ there, nodes, ...files }) => {
-      const settings =
-        settingsFrom === 'disk'
-          ? installedSettings(there, files)
-          : withReplaced(node, desiredSettings(node, files, there));
+      const installed = installedSettings(there, files);
+      const settings = settingsFrom === 'disk' ? installed : withReplaced(node, desiredSettings(node, files, there));
       if (effectiveSetting('disable-apiserver', settings) === 'true') return {};
-      return { next: [addonsCheck(node, settings, answeringServer(nodes)?.server)] };
+      return { next: [addonsCheck(node, settings, [...disabledIn(installed)], answeringServer(nodes)?.server)] };
     }),
   ];
 }
@@ -74,13 +72,14 @@ function withReplaced(node: K3sNodeView, settings: SettingSources): SettingSourc
 }
 
 /** @param api a server whose API answers */
-function addonsCheck(node: K3sNodeView, settings: SettingSources, api: string | undefined): ImpactCheck {
+function addonsCheck(node: K3sNodeView, settings: SettingSources, disabledOnDisk: readonly string[], api: string | undefined): ImpactCheck {
   const disabled = disabledIn(settings);
   const hasCloudController = effectiveSetting('disable-cloud-controller', settings) !== 'true';
   const apis = api === undefined ? [] : [api];
   const apiNode = node.peer(api ?? node.host);
   const queries = {
     own: ask(serverAddons(node.settings.k3sServerLocation)),
+    newlyNamed: ask(newlyNamed(disabledOnDisk, node.settings.k3sServerLocation, node.settings.systemdDir)),
     peers: askEach(apis, serverAddons(apiNode.settings.k3sServerLocation)),
     objects: askEach(apis, addonObjects),
     serviceLb: askEach(disabled.has('servicelb') ? apis : [], isServiceLbUsed),
@@ -99,7 +98,7 @@ function addonsCheck(node: K3sNodeView, settings: SettingSources, api: string | 
     const deleted = deletedAddons(
       { disabled, hasCloudController },
       { ...own, files },
-      { addons: objects?.addons, isServiceLbUsed },
+      { addons: objects?.addons, isServiceLbUsed, disabledBefore: disabledOnDisk.filter((name) => !observed.newlyNamed.includes(name)) },
     );
     // The plan of a new cluster cannot know what one server deploys and the next deletes, so that must not stop the run.
     const shared = isJoining ? disabledComponents(apiNode.config, apiNode.extraArgs) : disabled;

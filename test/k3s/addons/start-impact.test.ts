@@ -32,6 +32,7 @@ async function impactOf(vars: Values, results: Values, inputs = {}): Promise<rea
     there: plainInstallation,
     own,
     peers: own,
+    newlyNamed: [],
   };
   return assessed(k3sServiceStep.mayImpact?.({}, host), {
     ...disk,
@@ -45,6 +46,7 @@ async function impactOf(vars: Values, results: Values, inputs = {}): Promise<rea
 const flags = (text: string): Values => ({ extra_server_args: text });
 const noTraefik = flags('--disable traefik');
 const apiDown = { nodes: { unavailable: 'refused' } };
+const alwaysDisabled = { ...apiDown, parts: [{ name: '50.yaml', text: 'disable: traefik' }] };
 const newServer = { own: { files: [], hasServiceLb: false } };
 const skipping = (file: string): Values => ({ own: { ...own, files: [...files, `${file}.skip`] } });
 
@@ -83,6 +85,9 @@ test.each<[string, Values, Values, readonly string[]]>([
   ['an add-on without its file', noTraefik, { own: { ...own, files: ['ccm.yaml'] } }, []],
   ['a skipped add-on that runs', noTraefik, skipping('traefik.yaml'), ['traefik']],
   ['a stopped cluster', noTraefik, apiDown, ['traefik']],
+  ['a stopped cluster with the file of an add-on that was always disabled', {}, alwaysDisabled, []],
+  ['the same with one more add-on', flags('--disable coredns'), alwaysDisabled, ['coredns']],
+  ['a stopped cluster with an edit on the host', {}, { ...alwaysDisabled, newlyNamed: ['traefik'] }, ['traefik']],
   ['a joining server', noTraefik, newServer, ['traefik']],
   ['a new cluster', noTraefik, { ...newServer, ...apiDown }, []],
 ])('deleted add-ons: %s', async (_case, vars, results, names) => {
