@@ -7,6 +7,8 @@
 - name: Reboot safely
   when: pending_reboot.needed or not lookup('input', 'reboot_if_needed')
   block:
+    - name: Check the space for a start
+      k3s_restartable:
     - name: Keep the node name
       k3s_host_name:
         before: reboot

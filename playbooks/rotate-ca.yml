@@ -10,6 +10,9 @@
   strategy: free
   max_fail_percentage: 0
   steps:
+    - name: Check the space for a start
+      when: not lookup('input', 'rotate_goes_on')
+      k3s_restartable:
     - name: Keep the node name
       k3s_host_name:
         before: restart

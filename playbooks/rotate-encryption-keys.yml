@@ -19,6 +19,9 @@
   strategy: linear
   any_errors_fatal: true
   steps:
+    - name: Check the space for a start
+      when: not lookup('input', 'rotate_goes_on')
+      k3s_restartable:
     - name: Keep the node name
       k3s_host_name:
         before: restart

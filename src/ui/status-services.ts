@@ -33,7 +33,10 @@ function section(title: string, lines: readonly string[]): readonly string[] {
   return lines.map((line, index) => `${(index === 0 ? title : '').padEnd(11)}${line}`);
 }
 
-function apiLines({ url, server, virtual, answers, servers }: ApiAddress, palette: Palette): readonly string[] {
+function apiLines(
+  { url, server, virtual, answers, servers }: ApiAddress,
+  palette: Palette,
+): readonly string[] {
   if (url === undefined) return [];
   const places = virtual.map(({ address, heldBy }) => {
     const where =

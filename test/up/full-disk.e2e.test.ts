@@ -1,5 +1,7 @@
 // @module-tag variant: further cases of test/up/upgrade.e2e.test.ts
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { hasFeature } from '../../src/k3s/rules/k3s-features.ts';
+import { mustParseVersion } from '../../src/k3s/rules/version.ts';
 import { k3sArtifacts, testedReleases } from '../fleet/k3s-artifacts.ts';
 import { clusterNodes, type Lab, on, restartServers, serviceStarts, startLab } from './lab.ts';
 
@@ -110,6 +112,17 @@ describe.each(['sqlite', 'etcd'])('a server with %s', (datastore) => {
     await restartServers(lab);
   });
 
+  test('an upgrade that would start evictions is refused', async () => {
+    const before = await starts();
+    await lab.nodes.writeInventory({
+      k3s_version: minor,
+      extra_server_args: '--kubelet-arg=eviction-hard=imagefs.available<2900M',
+    });
+    await leave(data, 3000);
+    expect(await fleet(1, 'up', '--yes')).toMatch(/EVICTION_THRESHOLD.*below 2.9 GB/);
+    expect(await starts()).toEqual(before);
+  });
+
   test('the upgrade passes with the space that was asked for, and the rollback with little', async () => {
     await leave(data, 136);
     await lab.nodes.writeInventory({ k3s_version: minor });
@@ -118,6 +131,15 @@ describe.each(['sqlite', 'etcd'])('a server with %s', (datastore) => {
     await leave(data, neededMB + 60);
     await lab.cli.up();
     expect((await clusterNodes(lab.cli))['server-1']).toMatchObject({ ready: true, version: minor });
+    if (datastore === 'etcd' && !hasFeature(mustParseVersion(minor), 'copiesOnlyEtcdDatabase')) {
+      const sparse = `${data}/server/db/etcd/member/snap/sparse`;
+      await onServer(`truncate -s 320M ${sparse}`);
+      await leave(data, 200);
+      for (const command of ['restart', 'reboot', 'rotate certs', 'rotate token'])
+        expect(await fleet(1, ...command.split(' '), '--yes'), command).toMatch(/NO_SPACE.*copy of db\/etcd/);
+      expect(await fleet(2, 'stop', '--check')).toContain('to start again');
+      await onServer(`rm ${sparse}`);
+    }
     await leave(data, 70);
     await lab.nodes.writeInventory();
     await fleet(0, 'rollback', ...confirmed);

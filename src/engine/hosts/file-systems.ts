@@ -8,6 +8,7 @@ export interface FileSystem {
   readonly device: string;
   readonly mountPoint: string;
   readonly isReadOnly: boolean;
+  readonly sizeBytes: number;
   /** What root can write. */
   readonly freeBytes: number;
   /** What `df` and the kubelet count as free. */
@@ -57,6 +58,7 @@ function fileSystemIn(line: string): FileSystem | undefined {
     mountPoint: decodeMountPoint(mountPoint),
     // After an error, ext4 of newer kernels keeps the option `rw`.
     isReadOnly: options.split(',').some((option) => option === 'ro' || option === 'emergency_ro'),
+    sizeBytes: bytesOf(blocks),
     freeBytes: bytesOf(Math.max(available, forRoot)),
     availableBytes: bytesOf(available),
     freeInodes: inodes === 0 ? Number.POSITIVE_INFINITY : freeInodes,
@@ -102,6 +104,6 @@ export function shortageAdvice({ of, fileSystem: { mountPoint } }: Shortage): st
 
 /** For the reference of errors. */
 export function exampleShortage(mountPoint: string, freeBytes: number): Shortage {
-  const free = { freeBytes, availableBytes: freeBytes, freeInodes: 90_000 };
+  const free = { sizeBytes: 32e9, freeBytes, availableBytes: freeBytes, freeInodes: 90_000 };
   return { of: 'bytes', fileSystem: { device: '8:1', mountPoint, isReadOnly: false, ...free } };
 }

@@ -60,9 +60,12 @@ function startImpact(host: HostView, settingsFrom: 'inventory' | 'disk'): readon
   return [
     impactCheck(queries, ({ there, nodes, ...files }) => {
       const installed = installedSettings(there, files);
-      const settings = settingsFrom === 'disk' ? installed : withReplaced(node, desiredSettings(node, files, there));
+      const settings =
+        settingsFrom === 'disk' ? installed : withReplaced(node, desiredSettings(node, files, there));
       if (effectiveSetting('disable-apiserver', settings) === 'true') return {};
-      return { next: [addonsCheck(node, settings, [...disabledIn(installed)], answeringServer(nodes)?.server)] };
+      return {
+        next: [addonsCheck(node, settings, [...disabledIn(installed)], answeringServer(nodes)?.server)],
+      };
     }),
   ];
 }
@@ -72,7 +75,12 @@ function withReplaced(node: K3sNodeView, settings: SettingSources): SettingSourc
 }
 
 /** @param api a server whose API answers */
-function addonsCheck(node: K3sNodeView, settings: SettingSources, disabledOnDisk: readonly string[], api: string | undefined): ImpactCheck {
+function addonsCheck(
+  node: K3sNodeView,
+  settings: SettingSources,
+  disabledOnDisk: readonly string[],
+  api: string | undefined,
+): ImpactCheck {
   const disabled = disabledIn(settings);
   const hasCloudController = effectiveSetting('disable-cloud-controller', settings) !== 'true';
   const apis = api === undefined ? [] : [api];
@@ -98,7 +106,11 @@ function addonsCheck(node: K3sNodeView, settings: SettingSources, disabledOnDisk
     const deleted = deletedAddons(
       { disabled, hasCloudController },
       { ...own, files },
-      { addons: objects?.addons, isServiceLbUsed, disabledBefore: disabledOnDisk.filter((name) => !observed.newlyNamed.includes(name)) },
+      {
+        addons: objects?.addons,
+        isServiceLbUsed,
+        disabledBefore: disabledOnDisk.filter((name) => !observed.newlyNamed.includes(name)),
+      },
     );
     // The plan of a new cluster cannot know what one server deploys and the next deletes, so that must not stop the run.
     const shared = isJoining ? disabledComponents(apiNode.config, apiNode.extraArgs) : disabled;

@@ -15,11 +15,13 @@ import { isOfTechnoTim } from '../inventory/techno-tim/values.ts';
 import { whyNotManifests } from '../manifests/manifests.ts';
 import { isRelease } from '../node/binary.ts';
 import { laterReleases, replacesData } from '../node/coming-releases.ts';
+import { askDisk, withDiskPressure } from '../node/disk-pressure.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
-import { askSpace, fileNeeds, releaseNeeds, whyNoSpace } from '../node/space.ts';
+import { binaryNeeds, fileNeeds, releaseNeeds, whyNoSpace } from '../node/space.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { archOf, parseVersion } from '../rules/version.ts';
+import { upgradeSnapshotNeeds } from '../snapshots/space-needs.ts';
 import { archiveWarnings, nodeArchives, whyNotArchives } from './archive-checks.ts';
 import { chartsFolderOf } from './charts.ts';
 import { airgapGaps, needsOfCluster, withoutServed } from './cluster-needs.ts';
@@ -64,7 +66,7 @@ export const k3sAirgapStep = k3sStep({
       ...(hasLater ? { contents: askControl(archiveContents(airgapDir)) } : {}),
       sinceBackup: ask(archivesSinceBackup(imagesFolderOf(node))),
       charts: ask(fileDigests(chartsFolderOf(host))),
-      space: askSpace(node),
+      ...askDisk(node),
       selinux: ask(selinuxPolicy),
       facts: ask(hostFacts),
       needs: askControl(needsOfCluster(node, host)),
@@ -165,18 +167,12 @@ export const k3sAirgapStep = k3sStep({
     }
     // `k3s_stage` cannot see the images, which k3s imports only when it starts.
     const imageBytes = bytesForImages(situation);
-    const unpacking = isRelease(observed.installed, observed.wanted)
-      ? []
-      : releaseNeeds(host, observed.wanted);
-    const full =
-      imageBytes === 0
-        ? undefined
-        : whyNoSpace(
-            host.name,
-            observed.space,
-            fileNeeds('images', 'the container images', imageBytes),
-            ...unpacking,
-          );
+    const isInstalled = isRelease(observed.installed, observed.wanted);
+    const needs = [
+      fileNeeds('images', 'the container images', imageBytes),
+      ...(isInstalled ? [] : releaseNeeds(host, observed.wanted)),
+    ];
+    const full = imageBytes === 0 ? undefined : whyNoSpace(host.name, observed.space, ...needs);
     if (full !== undefined) return full;
     for (const release of later) {
       const then = { ...situation, release, installed: observed.wanted };
@@ -203,7 +199,11 @@ export const k3sAirgapStep = k3sStep({
       ...(isFirst && pulled.length > 0 ? [alwaysPulled] : []),
       ...archiveWarnings(archives, observed.sinceBackup.get(observed.installed.version?.text ?? '') ?? []),
     ];
-    if (warning === undefined) return unchanged(because);
-    return { ...unchanged(because), warning, impact: [impactCheck({}, () => ({ warnings }))] };
+    const plan =
+      warning === undefined
+        ? unchanged(because)
+        : { ...unchanged(because), warning, impact: [impactCheck({}, () => ({ warnings }))] };
+    const upgrade = isInstalled ? [] : [binaryNeeds(), upgradeSnapshotNeeds(node)];
+    return imageBytes === 0 ? plan : withDiskPressure(plan, host, observed, ...needs, ...upgrade);
   },
 });

@@ -83,6 +83,7 @@ export { k3sOldDataStep } from '../node/old-data.ts';
 export { k3sReadyStep } from '../node/ready.ts';
 export { k3sRegistriesStep } from '../node/registries.ts';
 export { k3sRemovedMemberStep } from '../node/removed-member.ts';
+export { k3sRestartableStep } from '../node/restartable.ts';
 export { k3sSelinuxLabelsStep } from '../node/selinux-labels.ts';
 export { k3sStaleNodeStep } from '../node/stale-node.ts';
 export { k3sQuorumStep } from '../node/start-stopped-members.ts';

@@ -45,7 +45,8 @@ export async function shownClusterName(host: HostView): Promise<string> {
   const node = k3sNode(host);
   const name = clusterName(host.fleet, node.cluster);
   const local = node.servers.length === 0 ? undefined : await readableKubeconfig(host).read();
-  const contexts = orElse(() => local && existingContexts(local, identityOf(node, host, [])), undefined) ?? [];
+  const contexts =
+    orElse(() => local && existingContexts(local, identityOf(node, host, [])), undefined) ?? [];
   const foreign = contexts.find((one) => one.name === name && !one.isAtOwnAddress);
   const own = foreign && contexts.find((one) => one.isAtOwnAddress && one.authority !== foreign.authority);
   return own?.name ?? name;

@@ -27,6 +27,7 @@ import { inputOf } from '../inventory/operation-inputs.ts';
 import { membersAmong, restartProblem } from '../planner/may-server-stop.ts';
 import { binaryPath, runningUnit, unitName } from '../rules/paths.ts';
 import { inputsChange } from '../rules/startup-inputs.ts';
+import { parseVersion } from '../rules/version.ts';
 import { type AdmissionFacts, admission, askAdmission, dropRejectedCertificate } from './agent-admission.ts';
 import {
   afterRenewal,
@@ -127,7 +128,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     }
     const actions: Action[] = service.enabled ? [] : [enableAction(unit)];
     const starts = !runs || isOutdated || nodeDeleted;
-    const full = runs && starts ? whyNoRestart(node, observed) : undefined;
+    const full = runs && starts ? whyNoRestart(node, observed, parseVersion(own?.version ?? '')) : undefined;
     if (full !== undefined) return full;
     // The members of a full etcd must restart together.
     if (runs && starts && observed.etcd?.fault !== 'full') {

@@ -26,6 +26,7 @@ import {
   nodesForQuorumCheck,
   touchesOfRenewal,
 } from './certificate-renewal.ts';
+import { noSpaceToStartAgain } from './error-codes.ts';
 import { endPodContainers, externalRuntimeOf, runtimeCheck } from './external-runtime.ts';
 import { askConfigFiles, type ConfigFiles, installedSettings } from './host-settings.ts';
 import { placesOf, uninstallExclusionsOf } from './k3s-places.ts';
@@ -42,7 +43,7 @@ import {
   withReadyNode,
 } from './readiness.ts';
 import { restartRefusal, startAction, startWait } from './service.ts';
-import { askSpace, type ObservedSpace, whyNoRestart } from './space.ts';
+import { askSpace, etcdCopyNeeds, lackOfSpace, type ObservedSpace, whyNoRestart } from './space.ts';
 import { stopAction, stopDeadlineMs } from './stop-action.ts';
 import { killPods } from './uninstall.ts';
 
@@ -163,6 +164,9 @@ function stopped(
   }
   const refusal = stopRefusal(observed, host);
   if (refusal !== undefined) return refuseWith(refusal);
+  // No refusal, because the stop may be for work on the disk.
+  const lacking =
+    node.role === 'server' ? lackOfSpace(host.name, observed.space, etcdCopyNeeds()) : undefined;
   return change(
     `${unit} is ${service.state}`,
     [
@@ -176,7 +180,11 @@ function stopped(
       }),
       ...(args.pods === true ? endPods : []),
     ],
-    { impact, after: { service: { ...service, state: 'inactive' } } },
+    {
+      impact,
+      ...(lacking && { warning: noSpaceToStartAgain(lacking) }),
+      after: { service: { ...service, state: 'inactive' } },
+    },
   );
 }
 

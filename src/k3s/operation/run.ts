@@ -136,7 +136,8 @@ function requireName(
   context: OperationContext,
 ): void {
   if (answer === clusterName) return;
-  if (answer !== accepted.clusterName && answer !== accepted.clusterContext) throw usageError(wrongCluster({ clusterName, answer }));
+  if (answer !== accepted.clusterName && answer !== accepted.clusterContext)
+    throw usageError(wrongCluster({ clusterName, answer }));
   warn(context, oldClusterName({ clusterName, given: answer }));
 }
 

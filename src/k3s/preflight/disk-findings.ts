@@ -7,6 +7,8 @@ import {
 } from '../../engine/hosts/file-systems.ts';
 import { oldData } from '../facts/old-data.ts';
 import { type NodeSpace, type SpaceUse, spaceUses } from '../facts/space.ts';
+import { pressureAfter } from '../node/disk-pressure.ts';
+import { diskPressure } from '../node/error-codes.ts';
 import { oldDataWarnings } from '../node/old-data.ts';
 import { askSpace } from '../node/space.ts';
 import { k3sSetting } from '../node/written-settings.ts';
@@ -22,8 +24,8 @@ const reloadBytes = 16 * 1024 ** 2;
 
 export const diskCheck = defineCheck({
   name: 'disk',
-  seen: 'Less than 10 GiB are free in the k3s data directory (a warning), or less than 1 GiB on a new node (an error). The file system of the data, the snapshots, the binary, the configuration or /run is full, has no inodes left or is read-only (an error on a new node). An agent still has files in an old data directory (a warning).',
-  why: 'Images and etcd need space, and the kubelet evicts pods when the disk is nearly full. fleet keeps its lock in /run, and systemd needs 16 MiB there to reload. On an installed node fleet refuses only the changes that do not fit.',
+  seen: 'Less than 10 GiB are free in the k3s data directory (a warning), or less than 1 GiB on a new node (an error). Less is free than the eviction threshold of the kubelet (a warning). The file system of the data, the snapshots, the binary, the configuration or /run is full, has no inodes left or is read-only (an error on a new node). An agent still has files in an old data directory (a warning).',
+  why: 'Images and etcd need space, and by default the kubelet of k3s evicts pods when less than 5% of a disk is free, until 15% is free. fleet keeps its lock in /run, and systemd needs 16 MiB there to reload. On an installed node fleet refuses only the changes that do not fit.',
   fix: 'Free some space, or enlarge the file system. For a new node or an agent you can set `k3s_server_location` to a directory on another disk; fleet then names the old directory until you have emptied it. With SELinux, mount that disk at /var/lib/rancher instead.',
   onRunningNode: 'warning',
   queries: { space: perNode((node) => askSpace(node, k3sSetting(node, 'etcd-snapshot-dir')).fact) },
@@ -40,11 +42,17 @@ export const diskCheck = defineCheck({
         (one, index, all) =>
           all.findIndex((other) => other.fileSystem.device === one.fileSystem.device) === index,
       );
+    const pressure = pressureAfter(host, space, observed.setup.desired);
+    const isFull = shortages.some(
+      ({ of, fileSystem }) => of === 'bytes' && fileSystem.device === pressure?.fileSystem.device,
+    );
+    const evictions = pressure === undefined || isFull ? [] : [diskPressure(pressure)];
     return [
       ...shortages.map((one) =>
         (isNew && one.use !== 'snapshots' ? error : warning)(host, shortageText(one), shortageAdvice(one)),
       ),
       ...(shortages[0]?.use === 'agent' ? [] : smallDisk(observed, space)),
+      ...evictions.map(({ message, fix = '' }) => warning(host, message, fix)),
     ];
   },
 });
@@ -54,7 +62,7 @@ function shortageFor(
   { fileSystems }: NodeSpace,
   { role, setup }: CheckedHost,
 ): Shortage | undefined {
-  if (use === 'defaultPrograms') return undefined;
+  if (use === 'defaultPrograms' || use === 'kubelet') return undefined;
   if (role === 'agent' && (use === 'database' || use === 'snapshots')) return undefined;
   const shortage = shortageOn(
     fileSystems[use],
@@ -79,7 +87,7 @@ function smallDisk(observed: CheckedHost, { fileSystems: { agent } }: NodeSpace)
       warning(
         host,
         evidence,
-        'The kubelet evicts pods when less than a tenth is free: 10 GiB is recommended.',
+        'Container images, logs and local volumes need space too: 10 GiB is recommended.',
       ),
     ];
   const fix = `Free up space, or ${!isFresh(observed) ? 'enlarge the file system' : facts.selinux === 'enforcing' ? 'mount another disk at the data directory' : 'set k3s_server_location to a directory on another disk'}: k3s needs at least 1 GiB, and 10 GiB is recommended.`;

@@ -6,9 +6,17 @@ import type { RestoreRecord } from '../facts/cluster-record.ts';
 import { type K3sNodes, k3sNodes } from '../facts/nodes.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
+import { diskPressureCheck } from '../node/disk-pressure.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentities, recordOf, writeRecords } from '../node/record-writes.ts';
-import { askSpace, type ObservedSpace, startNeeds, whyNoSpace } from '../node/space.ts';
+import {
+  askSpace,
+  fileNeeds,
+  type Needs,
+  type ObservedSpace,
+  startNeeds,
+  whyNoSpace,
+} from '../node/space.ts';
 import { stopAction } from '../node/stop-action.ts';
 import {
   type ClusterIdentity,
@@ -105,6 +113,7 @@ export const k3sRecoveryBeginStep = nodeStep<Observed>({
         ...goneNodesDeleted(gone.map((one) => one.host)),
       ],
       imperative: true,
+      impact: resets ? [diskPressureCheck(node, observed.space, savedEtcd)] : [],
       after: { identities },
     });
   },
@@ -164,8 +173,11 @@ function whyOutdated(plan: RecoveryPlan, identity: ClusterIdentity, { apis }: Ob
       );
 }
 
+const savedEtcd: Needs = (space) =>
+  fileNeeds('database', 'a backup of db/etcd', space.bytesOf.etcdDirectory)(space);
+
 function whyNoCopy(
-  { source, gone }: RecoveryPlan,
+  { source, gone, resets }: RecoveryPlan,
   { room, space }: Observed,
   dataFolder: string,
 ): Refuse | undefined {
@@ -180,5 +192,5 @@ function whyNoCopy(
   const freeBytes = space?.fileSystems.database?.freeBytes ?? room.neededBytes;
   return freeBytes < room.neededBytes
     ? refuseWith(noRoomForCopy({ ...room, freeBytes, directory: `${dataFolder}/server` }))
-    : whyNoSpace(source, space, startNeeds('server'));
+    : whyNoSpace(source, space, startNeeds('server'), ...(resets ? [savedEtcd] : []));
 }

@@ -152,7 +152,7 @@ async function withSnapshot(
   const isSaved = snapshots.some(({ name }) => name.startsWith(undoLabel(stamp)));
   // SQLite needs no API, but a stopped server may be halfway through its restore.
   const able = isSaved ? servers.filter(({ api }) => api === true) : servers;
-  const saver = savingServer(withRoomToSave(able, snapshot, binaryNeeds()));
+  const saver = savingServer(withRoomToSave(able, snapshot, release, binaryNeeds()));
   const facts = {
     ...content,
     savedAt: timeInName(snapshot) ?? snapshots.find(({ name }) => name === snapshot)?.at,

@@ -7,15 +7,7 @@ import { sh } from '../../core/shell.ts';
 import type { Action, UploadSource } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askControl, askEach, type ControlFact } from '../../engine/fact.ts';
-import {
-  change,
-  type HostView,
-  type Plan,
-  type Refuse,
-  refuse,
-  refuseWith,
-  unchanged,
-} from '../../engine/step.ts';
+import { change, type HostView, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import { localFile } from '../../engine/transfer/local-file.ts';
 import type { RestoreRecord } from '../facts/cluster-record.ts';
 import type { Installation } from '../facts/installation.ts';
@@ -24,15 +16,17 @@ import { writtenRecord } from '../facts/written-files.ts';
 import { admission } from '../history/operation-table.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { replacesData } from '../node/coming-releases.ts';
+import { diskPressureCheck } from '../node/disk-pressure.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation } from '../node/queries.ts';
 import { askIdentities, writeRecords } from '../node/record-writes.ts';
 import { makeFolder } from '../node/root-files.ts';
-import { askSpace, fileNeeds, whyNoSpace } from '../node/space.ts';
+import { askSpace, fileNeeds, type Needs, whyNoSpace } from '../node/space.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
 import { withOperation } from '../planner/desired-records.ts';
 import { fleetFolder } from '../rules/paths.ts';
+import { parseVersion } from '../rules/version.ts';
 import { snapshotNotInDirectory } from './error-codes.ts';
 import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
 import { readLocalSnapshot } from './local-snapshot.ts';
@@ -173,16 +167,10 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
     if (write === undefined || (continues && isRecorded))
       return unchanged(`the restore of ${args.snapshot} has begun`);
     // The check prevents an outage. In an open restore the servers may be down already, and some have their new database.
-    const full =
-      open === undefined
-        ? whyNoRoom(
-            observed,
-            host,
-            args.snapshot,
-            observed.local?.sizeBytes ?? found?.sizeBytes ?? 0,
-            !isThere,
-          )
-        : undefined;
+    const sizeBytes = observed.local?.sizeBytes ?? found?.sizeBytes ?? 0;
+    const needs =
+      open === undefined ? needsOfServers(observed, host, args.snapshot, sizeBytes, !isThere) : [];
+    const [full] = needs.flatMap(({ server, space, parts }) => whyNoSpace(server, space, ...parts) ?? []);
     if (full !== undefined) return full;
     const [first = write, ...rest] = [
       // All users need the programs that k3s unpacks into its data directory.
@@ -201,6 +189,9 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
     ];
     return change(`${args.snapshot} is to be restored`, [first, ...rest], {
       dangers: [laterChangesLost(args.snapshot), ...goneNodesDeleted(args.gone)],
+      impact: needs.flatMap(({ server, space, parts }) =>
+        space === undefined ? [] : diskPressureCheck(k3sNode(host).peer(server), space, ...parts),
+      ),
       after: {
         ...(observed.local === undefined ? {} : { copy: { sha256: observed.local.sha256 } }),
         identities,
@@ -221,24 +212,26 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
 });
 
 /** Every server that has k3s gets a new database. */
-function whyNoRoom(
+function needsOfServers(
   { spaces }: Observed,
   host: HostView,
   snapshot: string,
   sizeBytes: number,
   isUploaded: boolean,
-): Refuse | undefined {
+): readonly { server: string; space: NodeSpace | undefined; parts: readonly Needs[] }[] {
   const kind = isSqliteSnapshot(snapshot) ? 'sqlite' : 'etcd';
   const needs = [
-    newDatabaseNeeds(kind, sizeBytes),
+    newDatabaseNeeds(kind, sizeBytes, parseVersion(inputOf(host, 'rollback_begun')?.to ?? '')),
     ...(kind === 'etcd' && replacesData(host) ? [freedByRollback] : []),
   ];
   const upload = isUploaded ? [fileNeeds('snapshots', 'the snapshot', sizeBytes)] : [];
   return [...spaces]
     .filter(([server, space]) => server === host.name || space?.bytesOf.binary !== 0)
-    .flatMap(
-      ([server, space]) => whyNoSpace(server, space, ...(server === host.name ? upload : []), ...needs) ?? [],
-    )[0];
+    .map(([server, space]) => ({
+      server,
+      space,
+      parts: [...(server === host.name ? upload : []), ...needs],
+    }));
 }
 
 /** The steps that replace the database declare this danger too, because a restore can be resumed. */

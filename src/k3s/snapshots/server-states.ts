@@ -14,6 +14,7 @@ import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { type ClusterIdentity, identifyCluster, type Standing } from '../planner/cluster-identity.ts';
+import type { K3sVersion } from '../rules/version.ts';
 import { externalDatastoreHasNoSnapshots, noApiReady, noClusterYet } from './error-codes.ts';
 import {
   type SnapshotFolder,
@@ -104,17 +105,23 @@ export function savingServer(servers: readonly ServerState[]): ServerState | und
 
 /**
  * The servers on which a snapshot of the present state leaves room to restore another.
+ * @param release that starts with the restored data. Default: the installed one
  * @param more what the operation needs besides
  */
 export function withRoomToSave(
   servers: readonly ServerState[],
   restored: string,
+  release?: K3sVersion,
   ...more: readonly Needs[]
 ): readonly ServerState[] {
   return servers.filter(({ host, node, data, space, snapshots }) => {
     const kind = data?.datastore === 'sqlite' ? 'sqlite' : 'etcd';
     const file = snapshots?.files.find(({ name }) => name === restored);
-    const database = newDatabaseNeeds(kind, Math.max(file?.sizeBytes ?? 0, space?.bytesOf[kind] ?? 0));
+    const database = newDatabaseNeeds(
+      kind,
+      Math.max(file?.sizeBytes ?? 0, space?.bytesOf[kind] ?? 0),
+      release,
+    );
     return (
       whyNoSpace(host.name, space, savingNeeds(node, kind === 'sqlite'), ...more) === undefined &&
       whyNoSpace(host.name, space, snapshotNeeds(kind === 'sqlite'), database, ...more) === undefined

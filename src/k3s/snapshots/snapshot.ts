@@ -5,6 +5,7 @@ import { change, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
+import { diskPressureCheck } from '../node/disk-pressure.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
 import { askIdentity } from '../node/queries.ts';
@@ -16,7 +17,7 @@ import { externalDatastoreHasNoSnapshots, snapshotSkipped } from './error-codes.
 import { saveEtcd } from './save-etcd.ts';
 import { saveSqlite } from './save-sqlite.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
-import { savingNeeds } from './space-needs.ts';
+import { savingNeeds, snapshotNeeds } from './space-needs.ts';
 
 const args = argumentsOf([], {
   name: text('The start of its name; k3s adds the node and the time. Default: `on-demand`.'),
@@ -95,7 +96,11 @@ export const k3sSnapshotStep = k3sStep({
           place,
         ),
       ],
-      { imperative: true, touches: ['k3s:snapshots:*'] },
+      {
+        imperative: true,
+        touches: ['k3s:snapshots:*'],
+        impact: [diskPressureCheck(node, observed.space, snapshotNeeds(isSqlite))],
+      },
     );
   },
 });

@@ -1,6 +1,7 @@
 import type { K3sNodeView } from '../node/node.ts';
-import { fileNeeds, type Needs } from '../node/space.ts';
+import { copiesEtcdLogs, fileNeeds, type Needs } from '../node/space.ts';
 import { k3sSetting } from '../node/written-settings.ts';
+import type { K3sVersion } from '../rules/version.ts';
 
 /** The saved file, at most. */
 export function snapshotNeeds(isSqlite: boolean, copies: number = 1): Needs {
@@ -25,13 +26,28 @@ const etcdLogBytes = 64_000_000;
 /**
  * The least that a server needs beside its old database, which is kept. k3s reads a copy of etcd when it starts.
  * @param sizeBytes of the snapshot, which may be compressed
+ * @param release that starts with it. Default: the installed one
  */
-export function newDatabaseNeeds(kind: 'etcd' | 'sqlite', sizeBytes: number): Needs {
-  return ({ bytesOf }) => {
-    const bytes = kind === 'sqlite' ? sizeBytes : 2 * sizeBytes + etcdLogBytes - bytesOf.spareLog;
+export function newDatabaseNeeds(kind: 'etcd' | 'sqlite', sizeBytes: number, release?: K3sVersion): Needs {
+  return (space) => {
     // The certificates and credentials of a server are about 80 files.
-    return [{ use: 'database', what: 'the new database', bytes, inodes: 80 }];
+    const need = { use: 'database', what: 'the new database', bytes: sizeBytes, inodes: 80 } as const;
+    if (kind === 'sqlite') return [need];
+    const copiesLogs = copiesEtcdLogs(release ?? space.release);
+    const bytes = sizeBytes + (copiesLogs ? 2 * etcdLogBytes : etcdLogBytes - space.bytesOf.spareLog);
+    return [
+      { ...need, bytes },
+      { ...need, bytes: copiesLogs ? bytes : sizeBytes, inodes: 0, isTemporary: true },
+    ];
   };
+}
+
+/** What an upgrade adds besides the release. A directory of `etcd-snapshot-dir` is not measured. */
+export function upgradeSnapshotNeeds(node: K3sNodeView): Needs {
+  return (space) =>
+    node.role === 'server' && k3sSetting(node, 'etcd-snapshot-dir') === undefined
+      ? snapshotNeeds(space.bytesOf.etcd === 0)(space)
+      : [];
 }
 
 /** A rollback leaves one of the unpacked releases, before it restores etcd. */

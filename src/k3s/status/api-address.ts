@@ -4,9 +4,17 @@ import type { Fact } from '../../engine/fact.ts';
 import type { OpenConnection } from '../../engine/hosts/sessions.ts';
 import { heldApiVips } from '../api-vip/facts/api-vip.ts';
 import { k3sNodes } from '../facts/nodes.ts';
-import { type Cluster } from '../inventory/cluster.ts';
+import type { Cluster } from '../inventory/cluster.ts';
 import { settingsOf } from '../inventory/settings.ts';
-import { addressOf, clientUrl, endpointPort, httpsUrl, listenPortOf, serverAtUrl, virtualAddresses } from '../node/api-address.ts';
+import {
+  addressOf,
+  clientUrl,
+  endpointPort,
+  httpsUrl,
+  listenPortOf,
+  serverAtUrl,
+  virtualAddresses,
+} from '../node/api-address.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
 import { isDirect } from '../preflight/facts/api-access.ts';
@@ -115,7 +123,11 @@ export async function withProbe(
 
 /** The request has no credentials, so the certificate is not verified, and a running API server answers with 401. */
 function servesApi(url: string): Promise<boolean> {
-  const options = { rejectUnauthorized: false, agent: false, signal: AbortSignal.timeout(scaled(probeTimeoutMs)) };
+  const options = {
+    rejectUnauthorized: false,
+    agent: false,
+    signal: AbortSignal.timeout(scaled(probeTimeoutMs)),
+  };
   return new Promise((resolve) => {
     get(new URL('/readyz', url), options, (response) => {
       response.destroy();

@@ -187,7 +187,12 @@ export class ClusterObserver {
       releasedPodWarnings: releasedPodWarnings(listed?.of(clusterServices)),
       expiry: await this.#expiryProblems(resultOf),
       quorum: found && quorumWarning(found, nodes),
-      api: apiAddress(nodeViewOf(this.loaded, firstNodeOf(this.loaded.cluster())), this.#vip, ofCluster, this.#isLimited),
+      api: apiAddress(
+        nodeViewOf(this.loaded, firstNodeOf(this.loaded.cluster())),
+        this.#vip,
+        ofCluster,
+        this.#isLimited,
+      ),
       ...servicesIn(listed, listed && this.#manifestsOf(listed.host), unreadyNodes(found, nodes)),
     };
   }

@@ -4,17 +4,19 @@ import type { Origin } from '../../engine/action.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
 import type { NodeSettings } from '../inventory/settings.ts';
 import { binaryQueries, binaryTransfer, isRelease, isStaged, type ObservedBinary } from '../node/binary.ts';
+import { askDisk, type ObservedDisk, withDiskPressure } from '../node/disk-pressure.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askSpace, binaryNeeds, type ObservedSpace, releaseNeeds, whyNoSpace } from '../node/space.ts';
+import { binaryNeeds, releaseNeeds, whyNoSpace } from '../node/space.ts';
 import { stagedFolder } from '../rules/paths.ts';
 import type { K3sVersion } from '../rules/version.ts';
+import { upgradeSnapshotNeeds } from '../snapshots/space-needs.ts';
 import { beginToUnpack } from './unpack.ts';
 
 /**
  * The transfer is slow and may fail. It is finished on all nodes before the first one changes, so that no node waits
  * for it while its service is stopped.
  */
-export const k3sStageStep = nodeStep<ObservedBinary & ObservedSpace>({
+export const k3sStageStep = nodeStep<ObservedBinary & ObservedDisk>({
   name: 'k3s_stage',
   nodeEffect: 'live',
   k3s: { report: { partOf: 'wave', errorsFrom: 'version' } },
@@ -22,7 +24,7 @@ export const k3sStageStep = nodeStep<ObservedBinary & ObservedSpace>({
   summary:
     'The binary of the version in k3s_version is on the host and verified: installed, or next to the installed one, so that k3s_binary only has to rename it.',
   does: 'stage the k3s binary',
-  look: (node) => ({ ...binaryQueries(node), space: askSpace(node) }),
+  look: (node) => ({ ...binaryQueries(node), ...askDisk(node) }),
   plan(observed, node, host): Plan<ObservedBinary> {
     const { installed, wanted } = observed;
     const isFirst = installed.version === undefined && installed.broken === undefined;
@@ -39,8 +41,15 @@ export const k3sStageStep = nodeStep<ObservedBinary & ObservedSpace>({
     ];
     const refusal = whyNoSpace(host.name, observed.space, ...needs);
     if (refusal !== undefined) return refusal;
-    if (isThere) return unchanged(`${wanted.text} is staged`);
-    return change(
+    const checked = (plan: Plan<ObservedBinary>): Plan<ObservedBinary> =>
+      withDiskPressure(plan, host, observed, ...needs, upgradeSnapshotNeeds(node));
+    if (isThere) {
+      const staged = unchanged(`${wanted.text} is staged`);
+      const plan = checked(staged);
+      // The transfer has given the warning.
+      return plan.verdict === 'refuse' ? plan : staged;
+    }
+    const staging = change<ObservedBinary>(
       `${wanted.text} is not on the host yet`,
       [
         {
@@ -57,6 +66,7 @@ export const k3sStageStep = nodeStep<ObservedBinary & ObservedSpace>({
         after: { staged: new Map([[posix.basename(path), wanted]]) },
       },
     );
+    return checked(staging);
   },
 });
 

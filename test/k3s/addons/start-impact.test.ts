@@ -87,7 +87,12 @@ test.each<[string, Values, Values, readonly string[]]>([
   ['a stopped cluster', noTraefik, apiDown, ['traefik']],
   ['a stopped cluster with the file of an add-on that was always disabled', {}, alwaysDisabled, []],
   ['the same with one more add-on', flags('--disable coredns'), alwaysDisabled, ['coredns']],
-  ['a stopped cluster with an edit on the host', {}, { ...alwaysDisabled, newlyNamed: ['traefik'] }, ['traefik']],
+  [
+    'a stopped cluster with an edit on the host',
+    {},
+    { ...alwaysDisabled, newlyNamed: ['traefik'] },
+    ['traefik'],
+  ],
   ['a joining server', noTraefik, newServer, ['traefik']],
   ['a new cluster', noTraefik, { ...newServer, ...apiDown }, []],
 ])('deleted add-ons: %s', async (_case, vars, results, names) => {

@@ -12,7 +12,7 @@ import type { AirgapFile } from '../../../src/k3s/facts/airgap-folder.ts';
 import type { InspectedFile } from '../../../src/k3s/facts/airgap-inspection.ts';
 import type { ImageArchive } from '../../../src/k3s/facts/images.ts';
 import { mustParseVersion, parseVersion } from '../../../src/k3s/rules/version.ts';
-import { withFreeKiB } from '../node/space-fixtures.ts';
+import { disk, runningWithDefaults, spaceOn } from '../node/space-fixtures.ts';
 import { actionsIn, decided, nodesOf, phraseOf, scriptsIn, settled } from '../rules/inventory-of.ts';
 
 const release = 'v1.33.4+k3s1';
@@ -224,7 +224,8 @@ describe('the check of an airgap folder before anything is sent', () => {
       archives: given.archives ?? new Map(),
       sinceBackup: new Map(),
       charts: new Map(),
-      space: withFreeKiB(given.freeKiB ?? 1e9),
+      space: spaceOn(disk(1024 * (given.freeKiB ?? 1e9), { sizeBytes: 32e9 })),
+      ...runningWithDefaults,
       selinux: given.selinux ?? { mode: 'disabled', installed: [] },
       facts: { os: { ...rocky, ...given.os } },
       needs: { images: [], missingCharts: [], unknown: [], online: [], ...given.needs },
@@ -236,6 +237,13 @@ describe('the check of an airgap folder before anything is sent', () => {
     )('s1');
     return decided(k3sAirgapStep, observed, host);
   }
+
+  it('images that fit, but would start evictions, are refused', async () => {
+    expect(await checked({ bytes: 1e9, freeKiB: 5e6 })).toMatchObject({
+      code: 'EVICTION_THRESHOLD',
+      because: expect.stringContaining('with the container images'),
+    });
+  });
 
   it.each<[string, Case]>([
     ['has all', {}],

@@ -26,7 +26,7 @@ import {
   tarOfAll,
 } from '../../fleet/image-archives.ts';
 import { provideProgram } from '../../fleet/machine.ts';
-import { withFreeKiB } from '../node/space-fixtures.ts';
+import { runningWithDefaults, withFreeKiB } from '../node/space-fixtures.ts';
 import { type AnyPlan, actionsIn, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 
 /** Real files in a directory, judged by the steps of a run, by `fleet airgap verify` and by `fleet validate`. */
@@ -75,6 +75,7 @@ async function decide(node: Node = {}, step: AnyStep = k3sAirgapStep): Promise<A
     installed: { machine: 'x86_64', version: parseVersion(node.version ?? '') },
     archives: new Map(archives),
     space: withFreeKiB(1e9),
+    ...runningWithDefaults,
     selinux: { mode: 'disabled', installed: [] },
     facts: { os: { id: 'rocky', like: ['rhel'], version: '9.4', prettyName: 'Rocky 9.4' } },
     ...Object.fromEntries(['sinceBackup', 'charts', 'servers', 'served'].map((name) => [name, new Map()])),

@@ -23,7 +23,7 @@ import {
   scriptsIn,
   settled,
 } from '../rules/inventory-of.ts';
-import { disk, spaceOn } from './space-fixtures.ts';
+import { disk, runningWithDefaults, spaceOn } from './space-fixtures.ts';
 
 const running: InUse = {
   state: 'active',
@@ -70,8 +70,9 @@ async function planned({
   };
   const view = (await nodesOf(nodes))(on);
   const beside = new Map(staged === undefined ? [] : [[stagedFrom, parseVersion(staged)] as const]);
-  const needs = { installed, staged: beside, wanted: mustParseVersion(wanted), airgap, data };
-  const all = { ...needs, inUse: running };
+  const binary = { installed, staged: beside, wanted: mustParseVersion(wanted), airgap, data };
+  const needs = { ...binary, ...runningWithDefaults };
+  const all = { ...binary, inUse: running };
   return {
     plan: decided(k3sBinaryStep, all, view),
     stage: decided(k3sStageStep, needs, view),
@@ -283,7 +284,12 @@ describe('a staged binary', () => {
     ],
     ['the binary staged', { staged: 'v1.33.4+k3s1' }, spaceOn(disk(250e6), old), undefined],
     ['the release unpacked', {}, spaceOn(disk(80e6), { unpacked: unpacked('v1.33.4+k3s1') }), undefined],
-    ['a large etcd', {}, spaceOn(disk(1e9), { ...old, bytesOf: { etcd: 2e9 } }), /needs 2.3 GB/],
+    [
+      'a large etcd',
+      {},
+      spaceOn(disk(1e9), { ...old, bytesOf: { etcd: 2e9, etcdDirectory: 2e9 } }),
+      /needs 2.3 GB/,
+    ],
     [
       '--data-dir on another disk',
       { nodes: { vars: { extra_server_args: '--data-dir /srv' } } },

@@ -1,5 +1,6 @@
 import type { FileSystem } from '../../../src/engine/hosts/file-systems.ts';
 import { type NodeSpace, spaceUses } from '../../../src/k3s/facts/space.ts';
+import { noConfigFiles, plainInstallation, running } from '../rules/seen-of.ts';
 
 export function disk(freeBytes: number, more: Partial<FileSystem> = {}): FileSystem {
   const { mountPoint = '/' } = more;
@@ -7,6 +8,7 @@ export function disk(freeBytes: number, more: Partial<FileSystem> = {}): FileSys
     device: mountPoint,
     mountPoint,
     isReadOnly: false,
+    sizeBytes: freeBytes,
     freeBytes,
     availableBytes: freeBytes,
     freeInodes: 1e6,
@@ -21,6 +23,7 @@ export function spaceOn(
     fileSystems,
     bytesOf,
     unpacked = [],
+    ...more
   }: Partial<Omit<NodeSpace, 'bytesOf'>> & { bytesOf?: Partial<NodeSpace['bytesOf']> } = {},
 ): NodeSpace {
   return {
@@ -29,9 +32,13 @@ export function spaceOn(
       run: disk(1e9, { mountPoint: '/run' }),
       ...fileSystems,
     },
-    bytesOf: { binary: 70e6, etcd: 0, spareLog: 0, sqlite: 0, ...bytesOf },
+    bytesOf: { binary: 70e6, etcd: 0, etcdDirectory: 0, spareLog: 0, sqlite: 0, ...bytesOf },
     unpacked,
+    ...more,
   };
 }
 
 export const withFreeKiB = (kib: number): NodeSpace => spaceOn(disk(kib * 1024));
+
+/** The answers for `askDisk`, except `space`. */
+export const runningWithDefaults = { service: running, there: plainInstallation, ...noConfigFiles };

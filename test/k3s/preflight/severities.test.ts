@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { withFreeKiB } from '../node/space-fixtures.ts';
+import { disk, spaceOn, withFreeKiB } from '../node/space-fixtures.ts';
 import { type CheckedHost, findingsFor } from './checked-host.ts';
 
 const proxy = (list: string) => ({
@@ -24,6 +24,13 @@ it.each<[string, string, CheckedHost, string?]>([
   ['clock', 'seconds', behind(30), 'warning'],
   ['clock', 'minutes', behind(90), 'error'],
   ['disk', 'a small disk', { answers: { space: withFreeKiB(1_500_000) } }, 'warning'],
+  [
+    'disk',
+    '4% of a large disk',
+    { answers: { space: spaceOn(disk(20e9, { sizeBytes: 500e9 })) } },
+    'warning',
+  ],
+  ['disk', '6% of it', { answers: { space: spaceOn(disk(30e9, { sizeBytes: 500e9 })) } }],
   ['disk', 'a full disk', { answers: { space: withFreeKiB(500_000) } }, 'error'],
   ['mtu', 'IPv4', { facts: tunnel }, 'warning'],
   ['mtu', 'IPv6', { facts: tunnel, vars: dualStack }, 'error'],

@@ -21,6 +21,7 @@ import type { Installation } from '../../../src/k3s/facts/installation.ts';
 import type { RestoreState } from '../../../src/k3s/facts/restore-state.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import type { ObservedIdentities } from '../../../src/k3s/planner/cluster-identity.ts';
+import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sRestoreAsideStep } from '../../../src/k3s/snapshots/restore-aside.ts';
 import { k3sRestoreBackStep } from '../../../src/k3s/snapshots/restore-back.ts';
 import { k3sRestoreBeginStep } from '../../../src/k3s/snapshots/restore-begin.ts';
@@ -28,7 +29,8 @@ import { k3sRestoreEndStep, k3sRestoreOverStep } from '../../../src/k3s/snapshot
 import { k3sRestoreResetStep } from '../../../src/k3s/snapshots/restore-reset.ts';
 import { k3sRestoreStartedStep } from '../../../src/k3s/snapshots/restore-started.ts';
 import { k3sRestoreStoppedStep } from '../../../src/k3s/snapshots/restore-stopped.ts';
-import { disk, spaceOn } from '../node/space-fixtures.ts';
+import { assessed } from '../../engine/assessed.ts';
+import { disk, runningWithDefaults, spaceOn } from '../node/space-fixtures.ts';
 import { identitiesOf, recordedServer, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
 import { type AnyPlan, type Nodes, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { running as active, member as running, serverNode, stopped } from '../rules/seen-of.ts';
@@ -427,6 +429,21 @@ describe('the beginning', () => {
     expect(plan).toMatchObject(
       code ? { code, because: expect.stringContaining('s2 needs 64.0 MB') } : { verdict: 'change' },
     );
+  });
+
+  it('a version that copies the logs of etcd needs room for them', async () => {
+    const spaces = new Map([['s2', spaceOn(disk(200e6), { release: mustParseVersion('v1.33.3+k3s1') })]]);
+    expect(await begin(closed, [file], {}, { spaces })).toMatchObject({
+      because: expect.stringContaining('s2 needs 256 MB'),
+    });
+  });
+
+  it('evictions on another server are a warning', async () => {
+    const spaces = new Map([['s2', spaceOn(disk(1.65e9, { sizeBytes: 32e9 }))]]);
+    const plan = await begin(closed, [file], {}, { spaces });
+    expect(assessed(plan.verdict === 'change' ? plan.impact : [], runningWithDefaults)).toEqual([
+      expect.stringMatching(/^EVICTION_THRESHOLD.* of s2 .* with the new database/),
+    ]);
   });
 
   it('sends a file that is missing, or differs at the same size', async () => {

@@ -30,8 +30,16 @@ find -L . -type f 2> /dev/null | sed 's/^../file /'`,
  * The names that have appeared in the settings since k3s last wrote its manifests, as it does at every start. The copies for a rollback
  * show what a rewritten file contained before.
  */
-export function newlyNamed(names: readonly string[], dataFolder: string, systemdFolder: string): Fact<readonly string[]> {
-  const settings = [...keptPaths('server', systemdFolder), configPartsFolder, `${systemdFolder}/${unitName('server')}.service.d`];
+export function newlyNamed(
+  names: readonly string[],
+  dataFolder: string,
+  systemdFolder: string,
+): Fact<readonly string[]> {
+  const settings = [
+    ...keptPaths('server', systemdFolder),
+    configPartsFolder,
+    `${systemdFolder}/${unitName('server')}.service.d`,
+  ];
   return {
     key: `k3s:newly-named:${dataFolder}:${names.join(',')}`,
     sh: sh`cd ${`${dataFolder}/server/manifests`} 2> /dev/null || exit 0

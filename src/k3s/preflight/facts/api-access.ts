@@ -58,7 +58,11 @@ export async function apiFailureOf(
 }
 
 /** Whether the control node should reach a URL of this server without a proxy or a jump host. */
-export async function isDirect(url: string, server: string, { hasJumpHost }: OpenConnection): Promise<boolean> {
+export async function isDirect(
+  url: string,
+  server: string,
+  { hasJumpHost }: OpenConnection,
+): Promise<boolean> {
   if (!orElse(() => proxyFor(new URL(url)) === undefined, false)) return false;
   // The login reports wrong settings of SSH.
   return !(await hasJumpHost?.(server).catch(() => true));
