@@ -1,9 +1,6 @@
 import { FleetError } from '../../core/errors.ts';
-import { viewOf } from '../../engine/step.ts';
 import { checkDrift, checkDriftOfAll } from '../../gitops/drift/check-drift.ts';
 import type { ClusterDrift } from '../../gitops/drift/cluster-drift.ts';
-import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
-import { shownClusterName } from '../../k3s/kubeconfig/admin-contexts.ts';
 import { loadCluster } from '../../k3s/load/load-cluster.ts';
 import type { InventoryOptions } from '../../k3s/operation/loaded-cluster.ts';
 import { driftLine, driftLineOfAll, isCheckoutBehind } from '../../ui/drift-line.ts';
@@ -26,10 +23,7 @@ export const drift: RunCommand = (invocation) => {
     const { drift: found, saveBaseline } = await checkDrift(loaded, options, context).finally(
       listenForInterrupts(),
     );
-    const named = {
-      ...found,
-      cluster: await shownClusterName(viewOf(firstNodeOf(loaded.cluster()), loaded.fleet)),
-    };
+    const named = { ...found, cluster: await loaded.shownName() };
     showDrift(invocation, [found], {
       json: () => found,
       line: () => driftLine(named),

@@ -1,8 +1,5 @@
 import { hostsInWords } from '../../core/host-names.ts';
 import { oneLine } from '../../core/wording.ts';
-import { viewOf } from '../../engine/step.ts';
-import { firstNodeOf } from '../../k3s/inventory/cluster.ts';
-import { shownClusterName } from '../../k3s/kubeconfig/admin-contexts.ts';
 import { resetCluster } from '../../k3s/removal/reset.ts';
 import type { RunCommand } from '../command.ts';
 import { existingCluster, runChange } from '../operate.ts';
@@ -11,7 +8,7 @@ export const reset: RunCommand = (invocation) =>
   runChange(invocation, {
     async operation(loaded, options, context) {
       // The reset deletes the context that may have this name.
-      const cluster = await shownClusterName(viewOf(firstNodeOf(loaded.cluster()), loaded.fleet));
+      const cluster = await loaded.shownName();
       const { removed, ...outcome } = await resetCluster(loaded, options, context);
       return { ...outcome, removed: removed && { ...removed, cluster } };
     },

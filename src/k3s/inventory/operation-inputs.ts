@@ -1,7 +1,6 @@
 import type { Secret } from '../../core/secret.ts';
 import type { KnownDanger } from '../../engine/danger.ts';
 import type { Host } from '../../engine/fleet.ts';
-import type { RollbackRecord } from '../facts/cluster-record.ts';
 import type { RecoveryPlan } from '../rules/recovery-plan.ts';
 
 /**
@@ -109,7 +108,7 @@ export const operationInputs = {
   /** What is left of a rollback. */
   rollback_work: optional<'restore' | 'start' | 'finish' | 'nothing' | 'abandon'>(),
   /** Its record before the first node stops, and when all nodes run again. */
-  rollback_begun: optional<Partial<RollbackRecord>>(),
+  rollback_begun: optional<{ readonly to?: string; readonly serial?: number }>(),
   rollback_started: optional<object>(),
   /** The dangers that its plan shows. */
   rollback_losses: listOf<KnownDanger>(),

@@ -5,9 +5,16 @@ import { isBundledFolder } from '../../ansible/playbook/bundled.ts';
 import type { ErrorCode } from '../../core/declare-error.ts';
 import { type FleetError, FleetErrors, usageError } from '../../core/errors.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
+import { viewOf } from '../../engine/step.ts';
 import { Checkout } from '../checkout/checkout.ts';
 import { type Head, headOf } from '../checkout/head.ts';
-import { clusterName, clusterOf, defaultClusterName, wholeCluster } from '../inventory/cluster.ts';
+import {
+  clusterName,
+  clusterOf,
+  defaultClusterName,
+  firstNodeOf,
+  wholeCluster,
+} from '../inventory/cluster.ts';
 import { validateFleet } from '../inventory/validate.ts';
 import { type OperationContext, warn, warnAll } from '../operation/context.ts';
 import { oldClusterName } from '../operation/error-codes.ts';
@@ -125,6 +132,10 @@ function clusterFrom(
     playbookFolder: playbook === undefined && fleet.hasVarsBesidePlaybook ? fleet.playbookFolder : undefined,
     toleratedErrors,
     cluster: () => clusterOf(fleet, options.cluster),
+    shownName: async () =>
+      (await import('../kubeconfig/admin-contexts.ts')).shownClusterName(
+        viewOf(firstNodeOf(clusterOf(fleet, options.cluster)), fleet),
+      ),
     checkout:
       head &&
       ((path) => {

@@ -10,7 +10,6 @@ import { clusterName, firstNodeOf } from '../inventory/cluster.ts';
 import { ignoredInput } from '../inventory/input-check.ts';
 import { isInputName, type OperationInputs } from '../inventory/operation-inputs.ts';
 import { settingsOf } from '../inventory/settings.ts';
-import { shownClusterName } from '../kubeconfig/admin-contexts.ts';
 import type { TestRequest } from '../network/probe/pod-network-test.ts';
 import { note, type OperationContext, warn } from './context.ts';
 import { withInventoryPlace } from './inventory-place.ts';
@@ -30,8 +29,7 @@ export interface ClusterRun extends PlaybookRun {
   readonly clusterName: string;
   /** The value of `cluster_context`, which `--confirm` accepts too. */
   readonly clusterContext: string;
-  /** The name to ask for, which differs if another cluster has the context `clusterName`. */
-  readonly shownName: () => Promise<string>;
+  readonly shownName: LoadedCluster['shownName'];
   /** The key of its `KeyedDigests`: the token, or empty if the inventory has none. */
   readonly digestKey: string;
   /** A server, if the inventory has one. */
@@ -73,7 +71,6 @@ export async function prepareClusterRun(
   const run = await preparePlaybook(narrowed, { command, path, isForCluster: true }, options, context);
   const settings = settingsOf(firstNodeOf(cluster));
   const name = clusterName(loaded.fleet, cluster);
-  const firstNode = viewOf(firstNodeOf(cluster), loaded.fleet);
   const steps = await loaded.steps(dirname(path));
   const explain = (error: FleetError, hostName: string): FleetError => {
     const host = written.hosts.get(hostName);
@@ -87,9 +84,9 @@ export async function prepareClusterRun(
     cluster: name,
     clusterName: name,
     clusterContext: settings.clusterContext,
-    shownName: () => shownClusterName(firstNode),
+    shownName: loaded.shownName,
     digestKey: settings.token?.reveal() ?? '',
-    firstNode,
+    firstNode: viewOf(firstNodeOf(cluster), loaded.fleet),
     podNetwork: podNetworkRequest(cluster, loaded.fleet, [
       ...new Set([...cluster.servers, ...selectedNodes(loaded)]),
     ]),

@@ -107,6 +107,8 @@ export interface LoadedCluster {
   readonly toleratedErrors: readonly FleetError[];
   /** @throws FleetError if the inventory has no cluster, or several and none was chosen */
   cluster(): Cluster;
+  /** Its name in prompts and closing lines, which depends on the kubeconfig of the control node. */
+  shownName(): Promise<string>;
   /** Absent outside of git. @param playbook of the user, which counts among the files of the cluster */
   readonly checkout?: (playbook?: string) => Checkout;
   /** The hosts of a pattern (default: all) within the limit. @throws FleetError NO_HOSTS */

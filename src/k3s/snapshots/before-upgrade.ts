@@ -10,6 +10,7 @@ import { answeringServer, type NodesByServer } from '../node/cluster-nodes.ts';
 import { k3sNode, observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askRelease } from '../node/queries.ts';
+import { newDatabaseNeeds, savingNeeds, snapshotNeeds } from '../node/snapshot-space.ts';
 import { askSpace, type ObservedSpace, releaseNeeds, whyNoSpace } from '../node/space.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { compareVersions, type K3sVersion, parseVersion } from '../rules/version.ts';
@@ -18,7 +19,6 @@ import { type SnapshotFolder, snapshotFolder } from './facts/snapshots.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { saveAction } from './snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
-import { newDatabaseNeeds, savingNeeds, snapshotNeeds } from './space-needs.ts';
 
 interface Observed extends ObservedSpace {
   readonly hostName: NodeIdentity;

@@ -22,6 +22,7 @@ import { k3sNode } from '../node/node.ts';
 import { askInstallation } from '../node/queries.ts';
 import { askIdentities, writeRecords } from '../node/record-writes.ts';
 import { makeFolder } from '../node/root-files.ts';
+import { freedByRollback, newDatabaseNeeds } from '../node/snapshot-space.ts';
 import { askSpace, fileNeeds, type Needs, whyNoSpace } from '../node/space.ts';
 import { identifyCluster, type ObservedIdentities } from '../planner/cluster-identity.ts';
 import { withOperation } from '../planner/desired-records.ts';
@@ -33,7 +34,6 @@ import { readLocalSnapshot } from './local-snapshot.ts';
 import { goneNodesDeleted } from './restore-end.ts';
 import { isSqliteSnapshot } from './rules/sqlite-snapshot.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
-import { freedByRollback, newDatabaseNeeds } from './space-needs.ts';
 
 /** The plain text of a snapshot on the control node. */
 interface LocalSnapshot {

@@ -9,6 +9,7 @@ import { type ServerData, serverData } from '../facts/server-data.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import { requireServer } from '../inventory/cluster.ts';
 import type { K3sNodeView } from '../node/node.ts';
+import { newDatabaseNeeds, savingNeeds, snapshotNeeds } from '../node/snapshot-space.ts';
 import { askSpace, type Needs, type ObservedSpace, whyNoSpace } from '../node/space.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
@@ -23,7 +24,6 @@ import {
   storedSnapshots,
 } from './facts/snapshots.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
-import { newDatabaseNeeds, savingNeeds, snapshotNeeds } from './space-needs.ts';
 
 /** The state of a server, for snapshots and rotations. */
 export interface ServerState extends ObservedSpace {

@@ -10,6 +10,7 @@ import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
 import { askIdentity } from '../node/queries.ts';
 import { askIdentities } from '../node/record-writes.ts';
+import { savingNeeds, snapshotNeeds } from '../node/snapshot-space.ts';
 import { askSpace, whyNoSpace } from '../node/space.ts';
 import { hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
 import type { K3sVersion } from '../rules/version.ts';
@@ -17,7 +18,6 @@ import { externalDatastoreHasNoSnapshots, snapshotSkipped } from './error-codes.
 import { saveEtcd } from './save-etcd.ts';
 import { saveSqlite } from './save-sqlite.ts';
 import { snapshotFolderOf } from './snapshot-folder.ts';
-import { savingNeeds, snapshotNeeds } from './space-needs.ts';
 
 const args = argumentsOf([], {
   name: text('The start of its name; k3s adds the node and the time. Default: `on-demand`.'),

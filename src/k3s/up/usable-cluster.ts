@@ -5,7 +5,6 @@ import { allEntries, stepsOf } from '../../engine/tasks/entries.ts';
 import { type AddonsState, k3sAddonsStep } from '../addons/addons.ts';
 import { type ClusterState, k3sDnsStep } from '../addons/dns.ts';
 import { apiNotReached } from '../host/error-codes.ts';
-import { shownClusterName } from '../kubeconfig/admin-contexts.ts';
 import type { KubeconfigOutcome } from '../kubeconfig/fetch-kubeconfig.ts';
 import {
   isServerOutIn,
@@ -91,7 +90,7 @@ export async function applyUntilUsable(
   if (kubeconfig !== undefined && !isServerOutIn(results.get(k3sKubeconfigStep)))
     await warnWithoutApiAccess(run, context);
   const { starting } = (results.get(k3sAddonsStep) ?? {}) as AddonsState;
-  const name = await shownClusterName(run.firstNode);
+  const name = await run.shownName();
   return { ...outcome, ...merged, cluster: { ...state, starting, name, ...merged } };
 }
 

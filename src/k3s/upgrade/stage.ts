@@ -6,10 +6,10 @@ import type { NodeSettings } from '../inventory/settings.ts';
 import { binaryQueries, binaryTransfer, isRelease, isStaged, type ObservedBinary } from '../node/binary.ts';
 import { askDisk, type ObservedDisk, withDiskPressure } from '../node/disk-pressure.ts';
 import { nodeStep } from '../node/node-step.ts';
+import { upgradeSnapshotNeeds } from '../node/snapshot-space.ts';
 import { binaryNeeds, releaseNeeds, whyNoSpace } from '../node/space.ts';
 import { stagedFolder } from '../rules/paths.ts';
 import type { K3sVersion } from '../rules/version.ts';
-import { upgradeSnapshotNeeds } from '../snapshots/space-needs.ts';
 import { beginToUnpack } from './unpack.ts';
 
 /**

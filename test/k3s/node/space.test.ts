@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type NodeSpace, nodeSpace } from '../../../src/k3s/facts/space.ts';
+import { k3sRestartableStep } from '../../../src/k3s/lifecycle/restartable.ts';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
-import { k3sRestartableStep } from '../../../src/k3s/node/restartable.ts';
 import { whyNoRestart } from '../../../src/k3s/node/space.ts';
 import { type EvictionConfig, evictionThreshold } from '../../../src/k3s/rules/eviction.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';

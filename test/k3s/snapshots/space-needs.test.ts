@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { newDatabaseNeeds } from '../../../src/k3s/node/snapshot-space.ts';
 import { whyNoSpace } from '../../../src/k3s/node/space.ts';
 import { withRoomToSave } from '../../../src/k3s/snapshots/server-states.ts';
-import { newDatabaseNeeds } from '../../../src/k3s/snapshots/space-needs.ts';
 import { disk, spaceOn } from '../node/space-fixtures.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
 

@@ -8,7 +8,8 @@ import { applyUntilUsable, type UpOutcome } from '../../../src/k3s/up/usable-clu
 import { nodesOf } from '../rules/inventory-of.ts';
 
 const run = {
-  clusterName: 'shop',
+  clusterName: 'k3s-ansible',
+  shownName: async () => 'shop',
   firstNode: (await nodesOf({ servers: ['s1'] }))('s1'),
   open: { hasJumpHost: async () => true },
   plays: [

@@ -1,11 +1,11 @@
 import { askStable } from '../../engine/fact.ts';
 import { unchanged } from '../../engine/step.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { askService } from '../node/queries.ts';
+import { snapshotNeeds } from '../node/snapshot-space.ts';
+import { askSpace, etcdCopyNeeds, whyNoSpace } from '../node/space.ts';
 import { snapshotFolderOf } from '../snapshots/snapshot-folder.ts';
-import { snapshotNeeds } from '../snapshots/space-needs.ts';
-import { nodeStep } from './node-step.ts';
-import { askService } from './queries.ts';
-import { askSpace, etcdCopyNeeds, whyNoSpace } from './space.ts';
 
 export const k3sRestartableStep = nodeStep({
   name: 'k3s_restartable',

@@ -1,7 +1,7 @@
-import type { K3sNodeView } from '../node/node.ts';
-import { copiesEtcdLogs, fileNeeds, type Needs } from '../node/space.ts';
-import { k3sSetting } from '../node/written-settings.ts';
 import type { K3sVersion } from '../rules/version.ts';
+import type { K3sNodeView } from './node.ts';
+import { copiesEtcdLogs, fileNeeds, type Needs } from './space.ts';
+import { k3sSetting } from './written-settings.ts';
 
 /** The saved file, at most. */
 export function snapshotNeeds(isSqlite: boolean, copies: number = 1): Needs {
