@@ -85,6 +85,12 @@ export const tooManyArguments = declareError('EXCESS_ARGUMENT', {
   example: { command: 'upgrade', most: 0, belongsAfter: '--to' },
 });
 
+export const hostsWithoutCommas = tooManyArguments.variant({
+  message: 'hosts in a list are separated by commas, not by spaces',
+  fix: ({ words }: { words: string }) => `Write \`fleet ${words}\`.`,
+  example: { words: 'recover --gone server1,server2' },
+});
+
 export const severalPlaybooks = tooManyArguments.variant({
   message: 'fleet play takes at most 1 playbook without --syntax-check',
   fix: withHelp('play', 'Run them one by one, or list them in one playbook with import_playbook.'),

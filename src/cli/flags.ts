@@ -5,6 +5,8 @@ export interface Flag {
   readonly description: string;
   /** May be given several times; its value is a list. */
   readonly repeatable?: true;
+  /** Takes several hosts, separated by commas or by repeating it. The value is a list of `names`, or one `pattern`. */
+  readonly hosts?: 'names' | 'pattern';
   readonly choices?: readonly string[];
   /** The kind of value that shell completion offers. */
   readonly completes?: 'file' | 'folder' | 'pattern' | 'cluster';
@@ -55,6 +57,7 @@ export const flagGroups = {
     {
       flags: '-l, --limit <pattern>',
       description: 'Limit the run to hosts that match this pattern.',
+      hosts: 'pattern',
       completes: 'pattern',
     },
     {
@@ -228,6 +231,11 @@ export function keyOfName<Name extends string>(name: Name): CamelCase<Name> {
 
 export function flagKey<Defined extends Flag>(flag: Defined): CamelCase<NameOrString<Defined>> {
   return keyOfName(flagName(flag));
+}
+
+/** `-l` and `--limit`. */
+export function spellingsOf(flag: Flag): readonly string[] {
+  return flag.flags.match(/--?[A-Za-z][\w-]*/g) ?? [];
 }
 
 export function takesValue(flag: Flag): boolean {

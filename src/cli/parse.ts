@@ -1,7 +1,9 @@
+import { existsSync } from 'node:fs';
 import { CommanderError, Option, Command as Parser } from 'commander';
 import type { DeclaredProblem } from '../core/declare-error.ts';
 import { usageError } from '../core/errors.ts';
 import { nearest } from '../core/nearest.ts';
+import { commaParts } from '../core/words.ts';
 import { flagHint } from '../ui/other-tools.ts';
 import type { Command } from './command.ts';
 import { commands, findCommand, findSubcommand, flagsOf, ownFlagsOf } from './commands.ts';
@@ -13,12 +15,14 @@ import {
   flagUnknown,
   flagValueMissing,
   formatOfOtherCommands,
+  hostsWithoutCommas,
   severalPlaybooks,
   tooManyArguments,
   trailingWords,
 } from './error-codes.ts';
 import { OwnFlags } from './flag-values.ts';
-import { type Flag, flagGroups, flagKey, flagName, takesValue } from './flags.ts';
+import { type Flag, flagGroups, flagKey, flagName, spellingsOf, takesValue } from './flags.ts';
+import { joinedPatterns, withJoinedHosts } from './host-lists.ts';
 import { unknownCommand } from './unknown-command.ts';
 
 export interface Parsed {
@@ -51,21 +55,20 @@ export function parseCommandLine(argv: readonly string[]): Parsed {
     parsed = { command: help, arguments: [], trailing, shared: {}, own: new OwnFlags({}), wantsHelp: true };
   });
   for (const command of commands) {
-    const parser = configure(root.command(command.name), ownFlagsOf(command));
-    for (const argument of command.arguments) {
-      // Missing arguments are checked below, because `--help` needs none.
-      parser.argument(argument.name.replace('<', '[').replace('>', ']'), argument.description);
-    }
+    // Arguments are counted below, because `--help` needs none.
+    const parser = configure(root.command(command.name), ownFlagsOf(command)).allowExcessArguments();
     parser.action(() => {
       parsed = {
         command,
-        arguments: parser.args,
+        arguments: command.arguments[0]?.name === '<host...>' ? parser.args.flatMap(commaParts) : parser.args,
         trailing,
         shared: root.opts(),
         own: new OwnFlags(parser.opts()),
         wantsHelp: root.opts().help === true,
       };
-      if (!parsed.wantsHelp) check(parsed);
+      if (parsed.wantsHelp) return;
+      refuseExcess(parsed, words);
+      check(parsed);
     });
   }
 
@@ -95,6 +98,16 @@ function optionOf(flag: Flag): Option {
   if (flag.repeatable === true) {
     option.argParser((value: string, earlier: string[] | undefined) => [...(earlier ?? []), value]);
   }
+  if (flag.hosts === 'names') {
+    option.argParser((value: string, earlier: string[] = []) => [
+      ...new Set([...earlier, ...commaParts(value)]),
+    ]);
+  }
+  if (flag.hosts === 'pattern') {
+    option.argParser((value: string, earlier?: string) =>
+      earlier === undefined ? value : joinedPatterns(earlier, value),
+    );
+  }
   return option;
 }
 
@@ -122,9 +135,7 @@ function rejectTerraformFlag(words: readonly string[], command: Command | undefi
 
 /** Leaves out each word that is the value of the flag before it. */
 function withoutValues(words: readonly string[], flags: readonly Flag[]): string[] {
-  const valued = new Set(
-    flags.filter(takesValue).flatMap((flag) => flag.flags.match(/--?[A-Za-z][\w-]*/g) ?? []),
-  );
+  const valued = new Set(flags.filter(takesValue).flatMap(spellingsOf));
   const kept: string[] = [];
   for (let index = 0; index < words.length; index += 1) {
     const word = words[index] ?? '';
@@ -134,15 +145,42 @@ function withoutValues(words: readonly string[], flags: readonly Flag[]): string
   return kept;
 }
 
+/** @throws FleetError for more arguments than the command takes, with the corrected command line if they belong to a list of hosts */
+function refuseExcess(parsed: Parsed, words: readonly string[]): void {
+  const { command, arguments: given, trailing, own } = parsed;
+  const named = findSubcommand(command, given[0]) ?? command;
+  const excess = given.length - mostArguments(parsed, named);
+  if (excess <= 0) return;
+  // In `fleet run server uptime`, the second word is no host.
+  const lacksTrailing =
+    named.trailing !== undefined && (trailing ?? own.text('args') ?? own.text('module')) === undefined;
+  const joinsPatterns = named.arguments[0]?.completes === 'pattern';
+  const corrected = lacksTrailing ? undefined : withJoinedHosts(words, named, excess, joinsPatterns);
+  if (corrected !== undefined)
+    throw usageError(hostsWithoutCommas({ words: trailing === undefined ? corrected : `${corrected} -- …` }));
+  if (command.name === 'play') throw usageError(severalPlaybooks());
+  if (given.length <= command.arguments.length) return;
+  const most = named.arguments.length;
+  const isTarget = most === 0 && named.flags.some((flag) => flagName(flag) === 'to');
+  const belongsAfter = named.trailing ? '--' : isTarget ? '--to' : undefined;
+  throw usageError(tooManyArguments({ command: named.name, most, belongsAfter }));
+}
+
+/** Counts the name of a subcommand too. */
+function mostArguments({ command, arguments: given, shared, own }: Parsed, named: Command): number {
+  if (command.name === 'play' && !own.has('syntaxCheck')) return 1;
+  // A saved plan takes no --limit.
+  if (command.name === 'up' && shared.limit !== undefined && !given.some(existsSync)) return 0;
+  if (named.arguments.some(({ name }) => name.includes('...'))) return given.length;
+  return named.arguments.length + (named === command ? 0 : 1);
+}
+
 function check(parsed: Parsed): void {
   const { command } = parsed;
   for (const [index, { name, description }] of command.arguments.entries()) {
     if (name.startsWith('<') && parsed.arguments[index] === undefined) {
       throw usageError(commandArgumentMissing({ command: command.name, name, description }));
     }
-  }
-  if (command.name === 'play' && parsed.arguments.length > 1 && !parsed.own.has('syntaxCheck')) {
-    throw usageError(severalPlaybooks());
   }
   if (parsed.trailing !== undefined && command.trailing === undefined) {
     throw usageError(trailingWords({ command: command.name }));
@@ -185,12 +223,6 @@ function parserProblem(error: CommanderError, named: Command | undefined): Decla
       const flag = longName(quoted);
       const choices = flag === '--output' ? formatsOf(named) : allowed.split(', ');
       return flagChoiceUnknown({ command, flag, choices, value, near: nearest(value, choices) });
-    }
-    case 'commander.excessArguments': {
-      const most = named?.arguments.length ?? 0;
-      const isTarget = most === 0 && named?.flags.some((flag) => flagName(flag) === 'to');
-      const belongsAfter = named?.trailing ? '--' : isTarget ? '--to' : undefined;
-      return tooManyArguments({ command, most, belongsAfter });
     }
     default:
       return commandLineInvalid({ command, reason: error.message.replace(/^error: /, '') });

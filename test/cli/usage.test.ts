@@ -1,7 +1,10 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { parseCommandLine } from '../../src/cli/parse.ts';
+import { type Parsed, parseCommandLine } from '../../src/cli/parse.ts';
 import { settingsFrom } from '../../src/cli/settings.ts';
 import { FleetError } from '../../src/core/errors.ts';
+import { splitWords } from '../../src/core/words.ts';
 import { fleet } from './run-fleet.ts';
 
 function problemOf(act: () => unknown): FleetError {
@@ -124,4 +127,77 @@ describe('a command line', () => {
   test('without -i takes the inventory from the environment', () => {
     expect(settingsFrom({}, { FLEET_INVENTORY: 'c.yml' }).inventory).toEqual(['c.yml']);
   });
+});
+
+describe('a list of hosts', () => {
+  const parsed = (line: string): Parsed => parseCommandLine(line.split(' '));
+
+  test.each([
+    ['recover', 'gone'],
+    ['rollback', 'gone'],
+    ['snapshot restore x', 'gone'],
+    ['init', 'server'],
+    ['init', 'agent'],
+  ] as const)('after `fleet %s --%s` has commas, or repeats the flag', (command, flag) => {
+    expect(parsed(`${command} --${flag} a,b, --${flag}=c,a`).own.list(flag)).toEqual(['a', 'b', 'c']);
+  });
+
+  test('is read alike by --limit and by fleet remove', () => {
+    expect(parsed('-l a:b up --limit !c,d -l @e:f').shared.limit).toBe('a,b,!c,d,@e:f');
+    expect(parsed('remove --gone a,b c').arguments).toEqual(['a', 'b', 'c']);
+    expect(problemOf(() => parsed('remove ,')).code).toBe('MISSING_ARGUMENT');
+  });
+
+  test.each([
+    ['recover --gone a b c --from d -C', 'recover --gone a,b,c --from d -C'],
+    ['recover --gone=a, b', 'recover --gone a,b'],
+    ['snapshot restore --gone a b nightly', 'snapshot restore --gone a,b nightly'],
+    ['snapshot ls -l a b', 'snapshot ls -l a,b'],
+    ['-l a up -yl b !c', "-l a up -yl 'b,!c'"],
+    ['play site.yml --limit a b', 'play site.yml --limit a,b'],
+    ['ping a b', 'ping a,b'],
+    ['run a b -- echo hunter2', 'run a,b -- …'],
+    ['init --token=hunter2 --server a b --agent c d', 'init --token … --server a,b --agent c,d'],
+    ['restart -ye x=hunter2 -l a b', 'restart -ye … -l a,b'],
+  ])('with spaces, as in `fleet %s`, is corrected', (line, corrected) => {
+    expect(problemOf(() => parsed(line))).toMatchObject({
+      code: 'EXCESS_ARGUMENT',
+      fix: `Write \`fleet ${corrected}\`.`,
+    });
+  });
+
+  test.each([
+    ['upgrade -l a v1.34', '--to'],
+    ['play -l a one.yml two.yml', 'import_playbook'],
+    ['run -l a server uptime', '-- uptime'],
+    ['recover --from a b', 'fleet help recover'],
+  ])('does not explain `fleet %s`', (line, fix) => {
+    expect(problemOf(() => parsed(line)).fix).toContain(fix);
+  });
+});
+
+test('no command in the manual has an argument too many', () => {
+  const root = join(import.meta.dirname, '../..');
+  const pages = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.md') && !name.endsWith('errors.md'))
+    .map((name) => join('docs', name));
+  const lines = ['README.md', ...pages].flatMap((page) =>
+    [...readFileSync(join(root, page), 'utf8').matchAll(/(?<=`)fleet ([a-z][^`\n]*)`/g)].map(
+      ([, line = '']) => line,
+    ),
+  );
+  expect(lines.length).toBeGreaterThan(300);
+  const wrong = lines.filter((line) => {
+    try {
+      // `HOST…` stands for several words.
+      parseCommandLine(
+        splitWords(line.replace(/ \\?[|>] .*/, '').replace(/([A-Z]+)…/g, '$1 $1'), 'sh') ?? [],
+      );
+      return false;
+    } catch (error) {
+      return error instanceof FleetError && error.code === 'EXCESS_ARGUMENT';
+    }
+  });
+  // That one is written as a comment on a pull request.
+  expect(wrong.filter((line) => line !== 'plan COMMIT')).toEqual([]);
 });

@@ -197,7 +197,7 @@ export const clusterCommands = [
       {
         flags: '--gone <host>',
         description: 'A host that is off and permanently lost; its node is removed from the cluster.',
-        repeatable: true,
+        hosts: 'names',
       },
       {
         flags: '--from <host>',
@@ -210,7 +210,7 @@ export const clusterCommands = [
     without: ['limit'],
     examples: [
       ['Show the source, and what would be lost', 'fleet recover --check'],
-      ['Continue without two lost servers', 'fleet recover --gone server1 --gone server2'],
+      ['Continue without two lost servers', 'fleet recover --gone server1,server2'],
     ],
   },
   {

@@ -15,9 +15,9 @@ export const inventoryCommands = [
       {
         flags: '--server <user@host:port>',
         description: 'A server (control plane). The first one bootstraps the cluster.',
-        repeatable: true,
+        hosts: 'names',
       },
-      { flags: '--agent <user@host:port>', description: 'An agent (worker).', repeatable: true },
+      { flags: '--agent <user@host:port>', description: 'An agent (worker).', hosts: 'names' },
       {
         flags: '--k3s-version <version>',
         description: `A version (${exampleVersion}), a minor version (${exampleMinor}) or a channel (stable, latest). Default: stable. A minor version or channel is resolved now and pinned.`,

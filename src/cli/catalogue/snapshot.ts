@@ -15,7 +15,7 @@ export const restoreFlags = [
   {
     flags: '--gone <host>',
     description: 'A host that is permanently lost; its node is removed from the cluster.',
-    repeatable: true,
+    hosts: 'names',
   },
   confirm,
   { flags: '--s3', description: 'The snapshot is in the object store of server_config_yaml.' },
