@@ -17,7 +17,7 @@ const dialects = {
   python,
   /** The same with `comments=True`: the host lines of INI inventories. */
   'python with comments': { ...python, comments: true },
-  /** POSIX sh without expansions, and `ExecStart=` of systemd units. */
+  /** POSIX sh without expansions. */
   sh: { escapes: { '': anything, '"': /["\\$`]/, "'": nothing }, joinsLines: true },
   /** OpenSSH's config files (`argv_split` in its misc.c). */
   ssh_config: { escapes: { '': /["'\\ ]/, '"': /["'\\]/, "'": /["'\\]/ } },

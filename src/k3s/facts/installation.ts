@@ -1,12 +1,12 @@
 import { Secret } from '../../core/secret.ts';
 import { raw, sh } from '../../core/shell.ts';
-import { splitWords } from '../../core/words.ts';
 import type { Fact } from '../../engine/fact.ts';
-import { execStartCommand } from '../rules/command-line.ts';
-import { parseEnvFile } from '../rules/env-file.ts';
-import type { UnitFile } from '../rules/merged-unit.ts';
-import { binaryPath, formerAgentUnit, type Role, uninstallPath, unitName } from '../rules/paths.ts';
-import { editedDirectives } from '../rules/unit-edits.ts';
+import { execStartCommand, openRcCommand } from '../rules/command-line.ts';
+import { parseEnvFile, shellAssignments } from '../rules/env-file.ts';
+import { hasStandardEnvironment, type UnitFile } from '../rules/merged-unit.ts';
+import { formerAgentUnit, type Role, uninstallPath, unitName } from '../rules/paths.ts';
+import { editedAssignments, editedDirectives } from '../rules/unit-edits.ts';
+import { directivesIn, hasMalformedHeader } from '../rules/unit-syntax.ts';
 import { printUnitFiles, unitFilesIn } from './unit-files.ts';
 
 /** The files that the install script writes on a node, in their current state. */
@@ -19,9 +19,9 @@ export interface Installation {
   /** The path of that file, and the program that it starts. */
   readonly unitPath?: string;
   readonly program?: string | undefined;
-  /** See `editedDirectives`. */
+  /** The assignments that are lost if the install script writes the file again. With the command, if fleet may not know all its flags. */
   readonly edits?: readonly string[];
-  /** The other files from which systemd merges the service. */
+  /** The other files from which systemd merges the service, and the unit itself if it has a custom environment. */
   readonly unitFiles?: readonly UnitFile[];
   /** The variables in the environment file. Without a file, the proxy settings that the install script would write into it. */
   readonly env: ReadonlyMap<string, Secret>;
@@ -61,24 +61,28 @@ echo; echo ${mark}
 ${printUnitFiles(unit)}`,
     parse: ({ stdout }) => {
       const [head = '', unitText = '', envText = '', others = ''] = stdout.split(`${mark}\n`);
-      const [manager, envPath = '', uninstaller, otherRole, envMode, former, unitPath] = head.split('\n');
+      const [manager, envPath = '', uninstaller, otherRole, envMode, former, unitPath = ''] =
+        head.split('\n');
       if (manager !== 'systemd' && manager !== 'openrc' && manager !== 'none') {
         throw new Error(`unknown init system ${JSON.stringify(manager)}`);
       }
       const text = unitText.startsWith('present\n') ? unitText.slice('present\n'.length) : undefined;
-      const command =
-        text === undefined
-          ? undefined
-          : ((manager === 'openrc' ? openRcCommand(text) : execStartCommand(text)) ?? []);
+      // The script adds a newline. Without a file, the text is the output of `export`.
+      const env =
+        manager === 'systemd' && envMode !== 'none'
+          ? parseEnvFile(envText.replace(/\n$/, ''))
+          : shellAssignments(envText);
+      const unitFiles = unitFilesIn(others);
       return {
         manager,
         envPath,
-        args: command?.slice(1),
         unitPath,
-        program: command?.[0],
-        edits: editedDirectives(text ?? ''),
-        unitFiles: unitFilesIn(others),
-        env: new Map([...parseEnvFile(envText)].map(([name, value]) => [name, new Secret(value)])),
+        ...(text === undefined
+          ? { args: undefined, edits: [], unitFiles }
+          : manager === 'openrc'
+            ? readInitScript(text)
+            : readUnit(text, unitPath, envPath, unitFiles)),
+        env: new Map([...env].map(([name, value]) => [name, new Secret(value)])),
         envMode: envMode === 'none' ? undefined : envMode?.padStart(4, '0'),
         uninstaller: uninstaller === 'yes',
         hasFormerUnit: role === 'agent' && former === 'yes',
@@ -88,11 +92,27 @@ ${printUnitFiles(unit)}`,
   };
 }
 
-/** `command` and `command_args="server \n '--flannel-backend' … >>/var/log/k3s.log 2>&1"` in the init script. */
-function openRcCommand(script: string): string[] | undefined {
-  const match = /^command_args="((?:[^"\\]|\\[\s\S])*)"/m.exec(script);
-  const words = match?.[1] === undefined ? undefined : splitWords(match[1].replaceAll('\\"', '"'), 'sh');
-  const redirect = words?.findIndex((word) => word.startsWith('>>')) ?? -1;
-  const program = /^command="?([^"\n]+)/m.exec(script)?.[1] ?? binaryPath;
-  return words && [program, ...(redirect < 0 ? words : words.slice(0, redirect))];
+type Service = Pick<Installation, 'program' | 'args' | 'edits' | 'unitFiles'>;
+
+function readUnit(text: string, path: string, envPath: string, others: readonly UnitFile[]): Service {
+  const directives = directivesIn(text);
+  const { words, isPlain } = execStartCommand(directives);
+  return {
+    program: words[0],
+    args: words.slice(1),
+    edits: [...(isPlain && !hasMalformedHeader(text) ? [] : ['ExecStart']), ...editedDirectives(directives)],
+    unitFiles: hasStandardEnvironment(directives, envPath, others)
+      ? others
+      : [...others, { kind: 'unit', path, text: new Secret(text) }],
+  };
+}
+
+function readInitScript(text: string): Service {
+  const { words, isPlain } = openRcCommand(text);
+  return {
+    program: words[0],
+    args: words.slice(1),
+    edits: [...(isPlain ? [] : ['command_args']), ...editedAssignments(text)],
+    unitFiles: [],
+  };
 }

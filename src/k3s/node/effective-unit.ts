@@ -27,7 +27,9 @@ function unitAfterUp(node: K3sNodeView, there: Installation): MergedUnit {
   const command = [binaryPath, node.role, ...node.extraArgs];
   // Edits of the unit itself last until the install script runs again.
   const isRewritten =
-    !there.uninstaller || !isDeepStrictEqual([there.program, ...(there.args ?? [])], command);
+    !there.uninstaller ||
+    there.hasFormerUnit === true ||
+    !isDeepStrictEqual([there.program, ...(there.args ?? [])], command);
   const unitFiles = (there.unitFiles ?? []).filter(({ path }) => !isRewritten || path !== there.unitPath);
   return merged({ ...there, unitFiles }, command, managedVariables(node, there));
 }

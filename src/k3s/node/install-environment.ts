@@ -93,8 +93,10 @@ function variablesOfUnit(there: Installation): ReadonlyMap<string, string> {
   const unitFiles = there.unitFiles?.filter(({ path }) => path !== there.unitPath);
   const standard = installedUnit({ ...there, unitFiles }).env;
   return new Map(
-    [...installedUnit(there).env].flatMap(([name, { value }]) =>
-      value === undefined || value === standard.get(name)?.value ? [] : [[name, value]],
+    [...installedUnit(there).env].flatMap(([name, { value, hasSpecifier }]) =>
+      value === undefined || hasSpecifier === true || value === standard.get(name)?.value
+        ? []
+        : [[name, value]],
     ),
   );
 }

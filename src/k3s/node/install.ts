@@ -22,9 +22,16 @@ import { type InUse, withPlannedInputs } from '../facts/in-use.ts';
 import { installScript } from '../facts/install-script.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
-import { argsWithoutSecrets, escapedForUnit } from '../rules/command-line.ts';
+import { argsWithoutSecrets, forInstallScript } from '../rules/command-line.ts';
 import { isKeptByInstallScript } from '../rules/env-file.ts';
-import { binaryPath, configPath, formerAgentUnit, officialInstallUrl, unitName } from '../rules/paths.ts';
+import {
+  binaryPath,
+  configPath,
+  formerAgentUnit,
+  officialInstallUrl,
+  type Role,
+  unitName,
+} from '../rules/paths.ts';
 import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
 import type { StartupInput } from '../rules/startup-inputs.ts';
 import { askReports, type NetworkReports } from './addresses.ts';
@@ -261,7 +268,7 @@ function planInstallation(
               ...(isSame ? [] : [flagsDiff(host, there.args.slice(1))]),
               ...environmentDiff(host, there.env, complete, wrongEnv),
             ],
-      dangers: isRewritten && hasUnmanagedUnit(there) ? lostEdits(there, unitName(node.role)) : [],
+      dangers: isRewritten && hasUnmanagedUnit(there) ? lostEdits(there, node.role) : [],
       impact: there.args === undefined ? undefined : [lostSettingsCheck(host, 'service')],
       touches: [...touchesOfUnit(unitName(node.role)), 'file:/usr/local/bin/*', `file:${there.envPath}`],
       after: {
@@ -269,6 +276,7 @@ function planInstallation(
           ...there,
           args,
           program: binaryPath,
+          unitFiles: there.unitFiles?.filter(({ path }) => !isRewritten || path !== there.unitPath),
           env: new Map([...variables].map(([name, value]) => [name, new Secret(value)])),
           envMode: '0600',
           uninstaller: true,
@@ -285,12 +293,15 @@ function planInstallation(
   );
 }
 
-function lostEdits({ edits = [], manager, unitPath }: Installation, unit: string): readonly KnownDanger[] {
-  const place = manager === 'systemd' ? `a drop-in in ${unitPath}.d` : `/etc/conf.d/${unit}`;
+function lostEdits({ edits = [], manager, unitPath }: Installation, role: Role): readonly KnownDanger[] {
+  const place = manager === 'systemd' ? `a drop-in in ${unitPath}.d` : `/etc/conf.d/${unitName(role)}`;
   return edits.map((name) => ({
     kind: 'removes',
     subject: dangerSubject('k3s-unit-directive', name),
-    what: `remove the custom ${name}= from the k3s service (to keep it, move it to ${place})`,
+    what:
+      name === 'ExecStart' || name === 'command_args'
+        ? `replace the custom ${name}= of the k3s service, which fleet cannot fully read (to keep its flags, copy them to extra_${role}_args)`
+        : `remove the custom ${name}= from the k3s service (to keep it, move it to ${place})`,
   }));
 }
 
@@ -332,7 +343,7 @@ function installActions(
     // writes its links. See https://systemd.io/ENVIRONMENT/. Not for custom scripts, which may start other services.
     ...(hasOfficialScript(settings) ? { SYSTEMD_OFFLINE: '1' } : {}),
   };
-  const written = manager === 'systemd' ? args.map(escapedForUnit) : args;
+  const written = args.map((arg) => forInstallScript(arg, manager));
   // The official script hashes the whole binary, which takes a second on a small machine, to decide whether it restarts
   // k3s. fleet decides that itself, and has verified the binary.
   const runScript = hasOfficialScript(settings)

@@ -104,8 +104,7 @@ export function nodeNameOf(node: K3sNodeView, hostName: string): string {
 
 /** The name under which k3s registers: `node-name` if it is set, else the host name. */
 export function nodeNameFrom(sources: SettingSources, hostName: string): string {
-  const args = sources.args.map((arg) => withHostName(arg, hostName));
-  return (effectiveSetting('node-name', { ...sources, args }) ?? hostName).toLowerCase();
+  return withHostName(effectiveSetting('node-name', sources) ?? hostName, hostName).toLowerCase();
 }
 
 /**

@@ -4,6 +4,8 @@
  * @see https://www.freedesktop.org/software/systemd/man/latest/systemd.exec.html#EnvironmentFile=
  */
 
+import { splitWords } from '../../core/words.ts';
+
 /** The text of an environment file. Sorted by name, so that equal settings give equal files. */
 export function renderEnvFile(variables: ReadonlyMap<string, string>): string {
   return [...variables]
@@ -17,54 +19,38 @@ function renderValue(value: string): string {
   return `"${value.replaceAll(/["\\$`]/g, '\\$&')}"`;
 }
 
+/** A comment, an assignment, or another line. Quotes count only before the first other character of a value. */
+const systemdLine =
+  /[#;][^\r\n]*|([^ \t\r\n][^=\r\n]*)=((?:[ \t]*(?:'[^']*'?|"(?:[^"\\]|\\.?)*"?))*)[ \t]*((?:[^\\\r\n]|\\.?)*)|[^ \t\r\n][^\r\n]*/gs;
+
 /**
- * Reads an environment file; later lines override earlier ones, as in systemd and sh. The install script quotes like
- * `sh -c export`, so a value can have several quoted parts, and a quoted part several lines.
+ * Reads an environment file as systemd does, which knows no `export`, and no comment after a value. Before systemd 254, a backslash
+ * at the end of a comment also hid the next line; here that line counts.
  */
 export function parseEnvFile(text: string): Map<string, string> {
   const variables = new Map<string, string>();
-  const assignment = /[ \t]*(?:export[ \t]+)?([A-Za-z_][A-Za-z0-9_]*)=[ \t]*/y;
-  for (let index = 0; index < text.length; ) {
-    assignment.lastIndex = index;
-    const match = assignment.exec(text);
-    if (match?.[1] === undefined) {
-      const end = text.indexOf('\n', index);
-      index = end < 0 ? text.length : end + 1;
-      continue;
-    }
-    const { value, end } = valueFrom(text, assignment.lastIndex);
-    variables.set(match[1], value);
-    index = end + 1;
+  for (const [, key = '', quoted = '', rest = ''] of text.matchAll(systemdLine)) {
+    const first = quoted.replace(
+      /[ \t]*(?:'([^']*)'?|"((?:[^"\\]|\\.?)*)"?)/gs,
+      (_all, single?: string, double: string = '') => single ?? double.replace(/\\(?:(["\\$`])|\n|$)/g, '$1'),
+    );
+    const last = rest.replace(/\\(?:[\r\n]|(.?))|[ \t]+$/gs, '$1');
+    const name = key.replace(/[ \t]+$/, '');
+    if (/^[A-Za-z_]\w*$/.test(name)) variables.set(name, first + last);
   }
   return variables;
 }
 
-/** The value from `start` on, and the end of its line. Trailing unquoted whitespace is dropped. */
-function valueFrom(text: string, start: number): { readonly value: string; readonly end: number } {
-  let value = '';
-  let kept = 0;
-  let quote = '';
-  let index = start;
-  for (; index < text.length; index += 1) {
-    const character = text.charAt(index);
-    const next = text.charAt(index + 1);
-    if (quote === '' && character === '\n') break;
-    if (character === quote) quote = '';
-    else if (quote === '' && (character === "'" || character === '"')) quote = character;
-    else if (
-      character === '\\' &&
-      next !== '' &&
-      (quote === '' || (quote === '"' && /["\\$`\n]/.test(next)))
-    ) {
-      index += 1;
-      value += next === '\n' ? '' : next;
-    } else {
-      value += character;
-      if (quote === '' && /\s/.test(character)) continue;
-    }
-    kept = value.length;
-  }
-  return { value: value.slice(0, kept), end: index };
+/** A comment or a word of sh. */
+const shellWord = /#[^\n]*|(?:[^\s;'"\\]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")+/gs;
+
+/** The assignments in a file that sh reads, in their order, whatever command or condition precedes them. Nothing is expanded. */
+export function shellAssignments(text: string): readonly (readonly [name: string, value: string])[] {
+  return (text.match(shellWord) ?? []).flatMap((word) => {
+    const [, name, adds, value = ''] = /^([A-Za-z_]\w*)(\+?)=(.*)$/s.exec(word) ?? [];
+    if (name === undefined) return [];
+    return [[name, (adds === '' ? '' : `\${${name}}`) + (splitWords(value, 'sh')?.[0] ?? '')] as const];
+  });
 }
 
 /**

@@ -1,10 +1,19 @@
-import { basename, dirname } from 'node:path/posix';
+import { basename, dirname, normalize } from 'node:path/posix';
+import { isDeepStrictEqual } from 'node:util';
 import { globMatcher } from '../../core/glob.ts';
 import type { Secret } from '../../core/secret.ts';
 import { splitWords } from '../../core/words.ts';
-import { unescapedFromUnit } from './command-line.ts';
+import { execStartCommand } from './command-line.ts';
 import { parseEnvFile, splitAssignment } from './env-file.ts';
 import { binaryPath } from './paths.ts';
+import {
+  type Directive,
+  directivesIn,
+  listOf,
+  otherSpecifiers,
+  unitWords,
+  withSpecifiers,
+} from './unit-syntax.ts';
 
 /** systemd's unit search path, highest precedence first. Source: `systemd-analyze unit-paths`. */
 export const unitDirectories: readonly string[] = [
@@ -22,11 +31,6 @@ export const unitDirectories: readonly string[] = [
   '/lib/systemd/system',
   '/run/systemd/generator.late',
 ];
-
-/** The specifiers that are resolved in `EnvironmentFile=`, for a service name without `.service`. */
-export function pathSpecifiers(name: string): Readonly<Record<string, string>> {
-  return { '%N': name, '%p': name, '%n': `${name}.service`, '%E': '/etc', '%t': '/run', '%S': '/var/lib' };
-}
 
 /** A file of the service that the install script has not written so. Of drop-ins with the same name, the first one counts. */
 export interface UnitFile {
@@ -58,12 +62,34 @@ export interface MergedUnit {
   readonly program: string;
   /** Beginning with `server` or `agent`. */
   readonly args: readonly string[];
-  /** The value is `undefined` if a file keeps the variable from k3s. */
-  readonly env: ReadonlyMap<string, FromFile<string | undefined>>;
+  readonly env: ReadonlyMap<string, Variable>;
 }
 
-interface Directive extends FromFile<string> {
-  readonly key: string;
+/** The value is `undefined` if a file keeps the variable from k3s. */
+interface Variable extends FromFile<string | undefined> {
+  /** The value still has a specifier such as `%H`, which an environment file cannot express. */
+  readonly hasSpecifier?: boolean;
+}
+
+type FileDirective = Directive & FromFile<string>;
+
+/** The environment files in the unit of the install script. */
+export function standardEnvFiles(envPath: string): readonly string[] {
+  return ['/etc/default/%N', '/etc/sysconfig/%N', envPath];
+}
+
+/** Whether a unit gives k3s the same variables as that of the install script. */
+export function hasStandardEnvironment(
+  directives: readonly Directive[],
+  envPath: string,
+  files: readonly UnitFile[],
+): boolean {
+  const named = directives
+    .filter(({ section, key }) => section === 'Service' && key.includes('Environment'))
+    .map(({ key, value }) => `${key}=${value.replace(/^-/, '')}`);
+  const standard = standardEnvFiles(envPath).map((path) => `EnvironmentFile=${path}`);
+  const isOnlyFile = files.every(({ kind }) => kind !== 'environment');
+  return isDeepStrictEqual(named, standard) || (isOnlyFile && isDeepStrictEqual(named, standard.slice(-1)));
 }
 
 /** Applies drop-ins, and a unit of higher precedence, to the managed unit. @see man systemd.unit, systemd.exec */
@@ -73,19 +99,26 @@ export function mergedUnit(managed: ManagedUnit, files: readonly UnitFile[]): Me
     ({ kind, path }) =>
       kind === 'unit' && (managed.command === undefined || rank(path) <= rank(managed.path)),
   );
-  const standard = ['/etc/default/%N', '/etc/sysconfig/%N', managed.envPath];
-  const directives: readonly Directive[] = [
+  const section = 'Service';
+  const directives: readonly FileDirective[] = [
     ...(other === undefined
-      ? standard.map((value) => ({ key: 'EnvironmentFile', value, path: managed.path }))
+      ? standardEnvFiles(managed.envPath).map((value) => ({
+          section,
+          key: 'EnvironmentFile',
+          value,
+          path: managed.path,
+        }))
       : [
-          ...['ExecStart', 'EnvironmentFile'].map((key) => ({ key, value: '', path: other.path })),
+          ...['ExecStart', 'EnvironmentFile'].map((key) => ({ section, key, value: '', path: other.path })),
           ...directivesOf(other),
         ]),
     ...dropInsOf(files).flatMap(directivesOf),
   ];
   const env = environmentOf(directives, managed, files);
   const start = directives.findLast(({ key }) => key === 'ExecStart');
-  const command = start === undefined ? (managed.command ?? []) : commandOf(start.value);
+  const command = withoutShell(
+    start === undefined ? (managed.command ?? []) : execStartCommand(directives).words,
+  );
   const at = Math.max(0, command.indexOf(binaryPath));
   return {
     commandPath: start?.path ?? managed.path,
@@ -103,74 +136,70 @@ function dropInsOf(files: readonly UnitFile[]): readonly UnitFile[] {
     .flatMap((name) => all.find(({ path }) => basename(path) === name) ?? []);
 }
 
-/** The assignments in `[Service]`. @see man systemd.syntax */
-function directivesOf({ path, text }: UnitFile): readonly Directive[] {
-  const lines = text
-    .reveal()
-    .replace(/^[ \t]*[#;].*\r?\n?/gm, '')
-    .replace(/\\(?:\r?\n|$)/g, ' ')
-    .split('\n');
-  let section = '';
-  return lines.flatMap((line) => {
-    section = /^\[(.*)\]$/.exec(line.trim())?.[1] ?? section;
-    const [, key, value = ''] = /^(\w+)\s*=\s*(.*)$/.exec(line.trim()) ?? [];
-    return section === 'Service' && key !== undefined ? [{ key, value, path }] : [];
-  });
+function directivesOf({ path, text }: UnitFile): readonly FileDirective[] {
+  return directivesIn(text.reveal()).flatMap((one) => (one.section === 'Service' ? { ...one, path } : []));
 }
 
-/** The words of `ExecStart=`, or of the script after `sh -c`. systemd looks for a bare `k3s` in /usr/local/bin before /usr/bin. */
-function commandOf(value: string): readonly string[] {
-  const words = wordsOf(value.replace(/^[-:+!]+/, '').replace(/^k3s(?= )/, binaryPath)).map(
-    unescapedFromUnit,
-  );
-  const [program = '', option, script = ''] = words;
-  return program.endsWith('sh') && option === '-c' && script.includes(binaryPath) ? wordsOf(script) : words;
+/** The words of the script after `sh -c`, if it starts k3s. */
+function withoutShell(words: readonly string[]): readonly string[] {
+  const [program = '', option = '', script = ''] = words;
+  const isScript = program.endsWith('sh') && /^-\w*c$/.test(option) && script.includes(binaryPath);
+  return (isScript ? splitWords(script, 'sh') : undefined) ?? words;
 }
 
-function wordsOf(text: string): readonly string[] {
-  return splitWords(text, 'sh') ?? [];
-}
-
-/** Substitutes variables as in `ExecStart=`: `$NAME` as a whole word is split at blanks, a name in braces is not. */
+/** Substitutes variables as in `ExecStart=`: `$NAME` as a whole word is split at blanks, a name in braces is not, and `$$` is `$`. */
 export function withVariables(args: readonly string[], env: MergedUnit['env']): readonly string[] {
   const variable = (name: string): string => env.get(name)?.value ?? '';
   return args.flatMap((arg) =>
-    /^\$\w+$/.test(arg)
-      ? wordsOf(variable(arg.slice(1)))
-      : arg.replace(/\$\{(\w+)\}/g, (_all, name: string) => variable(name)),
+    /^\$(?![${])/.test(arg)
+      ? unitWords(variable(arg.slice(1)), 'variable').map(({ text }) => text)
+      : arg.replace(/\$\$|\$\{([^}:]*)\}/g, (_all, name?: string) =>
+          name === undefined ? '$' : variable(name),
+        ),
   );
+}
+
+/** The words of `Environment=` or `UnsetEnvironment=`. systemd drops the rest of a line at a malformed word, and a word with `%40`. */
+function variableWords(value: string): readonly string[] {
+  const words = unitWords(value);
+  const end = words.findIndex(({ hasOpenQuote, hasUnknownEscape }) => hasOpenQuote || hasUnknownEscape);
+  return words
+    .slice(0, end < 0 ? undefined : end)
+    .map(({ text }) => text)
+    .filter((text) => !otherSpecifiers(text).some((specifier) => /\d/.test(specifier)));
 }
 
 /** Environment files override `Environment=`, wherever that is written, and `UnsetEnvironment=` overrides both. */
 function environmentOf(
-  directives: readonly Directive[],
+  directives: readonly FileDirective[],
   managed: ManagedUnit,
   files: readonly UnitFile[],
 ): MergedUnit['env'] {
-  // An empty assignment clears the list.
-  const clearedAt = (key: string): number =>
-    directives.findLastIndex((one) => one.key === key && one.value === '');
-  const listOf = (key: string): readonly Directive[] =>
-    directives.slice(clearedAt(key) + 1).filter((one) => one.key === key);
-  const env = new Map<string, FromFile<string | undefined>>();
-  const clearing = directives[clearedAt('EnvironmentFile')];
+  const resolved = (text: string): string => withSpecifiers(text, basename(managed.path, '.service'));
+  const env = new Map<string, Variable>();
+  const clearing = directives.findLast(({ key, value }) => key === 'EnvironmentFile' && value === '');
   if (clearing !== undefined)
     for (const name of managed.env.keys()) env.set(name, { value: undefined, path: clearing.path });
-  for (const { value, path } of listOf('Environment'))
-    for (const pair of wordsOf(value).map(splitAssignment))
-      if (pair !== undefined) env.set(pair[0], { value: pair[1], path });
+  for (const { value, path } of listOf(directives, 'Environment'))
+    for (const word of variableWords(value)) {
+      const pair = splitAssignment(resolved(word));
+      if (pair !== undefined)
+        env.set(pair[0], { value: pair[1], path, hasSpecifier: otherSpecifiers(word).length > 0 });
+    }
   const contents = new Map<string, ReadonlyMap<string, string>>([[managed.envPath, managed.env]]);
   for (const { kind, path, text } of files)
-    if (kind === 'environment') contents.set(path, parseEnvFile(text.reveal()));
-  const specifiers = pathSpecifiers(basename(managed.path, '.service'));
-  for (const directive of listOf('EnvironmentFile')) {
-    const pattern = directive.value.replace(/^-/, '').replace(/%./g, (found) => specifiers[found] ?? found);
+    if (kind === 'environment') contents.set(normalize(path), parseEnvFile(text.reveal()));
+  for (const directive of listOf(directives, 'EnvironmentFile')) {
+    const pattern = normalize(resolved(directive.value.replace(/^-/, '')));
     for (const path of [...contents.keys()].filter(globMatcher(pattern)).sort())
       for (const [name, value] of contents.get(path) ?? []) env.set(name, { value, path });
   }
-  for (const { value, path } of listOf('UnsetEnvironment'))
-    for (const [name, variable] of env)
-      if (wordsOf(value).some((word) => word === name || word === `${name}=${variable.value}`))
-        env.set(name, { value: undefined, path });
+  const unset = listOf(directives, 'UnsetEnvironment').flatMap(({ value, path }) =>
+    variableWords(value).map((word) => ({ word: resolved(word), path })),
+  );
+  for (const [name, { value }] of env) {
+    const path = unset.find(({ word }) => word === name || word === `${name}=${value}`)?.path;
+    if (path !== undefined) env.set(name, { value: undefined, path });
+  }
   return env;
 }

@@ -12,7 +12,7 @@ import { k3sRegistriesStep } from '../../../src/k3s/node/registries.ts';
 import { takeoverNotice } from '../../../src/k3s/node/takeover/inventory-lines.ts';
 import { type InstalledFiles, lostSettingsCheck } from '../../../src/k3s/node/takeover/lost-settings.ts';
 import { configPath, registriesPath } from '../../../src/k3s/rules/paths.ts';
-import { editedDirectives } from '../../../src/k3s/rules/unit-edits.ts';
+import { editedAssignments } from '../../../src/k3s/rules/unit-edits.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { type AnyPlan, decided, password, writtenBy } from '../rules/inventory-of.ts';
@@ -75,6 +75,13 @@ function installPlan(host: HostView, { there }: InstalledFiles, data = member): 
 
 test.each<[string, Files, object, string[]]>([
   ['server --disable traefik --docker', {}, {}, ['--disable=traefik from', '--docker from']],
+  [
+    "server \\\n\t'--debug' \\\n#\t'--docker' \\\n\t'--secrets-encryption' \\\n",
+    {},
+    {},
+    ['--debug', '--secrets-encryption'],
+  ],
+  ["server --kube-apiserver-arg 'oidc-username-prefix=b\\\\s\\.'", {}, {}, ['=b\\s\\.']],
   ['server --cluster-init --tls-san 203.0.113.1 -d /srv/k3s', {}, {}, ['--tls-san', '--data-dir']],
   ['server --server https://10.0.0.9:6443 --debug', {}, {}, ['--debug']],
   ['server --server https://10.0.0.9:6443 --disable-etcd', {}, {}, ['--server', '--disable-etcd']],
@@ -183,7 +190,34 @@ test("a unit's token and variables move to the environment file, and its other e
   const plan = installPlan(await hostWith({}), files);
   expect(writtenBy(plan, envPath).text).toMatch(new RegExp(`^A=1\nB=2\nC=3\n.*\nK3S_TOKEN=.*${password}\n$`));
   expect(plan).toMatchObject({ dangers: [{ what: expect.stringContaining('Nice=') }] });
-  expect(editedDirectives('name=k3s\nexport GOGC=50\nrespawn_max=0')).toEqual(['GOGC']);
+  expect(editedAssignments('name=k3s\nexport GOGC=50\nrespawn_max=0')).toEqual(['GOGC']);
+});
+
+test.each<[string, string[], string]>([
+  [
+    'a script',
+    ['ExecStart=/opt/start-k3s.sh'],
+    'ExecStart= of the k3s service, which fleet cannot fully read',
+  ],
+  ['a shell', ["ExecStart=/bin/sh -ec 'exec /usr/local/bin/k3s server --docker'"], 'remove --docker'],
+  ['an open quote', ['ExecStart=/usr/local/bin/k3s server "--docker'], 'cannot fully read'],
+  [
+    'a specifier in a variable',
+    ['Environment=K3S_NODE_NAME=%H', 'ExecStart=k3s server -v 1'],
+    'Environment=',
+  ],
+  [
+    'a specifier in a path',
+    ['EnvironmentFile=/etc/%H', 'ExecStart=k3s server -v 1 $MORE'],
+    'EnvironmentFile=',
+  ],
+])('a unit with %s is not replaced unannounced', async (_name, lines, text) => {
+  const files = installed('server', { '/etc/systemd/system/k3s.service': service(...lines) });
+  const host = await hostWith({});
+  const plan = installPlan(host, files);
+  const dangers = 'dangers' in plan ? (plan.dangers ?? []).map(({ what }) => what) : [];
+  expect([...dangers, ...dangersOf(host, files)]).toContainEqual(expect.stringContaining(text));
+  expect(writtenBy(plan, envPath).text).not.toContain('%H');
 });
 
 test('an unmanaged registries.yaml is not replaced unannounced', async () => {

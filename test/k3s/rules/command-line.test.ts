@@ -1,10 +1,14 @@
+import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import {
   argsWithoutSecrets,
   execStartCommand,
   flagValue,
+  forInstallScript,
+  openRcCommand,
   withHostName,
 } from '../../../src/k3s/rules/command-line.ts';
+import { directivesIn } from '../../../src/k3s/rules/unit-syntax.ts';
 import { fc } from '../../core/fast-check.ts';
 
 /** As the official install script writes it. */
@@ -31,7 +35,7 @@ WantedBy=multi-user.target
 }
 
 describe('the arguments in a unit', () => {
-  it.each<[string, string, string[] | undefined]>([
+  it.each<[string, string, string[]]>([
     ['upstream without arguments', unitWith('server', []), ['server']],
     [
       'upstream with arguments',
@@ -48,23 +52,61 @@ describe('the arguments in a unit', () => {
       '[Service]\nExecStart=/usr/local/bin/k3s agent --node-label "a=b c"\nRestart=always\n',
       ['agent', '--node-label', 'a=b c'],
     ],
-    ['none', '[Service]\nType=notify\n', undefined],
+    ['none', '[Service]\nType=notify\n', []],
     [
       'not those of ExecStartPre',
       '[Service]\nExecStartPre=/bin/x y\nExecStart=/usr/local/bin/k3s server\n',
       ['server'],
     ],
   ])('%s', (_name, unit, args) => {
-    expect(execStartCommand(unit)?.slice(1)).toEqual(args);
+    expect(execStartCommand(directivesIn(unit)).words.slice(1)).toEqual(args);
   });
 
   it('are those that the install script was given', () => {
     const arg = fc.string({ unit: 'grapheme' }).map((text) => text.replaceAll(/[\0\n\r]/g, ''));
     fc.assert(
       fc.property(fc.array(arg), (args) => {
-        expect(execStartCommand(unitWith('server', args))?.slice(1)).toEqual(['server', ...args]);
+        const unit = unitWith(
+          'server',
+          args.map((one) => forInstallScript(one, 'systemd')),
+        );
+        expect(execStartCommand(directivesIn(unit)).words.slice(1)).toEqual(['server', ...args]);
       }),
     );
+  });
+});
+
+describe('the arguments in an init script', () => {
+  /** Sources the script and expands `command_args` as OpenRC's supervise-daemon.sh does. */
+  const startedWith = (script: string): readonly string[] =>
+    execFileSync(
+      'dash',
+      ['-c', `${script}\nshow() { printf '%s\\0' "$@" >&3; }; eval show $command_args 3>&1`],
+      {
+        encoding: 'utf8',
+      },
+    )
+      .split('\0')
+      .slice(0, -1);
+
+  it.each<[string, boolean]>([
+    [`command_args="server \\\n\t'--a' \\\n#\t'--b' \\\n\t'--c' \\\n >>/dev/null 2>&1"`, true],
+    [`command_args="server\n >>/dev/null 2>&1 --a '>b #c' 2> /dev/null --d=e#f"`, true],
+    [`# it's command_args="agent"\n  export command_args='server --a "b c"'" --d" # --e`, true],
+    [`command_args="server 'a\\\\b\\.' 'it'\\''s \\"so\\"'"`, true],
+    ['command_args=agent\ncommand_args="server --a"', false],
+    ['command_args="server --a"\nif true; then command_args="$command_args --b"; fi', false],
+  ])('%j are those that sh passes', (script, isPlain) => {
+    expect(openRcCommand(script)).toEqual({ words: ['/usr/local/bin/k3s', ...startedWith(script)], isPlain });
+  });
+
+  it.each([
+    'command_args="server $MORE"',
+    'command_args="server `cat x`"',
+    `command_args="server '"`,
+    'name=k3s',
+  ])('%j are not fully known', (script) => {
+    expect(openRcCommand(script).isPlain).toBe(false);
   });
 });
 

@@ -3,7 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { parseEnvFile, renderEnvFile, splitAssignment } from '../../../src/k3s/rules/env-file.ts';
+import {
+  parseEnvFile,
+  renderEnvFile,
+  shellAssignments,
+  splitAssignment,
+} from '../../../src/k3s/rules/env-file.ts';
 import { fc } from '../../core/fast-check.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'fleet-env-'));
@@ -44,6 +49,7 @@ describe('an environment file', () => {
       fc.property(variables, (written) => {
         const map = new Map(Object.entries(written));
         expect(parseEnvFile(renderEnvFile(map))).toEqual(new Map([...map].sort()));
+        expect(new Map(shellAssignments(renderEnvFile(map)))).toEqual(map);
       }),
     );
   });
@@ -80,12 +86,11 @@ describe('a file from another program', () => {
       { K3S_TOKEN: 'to ken', K3S_URL: 'https://10.0.0.1:6443' },
     ],
     ['a single quote, as dash exports it', `K3S_TOKEN='it'"'"'s'\n`, { K3S_TOKEN: "it's" }],
-    ['a single quote, as busybox exports it', `K3S_TOKEN='it'\\''s'\n`, { K3S_TOKEN: "it's" }],
     ['the install script under bash', 'K3S_TOKEN="a\\$b\\"c"\n', { K3S_TOKEN: 'a$b"c' }],
     ['comments and blank lines', '# K3S_TOKEN=old\n\n; x\nK3S_TOKEN=new\n', { K3S_TOKEN: 'new' }],
     ['the last of two', 'A=1\nA=2\n', { A: '2' }],
     ['blanks around', '  A=1  \n\tB= x y \n', { A: '1', B: 'x y' }],
-    ['export', 'export A=1\n', { A: '1' }],
+    ['export, which systemd does not know', 'export A=1\n', {}],
     ['no end of line', 'A=1', { A: '1' }],
     ['nothing', 'A=\nB=""\nC=\'\'', { A: '', B: '', C: '' }],
     ['several lines in quotes', 'A="one\ntwo=2"\nB=3\n', { A: 'one\ntwo=2', B: '3' }],
@@ -111,7 +116,7 @@ describe('a file from another program', () => {
           env: { PATH: '/usr/bin:/bin', K3S_TOKEN: text },
         });
         const line = exported.stdout.split('\n').find((one) => one.includes('K3S_TOKEN')) ?? '';
-        expect(parseEnvFile(`${line.replace(/^(export|declare -x) /, '')}\n`).get('K3S_TOKEN')).toBe(text);
+        expect(shellAssignments(line)).toEqual([['K3S_TOKEN', text]]);
       }
     }
   });
