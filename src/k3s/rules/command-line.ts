@@ -52,10 +52,12 @@ function commandsIn(directives: readonly Directive[]): readonly (readonly UnitWo
   return commands.filter((command) => command.length > 0);
 }
 
-/** systemd rejects an open quote, a specifier that is a digit, and `@` without a name. */
+/** systemd rejects an open quote, a specifier that is a digit, a relative path, and `@` without a name. */
 function isValidCommand(command: readonly UnitWord[]): boolean {
+  const [program = ''] = wordsOfCommand(command);
   return (
     command.every(({ text, hasOpenQuote }) => !hasOpenQuote && !/%\d/.test(text.replaceAll('%%', ''))) &&
+    /^(?:[/%].|[^/]+$)/.test(program) &&
     (command.length > 1 || !/^[-:+!]*@/.test(command[0]?.text ?? ''))
   );
 }
