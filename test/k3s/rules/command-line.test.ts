@@ -72,6 +72,7 @@ describe('the arguments in a unit', () => {
         );
         expect(execStartCommand(directivesIn(unit)).words.slice(1)).toEqual(['server', ...args]);
       }),
+      { examples: [[['a\\\\b\\n', 'p%40ss']]] },
     );
   });
 });
