@@ -121,6 +121,13 @@ export const k3sFeatures = {
     source: 'caeebc52b',
     before: 'Nothing: the agent falls back to its token',
   },
+  agentsPatchNodes: {
+    kind: 'API',
+    what: 'Every agent may patch `nodes/status` of all Nodes',
+    since: ['v1.30.9+k3s1', 'v1.31.5+k3s1', 'v1.32.0+k3s1'],
+    source: '763188d64',
+    before: 'The same: `CREDENTIALS_LEFT` warns of it',
+  },
   containerd2: {
     kind: 'component',
     what: 'containerd 2, and the template `config-v3.toml.tmpl`',
@@ -238,8 +245,8 @@ export const k3sFeatures = {
   copiesOnlyEtcdDatabase: {
     kind: 'file',
     what: 'At its start, a server copies only the etcd database to `db/etcd-tmp`, not all of `db/etcd`',
-    since: ['v1.32.11+k3s3', 'v1.33.7+k3s3', 'v1.34.3+k3s3', 'v1.35.0+k3s3'],
-    source: 'd38b4b30c',
+    since: ['v1.33.9+k3s1', 'v1.34.5+k3s1', 'v1.35.2+k3s1'],
+    source: 'd300004f2',
     before: 'Also needs free space for the write-ahead logs',
   },
   refusesRemovedFirstServer: {
@@ -261,7 +268,7 @@ export const k3sFeatures = {
     what: 'containerd imports `config.toml.d` and `config-v3.toml.d`',
     since: ['v1.33.10+k3s1', 'v1.34.6+k3s1', 'v1.35.3+k3s1'],
     source: 'b51167a99',
-    before: 'Nothing: fleet writes no drop-in',
+    before: '`fleet try` writes a template instead, where it needs a setting',
   },
   unpacksBesideSnapshot: {
     kind: 'file',

@@ -3,7 +3,8 @@ import { identifyCluster, type ObservedIdentities } from '../../../src/k3s/plann
 import { parseReached } from '../../../src/k3s/preflight/facts/reach.ts';
 import { k3sRecoveryBeginStep } from '../../../src/k3s/recovery/recovery-begin.ts';
 import { k3sRecoveryMembersStep } from '../../../src/k3s/recovery/recovery-members.ts';
-import { withFreeKiB } from '../node/space-fixtures.ts';
+import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
+import { disk, spaceOn, withFreeKiB } from '../node/space-fixtures.ts';
 import { actionsIn, decided, nodesOf } from '../rules/inventory-of.ts';
 import { serverNode } from '../rules/seen-of.ts';
 import { away, type Found, missing, moved, observedOf, planOf, ready, starting } from './observed-of.ts';
@@ -38,6 +39,15 @@ describe('k3s_recovery_begin', () => {
     ['the quorum is back', { apis: new Map([['s1', { nodes: [] }]]) }, /s1 has changed since/],
   ])('%s', async (_what, more, because) => {
     expect((await begun([starting, away, away], more)).because).toMatch(because);
+  });
+
+  it.each([
+    ['v1.33.3+k3s1', /needs 401 MB there for .*the copy of db\/etcd.*a backup of db\/etcd/],
+    ['v1.36.3+k3s1', /^s1 is the source/],
+  ])('with %s and 300 MB free for an etcd directory of 200 MB', async (version, because) => {
+    const bytesOf = { etcd: 8e6, etcdDirectory: 200e6 };
+    const space = spaceOn(disk(300e6), { bytesOf, release: mustParseVersion(version) });
+    expect((await begun([starting, away, away], { space })).because).toMatch(because);
   });
 
   it('makes the side that was not chosen stale', async () => {

@@ -32,8 +32,8 @@ it.each(['tokenRotate', 'voterCondition', 'agentCertificateRotate'] as const)(
 it.each([
   ['v1.30.6+k3s1', 'disarmsOnlyOwnAlarm', 'v1.30.7+k3s1'],
   ['v1.31.2+k3s1', 'disarmsOnlyOwnAlarm', 'v1.31.3+k3s1'],
-  ['v1.31.14+k3s1', 'copiesOnlyEtcdDatabase', 'v1.32.11+k3s3'],
-  ['v1.35.0+k3s1', 'copiesOnlyEtcdDatabase', 'v1.35.0+k3s3'],
+  ['v1.31.14+k3s1', 'copiesOnlyEtcdDatabase', 'v1.33.9+k3s1'],
+  ['v1.35.0+k3s1', 'enableEncryptionLater', 'v1.35.0+k3s3'],
   ['v1.32.5+k3s1', 'sqliteMigration', 'v1.32.6+k3s1'],
   ['v1.34.12+k3s1', 'cgroupV1Refused', 'v1.35'],
 ] as const)('%s lacks %s, which comes with %s', (text, feature, first) => {
