@@ -10,7 +10,7 @@ import { isSetByUser, k3sSetting, writtenSettings } from '../node/written-settin
 import type { QueryResult } from '../operation/query-hosts.ts';
 import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
-import { type EtcdSpace, exhaustedBytes, quotaOf } from '../rules/etcd-quota.ts';
+import { type EtcdSpace, exhaustedBytes, isNearlyFull, quotaOf } from '../rules/etcd-quota.ts';
 import { configPath } from '../rules/paths.ts';
 import type { DataPlan, RecoveryPlan } from '../rules/recovery-plan.ts';
 import { compareVersions } from '../rules/version.ts';
@@ -46,6 +46,13 @@ interface Circumstances {
   readonly fullEtcd: EtcdSpace | undefined;
 }
 
+/** A member that has room only reports the alarm of another one, which the reset disarms. */
+function staysFull(space: EtcdSpace, desiredQuotaBytes: number): boolean {
+  return space.sizeBytes === undefined || isNearlyFull(space)
+    ? desiredQuotaBytes <= exhaustedBytes(space)
+    : isNearlyFull({ ...space, quotaBytes: desiredQuotaBytes });
+}
+
 /** @throws FleetError if k3s could not start with the settings of the inventory */
 export function neededSettings(
   nodes: readonly K3sNodeView[],
@@ -60,7 +67,7 @@ export function neededSettings(
       if (address !== undefined)
         throw usageError({ ...lostAddressInSetting({ host: node.host, setting, address }), host: node.host });
     }
-    if (node.host === plan.source && fullEtcd && quotaOf(writtenSettings(node)) <= exhaustedBytes(fullEtcd))
+    if (node.host === plan.source && fullEtcd && staysFull(fullEtcd, quotaOf(writtenSettings(node))))
       throw new FleetError(quotaBlocksRecovery(fullEtcd));
   }
   const isReconfigured = (node: K3sNodeView): boolean => {

@@ -49,12 +49,12 @@ it.each<[object, object, string]>([
   expect([node.servers, clientUrl(node)]).toEqual([['s2', 's3'], `https://${address}`]);
 });
 
-async function reconfigured(onDisk: string, desired: string, quotaBytes?: number) {
+async function reconfigured(onDisk: string, desired: string, quotaBytes?: number, sizeBytes?: number) {
   const node = k3sNode((await nodesOf({ vars: { server_config_yaml: desired } }))('s1'));
   const results = new Map([
     ['s1', new QueryResult('s1', new Map([[contentOf(configPath).key, { value: { text: onDisk } }]]), 0)],
   ]);
-  const fullEtcd = quotaBytes === undefined ? undefined : { quotaBytes };
+  const fullEtcd = quotaBytes === undefined ? undefined : { quotaBytes, sizeBytes };
   return (
     neededSettings([node], planOf(observedOf([moved])), { results, lost: ['10.5.5.5'], fullEtcd })
       .reconfigured.length > 0
@@ -73,4 +73,10 @@ it.each([
 it('refuses settings with which k3s could not start', async () => {
   await expect(reconfigured('', 'node-ip: 10.5.5.5')).rejects.toMatchObject({ code: 'ADDRESS_LOST' });
   await expect(reconfigured('', '', 2 ** 31)).rejects.toMatchObject({ code: 'ETCD_FULL' });
+  await expect(reconfigured('', '', 2 ** 31, 2e9)).rejects.toMatchObject({ code: 'ETCD_FULL' });
+  await expect(reconfigured('', '', 2 ** 33, 3e9)).rejects.toMatchObject({ code: 'ETCD_FULL' });
+});
+
+it('needs no higher quota for the alarm of another member', async () => {
+  expect(await reconfigured('', '', 2 ** 31, 1e7)).toBe(false);
 });
