@@ -91,6 +91,14 @@ export const hostsWithoutCommas = tooManyArguments.variant({
   example: { words: 'recover --gone server1,server2' },
 });
 
+export const limitRepeated = declareError('LIMIT_REPEATED', {
+  explanation:
+    'As in Ansible, only the last --limit counts, so that a script can narrow its default. This is a warning.',
+  message: ({ last }: { last: string; joined: string }) => `only the last --limit counts: ${last}`,
+  fix: ({ joined }) => `For the hosts of all, write --limit ${quote(joined)}.`,
+  example: { last: 'node2', joined: 'node1,node2' },
+});
+
 export const severalPlaybooks = tooManyArguments.variant({
   message: 'fleet play takes at most 1 playbook without --syntax-check',
   fix: withHelp('play', 'Run them one by one, or list them in one playbook with import_playbook.'),

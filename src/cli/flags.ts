@@ -5,7 +5,7 @@ export interface Flag {
   readonly description: string;
   /** May be given several times; its value is a list. */
   readonly repeatable?: true;
-  /** Takes several hosts, separated by commas or by repeating it. The value is a list of `names`, or one `pattern`. */
+  /** Takes several hosts, separated by commas. The value is a list of `names`, to which a repeated flag adds, or one `pattern`. */
   readonly hosts?: 'names' | 'pattern';
   readonly choices?: readonly string[];
   /** The kind of value that shell completion offers. */

@@ -102,7 +102,7 @@ export function flagRow(flag: Flag): Row {
   const notes = [
     ...(flag.choices === undefined ? [] : [`One of ${flag.choices.join(', ')}.`]),
     ...(flag.repeatable === true ? ['Repeatable.'] : []),
-    ...(flag.hosts === undefined ? [] : ['Comma-separated, or repeated.']),
+    ...(flag.hosts === 'names' ? ['Comma-separated, or repeated.'] : []),
     ...(flag.env === undefined ? [] : [`Environment: ${flag.env}.`]),
   ];
   return [flag.flags, [flag.description, ...notes].join(' ')];

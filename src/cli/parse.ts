@@ -16,6 +16,7 @@ import {
   flagValueMissing,
   formatOfOtherCommands,
   hostsWithoutCommas,
+  limitRepeated,
   severalPlaybooks,
   tooManyArguments,
   trailingWords,
@@ -33,6 +34,7 @@ export interface Parsed {
   readonly shared: Readonly<Record<string, unknown>>;
   readonly own: OwnFlags;
   readonly wantsHelp: boolean;
+  readonly warning?: DeclaredProblem | undefined;
 }
 
 const sharedFlags: readonly Flag[] = Object.values(flagGroups).flat();
@@ -49,6 +51,8 @@ export function parseCommandLine(argv: readonly string[]): Parsed {
 
   let parsed: Parsed | undefined;
   const root = configure(new Parser('fleet'), sharedFlags).argument('[command]');
+  const limits = new Set<string>();
+  root.on('option:limit', (pattern: string) => limits.add(pattern));
   root.action(() => {
     const help = findCommand('help');
     if (help === undefined) throw new Error('there is no help command');
@@ -65,6 +69,10 @@ export function parseCommandLine(argv: readonly string[]): Parsed {
         shared: root.opts(),
         own: new OwnFlags(parser.opts()),
         wantsHelp: root.opts().help === true,
+        warning:
+          limits.size > 1
+            ? limitRepeated({ last: String(root.opts().limit), joined: joinedPatterns(...limits) })
+            : undefined,
       };
       if (parsed.wantsHelp) return;
       refuseExcess(parsed, words);
@@ -102,11 +110,6 @@ function optionOf(flag: Flag): Option {
     option.argParser((value: string, earlier: string[] = []) => [
       ...new Set([...earlier, ...commaParts(value)]),
     ]);
-  }
-  if (flag.hosts === 'pattern') {
-    option.argParser((value: string, earlier?: string) =>
-      earlier === undefined ? value : joinedPatterns(earlier, value),
-    );
   }
   return option;
 }

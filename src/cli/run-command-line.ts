@@ -48,6 +48,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
       return exit.ok;
     }
     refuseLabel(parsed);
+    if (parsed.warning !== undefined) console.warn(parsed.warning);
     const run = await commandLoaders[parsed.command.name]?.();
     if (run === undefined) throw new Error(`the command ${parsed.command.name} has no code`);
     const invocation = {

@@ -142,8 +142,15 @@ describe('a list of hosts', () => {
     expect(parsed(`${command} --${flag} a,b, --${flag}=c,a`).own.list(flag)).toEqual(['a', 'b', 'c']);
   });
 
-  test('is read alike by --limit and by fleet remove', () => {
-    expect(parsed('-l a:b up --limit !c,d -l @e:f').shared.limit).toBe('a,b,!c,d,@e:f');
+  test('in the last --limit replaces earlier ones, with a warning that shows the joined list', () => {
+    expect(parsed('-l a:b up --limit !c,d -l @e:f')).toMatchObject({
+      shared: { limit: '@e:f' },
+      warning: { code: 'LIMIT_REPEATED', fix: expect.stringContaining("--limit 'a,b,!c,d,@e:f'") },
+    });
+    expect(parsed('-l a,b up -l a,b').warning).toBeUndefined();
+  });
+
+  test('is read alike by fleet remove', () => {
     expect(parsed('remove --gone a,b c').arguments).toEqual(['a', 'b', 'c']);
     expect(problemOf(() => parsed('remove ,')).code).toBe('MISSING_ARGUMENT');
   });
