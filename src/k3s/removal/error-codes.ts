@@ -114,9 +114,9 @@ export const credentialsLeft = declareError('CREDENTIALS_LEFT', {
   explanation:
     'A node is removed, but k3s stays on its disk. Kubernetes cannot revoke a certificate. This is a warning.',
   message: ({ nodes, sharing }: RemovedNodes) =>
-    `the certificates on ${nodes.join(', ')} stay valid: with them one can list all pods, register the Node again, and read the Secrets of the pods that it then gets${sharing.length === 0 ? '' : `; ${sharing.join(', ')} had no bootstrap token, and may join at the next boot with the cluster's token`}`,
+    `the certificates on ${nodes.join(', ')} stay valid: with them one can list all pods, change the status, labels and annotations of every Node, remove etcd members, pose as a server, register the Node again, and read the Secrets of the pods that it then gets${sharing.length === 0 ? '' : `; ${sharing.join(', ')} had no bootstrap token, and may join at the next boot with the cluster's token`}`,
   fix: ({ sharing }) =>
-    `Wipe the disk. If you cannot, ${sharing.length === 0 ? '' : 'run fleet rotate token, and '}see docs/trust.md#a-device-is-gone.`,
+    `Wipe the disk. If you cannot, ${sharing.length === 0 ? '' : 'run fleet rotate token, '}keep the device away from the API's port, and see docs/trust.md#a-device-is-gone.`,
   example: { nodes: ['node3'], sharing: [] },
 });
 
