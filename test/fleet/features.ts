@@ -70,6 +70,7 @@ export const features: Readonly<Record<string, Feature>> = {
       ...inK3s('upgrade'),
     ],
   },
+  version: { pages: [], tests: inUp('version') },
   workloads: { pages: ['workloads'], tests: [...inUp('workloads', 'harm', 'addons'), ...inK3s('workloads')] },
   locks: { pages: ['locks'], tests: [...inUp('killed-runs'), 'up/takeover/', 'engine/locks/'] },
   certificates: {

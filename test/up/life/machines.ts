@@ -32,9 +32,9 @@ export class Machines implements AsyncDisposable {
     this.hosts = lab.nodes.nodes.map(({ name }) => name);
   }
 
-  /** Without k3s. */
-  static async start(desired: NodesWanted): Promise<Machines> {
-    const { directory } = await k3sArtifacts([testedReleases.first, testedReleases.minor]);
+  /** Without k3s. @param upgrade the release that the test upgrades to */
+  static async start(desired: NodesWanted, upgrade = testedReleases.minor): Promise<Machines> {
+    const { directory } = await k3sArtifacts([testedReleases.first, upgrade]);
     const vars = { airgap_dir: directory, token: null, server_config_yaml: serverConfig, ...desired.vars };
     const machines = new Machines(await startLab({ user: 'root', ...desired, vars }));
     const fstab = `/srv/disk ${mountPoint} none bind,nofail 0 0`;
@@ -99,6 +99,16 @@ export class Machines implements AsyncDisposable {
       `head -c 200000 /dev/urandom > /tmp/filling
        while curl -s 127.0.0.1:2381/metrics | awk '/^etcd_mvcc_db_total_size_in_bytes/ { exit $2 >= ${bytes} }' &&
          ${kubectl} create configmap filling-$(date +%s%N) --from-file /tmp/filling; do :; done`,
+    );
+  }
+
+  /** Which members of a full etcd raise the alarm is a matter of chance. Needs a real k3s. */
+  async raiseAlarmOfFormerMember(): Promise<void> {
+    const alarm = JSON.stringify({ action: 'ACTIVATE', memberID: '77', alarm: 'NOSPACE' });
+    await on(
+      this.lab,
+      'server-1',
+      `cd ${serverFolder}/tls/etcd; curl -sf --cacert server-ca.crt --cert client.crt --key client.key -d '${alarm}' https://127.0.0.1:2382/v3/maintenance/alarm`,
     );
   }
 

@@ -8,15 +8,7 @@ import { testedReleases } from '../../fleet/k3s-artifacts.ts';
 import { confirmed } from '../follow-advice.ts';
 import { on } from '../lab.ts';
 import { smallQuotaBytes } from './machines.ts';
-import {
-  curesFullEtcd,
-  ends,
-  isReal,
-  machines,
-  operator,
-  raiseAlarmOfFormerMember,
-  useCluster,
-} from './stories.ts';
+import { curesFullEtcd, ends, isReal, machines, operator, useCluster } from './stories.ts';
 
 describe.skipIf(isReal)('an inventory in git', () => {
   useCluster({ servers: 2, agents: 0 });
@@ -53,7 +45,7 @@ describe('a single server with etcd', () => {
   });
 
   test.runIf(isReal)('a snapshot with an alarm is restored', async () => {
-    await raiseAlarmOfFormerMember();
+    await machines.raiseAlarmOfFormerMember();
     await on(machines.lab, 'server-1', 'k3s etcd-snapshot save --name alarmed; true');
     const name = [...(await machines.snapshots()).keys()].find((one) => one.startsWith('alarmed-'));
     expect(await machines.lab.cli.run(['snapshot', 'restore', `${name}`, ...confirmed])).toMatchObject({

@@ -10,7 +10,6 @@ import {
   killAt,
   machines,
   operator,
-  raiseAlarmOfFormerMember,
   startsWithoutFleet,
   untilStatusSays,
   useCluster,
@@ -23,7 +22,7 @@ describe('a second fault during a rotation', () => {
   test.runIf(isReal)('etcd gets full', async () => {
     await killAt("Use the cluster's token", ['rotate', 'token', '--yes']);
     await machines.fillEtcd();
-    await raiseAlarmOfFormerMember();
+    await machines.raiseAlarmOfFormerMember();
     await untilStatusSays('ETCD_FULL');
     for (const command of ['status', 'rotate token']) await ends(1, command, '`fleet recover`');
     await ends(1, 'recover', 'quota-backend-bytes=');

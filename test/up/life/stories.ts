@@ -3,7 +3,6 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect } from 'vitest';
 import { loadCluster, recover } from '../../../src/index.ts';
 import { realReleases } from '../../fleet/k3s-artifacts.ts';
 import type { NodesWanted } from '../../fleet/nodes.ts';
-import { serverFolder } from '../follow-advice.ts';
 import { on } from '../lab.ts';
 import { randomOf } from '../random-moments.ts';
 import { deployWebService } from '../web-service.ts';
@@ -97,14 +96,4 @@ export async function curesFullEtcd(): Promise<void> {
   await machines.setQuota(8 * smallQuotaBytes);
   await ends(0, 'up');
   expect(await ends(0, 'status')).not.toContain('quota');
-}
-
-/** Which members of a full etcd raise the alarm is a matter of chance. */
-export async function raiseAlarmOfFormerMember(): Promise<void> {
-  const alarm = JSON.stringify({ action: 'ACTIVATE', memberID: '77', alarm: 'NOSPACE' });
-  await on(
-    machines.lab,
-    'server-1',
-    `cd ${serverFolder}/tls/etcd; curl -sf --cacert server-ca.crt --cert client.crt --key client.key -d '${alarm}' https://127.0.0.1:2382/v3/maintenance/alarm`,
-  );
 }
