@@ -8,7 +8,7 @@ export function releasesPage(): string {
   const errors = (name: string): string => `[${code(name)}](errors.md#${name.toLowerCase()})`;
   const releases = (firsts: K3sFeature['since']): string => [firsts].flat().join(', ');
   return page('k3s releases', 'src/k3s/rules/supported-releases.ts and k3s-features.ts', [
-    `fleet makes clusters of k3s **${oldest} to ${newest}**, every patch of them. Write one into \`k3s_version\`.`,
+    `fleet makes clusters of k3s **${oldest} to ${newest}**, every patch of them ([what has run](tested.md#versions-of-k3s)). Write one into \`k3s_version\`.`,
     table(
       ['Release', 'New cluster', 'Cluster that runs it'],
       [

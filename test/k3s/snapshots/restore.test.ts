@@ -359,7 +359,10 @@ ${more.fails === true ? 'exit 1' : 'mkdir -p db/etcd/member/wal; touch db/etcd/m
     [{}, { status: 0, wasEtcdAsked: false }],
     [{ onSuccess: 'echo done' }, { status: 0, wasEtcdAsked: true }],
     [{ onSuccess: 'exit 3' }, { status: 3, wasEtcdAsked: true }],
-    [{ fails: true, alarm: 'goes' as const }, { status: 1, wasEtcdAsked: false }],
+    [
+      { fails: true, alarm: 'goes' as const },
+      { status: 1, wasEtcdAsked: false },
+    ],
   ])('without an alarm or a database, the exit code of k3s decides: %j', async (more, expected) => {
     expect(await onDisk('nightly', more)).toMatchObject(expected);
   });
