@@ -14,6 +14,14 @@ set -eu
 data=/var/lib/rancher/k3s
 # k3s as its release page has it, which Docker may mount here.
 releases=/opt/k3s-releases
+containerd=$data/agent/etc/containerd
+
+# The unit also calls this script with --clean once k3s has read the template: `fleet reset` would keep it as a file of the user.
+own='# For a container.'
+for template in "$containerd"/config*.toml.tmpl; do
+  if grep -qsxF "$own" "$template"; then rm "$template"; fi
+done
+[ "${1-}" != --clean ] || exit 0
 
 [ -e /dev/kmsg ] || ln -s /dev/null /dev/kmsg
 
@@ -45,7 +53,6 @@ mkdir -p $data
 
 "${0%/*}/pod-dns" || echo "pods cannot use Docker's resolver, so k3s gives them 8.8.8.8" >&2
 
-containerd=$data/agent/etc/containerd
 place "$containerd/config-v3.toml.d/container.toml" << 'END'
 version = 3
 [plugins.'io.containerd.cri.v1.runtime']
@@ -57,11 +64,7 @@ version = 2
 restrict_oom_score_adj = true
 END
 
-# k3s imports those files only from February 2026 on. Older releases need a template, which must not hide one of the user.
-own='# For a container.'
-for template in "$containerd"/config*.toml.tmpl; do
-  if grep -qsxF "$own" "$template"; then rm "$template"; fi
-done
+# k3s imports those files only from March 2026 on. Older releases need a template, which must not hide one of the user.
 if [ "$minor" -lt 36 ] && [ -z "$(find "$containerd" -name 'config*.toml.tmpl')" ] && ! (echo -998 > /proc/self/oom_score_adj) 2> /dev/null; then
   case $release in
     # An import of containerd 1.7 would replace all settings of the plugin. Its parser lets a dotted key extend a table.
