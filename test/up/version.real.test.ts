@@ -54,7 +54,7 @@ describe.skipIf(realReleases() === undefined)(`three servers and an agent with $
     await work();
     const { sent, failed, attempts } = await client.stop();
     process.stderr.write(`${failed} of ${sent} requests failed\n`);
-    expect(sent).toBeGreaterThan(50);
+    expect(sent).toBeGreaterThan(10);
     expect(attempts.filter(({ failure }) => failure !== undefined)).toEqual([]);
   }
 

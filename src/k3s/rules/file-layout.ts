@@ -1,7 +1,7 @@
 /**
  * The files that k3s, its components and fleet create, by directory. Any directory can be a disk of the user or a link to one, so a name
  * that is not listed here belongs to neither k3s nor fleet.
- * Source: the paths under `DataDir` in pkg/ and cmd/ of k3s 1.36, and pkg/kubelet/config/defaults.go of Kubernetes.
+ * Source: the paths under `DataDir` in pkg/ and cmd/ of k3s 1.36, and under the root directory in pkg/kubelet of Kubernetes 1.37.
  */
 
 /**
@@ -228,8 +228,8 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
   kubelet: [
     ['pods', 'pods'],
     ['plugins plugins_registry plugin-containers csi-plugins', 'runtime'],
-    ['pki pod-resources device-plugins checkpoints image_manager', 'tree'],
-    ['*_manager_state *_pods_state graceful_node_shutdown_state', 'file'],
+    ['pki pod-resources pods-api device-plugins checkpoints image_manager', 'tree'],
+    ['*_manager_state *_pods_state dra_health_state graceful_node_shutdown_state', 'file'],
   ],
   pods: [['*', 'pod']],
   run: [['*', 'runtime']],

@@ -319,6 +319,13 @@ export const k3sFeatures = {
     source: '#14565',
     before: 'Accepts a manifest with that name, and warns of other Gateway API CRDs before the upgrade',
   },
+  kubeletPodsApi: {
+    kind: 'file',
+    what: 'The kubelet makes the directory `pods-api`',
+    since: 'v1.37',
+    source: 'Kubernetes: `PodsAPI`',
+    before: 'Has less to remove in `fleet reset`',
+  },
   noExperimentalEtcdFlags: {
     kind: 'flag',
     what: 'etcd 3.7, which ignores the flags `experimental-*`',

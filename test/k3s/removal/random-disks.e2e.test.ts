@@ -36,6 +36,8 @@ function secretsOf(data: string): readonly string[] {
       (name) => `/etc/rancher/${name}`,
     ),
     '/var/lib/kubelet/cpu_manager_state',
+    '/var/lib/kubelet/dra_health_state',
+    '/var/lib/kubelet/pods-api/pods-api.sock',
   ];
 }
 
