@@ -9,6 +9,7 @@ import { drainAction, forRemoval, ownsCordon, uncordonScript } from '../node/dra
 import { importsInCluster } from '../node/import-watch.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { controlledWait } from './controlled-wait.ts';
+import { hasLeader, type Lease, withLease } from './controller-manager.ts';
 import { budgetBlocksDrain, drainStopped, workloadsUnreadable, workloadUnavailable } from './error-codes.ts';
 import { dryRunFact, evictionObstacles, podGroups } from './evictions.ts';
 import type { OpenRollout } from './facts/rollout-record.ts';
@@ -67,12 +68,18 @@ export function drainActions(
   };
   // If the workloads could never be listed, the run has warned, and there is no baseline to wait for.
   let hasBaseline = false;
+  let firstLease: Lease | undefined;
+  let isLed = false;
   const moved = controlledWait({
     ...wait,
+    fact: withLease(wait.fact, view.peer(server ?? view.host).settings.k3sServerLocation),
     what: `replicas to leave ${node.name} one at a time`,
     isOptional: ofWave?.goesBack,
     initial: notMoved,
     decide: (state, poll) => {
+      firstLease ??= poll.reading.lease;
+      isLed ||= hasLeader(firstLease, poll);
+      if (!isLed) return { state, waitsFor: 'kube-controller-manager has not renewed its Lease yet' };
       const decision = moveReplicas(move, state, poll);
       hasBaseline = decision.state.start !== undefined;
       return decision;
