@@ -54,6 +54,14 @@ export const k3sCaRotatableStep = k3sStep<typeof args, Observed>({
         `Upgrade to ${firstWithFeature(version, 'rotateCaKeepsCredentials')} or later first.`,
       );
     }
+    const [issuer] = server.authorities.get('server-ca')?.bundle ?? [];
+    // k3s renews it at a start, and may then take the old one from the Secret k3s-serving again. Source: `Merge` in dynamiclistener.
+    if (issuer !== undefined && server.serving?.checkIssued(issuer) === false) {
+      return refuse(
+        `the certificate on the API port of ${host.name} is still from an earlier CA, which nodes may not trust after another rotation`,
+        'Run fleet rotate certs, and then this command again. k3s may need more than one try to replace that certificate.',
+      );
+    }
     return own === undefined ? checkServerCanSign(server, host.name) : checkCustomCas(server, own);
   },
 });

@@ -177,7 +177,7 @@ cd ..; rm -rf work; touch made; sync`;
 
 /**
  * Writes the hash of the new root to the token, as k3s does at its next start, so that this node can use it in that
- * start. Without `rotateCaRenewsServingCertificate`, k3s would keep a certificate of the old root, which the next rotation drops.
+ * start. Without `rotateCaRenewsServingCertificate`, k3s would not try to renew the certificate on its API port.
  */
 function loadCasScript(node: K3sNodeView, record: RotationScripts): ShellScript {
   const folder = node.settings.k3sServerLocation;

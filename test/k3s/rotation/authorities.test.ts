@@ -1,4 +1,5 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -146,6 +147,35 @@ describe('the authorities of a cluster can be replaced', () => {
     authorities: new Map(
       [...one.authorities].map(([name, { root }]) => [name, { text: '', bundle: [root], keys: 1 }]),
     ),
+  });
+
+  it('none while the API port has a certificate of an earlier CA, unless the user has pinned it', async () => {
+    const tls = join(folder, 'one', 'server', 'tls');
+    const serves = async (issuedBy: string, annotations = {}) => {
+      const ca = join(folder, issuedBy, 'server', 'tls', 'server-ca');
+      const leaf = execFileSync('openssl', [
+        ...[
+          'req',
+          '-x509',
+          '-key',
+          `${ca}.key`,
+          '-subj',
+          '/CN=k3s',
+          '-CA',
+          `${ca}.crt`,
+          '-CAkey',
+          `${ca}.key`,
+        ],
+      ]);
+      const data = { 'tls.crt': leaf.toString('base64'), 'tls.key': 'a2V5' };
+      writeFileSync(join(tls, 'dynamic-cert.json'), JSON.stringify({ metadata: { annotations }, data }));
+      const server = onServer('one');
+      rmSync(join(tls, 'dynamic-cert.json'));
+      return rotatable(server, two);
+    };
+    expect((await serves('one')).verdict).toBe('unchanged');
+    expect((await serves('other')).because).toContain('still from an earlier CA');
+    expect((await serves('other', { 'listener.cattle.io/static': 'true' })).verdict).toBe('unchanged');
   });
 
   it('those of k3s can sign new ones on the server, and given ones must lead to their roots', async () => {

@@ -14,6 +14,8 @@ interface ServerAuthority {
 export interface ServerAuthorities {
   readonly openssl: boolean;
   readonly authorities: ReadonlyMap<AuthorityName, ServerAuthority>;
+  /** The certificate on the API port, unless the user has pinned it. */
+  readonly serving?: X509Certificate | undefined;
 }
 
 const mark = '--- fleet: authority ';
@@ -23,6 +25,7 @@ export function serverAuthorities(dataFolder: string): Fact<ServerAuthorities> {
   return {
     key: `k3s:authorities:${dataFolder}`,
     sh: sh`command -v openssl > /dev/null 2>&1 && echo openssl || echo none
+sed -n '/listener.cattle.io.static/!s/.*"tls.crt":"\\([^"]*\\)".*/\\1/p' ${`${dataFolder}/server/tls/dynamic-cert.json`} 2> /dev/null; echo
 for name in ${[...authorityNames]}; do
 file=${`${dataFolder}/server/tls`}/$name
 if [ -r "$file.crt" ]; then
@@ -31,8 +34,11 @@ fi
 done; true`,
     parse: ({ stdout }) => {
       const [first = '', ...parts] = stdout.split(mark);
+      const [openssl, serving = ''] = first.split('\n');
+      const [leaf] = certificateTexts(Buffer.from(serving, 'base64').toString());
       return {
-        openssl: first.trim() === 'openssl',
+        openssl: openssl === 'openssl',
+        serving: leaf === undefined ? undefined : new X509Certificate(leaf),
         authorities: new Map(
           parts.flatMap((part): [AuthorityName, ServerAuthority][] => {
             const [head = ''] = part.split('\n', 1);
