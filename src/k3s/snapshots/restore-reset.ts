@@ -83,7 +83,7 @@ had_alarm() {
   if [ "$code" = 0 ] && grep -q 'membership has been reset' "$log"; then return 1; fi
   [ -n "$(ls -A "$server/db/etcd/member/wal" 2> /dev/null)" ] || return 1
   rm -f "$server/db/reset-flag"
-  (log=/dev/null; exec_reset --etcd-arg=listen-client-urls=https://127.0.0.2:2379) & waiting=$!
+  (exec_reset --etcd-arg=listen-client-urls=https://127.0.0.2:2379) > /dev/null 2>&1 & waiting=$!
   disarmed=
   until disarmed=$disarmed$( ${disarmSpaceAlarms} ); do sleep 1; kill -0 "$waiting" 2> /dev/null || break; done
   kill "$waiting" 2> /dev/null; wait "$waiting"
@@ -91,7 +91,7 @@ had_alarm() {
 }
 if had_alarm; then
   rm -f "$server/db/reset-flag"
-  (exec_reset); code=$?
+  (exec_reset) > "$log" 2>&1; code=$?
   if had_alarm; then code=1; echo 'This data exceeds the quota of etcd: raise quota-backend-bytes in etcd-arg.' >> "$log"; fi
 fi`;
 }
@@ -239,11 +239,10 @@ sync; set +e
 log=/run/fleet/k3s-restore.log; mkdir -p /run/fleet
 ${before}
 exec_reset() {
-  exec > "$log" 2>&1
   if [ -r ${observed.there.envPath} ]; then set -a; . ${observed.there.envPath}; set +a; fi
   exec timeout -s KILL ${scaled(resetLimitS)} ${binaryPath} ${words} "$@"
 }
-(exec_reset ${path === undefined ? [] : [`--cluster-reset-restore-path=${path}`]}); code=$?
+(exec_reset ${path === undefined ? [] : [`--cluster-reset-restore-path=${path}`]}) > "$log" 2>&1; code=$?
 ${after}
 ${repeatWithoutAlarms(folder)}
 # k3s renames the directory in which it has just put the name of the new member.
