@@ -37,7 +37,6 @@ function secretsOf(data: string): readonly string[] {
     ),
     '/var/lib/kubelet/cpu_manager_state',
     '/var/lib/kubelet/dra_health_state',
-    '/var/lib/kubelet/pods-api/pods-api.sock',
   ];
 }
 
@@ -128,6 +127,7 @@ function disksOf({ data, busybox, directories }: Layout): Disks {
     ...secretsOf(data).map((path) => `echo SECRET > ${quote(path)}`),
     `mkdir ${quote(`${data}/storage/${volume}`)}; echo rows > ${quote(`${data}/storage/${volume}/table`)}`,
     `mkdir -p ${pod}/volumes/nfs /srv/nfs; echo SECRET > ${pod}/etc-hosts; echo foreign > /srv/nfs/file`,
+    'mkdir /var/lib/kubelet/pods-api; echo SECRET > /var/lib/kubelet/pods-api/pods-api.sock',
     // k3s' script deletes what the first of two unmounts uncovers.
     `mount --bind /srv/nfs ${pod}/volumes/nfs; mount --bind /srv/nfs ${pod}/volumes/nfs`,
     busybox && hasProgram('busybox') ? useBusybox : ':',
