@@ -284,7 +284,7 @@ case $* in *DEACTIVATE*'"77"'*) [ ${more.alarm} = stays ] || rm ${root}/alarm ;;
 for arg; do case $arg in --cluster-reset-restore-path=*) path=\${arg#*=} ;; esac; done
 case $* in *listen-client-urls*) : > ${root}/etcd-runs; exec sleep 60 ;; esac
 finish() { [ ! -e ${root}/alarm ] || { ${more.onAlarm ?? ':'}; }; ${more.onSuccess ?? "echo 'membership has been reset'"}; }
-[ -n "$path" ] || { finish; exit; }
+[ -n "$path" ] || { echo 'the repeated reset'; finish; exit; }
 case $path in /*) ;; *) cp ${snapshots}/nightly.zip ${snapshots}/stored.zip; path=${snapshots}/$path ;; esac
 [ -e "$path" ] || exit 1
 case $path in *.zip) cp "${snapshots}$path" "${snapshots}\${path%.zip}" || exit 1; path=\${path%.zip} ;; esac
@@ -303,10 +303,13 @@ ${more.fails === true ? 'exit 1' : 'mkdir -p db/etcd/member/wal; touch db/etcd/m
     const script = withRecordIn(root, scriptsIn(plan))
       .replaceAll('/usr/local/bin/k3s', k3s)
       .replaceAll('/run/fleet', root);
-    const { status } = spawnSync('sh', ['-c', script], { env: { PATH: `${root}:${process.env.PATH}` } });
+    const { status, stderr } = spawnSync('sh', ['-c', script], {
+      env: { PATH: `${root}:${process.env.PATH}` },
+    });
     const old = join(server, 'fleet-old-tokens');
     return {
       status,
+      stderr: stderr.toString(),
       restored: readFileSync(join(root, 'restored'), 'utf8'),
       snapshots: readdirSync(snapshots).sort(),
       inServer: readdirSync(server),
@@ -353,6 +356,7 @@ ${more.fails === true ? 'exit 1' : 'mkdir -p db/etcd/member/wal; touch db/etcd/m
     ];
     expect(goes).toMatchObject({ status: 0, isRecorded: true, wasEtcdAsked: true });
     expect(stays).toMatchObject({ status: 1, isRecorded: false });
+    expect(stays.stderr).toMatch(/the repeated reset.*exceeds the quota/s);
   });
 
   it.each([
