@@ -1,4 +1,5 @@
-# `fleet snapshot restore`. After an interruption the next run resumes.
+# Brings a cluster back: `fleet snapshot restore`, `fleet recover` and `fleet rollback`. The plan of the command names the hosts of each
+# phase (src/k3s/rules/restore-plan.ts). After an interruption the next run plans what is left.
 
 - name: Prepare the restore
   import_playbook: restore-prepare.yml
@@ -6,32 +7,11 @@
 - name: Stop the servers
   import_playbook: restore-stop.yml
 
-- name: Restore the snapshot on one server
+- name: Continue with the data of one server
   import_playbook: restore-data.yml
 
-- name: The other servers join
-  import_playbook: restore-servers.yml
-
-- name: Files that were lost with the server
-  import_playbook: restore-files.yml
-  when: lookup('input', 'restore_lost')
-
-- name: The agents join
-  import_playbook: restore-agents.yml
-
-# The kubeconfigs still have certificates from before the restore.
-- name: kubectl on the servers and on this machine
-  import_playbook: kubeconfigs.yml
+- name: The other nodes join
+  import_playbook: restore-nodes.yml
 
 - name: Finish the restore
-  hosts: "{{ lookup('input', 'restore_target') }}"
-  gather_facts: false
-  become: true
-  strategy: linear
-  steps:
-    - name: Save the token for the inventory
-      k3s_token_noted:
-        path: "{{ lookup('input', 'restore_note') | default('') }}"
-    - name: Remove nodes that no longer exist
-      k3s_restore_end:
-        gone: "{{ lookup('input', 'restore_gone') }}"
+  import_playbook: restore-finish.yml

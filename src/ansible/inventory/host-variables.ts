@@ -224,8 +224,10 @@ export class HostVariables implements Variables {
 
   #input(name: string): unknown {
     const byDefault = this.shared.defaultOf?.(name);
+    const isDerived = typeof byDefault === 'function';
     if (lastOf(this.overlays, OPERATION_INPUTS) !== undefined)
-      return (this.#value(OPERATION_INPUTS) as Dict)[name] ?? byDefault;
+      return (this.#value(OPERATION_INPUTS) as Dict)[name] ?? (isDerived ? undefined : byDefault);
+    if (isDerived) return this.#template(byDefault(this));
     if (!this.extra.has(name) && lastOf(this.overlays, name) === undefined) return byDefault;
     const value = this.#value(name);
     // `-e name=false` gives a string.

@@ -52,7 +52,7 @@ export interface LoadOptions {
   readonly cwd?: string;
   readonly normalizeValue?: NormalizeValue;
   readonly implied?: Implied;
-  /** The defaults of the lookups `setting` and `input`. */
+  /** The defaults of the lookups `setting` and `input`. A function derives an input from the variables, which cannot set it then. */
   readonly defaultOf?: (name: string) => unknown;
   readonly files?: InventoryFiles;
   /** The files and environment variables that templates may access. */

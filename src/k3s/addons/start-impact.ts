@@ -2,7 +2,7 @@ import { ask, askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { HostView } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';
-import { inputOf } from '../inventory/operation-inputs.ts';
+import { replacesData } from '../inventory/operation-inputs.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
 import { askConfigFiles, desiredSettings, installedSettings } from '../node/host-settings.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
@@ -51,7 +51,7 @@ export const k3sRunningStep: typeof runningStep = {
 function startImpact(host: HostView, settingsFrom: 'inventory' | 'disk'): readonly ImpactCheck[] | undefined {
   const node = k3sNode(host);
   // The plan of a restore cannot know the add-ons in the snapshot, and an unplanned danger would stop it halfway.
-  if (node.role !== 'server' || inputOf(host, 'restore_stamp') !== undefined) return undefined;
+  if (node.role !== 'server' || replacesData(host)) return undefined;
   const queries = {
     ...askConfigFiles(),
     there: askInstallation(node),

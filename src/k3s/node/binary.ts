@@ -14,6 +14,7 @@ import {
 } from '../facts/binary.ts';
 import { withPlannedInputs } from '../facts/in-use.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import { replacesData } from '../inventory/operation-inputs.ts';
 import { binaryPath, stagedFolder } from '../rules/paths.ts';
 import {
   archOf,
@@ -24,7 +25,6 @@ import {
   upgradeProblem,
 } from '../rules/version.ts';
 import { versionFilter } from '../rules/version-line.ts';
-import { replacesData } from './coming-releases.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { askAirgapFolder, askRelease, askServerData, askService } from './queries.ts';

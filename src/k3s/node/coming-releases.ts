@@ -14,9 +14,3 @@ export function laterReleases(host: HostView, next: K3sVersion | undefined): rea
     .flatMap((text) => parseVersion(String(text)) ?? [])
     .filter((one) => compareVersions(one, next) > 0);
 }
-
-/** Whether the run replaces the data of the cluster, so that the version and the token of the present data bind nothing. */
-export function replacesData(host: HostView): boolean {
-  // Users' copies of the playbooks of a rollback may be given only its record.
-  return inputOf(host, 'replaces_data') || inputOf(host, 'rollback_begun') !== undefined;
-}

@@ -5,11 +5,10 @@ import { type HostView, type Plan, refuseWith } from '../../engine/step.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { NodeSpace } from '../facts/space.ts';
-import { inputOf } from '../inventory/operation-inputs.ts';
+import { replacesData } from '../inventory/operation-inputs.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { evictionThreshold } from '../rules/eviction.ts';
 import { runsKubelet } from '../rules/kubelet-kernel.ts';
-import { replacesData } from './coming-releases.ts';
 import { type DiskPressure, diskPressure } from './error-codes.ts';
 import { askConfigFiles, type ConfigFiles, desiredSettings, installedSettings } from './host-settings.ts';
 import { type K3sNodeView, k3sNode } from './node.ts';
@@ -79,9 +78,8 @@ export function withDiskPressure<Observed>(
   const sources = desiredSettings(k3sNode(host), observed, observed.there);
   const pressure = pressureAfter(host.name, observed.space, sources, ...parts);
   if (pressure === undefined) return plan;
-  const isRepair = replacesData(host) || inputOf(host, 'recovery_plan') !== undefined;
   const problem: DeclaredProblem = diskPressure(pressure);
-  if (observed.service.state === 'active' && !isRepair && !isEvictingAlready(pressure))
+  if (observed.service.state === 'active' && !replacesData(host) && !isEvictingAlready(pressure))
     return refuseWith(problem);
   return { ...plan, impact: [...(plan.impact ?? []), impactCheck({}, () => ({ warnings: [problem] }))] };
 }

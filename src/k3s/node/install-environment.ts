@@ -6,6 +6,7 @@ import { type Change, change, type Refuse, refuse, refuseWith } from '../../engi
 import { type InUse, withNewer } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import { replacesData } from '../inventory/operation-inputs.ts';
 import { ownTokenIn } from '../rules/bootstrap-token.ts';
 import { effectiveSetting, isSet } from '../rules/effective-setting.ts';
 import { isKeptByInstallScript, renderEnvFile, splitAssignment } from '../rules/env-file.ts';
@@ -15,7 +16,6 @@ import { noProxyNames, proxyVariables } from '../rules/no-proxy.ts';
 import { type NetworkReports, networkAround, writtenNetwork } from './addresses.ts';
 import { agentNoProxy } from './agent-no-proxy.ts';
 import { type NewTokenFacts, tokenForAgent } from './agent-token.ts';
-import { replacesData } from './coming-releases.ts';
 import { installedUnit } from './effective-unit.ts';
 import { noTokenYet } from './error-codes.ts';
 import { agentJoinUrl, mayJoinUnreachable } from './join-url.ts';

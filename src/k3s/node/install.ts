@@ -22,6 +22,7 @@ import { type InUse, withPlannedInputs } from '../facts/in-use.ts';
 import { installScript } from '../facts/install-script.ts';
 import type { Installation } from '../facts/installation.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import { replacesData } from '../inventory/operation-inputs.ts';
 import { argsWithoutSecrets, forInstallScript } from '../rules/command-line.ts';
 import { isKeptByInstallScript } from '../rules/env-file.ts';
 import {
@@ -36,7 +37,6 @@ import { type ReadFlags, readFlags } from '../rules/read-flags.ts';
 import type { StartupInput } from '../rules/startup-inputs.ts';
 import { askReports, type NetworkReports } from './addresses.ts';
 import { askNewTokenFacts, type NewTokenFacts } from './agent-token.ts';
-import { replacesData } from './coming-releases.ts';
 import {
   completeEnv,
   desiredEnv,

@@ -129,9 +129,9 @@ export function binaryNeeds(sizeBytes?: number): Needs {
   return (space) => fileNeeds('binary', 'the k3s binary', sizeBytes ?? space.bytesOf.binary)(space);
 }
 
-/** To start another release, and the installed one again if that fails. A rollback deletes the unpacked releases first, and replaces the database. */
+/** To start another release, and the installed one again if that fails. A restore with another version deletes the unpacked releases first. */
 export function releaseNeeds(host: HostView, release: K3sVersion): readonly Needs[] {
-  return inputOf(host, 'rollback_begun') === undefined
+  return inputOf(host, 'restore_plan')?.version === undefined
     ? [unpackNeeds(k3sNode(host), release), startNeeds(k3sNode(host).role, release)]
     : [() => [{ use: 'programs', what: `the unpacked k3s ${release.text}`, bytes: 0, inodes: 0 }]];
 }

@@ -34,9 +34,6 @@ const activities: Readonly<Record<string, Activity>> = {
   restore: 'restore',
   'restore-back': 'back',
   rollback: 'rollback',
-  'rollback-install': 'rollback',
-  'rollback-start': 'rollback',
-  'rollback-finish': 'rollback',
   'rotate-ca': 'rotate ca',
   'rotate-encryption-keys': 'rotate encryption-keys',
   'rotate-token': 'rotate token',
@@ -89,7 +86,10 @@ export function recordedRun(
 
 function activityOf({ plays }: PlaybookRun, { bundled }: Playbook): Activity {
   if (bundled !== undefined) return activities[bundled] ?? 'restart';
-  const opened = plays.flatMap(stepsOf).map(({ k3s }) => k3s?.opens);
+  const opened = plays
+    .filter(({ hosts }) => hosts.length > 0)
+    .flatMap(stepsOf)
+    .map(({ k3s }) => k3s?.opens);
   return (['rollback', 'restore'] as const).find((operation) => opened.includes(operation)) ?? 'up';
 }
 
@@ -100,7 +100,8 @@ function whatIsApplied(
   { allowOlderCommit, refuseOlderCommit, tags = [], skipTags = [], startAt }: PlaybookOptions,
 ): RecorderOptions['applies'] {
   const isSite = bundled === 'site' || bundled === 'upgrade';
-  if (!isSite && !appliesInventory(run)) return undefined;
+  // Going back shares the phases of a restore, but gives no node a file of the inventory.
+  if (!isSite && (bundled === 'restore-back' || !appliesInventory(run))) return undefined;
   const cluster = loaded.cluster();
   // A restore goes back on purpose. It cannot wait, and is confirmed with the name of the cluster.
   const isAllowed = allowOlderCommit === true || bundled === 'restore';

@@ -16,7 +16,7 @@ import { hasNodePassword } from '../facts/node-password.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { whyNotRename } from '../host/host-name.ts';
 import { preparationOf } from '../host/preparation.ts';
-import { replacesData } from '../node/coming-releases.ts';
+import { replacesData } from '../inventory/operation-inputs.ts';
 import { tokenFile } from '../node/facts/token-file.ts';
 import {
   askConfigFiles,

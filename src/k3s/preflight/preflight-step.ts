@@ -4,7 +4,7 @@ import { askControl, askEach, type EachQuery, type Queries } from '../../engine/
 import type { Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, refuse, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
 import { askNodes, companions } from '../host/companions.ts';
-import { inputOf } from '../inventory/operation-inputs.ts';
+import { inputOf, replacesData } from '../inventory/operation-inputs.ts';
 import { askReports, type NetworkReports } from '../node/addresses.ts';
 import { finalRelease } from '../node/coming-releases.ts';
 import { k3sNode } from '../node/node.ts';
@@ -72,7 +72,7 @@ export const k3sPreflightStep = nodeStep<Observed>({
     const own = all.filter(({ isMended }) => isMended !== true);
     // The steps of a restore check the space that it needs, which is less than a new node should have. And its cluster has its network.
     const isWaived = (check: string): boolean =>
-      [diskCheck.name, publicNetworkCheck.name].includes(check) && inputOf(host, 'restore_installs');
+      [diskCheck.name, publicNetworkCheck.name].includes(check) && replacesData(host);
     const errors = own.filter(({ severity, check }) => severity === 'error' && !isWaived(check));
     if (errors.length > 0 && errors.every(({ check }) => check === overrideCheck.name))
       return refuseWith(overrideBlocksChange({ findings: errors }));

@@ -5,7 +5,7 @@ import { withChosenSide } from '../planner/cluster-identity.ts';
 import { etcdFull } from '../planner/error-codes.ts';
 import { twoClusters } from '../rules/error-codes.ts';
 import { memberFaults, type RecoverRequest } from '../rules/recovery-advice.ts';
-import type { DataPlan, GoneMachine } from '../rules/recovery-plan.ts';
+import type { DataPlan, GoneMachine } from '../rules/recovery-decision.ts';
 import {
   fullEtcdNeedsReset,
   goneMembersVote,

@@ -7,7 +7,7 @@ import { connectionsTo } from '../operation/connect.ts';
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { connectionError } from '../preflight/facts/sources.ts';
-import type { DataPlan, SilentPort } from '../rules/recovery-plan.ts';
+import type { DataPlan, SilentPort } from '../rules/recovery-decision.ts';
 import { goneMachineAnswers } from './error-codes.ts';
 
 /** Tells machines that are off from those that fleet only cannot log in to. */

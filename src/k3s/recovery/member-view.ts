@@ -4,7 +4,7 @@ import type { ClusterIdentity, IdentifiedServer } from '../planner/cluster-ident
 import { hasOutdatedToken } from '../planner/outdated-token.ts';
 import { quorumOf } from '../rules/quorum.ts';
 import type { MemberFault } from '../rules/recovery-advice.ts';
-import type { GoneMachine } from '../rules/recovery-plan.ts';
+import type { GoneMachine } from '../rules/recovery-decision.ts';
 import type { ObservedNodes, ObservedServer } from './observed-nodes.ts';
 
 /** Matches the servers with the members of etcd. Pure functions. */

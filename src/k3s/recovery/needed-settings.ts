@@ -12,7 +12,7 @@ import { configOf } from '../rules/config-text.ts';
 import { effectiveSetting } from '../rules/effective-setting.ts';
 import { type EtcdSpace, exhaustedBytes, isNearlyFull, quotaOf } from '../rules/etcd-quota.ts';
 import { configPath } from '../rules/paths.ts';
-import type { DataPlan, RecoveryPlan } from '../rules/recovery-plan.ts';
+import type { DataPlan, RecoveryDecision } from '../rules/recovery-decision.ts';
 import { compareVersions } from '../rules/version.ts';
 import { lostAddressInSetting, quotaBlocksRecovery } from './error-codes.ts';
 import { mentions } from './inventory-edits.ts';
@@ -58,7 +58,7 @@ export function neededSettings(
   nodes: readonly K3sNodeView[],
   plan: DataPlan,
   { results, lost, fullEtcd }: Circumstances,
-): Pick<RecoveryPlan, 'reconfigured' | 'upgraded'> {
+): Pick<RecoveryDecision, 'reconfigured' | 'upgraded'> {
   for (const node of nodes) {
     // A member with data ignores `server`.
     const joins = node.role === 'agent' || plan.joining.includes(node.host);

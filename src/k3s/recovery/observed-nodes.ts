@@ -18,7 +18,7 @@ import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
 import { type ClusterIdentity, hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
 import type { ServerTokens } from '../planner/outdated-token.ts';
-import type { GoneMachine } from '../rules/recovery-plan.ts';
+import type { GoneMachine } from '../rules/recovery-decision.ts';
 
 /** The state from which `fleet recover` and `fleet status` find the cure of a cluster. */
 

@@ -2,18 +2,18 @@ import { FleetError, usageError } from '../../core/errors.ts';
 import { listed } from '../../core/words.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { firstNodeOf, requireServer } from '../inventory/cluster.ts';
-import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { addressOf, balancedEndpoint, loadBalancerOf, serverAt } from '../node/api-address.ts';
-import { prepareClusterRun, warningOfPodNetwork } from '../operation/cluster-run.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { confirmByNameAndApply, type RunOutcome, succeeded } from '../operation/run.ts';
 import { withChosenSide } from '../planner/cluster-identity.ts';
 import type { RecoverRequest } from '../rules/recovery-advice.ts';
-import type { DataPlan, RecoveryPlan } from '../rules/recovery-plan.ts';
+import type { DataPlan, RecoveryDecision } from '../rules/recovery-decision.ts';
+import { recoveryLabel, recoveryRequest } from '../rules/restore-plan.ts';
 import { goneHostUnknown } from '../snapshots/error-codes.ts';
-import { keptState, withoutHosts } from '../snapshots/restore.ts';
+import { withoutHosts } from '../snapshots/participants.ts';
+import { keptState, prepareRestore } from '../snapshots/restore-run.ts';
 import { nextStamp } from '../snapshots/restore-target.ts';
 import { agentsLeftOut, membersUnreachable } from './error-codes.ts';
 import { editsText, type NeededEdits, neededEdits, withEdits } from './inventory-edits.ts';
@@ -21,7 +21,6 @@ import { requireSilentFromHere, silentPorts } from './lost-machines.ts';
 import { neededSettings, startTokenOf } from './needed-settings.ts';
 import { type Diagnosis, diagnose } from './observe.ts';
 import { rotationWork } from './open-rotation.ts';
-import { continuedFrom } from './recovery-begin.ts';
 
 export interface RecoverOptions extends PlaybookOptions, RecoverRequest {}
 
@@ -105,7 +104,7 @@ export async function recoverCluster(
     .filter(({ host }) => host === data.source)
     .map((node) => startTokenOf(node, results.get(node.host)));
   const { token, reloaded } = rotationWork(observed, data, startToken);
-  const plan: RecoveryPlan = {
+  const decision: RecoveryDecision = {
     ...data,
     reloaded,
     ...neededSettings(nodes, data, {
@@ -121,38 +120,39 @@ export async function recoverCluster(
   };
   // Otherwise the CA identifies the cluster in a kubeconfig, and another cluster may have a former address by now.
   const hasNewCas = observed.identity.shared.operation.rotation?.of === 'ca';
-  const playbook = {
-    command: 'recover',
-    playbook: 'recover',
-    inputs: { ...inputsOf(plan), restore_token: token, former_addresses: hasNewCas ? former : [] },
-    written: loaded.fleet,
+  const inputs = {
+    join_through: decision.source,
+    has_new_addresses: decision.formerAddresses.length > 0,
+    former_addresses: hasNewCas ? former : [],
   };
   // An outage cannot wait for git. But k3s would delete the objects that the older manifests of an outdated server lack.
-  const allowOlderCommit = options.allowOlderCommit === true || plan.outdated.length === 0;
-  const run = await prepareClusterRun(edited, playbook, { ...options, allowOlderCommit }, context);
+  const allowOlderCommit = options.allowOlderCommit === true || decision.outdated.length === 0;
+  const request = recoveryRequest(decision, token);
+  const run = await prepareRestore(
+    edited,
+    { playbook: 'recover', request, mayBeDown: away, inputs, written: loaded.fleet },
+    { ...options, allowOlderCommit },
+    context,
+  );
   // Also now, because a later run cannot know the former addresses.
   if (editsText(edits) !== '')
     note(context, `After the recovery, the inventory needs these edits:\n${editsText(edits)}`);
-  const texts = { summary: 'fleet recover replaces the data of servers', question: questionOf(plan) };
+  const texts = { summary: 'fleet recover replaces the data of servers', question: questionOf(decision) };
   let isSaved = true;
   const emit: OperationContext['emit'] = (event) => {
     if (event.kind === 'warning' && event.code === 'SNAPSHOT_SKIPPED') isSaved = false;
     context.emit(event);
   };
-  const recovery = warningOfPodNetwork({ ...run, mayBeDown: away }, options, context);
-  const outcome = await confirmByNameAndApply(recovery, texts, options, {
-    ...context,
-    emit,
-  });
+  const outcome = await confirmByNameAndApply(run, texts, options, { ...context, emit });
   if (options.dryRun || !succeeded(outcome)) return { ...outcome, edits };
-  const { keptDatabases, undoSnapshot } = await keptState(edited, 'after-recovery', context);
+  const { keptDatabases, undoSnapshot } = await keptState(edited, recoveryLabel, context);
   // Otherwise the newest one belongs to an earlier recovery.
   const snapshot = isSaved ? undoSnapshot : undefined;
   const loadBalancer = former.length === 0 ? undefined : nodes.map(loadBalancerOf)[0];
   return {
     ...outcome,
     edits,
-    recovered: { source: plan.source, snapshot, keptDatabases, skippedHosts, loadBalancer },
+    recovered: { source: decision.source, snapshot, keptDatabases, skippedHosts, loadBalancer },
   };
 }
 
@@ -185,20 +185,7 @@ function requireKnown(
     );
 }
 
-function inputsOf(plan: RecoveryPlan): OperationInputs {
-  return {
-    recovery_plan: plan,
-    restore_target: plan.source,
-    restore_stamp: plan.stamp,
-    restore_replaced: plan.replaced.map(({ host }) => host),
-    restore_loss: continuedFrom(plan),
-    replaces_data: true,
-    join_through: plan.source,
-    has_new_addresses: plan.formerAddresses.length > 0,
-  };
-}
-
-function questionOf({ resets, source, joining, gone }: RecoveryPlan): string {
+function questionOf({ resets, source, joining, gone }: RecoveryDecision): string {
   const joins = joining.length === 0 ? '' : `, and lets ${listed(joining)} join again`;
   const lost = listed(gone.map(({ host }) => host));
   return [

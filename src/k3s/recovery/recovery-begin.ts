@@ -4,7 +4,7 @@ import { ask, askControl, askEach } from '../../engine/fact.ts';
 import { change, type Plan, type Refuse, refuse, refuseWith } from '../../engine/step.ts';
 import type { RestoreRecord } from '../facts/cluster-record.ts';
 import { type K3sNodes, k3sNodes } from '../facts/nodes.ts';
-import { inputOf } from '../inventory/operation-inputs.ts';
+import { decisionOf } from '../inventory/operation-inputs.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
 import { diskPressureCheck } from '../node/disk-pressure.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -28,7 +28,7 @@ import { recordChanges, withOperation } from '../planner/desired-records.ts';
 import { type Reached, tcpReachOf } from '../preflight/facts/reach.ts';
 import { unitName } from '../rules/paths.ts';
 import { memberFaults } from '../rules/recovery-advice.ts';
-import type { RecoveryPlan } from '../rules/recovery-plan.ts';
+import { continuedFrom, type RecoveryDecision } from '../rules/recovery-decision.ts';
 import { newGeneration } from '../snapshots/restore-begin.ts';
 import { goneNodesDeleted } from '../snapshots/restore-end.ts';
 import { goneMachineAnswers, noIntactData, noRoomForCopy } from './error-codes.ts';
@@ -54,7 +54,7 @@ export const k3sRecoveryBeginStep = nodeStep<Observed>({
     'No node reaches a lost machine, this server has its database and room for a copy, and the cluster record has the open recovery, until `k3s_restore_end`.',
   does: 'begin the recovery',
   look(node, host) {
-    const { stamp = '', silent = [], nodes = [], resets = false } = inputOf(host, 'recovery_plan') ?? {};
+    const { stamp = '', silent = [], nodes = [], resets = false } = decisionOf(host) ?? {};
     return {
       identities: askIdentities(node),
       generation: askControl(newGeneration),
@@ -65,16 +65,16 @@ export const k3sRecoveryBeginStep = nodeStep<Observed>({
     };
   },
   plan(observed, node, host): Plan<Observed> {
-    const plan = inputOf(host, 'recovery_plan');
-    if (plan === undefined) return withoutRecovery;
+    const decision = decisionOf(host);
+    if (decision === undefined) return withoutRecovery;
     const identity = withChosenSide(identifyCluster(observed.identities), host.name);
     const open = identity.shared.operation.restore;
-    const { stamp, resets, gone, formerAddresses, intact, restartsAgents } = plan;
+    const { stamp, resets, gone, formerAddresses, intact, restartsAgents } = decision;
     const isReset = open?.phase === 'restored' && open.stamp === stamp && open.on === host.name;
     const refusal =
-      whyNotGone(plan, observed) ??
-      whyOutdated(plan, identity, observed) ??
-      (resets && !isReset ? whyNoCopy(plan, observed, node.settings.k3sServerLocation) : undefined);
+      whyNotGone(decision, observed) ??
+      whyOutdated(decision, identity, observed) ??
+      (resets && !isReset ? whyNoCopy(decision, observed, node.settings.k3sServerLocation) : undefined);
     if (refusal !== undefined) return refusal;
     const restore: RestoreRecord = {
       phase: resets ? (isReset ? 'restored' : 'begun') : 'started',
@@ -98,18 +98,18 @@ export const k3sRecoveryBeginStep = nodeStep<Observed>({
     const { actions, identities } = writeRecords(begun, host.name, changes);
     // The records end the hold of an abandoned reset, whose member would tell the others that they were removed.
     const stops = identity.servers
-      .filter(({ host, record }) => !resets && record?.server.isHeld && plan.joining.includes(host))
+      .filter(({ host, record }) => !resets && record?.server.isHeld && decision.joining.includes(host))
       .map(({ host }) => ({ ...stopAction(unitName('server')), danger: 'none' as const, host }));
     const [first, ...rest] = [...stops, ...actions];
     if (first === undefined) return withoutRecovery;
-    return change(`${host.name} is the source: ${plan.reason}`, [first, ...rest], {
+    return change(`${host.name} is the source: ${decision.reason}`, [first, ...rest], {
       does: [
-        plan.joining.length === 0
+        decision.joining.length === 0
           ? 'begin the recovery'
-          : `begin the recovery (the databases of ${listed(plan.joining)} are kept aside)`,
+          : `begin the recovery (the databases of ${listed(decision.joining)} are kept aside)`,
       ],
       dangers: [
-        ...(resets ? [continuedFrom(plan)] : replacedData(plan)),
+        ...(resets ? [continuedFrom(decision)] : replacedData(decision)),
         ...goneNodesDeleted(gone.map((one) => one.host)),
       ],
       imperative: true,
@@ -119,18 +119,12 @@ export const k3sRecoveryBeginStep = nodeStep<Observed>({
   },
 });
 
-export function continuedFrom({ source, reason, mayBeNewer }: RecoveryPlan): KnownDanger {
-  const loss =
-    mayBeNewer.length === 0 ? 'no write is lost' : `writes that only reached ${listed(mayBeNewer)} are lost`;
-  return {
-    kind: 'removes',
-    subject: dangerSubject('recovery-source', source),
-    what: `reset etcd to the data of ${source}, because ${reason}: ${loss}`,
-    cluster: true,
-  };
-}
-
-function replacedData({ replaced, source, reason: why, mayBeNewer }: RecoveryPlan): readonly KnownDanger[] {
+function replacedData({
+  replaced,
+  source,
+  reason: why,
+  mayBeNewer,
+}: RecoveryDecision): readonly KnownDanger[] {
   return replaced.map(({ host, reason }) => ({
     kind: 'removes',
     subject: dangerSubject('member-rejoin', host),
@@ -139,7 +133,7 @@ function replacedData({ replaced, source, reason: why, mayBeNewer }: RecoveryPla
   }));
 }
 
-function whyNotGone({ silent }: RecoveryPlan, { reached }: Observed): Refuse | undefined {
+function whyNotGone({ silent }: RecoveryDecision, { reached }: Observed): Refuse | undefined {
   for (const [witness, result] of reached)
     for (const one of silent) {
       const end = result?.ways?.get(`tcp ${one.address} ${one.port}`);
@@ -149,22 +143,26 @@ function whyNotGone({ silent }: RecoveryPlan, { reached }: Observed): Refuse | u
   return undefined;
 }
 
-function whyOutdated(plan: RecoveryPlan, identity: ClusterIdentity, { apis }: Observed): Refuse | undefined {
+function whyOutdated(
+  decision: RecoveryDecision,
+  identity: ClusterIdentity,
+  { apis }: Observed,
+): Refuse | undefined {
   const hasChanged = (host: string): boolean => {
     const now = identity.servers.find((one) => one.host === host);
     if (now === undefined) return true;
-    if (plan.resets)
+    if (decision.resets)
       return (
         now.standing === 'current' &&
         answeringServer(apis, [host]) !== undefined &&
-        !plan.answering.includes(host)
+        !decision.answering.includes(host)
       );
-    return plan.replaced.some((one) => one.host === host && one.member !== (now.member ?? one.member));
+    return decision.replaced.some((one) => one.host === host && one.member !== (now.member ?? one.member));
   };
   const changed =
-    identity.shared.generation === plan.generation
+    identity.shared.generation === decision.generation
       ? [...identity.observed.keys()].filter(hasChanged)
-      : [plan.source];
+      : [decision.source];
   return changed.length === 0
     ? undefined
     : refuse(
@@ -177,7 +175,7 @@ const savedEtcd: Needs = (space) =>
   fileNeeds('database', 'a backup of db/etcd', space.bytesOf.etcdDirectory)(space);
 
 function whyNoCopy(
-  { source, gone, resets }: RecoveryPlan,
+  { source, gone, resets }: RecoveryDecision,
   { room, space }: Observed,
   dataFolder: string,
 ): Refuse | undefined {

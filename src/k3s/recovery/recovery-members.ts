@@ -7,7 +7,7 @@ import { type EtcdMember, etcdMembers } from '../facts/etcd-members.ts';
 import { etcdFunctions } from '../facts/etcd-requests.ts';
 import { nodeIdentity } from '../facts/node-identity.ts';
 import { k3sNodes } from '../facts/nodes.ts';
-import { inputOf } from '../inventory/operation-inputs.ts';
+import { decisionOf } from '../inventory/operation-inputs.ts';
 import { observedNodeName } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { inDataFolder } from '../node/queries.ts';
@@ -27,22 +27,22 @@ export const k3sRecoveryMembersStep = nodeStep({
   look: (node, host) => ({
     etcd: ask(etcdMembers(node.settings.k3sServerLocation)),
     nodes: ask(k3sNodes),
-    names: askEach(inputOf(host, 'recovery_plan')?.nodes ?? [], inDataFolder(node, nodeIdentity)),
+    names: askEach(decisionOf(host)?.nodes ?? [], inDataFolder(node, nodeIdentity)),
   }),
   plan({ etcd, nodes: listed, names }, node, host) {
-    const plan = inputOf(host, 'recovery_plan');
-    if (plan === undefined) return withoutRecovery;
+    const decision = decisionOf(host);
+    if (decision === undefined) return withoutRecovery;
     if ('unavailable' in listed) return refuseWith(noApiReady({ reason: listed.unavailable }));
     const members = [
       ...new Set(
-        plan.leaving.flatMap((key) => etcd.members.filter((one) => (one.node || one.address) === key)),
+        decision.leaving.flatMap((key) => etcd.members.filter((one) => (one.node || one.address) === key)),
       ),
     ];
     // Another host may have got the address of a lost one.
     const staying = node.cluster.nodes.map(({ name }) => observedNodeName(node.peer(name), names.get(name)));
     const lost = listed.nodes
       .filter(({ name, addresses }) =>
-        plan.gone.some(
+        decision.gone.some(
           (one) => one.node === name || one.addresses.some((address) => addresses.includes(address)),
         ),
       )
@@ -57,7 +57,7 @@ export const k3sRecoveryMembersStep = nodeStep({
         ...members.map((member) => `remove the etcd member ${member.name || member.address}`),
         ...lost.map((name) => `delete the Node ${name}`),
       ],
-      dangers: goneNodesDeleted(plan.gone.map((one) => one.host)),
+      dangers: goneNodesDeleted(decision.gone.map((one) => one.host)),
       impact: lost.length === 0 ? [] : [strandedVolumes(lost, { server: host.name, ...listed }, 'warnings')],
       after: {
         etcd: { ...etcd, members: etcd.members.filter((member) => !members.includes(member)) },

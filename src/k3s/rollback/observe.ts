@@ -19,7 +19,7 @@ import { queryHosts } from '../operation/query-hosts.ts';
 import { type ClusterIdentity, hostsThatAre } from '../planner/cluster-identity.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { agentsUnreachable, noClusterYet } from '../snapshots/error-codes.ts';
-import { presentServers, withoutHosts } from '../snapshots/restore.ts';
+import { presentServers, withoutHosts } from '../snapshots/participants.ts';
 import { hasExternalDatastore, queryServers, type ServerState } from '../snapshots/server-states.ts';
 import { nodesOutsideInventory } from './error-codes.ts';
 

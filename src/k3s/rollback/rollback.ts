@@ -1,21 +1,22 @@
 import { FleetError, FleetErrors, usageError } from '../../core/errors.ts';
 import { listed } from '../../core/words.ts';
 import { settingsOf } from '../inventory/settings.ts';
-import { prepareClusterRun, warningOfPodNetwork } from '../operation/cluster-run.ts';
 import { note, type OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { confirmByNameAndApply, succeeded } from '../operation/run.ts';
 import { parseVersion } from '../rules/version.ts';
 import { externalDatastoreHasNoSnapshots } from '../snapshots/error-codes.ts';
 import { unlockSnapshot } from '../snapshots/local-snapshot.ts';
-import { keptState, type RestoreOptions, type RestoreOutcome, withoutHosts } from '../snapshots/restore.ts';
+import { withoutHosts } from '../snapshots/participants.ts';
+import type { RestoreOptions, RestoreOutcome } from '../snapshots/restore.ts';
+import { keptState, prepareRestore } from '../snapshots/restore-run.ts';
 import { nextStamp, type RestoreTarget, restoreTargetOf } from '../snapshots/restore-target.ts';
 import { applyUntilUsable, type UpOutcome } from '../up/usable-cluster.ts';
 import { previousVersion } from './choose-snapshot.ts';
 import { decideRollback, type RemainingWork } from './decide.ts';
 import { datastoreAwaitsRestore, versionNotExact, versionNotReverted } from './error-codes.ts';
 import { type ObservedCluster, observeCluster } from './observe.ts';
-import { rollbackRun, undoLabel } from './rollback-run.ts';
+import { rollbackRequest, undoLabel } from './restore-request.ts';
 
 export interface RollbackOptions extends RestoreOptions {
   /** The user has restored the external database that a rollback is waiting for. */
@@ -45,19 +46,17 @@ export async function rollBackCluster(
       ? undefined
       : restoreTargetOf(options.snapshot, options.s3 === true, cluster, new Date(), unlocked);
   const work = await remainingWork(remaining, cluster, { ...options, named }, context);
-  const { playbook, inputs, question, tokenFile } = await rollbackRun(
-    loaded,
-    cluster,
-    work,
-    { ...options, named },
-    context,
-  );
+  const { request, question } = await rollbackRequest(loaded, cluster, work, { ...options, named }, context);
   const { from, to, stamp } = work.record;
   if (work.next === 'nothing') note(context, `The rollback to ${to} is complete, so nothing is restored.`);
-  const run = await prepareClusterRun(remaining, { command: 'rollback', playbook, inputs }, options, context);
+  const run = await prepareRestore(
+    remaining,
+    { playbook: 'rollback', request, mayBeDown: gone },
+    options,
+    context,
+  );
   const texts = { summary: 'fleet rollback resets a whole cluster', question };
-  const rollback = warningOfPodNetwork({ ...run, mayBeDown: gone }, options, context);
-  const outcome = await applyUntilUsable(rollback, options, context, (one) =>
+  const outcome = await applyUntilUsable(run, options, context, (one) =>
     confirmByNameAndApply(one, texts, options, context),
   );
   if (options.dryRun || !succeeded(outcome) || work.next === 'abandon') return outcome;
@@ -67,7 +66,7 @@ export async function rollBackCluster(
   return {
     ...outcome,
     undoVersion: from === to ? undefined : from,
-    restored: { ...kept, skippedHosts: cluster.skippedHosts, tokenFile: tokenFile || undefined },
+    restored: { ...kept, skippedHosts: cluster.skippedHosts, tokenFile: request.tokenFile || undefined },
   };
 }
 

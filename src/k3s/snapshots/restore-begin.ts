@@ -15,7 +15,6 @@ import type { NodeSpace } from '../facts/space.ts';
 import { writtenRecord } from '../facts/written-files.ts';
 import { admission } from '../history/operation-table.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
-import { replacesData } from '../node/coming-releases.ts';
 import { diskPressureCheck } from '../node/disk-pressure.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
@@ -108,7 +107,7 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
   examples: ['- k3s_restore_begin: {snapshot: nightly-server-1-1763682000, stamp: 20261121-003000}\n'],
   look(args, host) {
     const node = k3sNode(host);
-    const key = inputOf(host, 'restore_file_key');
+    const key = fileKeyOf(host);
     return {
       identities: askIdentities(node),
       generation: askControl(newGeneration),
@@ -180,7 +179,7 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
       ...(isThere || args.file === undefined
         ? []
         : upload(
-            uploadSource(args.file, inputOf(host, 'restore_file_key'), observed.local),
+            uploadSource(args.file, fileKeyOf(host), observed.local),
             observed.snapshots.folder,
             args.snapshot,
           )),
@@ -211,6 +210,11 @@ export const k3sRestoreBeginStep = k3sStep<typeof args, Observed>({
   },
 });
 
+function fileKeyOf(host: HostView): Secret | undefined {
+  const source = inputOf(host, 'restore_plan')?.source;
+  return source?.data === 'snapshot' ? source.fileKey : undefined;
+}
+
 /** Every server that has k3s gets a new database. */
 function needsOfServers(
   { spaces }: Observed,
@@ -220,9 +224,10 @@ function needsOfServers(
   isUploaded: boolean,
 ): readonly { server: string; space: NodeSpace | undefined; parts: readonly Needs[] }[] {
   const kind = isSqliteSnapshot(snapshot) ? 'sqlite' : 'etcd';
+  const version = inputOf(host, 'restore_plan')?.version;
   const needs = [
-    newDatabaseNeeds(kind, sizeBytes, parseVersion(inputOf(host, 'rollback_begun')?.to ?? '')),
-    ...(kind === 'etcd' && replacesData(host) ? [freedByRollback] : []),
+    newDatabaseNeeds(kind, sizeBytes, parseVersion(version?.begun.to ?? '')),
+    ...(kind === 'etcd' && version !== undefined ? [freedByRollback] : []),
   ];
   const upload = isUploaded ? [fileNeeds('snapshots', 'the snapshot', sizeBytes)] : [];
   return [...spaces]

@@ -8,7 +8,7 @@ import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
 import { asideFolder, credentialFiles, sharedBootstrapFiles } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
-import { inputOf } from '../inventory/operation-inputs.ts';
+import { decisionOf } from '../inventory/operation-inputs.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askInstallation, askServersData, askService } from '../node/queries.ts';
@@ -18,6 +18,7 @@ import { identifyCluster, type ObservedIdentities } from '../planner/cluster-ide
 import { withOperation } from '../planner/desired-records.ts';
 import { unpackedSnapshot } from '../rules/file-layout.ts';
 import { binaryPath } from '../rules/paths.ts';
+import { continuedFrom } from '../rules/recovery-decision.ts';
 import { laterChangesLost } from './restore-begin.ts';
 import { refuseUnlessStopped } from './restore-stopped.ts';
 import { snapshotFolderOf, usesObjectStore } from './snapshot-folder.ts';
@@ -140,7 +141,8 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
       return refuse('this restore has not begun here', 'Put the step k3s_restore_begin before this one.');
     }
     const { snapshot } = args;
-    const loss = snapshot === undefined ? inputOf(host, 'restore_loss') : laterChangesLost(snapshot);
+    const decision = decisionOf(host);
+    const loss = snapshot === undefined ? decision && continuedFrom(decision) : laterChangesLost(snapshot);
     if (loss === undefined) return refuse('no snapshot is named', 'Add the argument snapshot.');
     if (restore.phase !== 'begun') return unchanged('its database is restored');
     const done = withOperation(identity, { restore: { ...restore, phase: 'restored' } });

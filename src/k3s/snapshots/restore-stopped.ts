@@ -55,7 +55,7 @@ export const k3sRestoreStoppedStep = k3sStep<typeof args, Observed>({
 
 /** Whether the restore has started k3s, and any database of this server is the restored one. */
 export function hasRestoredData(identity: ClusterIdentity, host: HostView): boolean {
-  if (inputOf(host, 'restore_replaced').includes(host.name)) return false;
+  if (inputOf(host, 'restore_plan')?.replaced.includes(host.name)) return false;
   return (
     identity.shared.operation.restore?.phase === 'started' &&
     !hostsThatAre(identity, 'stale', 'separate').includes(host.name)

@@ -4,6 +4,7 @@ import type { AddonObjects } from '../../../src/k3s/addons/facts/addon-objects.t
 import { k3sServiceStep } from '../../../src/k3s/addons/start-impact.ts';
 import { assessed } from '../../engine/assessed.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
+import { planFor, requests } from '../rules/restore-requests.ts';
 import { plainInstallation } from '../rules/seen-of.ts';
 
 type Values = Readonly<Record<string, unknown>>;
@@ -102,7 +103,7 @@ test.each<[string, Values, Values, readonly string[]]>([
 });
 
 test('the plan of a restore names no add-ons, because it cannot know those of the snapshot', async () => {
-  expect(await impactOf(noTraefik, {}, { restore_stamp: '1' })).toEqual([]);
+  expect(await impactOf(noTraefik, {}, { restore_plan: planFor(requests.restore) })).toEqual([]);
 });
 
 test('an add-on that only a joining server disables is a warning', async () => {

@@ -159,6 +159,6 @@ test('every playbook that restarts a node keeps its name first', async () => {
     if (/\b(?:k3s_(?:running|service|certificates|quorum|restore_started)|reboot)\b/.test(before))
       unprotected.push(playbook);
   }
-  // The first two continue a playbook that has kept it, and the last starts nothing.
-  expect(unprotected).toEqual(['restore-back', 'rollback-finish', 'stop']);
+  // It starts nothing.
+  expect(unprotected).toEqual(['stop']);
 });

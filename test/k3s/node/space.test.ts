@@ -9,6 +9,7 @@ import { k3sStageStep } from '../../../src/k3s/upgrade/stage.ts';
 import { assessed } from '../../engine/assessed.ts';
 import { isIsolated } from '../../engine/run-here.ts';
 import { type AnyPlan, decided, type Nodes, nodesOf } from '../rules/inventory-of.ts';
+import { planFor, requests } from '../rules/restore-requests.ts';
 import { member, running, stopped } from '../rules/seen-of.ts';
 import { onScratchHost, script, useBusybox } from './scratch-host.ts';
 import { disk, runningWithDefaults, spaceOn } from './space-fixtures.ts';
@@ -115,7 +116,7 @@ describe('evictions', () => {
     ['only the images on the card', card(1.8e9, { fileSystems: { kubelet: large } }), {}, {}, 'refused'],
     ['evictions already', card(1.5e9), {}, {}, 'warning'],
     ['a stopped node', card(1.8e9), {}, { service: stopped }, 'warning'],
-    ['a rollback', card(1.65e9), { inputs: { rollback_begun: {} } }, {}, 'warning'],
+    ['a rollback', card(1.65e9), { inputs: { restore_plan: planFor(requests.rollback) } }, {}, 'warning'],
     ['no kubelet', card(1.8e9), { vars: { extra_server_args: '--disable-agent' } }, {}, 'silent'],
     [
       'a threshold on the host',

@@ -6,13 +6,12 @@ import type { Task } from '../../../src/engine/play.ts';
 import { allEntries } from '../../../src/engine/tasks/entries.ts';
 import { allSteps, stepNamed } from '../../../src/k3s/all-steps/step-library.ts';
 import type { OperationInputs } from '../../../src/k3s/inventory/operation-inputs.ts';
-import { moved, observedOf, planOf } from '../recovery/observed-of.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
+import { planFor, requests } from '../rules/restore-requests.ts';
 
 /** The playbooks that a command runs. All others are imported by these. */
 export const operationPlaybooks = [
-  ...['reboot', 'recover', 'remove', 'repair', 'reset', 'restart', 'restore', 'restore-back'],
-  ...['rollback', 'rollback-finish', 'rollback-install', 'rollback-start'],
+  ...['reboot', 'recover', 'remove', 'repair', 'reset', 'restart', 'restore', 'restore-back', 'rollback'],
   ...['rotate-ca', 'rotate-certs', 'rotate-encryption-keys', 'rotate-token'],
   ...['site', 'start', 'stop', 'system-upgrade', 'upgrade'],
 ];
@@ -25,15 +24,11 @@ export const sampleInputs: OperationInputs = {
   speaker: ['s1'],
   rotate_on: 's1',
   rotate_note: '',
-  restore_target: 's1',
-  restore_stamp: '20261121-003000',
-  restore_snapshot: 'nightly-s1-1763682000',
-  restore_token: new Secret('the-token-of-the-snapshot'),
-  recovery_plan: planOf(observedOf([moved])),
-  rollback_work: 'restore',
-  rollback_begun: {},
-  rollback_started: {},
-  rollback_label: 'before-rollback',
+  restore_plan: {
+    ...planFor(requests.rollback),
+    newToken: new Secret('the-token-of-a-rotation'),
+    snapshotAfterwards: 'after',
+  },
 };
 
 /** The tasks of one of fleet's playbooks in their order, each with the name of its play. */

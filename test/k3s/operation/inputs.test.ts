@@ -9,13 +9,14 @@ import {
   inputOf,
   type OperationInputs,
   operationInputs,
+  replacesData,
 } from '../../../src/k3s/inventory/operation-inputs.ts';
 import { loadCluster } from '../../../src/k3s/load/load-cluster.ts';
-import { replacesData } from '../../../src/k3s/node/coming-releases.ts';
 import { prepareClusterRun } from '../../../src/k3s/operation/cluster-run.ts';
 import type { OperationContext } from '../../../src/k3s/operation/context.ts';
 import { emptyFolder, fleet } from '../../cli/run-fleet.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
+import { planFor, requests } from '../rules/restore-requests.ts';
 
 const names = Object.keys(operationInputs) as InputName[];
 const everyInput = Object.fromEntries(names.map((name) => [name, true]));
@@ -48,8 +49,8 @@ describe('an operation', () => {
   ])('takes no input from %s, and warns of each once', async (source, vars, extraVars) => {
     const { warnings, scope, task } = await prepared(vars, extraVars, {});
     expect(scope.template(task.args)).toEqual({ prune: false });
-    expect(names.map((name) => inputOf({ vars: scope }, name))).toEqual(
-      names.map((name) => operationInputs[name].default),
+    expect(names.map((name) => scope.input?.(name))).toEqual(
+      names.map((name) => (name === 'restore_plan' ? undefined : operationInputs[name].default)),
     );
     expect(warnings.toSorted()).toEqual(
       names
@@ -68,13 +69,16 @@ describe('an operation', () => {
 
   test('hands over text as text and a secret as a secret, and leaves the variables of the user alone', async () => {
     const inputs = {
-      restore_file: '{{ 1 + 1 }}',
-      restore_token: new Secret('of-the-snapshot'),
+      restore_plan: planFor({
+        ...requests.restore,
+        tokenFile: '{{ 1 + 1 }}',
+        newToken: new Secret('a-new-one'),
+      }),
       gone: ['a9'],
     };
     const { scope } = await prepared({ gone: 'fishing' }, [], inputs);
-    const lookups = ['restore_file', 'restore_token', 'gone'].map(
-      (name) => `{{ lookup('input', '${name}') }}`,
+    const lookups = ["'restore_plan').tokenFile", "'restore_plan').newToken", "'gone')"].map(
+      (end) => `{{ lookup('input', ${end} }}`,
     );
     expect(JSON.parse(JSON.stringify(scope.template([...lookups, '{{ gone }}'])))).toEqual([
       '{{ 1 + 1 }}',

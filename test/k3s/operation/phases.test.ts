@@ -18,10 +18,7 @@ const inputsIn = (text = '') => found(text, /lookup\('input', '(\w+)'\)/g);
 
 /** A playbook, and all that it imports. */
 function filesOf(playbook: string): readonly string[] {
-  return [
-    playbook,
-    ...found(texts.get(playbook) ?? '', /import(?:_playbook)?: (\S+)\.yml/g).flatMap(filesOf),
-  ];
+  return [playbook, ...found(texts.get(playbook) ?? '', /([\w-]+)\.yml/g).flatMap(filesOf)];
 }
 
 test('every file belongs to the playbook of a command', () => {
@@ -47,16 +44,14 @@ test('the playbooks read only declared inputs, variables of the inventory, and t
   expect(Object.keys(operationInputs).filter((name) => known.has(name))).toEqual([]);
 });
 
-test('a phase that a rollback shares with up or a restore does not ask whether it is in a rollback', () => {
-  const shared = ['site', 'restore', 'restore-back']
-    .flatMap(filesOf)
-    .filter((file) => ['rollback', 'rollback-start'].flatMap(filesOf).includes(file));
-  expect(shared).toEqual(expect.arrayContaining(['configure', 'stage-release', 'restore-data']));
-  const inputs = shared.flatMap((file) => inputsIn(texts.get(file)));
-  expect(inputs.filter((name) => name.startsWith('rollback_'))).toEqual([]);
+test('every command that brings a cluster back runs the phases of restore.yml, which read only its plan', () => {
+  for (const playbook of ['restore-back', 'recover', 'rollback'])
+    expect(filesOf(playbook)).toEqual([playbook, ...filesOf('restore')]);
+  const own = filesOf('restore').filter((file) => !filesOf('site').includes(file));
+  expect(new Set(own.flatMap((file) => inputsIn(texts.get(file))))).toEqual(new Set(['restore_plan']));
 });
 
-test.each(['rollback', 'rollback-start', 'rollback-finish'])('%s.yml ends as site.yml does', async (name) => {
+test('a rollback ends as site.yml does', async () => {
   const endOf = async (playbook: string) => {
     const tasks = (await bundledTasks(playbook)).map(({ name }) => name);
     return tasks.slice(tasks.indexOf('Labels and taints'));
@@ -64,5 +59,5 @@ test.each(['rollback', 'rollback-start', 'rollback-finish'])('%s.yml ends as sit
   const ofUp = await endOf('site');
   expect(ofUp).toEqual(expect.arrayContaining(['Share the virtual address', "Check k3s' own add-ons"]));
   const own = ['Wait for the workloads', 'Remove the baseline of the workloads'];
-  expect(await endOf(name)).toEqual(ofUp.toSpliced(-2, 0, ...own));
+  expect(await endOf('rollback')).toEqual(ofUp.toSpliced(-2, 0, ...own));
 });

@@ -7,7 +7,7 @@ import { identifyCluster } from '../../../src/k3s/planner/cluster-identity.ts';
 import { findCure } from '../../../src/k3s/recovery/decide.ts';
 import type { ObservedNodes, ObservedServer } from '../../../src/k3s/recovery/observed-nodes.ts';
 import type { EtcdFault } from '../../../src/k3s/rules/log-causes.ts';
-import type { RecoveryPlan } from '../../../src/k3s/rules/recovery-plan.ts';
+import type { RecoveryDecision } from '../../../src/k3s/rules/recovery-decision.ts';
 import { recordedServer, restoreOnS1 } from '../rules/identities-of.ts';
 import { serverNode } from '../rules/seen-of.ts';
 
@@ -96,7 +96,7 @@ export function observedOf(all: readonly Found[], operation: Operation = {}): Ob
   };
 }
 
-export function planOf(observed: ObservedNodes, from?: string): RecoveryPlan {
+export function planOf(observed: ObservedNodes, from?: string): RecoveryDecision {
   const cure = findCure(observed, { from });
   if (cure.next !== 'recover') throw new Error(`no recovery, but ${JSON.stringify(cure)}`);
   const { plan } = cure;

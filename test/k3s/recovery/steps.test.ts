@@ -3,11 +3,18 @@ import { identifyCluster, type ObservedIdentities } from '../../../src/k3s/plann
 import { parseReached } from '../../../src/k3s/preflight/facts/reach.ts';
 import { k3sRecoveryBeginStep } from '../../../src/k3s/recovery/recovery-begin.ts';
 import { k3sRecoveryMembersStep } from '../../../src/k3s/recovery/recovery-members.ts';
+import type { RecoveryDecision } from '../../../src/k3s/rules/recovery-decision.ts';
+import { recoveryRequest } from '../../../src/k3s/rules/restore-plan.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { disk, spaceOn, withFreeKiB } from '../node/space-fixtures.ts';
 import { actionsIn, decided, nodesOf } from '../rules/inventory-of.ts';
+import { planFor } from '../rules/restore-requests.ts';
 import { serverNode } from '../rules/seen-of.ts';
 import { away, type Found, missing, moved, observedOf, planOf, ready, starting } from './observed-of.ts';
+
+const inputsOf = (decision: RecoveryDecision) => ({
+  restore_plan: planFor(recoveryRequest(decision, undefined)),
+});
 
 const silent = [
   { machine: 's2', address: '10.0.0.2', port: 22, isListed: true },
@@ -18,7 +25,7 @@ describe('k3s_recovery_begin', () => {
   async function begun(servers: Found[], more: object = {}, from?: string) {
     const observed = observedOf(servers);
     const plan = { ...planOf(observed, from), silent };
-    const host = (await nodesOf({ servers: plan.nodes, inputs: { recovery_plan: plan } }))(plan.source);
+    const host = (await nodesOf({ servers: plan.nodes, inputs: inputsOf(plan) }))(plan.source);
     const identities = new Map([...observed.identity.observed].filter(([, server]) => server));
     const room = { neededBytes: 100 };
     return decided(
@@ -67,7 +74,7 @@ describe('k3s_recovery_begin', () => {
 it('k3s_recovery_members removes voters last, and deletes only the Nodes of lost machines', async () => {
   const observed = observedOf([ready, ready, { hasMoved: true }, moved, away]);
   const plan = planOf(observed);
-  const host = (await nodesOf({ servers: plan.nodes, inputs: { recovery_plan: plan } }))('s1');
+  const host = (await nodesOf({ servers: plan.nodes, inputs: inputsOf(plan) }))('s1');
   const nodes = ['s1', 's3', 's4', 'fifth'].map((name) => ({ ...serverNode(name), addresses: ['10.0.0.5'] }));
   const facts = { etcd: observed.servers[0]?.etcd, nodes: { nodes }, names: new Map() };
   expect(decided(k3sRecoveryMembersStep, facts, host)).toMatchObject({

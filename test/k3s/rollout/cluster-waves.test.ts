@@ -677,7 +677,7 @@ describe('restarts, rotations, restores and system upgrades', () => {
   /** The waves of each rolling play of a bundled playbook, if a step restarts k3s on each of its hosts. */
   async function wavesOf(playbook: string, situation: Situation, step = 'k3s_running'): Promise<string[]> {
     const { fleet } = (await nodesOf(situation))('s1');
-    const extraVars = { rotate_on: 's1', restore_target: 's1' };
+    const extraVars = { rotate_on: 's1', restore_target: 's1', restore_stamp: '1' };
     const path = bundledPlaybook(playbook);
     const plays = await compilePlaybook(path, {
       fleet,

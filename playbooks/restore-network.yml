@@ -1,8 +1,5 @@
 # One node reaches the others at their present addresses.
 
-- name: Keep the node name
-  k3s_host_name:
-    before: restart
 - name: Names of all nodes in /etc/hosts
   k3s_hosts:
 - name: Route to the service network

@@ -1,24 +1,21 @@
 import { oneLine } from '../../core/wording.ts';
 import type { KnownDanger } from '../../engine/danger.ts';
 import type { RollbackRecord } from '../facts/cluster-record.ts';
-import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { binaryNeeds } from '../node/space.ts';
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { passwordOf } from '../rules/membership.ts';
+import type { RestoreRequest } from '../rules/restore-plan.ts';
 import { mustParseVersion } from '../rules/version.ts';
 import { beforeRollback } from '../snapshots/before-upgrade.ts';
 import { requireRestorable } from '../snapshots/inspect.ts';
 import { snapshotsOn } from '../snapshots/list.ts';
-import {
-  type RestoreOptions,
-  refuseWithoutObjectStore,
-  restoreInputs,
-  tokenSource,
-} from '../snapshots/restore.ts';
-import { type RestoreTarget, refuseOtherDatastore, targetFor } from '../snapshots/restore-target.ts';
+import { tokenSource } from '../snapshots/participants.ts';
+import type { RestoreOptions } from '../snapshots/restore.ts';
+import { type RestoreTarget, targetFor } from '../snapshots/restore-target.ts';
 import { fileForToken, namedToken, tokenFor } from '../snapshots/restore-token.ts';
-import { type ServerState, savingServer, withRoomToSave } from '../snapshots/server-states.ts';
+import { savingServer, withRoomToSave } from '../snapshots/server-states.ts';
+import { requireUsableTarget, snapshotSource } from '../snapshots/snapshot-source.ts';
 import { readSnapshot, snapshotBeforeUpgrade } from './choose-snapshot.ts';
 import type { RemainingWork } from './decide.ts';
 import { lossesWithExternalDatabase, lossesWithSnapshot } from './losses.ts';
@@ -26,99 +23,86 @@ import type { ObservedCluster } from './observe.ts';
 
 type Options = RestoreOptions & { readonly named: RestoreTarget | undefined };
 
-interface RollbackRun {
-  readonly playbook: string;
-  readonly inputs: OperationInputs;
+/** What differs between the kinds of remaining work. */
+interface Parts extends Pick<RestoreRequest, 'source' | 'undo' | 'tokenFile'> {
   readonly question: string;
-  /** See `fileForToken`. */
-  readonly tokenFile: string;
+  readonly record?: RollbackRecord;
+  readonly losses?: readonly KnownDanger[];
 }
-
-/** What differs between the kinds of work. */
-type RunParts = Pick<RollbackRun, 'playbook' | 'question'> &
-  Partial<RollbackRun> & { readonly record?: RollbackRecord; readonly losses?: readonly KnownDanger[] };
 
 /** The prefix of the snapshot of the state before a rollback. */
 export function undoLabel(stamp: string): string {
   return `${beforeRollback}-${stamp}`;
 }
 
-/** The playbook for the remaining work, with its inputs. Verifies the snapshot. */
-export async function rollbackRun(
+/** The remaining work as a restore with another version. Verifies the snapshot. */
+export async function rollbackRequest(
   loaded: LoadedCluster,
   cluster: ObservedCluster,
   work: RemainingWork,
   options: Options,
   context: OperationContext,
-): Promise<RollbackRun> {
+): Promise<{ readonly request: RestoreRequest; readonly question: string }> {
   const { next } = work;
-  const { servers, nodes } = cluster;
+  const { servers, nodes, isExternal } = cluster;
   const { restore, rotation } = cluster.identity.shared.operation;
   const name = next === 'abandon' ? tokenSource(cluster, [rotation?.on, restore?.on]) : restore?.on;
   const target = servers.find(({ host }) => host.name === name) ?? servers[0];
   // With SQLite, the data directory has the restored token only once k3s has started.
   const token = target?.installed?.env.get('K3S_TOKEN') ?? target?.data?.token;
-  const presentTokenFile =
-    target === undefined || cluster.isExternal ? '' : fileForToken(target, loaded, token);
+  const presentTokenFile = target === undefined || isExternal ? '' : fileForToken(target, loaded, token);
   const parts =
-    next === 'restore' && !cluster.isExternal
+    next === 'restore' && !isExternal
       ? await withSnapshot(loaded, cluster, work.record, options, context)
-      : withDataInPlace(target, work, presentTokenFile);
-  const { record = work.record, losses = [], tokenFile = presentTokenFile } = parts;
+      : withDataInPlace(target?.host.name ?? '', work);
+  const { source, undo, question, record = work.record, losses = [], tokenFile = presentTokenFile } = parts;
   const ended = next === 'abandon' ? { ...record, to: record.from, departed: [] } : record;
-  const stopped = nodes.filter(
+  const begun: RollbackRecord = { ...record, serial: record.serial + 1 };
+  const started: RollbackRecord = { ...ended, serial: record.serial + 2, phase: 'started' };
+  const stopping = nodes.filter(
     ({ isStopped, version }) => next !== 'start' || isStopped || version?.text !== record.to,
   );
-  const inputs: OperationInputs = {
-    restore_target: target?.host.name,
-    restore_stamp: record.stamp,
-    restore_gone: next === 'abandon' ? [] : (options.gone ?? []),
-    restore_has_data: next === 'start',
-    replaces_data: true,
-    rollback_work: next,
-    rollback_begun: { ...record, serial: record.serial + 1 },
-    rollback_started: { ...ended, serial: record.serial + 2, phase: 'started' },
-    rollback_departed:
+  const request: RestoreRequest = {
+    stamp: record.stamp,
+    source,
+    version: {
+      begun,
+      started: next === 'nothing' ? undefined : started,
+      losses,
+      stopping: stopping.map(({ host }) => host),
+      nodesWithoutPods: nodes.flatMap(({ name, hasOwnRuntime }) => (hasOwnRuntime ? [] : name)),
+      acceptsUnavailable: options.acceptUnavailable === true,
+    },
+    gone: next === 'abandon' ? [] : (options.gone ?? []),
+    departed:
       next === 'nothing' ? [] : ended.departed.filter((name) => !nodes.some((node) => node.name === name)),
-    rollback_losses: losses,
-    rollback_stops: stopped.map(({ host }) => host),
-    rollback_nodes: nodes.flatMap(({ name, hasOwnRuntime }) => (hasOwnRuntime ? [] : name)),
-    rollback_accepts: options.acceptUnavailable,
-    ...parts.inputs,
+    undo,
+    tokenFile,
   };
-  return { playbook: parts.playbook, question: parts.question, inputs, tokenFile };
+  return { request, question };
 }
 
 /** For work in which fleet replaces no data. */
-function withDataInPlace(
-  target: ServerState | undefined,
-  { next, record }: RemainingWork,
-  tokenFile: string,
-): RunParts {
+function withDataInPlace(server: string, { next, record }: RemainingWork): Parts {
   const { from, to, snapshot } = record;
   if (next === 'abandon')
     return {
-      playbook: 'rollback-start',
+      source: { server, data: 'earlier' },
       question: `This abandons the rollback to ${to}, and starts ${from} on the present data again.`,
     };
   if (next === 'restore')
     return {
-      playbook: 'rollback-install',
+      source: { server, data: 'awaited' },
       question: `This stops all nodes and installs ${to}. They stay stopped until you have restored the external database: have its backup at hand.`,
       losses: lossesWithExternalDatabase(record),
     };
-  const question = `This completes the rollback to ${to}, whose data is already restored.`;
-  if (next !== 'start') return { playbook: 'rollback-finish', question };
-  if (snapshot === undefined || target === undefined) return { playbook: 'rollback-start', question };
-  const request = {
-    target,
-    snapshot: snapshot.name,
-    stored: snapshot.stored,
-    file: undefined,
-    stamp: record.stamp,
-    isRestored: true,
+  return {
+    source:
+      next === 'start'
+        ? { server, data: 'restored', isExternal: snapshot === undefined }
+        : { server, data: 'running' },
+    question: `This completes the rollback to ${to}, whose data is already restored.`,
   };
-  return { playbook: 'rollback', question, inputs: restoreInputs(request, undefined, tokenFile) };
 }
 
 async function withSnapshot(
@@ -127,7 +111,7 @@ async function withSnapshot(
   begun: RollbackRecord,
   options: Options,
   context: OperationContext,
-): Promise<RunParts> {
+): Promise<Parts> {
   const { servers, nodes, unmanaged } = cluster;
   const { stamp, snapshot: recorded } = begun;
   const release = mustParseVersion(begun.to);
@@ -138,8 +122,7 @@ async function withSnapshot(
     ? snapshotBeforeUpgrade(loaded, cluster, release, context)
     : readSnapshot(loaded, known, context));
   const { snapshot, stored, target } = request;
-  refuseOtherDatastore(snapshot, target, cluster.identity);
-  if (stored) refuseWithoutObjectStore(target);
+  requireUsableTarget(request, cluster.identity);
   const present = [target, ...servers].find(({ data }) => data?.token !== undefined)?.data?.token;
   const token = tokenFor(request, servers, content, { named: await namedToken(request, options) });
   if (token !== undefined) loaded.options.redactor.add(token);
@@ -159,18 +142,13 @@ async function withSnapshot(
     hasOtherToken: token !== undefined && present !== undefined && passwordOf(token) !== passwordOf(present),
     isPresentSaved: isSaved || saver !== undefined,
   };
-  const tokenFile = fileForToken(target, loaded, token ?? present);
   return {
-    playbook: 'rollback',
+    source: snapshotSource(request, token),
     question: `This stops all nodes and their pods, installs ${release.text} and restores ${oneLine(snapshot)}: all later changes are undone.`,
     record: { ...begun, snapshot: { name: snapshot, stored }, departed },
     losses: lossesWithSnapshot(cluster, facts, departed, new Date()),
-    tokenFile,
-    inputs: {
-      ...restoreInputs({ ...request, stamp }, token, tokenFile),
-      rollback_saver: saver?.host.name,
-      rollback_label: undoLabel(stamp),
-    },
+    tokenFile: fileForToken(target, loaded, token ?? present),
+    undo: saver && { server: saver.host.name, name: undoLabel(stamp), isRequired: true },
   };
 }
 

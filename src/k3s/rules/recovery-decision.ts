@@ -1,3 +1,6 @@
+import { listed } from '../../core/words.ts';
+import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
+
 type Names = readonly string[];
 
 /** A machine that is lost for good. */
@@ -46,8 +49,8 @@ export interface SilentPort {
   readonly isListed: boolean;
 }
 
-/** The input of recover.yml. */
-export interface RecoveryPlan extends DataPlan {
+/** What `fleet recover` has decided, and on what evidence. */
+export interface RecoveryDecision extends DataPlan {
   readonly stamp: string;
   /** The generation, and the servers with a working API, on which the decision rests. */
   readonly generation: string;
@@ -61,4 +64,15 @@ export interface RecoveryPlan extends DataPlan {
   readonly upgraded: Names;
   /** The servers that restart with the credentials of an unfinished rotation. */
   readonly reloaded: Names;
+}
+
+export function continuedFrom({ source, reason, mayBeNewer }: RecoveryDecision): KnownDanger {
+  const loss =
+    mayBeNewer.length === 0 ? 'no write is lost' : `writes that only reached ${listed(mayBeNewer)} are lost`;
+  return {
+    kind: 'removes',
+    subject: dangerSubject('recovery-source', source),
+    what: `reset etcd to the data of ${source}, because ${reason}: ${loss}`,
+    cluster: true,
+  };
 }

@@ -1,0 +1,50 @@
+import { isDict } from '../../core/dict.ts';
+import { Secret } from '../../core/secret.ts';
+import type { Host, Variables } from '../../engine/fleet.ts';
+
+/** The types of inputs. With `fleet play` a value comes from `-e` or a playbook, where a word may stand for a list and a number for a text. */
+
+interface Input<Value> {
+  /** A function derives the input from other variables. */
+  readonly default: Value | ((vars: Variables) => Value);
+  readonly read: (given: unknown) => Value;
+  /** The flag of the command that sets it. */
+  readonly flag?: string;
+}
+
+const texts = (given: unknown): readonly string[] => [given ?? []].flat().map(String);
+
+/** A playbook fails if it reads an input that is not set, unless it applies `default`. */
+function ifSet<Value>(read: (given: unknown) => Value, flag?: string): Input<Value | undefined> {
+  return { default: undefined, read: (given) => (given === undefined ? undefined : read(given)), flag };
+}
+
+export const yesOrNo = (flag?: string): Input<boolean> => ({ default: false, read: Boolean, flag });
+export const listOf = (): Input<readonly string[]> => ({ default: [], read: texts });
+export const optional = (flag?: string): Input<string | undefined> => ifSet(String, flag);
+export const optionalList = (): Input<readonly string[] | undefined> => ifSet(texts);
+export const optionalSecret = (): Input<Secret | undefined> =>
+  ifSet((given) => (given instanceof Secret ? given : new Secret(String(given))));
+
+/** A mapping that fleet has made, and whose fields are not checked. */
+export const optionalMapping = <Value>(): Input<Value | undefined> =>
+  ifSet((given) => (isDict(given) ? (given as Value) : undefined));
+export const listOfMappings = <Item>(): Input<readonly Item[]> => ({
+  default: [],
+  read: (given) => [given].flat().filter(isDict) as Item[],
+});
+
+/** No variable can set it, so its value comes from an operation or from `derive`. */
+export const derived = <Value>(derive: (vars: Variables) => Value | undefined): Input<Value | undefined> => ({
+  ...optionalMapping<Value>(),
+  default: derive,
+});
+
+export type InputValues<Table> = {
+  readonly [Name in keyof Table]: Table[Name] extends Input<infer Value> ? Value : never;
+};
+
+export function inputReader<Values>(table: { readonly [Name in keyof Values]: Input<Values[Name]> }) {
+  return <Name extends keyof Values & string>({ vars }: Pick<Host, 'vars'>, name: Name): Values[Name] =>
+    table[name].read(vars.input?.(name));
+}
