@@ -21,7 +21,7 @@ export const k3sRollbackRecordStep = k3sStep({
     record: anything('The record that `fleet rollback` has prepared.') as TUnsafe<RollbackRecord>,
     losses: anything('The dangers that the plan shows.') as TUnsafe<readonly Danger[]>,
   }),
-  examples: [`- k3s_rollback_record:\n    record: "{{ lookup('input', 'rollback_begun') }}"\n`],
+  examples: [`- k3s_rollback_record:\n    record: "{{ lookup('input', 'restore_plan').version.begun }}"\n`],
   look: (_args, host) => ({ identities: askIdentities(k3sNode(host)) }),
   plan(observed, { record, losses }, host) {
     const identity = withOperation(identifyCluster(observed.identities), { rollback: record });
