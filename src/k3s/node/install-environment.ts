@@ -19,6 +19,7 @@ import { type NewTokenFacts, tokenForAgent } from './agent-token.ts';
 import { installedUnit } from './effective-unit.ts';
 import { noTokenYet } from './error-codes.ts';
 import { agentJoinUrl, mayJoinUnreachable } from './join-url.ts';
+import { lacksMemberData } from './member-data.ts';
 import type { K3sNodeView } from './node.ts';
 import { rootFile } from './root-files.ts';
 
@@ -204,7 +205,9 @@ function desiredToken(node: K3sNodeView, host: HostView, observed: Observed): st
     const hasFlag = (args: readonly string[] = []): boolean => isSet('token', { args, configs: [] });
     // The flag goes when the unit is rewritten.
     const moved = hasFlag(observed.there.args?.slice(1)) && !hasFlag(node.extraArgs) ? own?.token : undefined;
-    if (own?.datastore !== 'none') return keepForm(has, given ?? moved ?? has);
+    // k3s joins only with a token in its settings, which the server that began the cluster may lack.
+    const toJoin = own !== undefined && !own.running && lacksMemberData(node, own) ? live : undefined;
+    if (own?.datastore !== 'none') return keepForm(has, given ?? moved ?? has ?? toJoin);
     if (live !== undefined) return live.reveal();
     // A CA that does not exist yet has no hash: k3s accepts only the short form. @see
     // https://docs.k3s.io/cli/token#server

@@ -185,7 +185,8 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
     ['*', 'recorded'],
   ],
   etcd,
-  etcd_member: [['snap wal wal.tmp', 'etcd_log']],
+  // The start guard makes `wal-old-TIME`.
+  etcd_member: [['snap wal wal.tmp wal-old-[0-9]*', 'etcd_log']],
   etcd_log: [['db db.tmp.* *.snap *.snap.db *.wal *.broken [0-9].tmp tmp[0-9]*', 'file']],
   agent: [
     [`${pairs('client-*', 'serving-*')} server-ca.crt *.kubeconfig node-password.txt`, 'file'],

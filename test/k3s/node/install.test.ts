@@ -425,6 +425,16 @@ describe('the token', () => {
     expect(parseEnvFile(writtenBy(plan, serverEnv).text).get('K3S_TOKEN')).toBe(password);
   });
 
+  it('of a server that has lost its database is written, because k3s does not join with server/token', async () => {
+    const { plan } = await planned({
+      nodes: { servers: ['s1', 's2'] },
+      there: installed('server', {}),
+      inUse: stopped,
+      servers: servers({ ...live, datastore: 'external', running: false }, live),
+    });
+    expect(parseEnvFile(writtenBy(plan, serverEnv).text).get('K3S_TOKEN')).toBe(clusterToken);
+  });
+
   it('of an agent is the agent-token if the cluster has one, so that the servers’ token is not spread', async () => {
     const agentToken = `K10${'a'.repeat(64)}::node:for-agents-alone`;
     const forAgents = { ...live, agentToken: new Secret(agentToken) };
