@@ -173,7 +173,7 @@ func TestThreeServers(t *testing.T) {
 	l.start(2, join)
 	l.within(20*time.Second, "n2 is a voter again", func() bool { return l.voter(1, 2) })
 
-	// A removed member that runs goes on without etcd. At its next start it needs --server, and joins as a new member.
+	// A removed member that runs goes on without etcd. At its next start it joins as a new member.
 	if out, err := l.kubectl(1, "delete node n3"); err != nil {
 		t.Fatal(out)
 	}
@@ -184,8 +184,6 @@ func TestThreeServers(t *testing.T) {
 		t.Error("n3 serves the API still, or has ended")
 	}
 	l.stop(3, syscall.SIGTERM)
-	l.start(3, "server --token secret --cluster-init")
-	l.within(5*time.Second, "n3 refused", func() bool { return l.logged(3, "tombstone file has been detected but --server is empty") })
 	l.start(3, join)
 	l.within(20*time.Second, "n3 is a voter again", func() bool { return l.voter(1, 3) })
 }

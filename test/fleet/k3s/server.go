@@ -28,6 +28,7 @@ type server struct {
 	port      int
 	pki       *pki
 	given     token  // the token as it was given, with its CA hash
+	joins     bool   // the settings have a server and a token; server/token does not count
 	password  string // of servers
 	agentPass string // of agents; often the same
 	store     store
@@ -153,18 +154,23 @@ func (s *server) prepare() error {
 	case endpoint != "":
 		return s.openExternal(endpoint, o)
 	case exists(s.tombstone()):
-		if o.str("server") == "" {
-			return errors.New("tombstone file has been detected but --server is empty: backup and delete ${datadir}/server/db to create a new cluster, or set --server to rejoin the cluster")
-		}
+		// As k3s before February 2026. With a write-ahead log it ignores that the server to join does not answer.
+		sup := &supervisorClient{base: strings.TrimSuffix(o.str("server"), "/"), token: s.given}
+		begins := !s.joins || exists(filepath.Join(s.etcdDir(), "member", "wal")) && sup.trust() != nil
 		infof("tombstone file has been detected, removing ${datadir}/server/db to rejoin the cluster")
 		if err := os.Rename(s.etcdDir(), fmt.Sprintf("%s-backup-%d", s.etcdDir(), time.Now().Unix())); err != nil {
 			return err
 		}
+		if begins {
+			return s.initEtcd(sqlite)
+		}
 		return s.joinEtcd()
 	case s.hasEtcd():
 		return s.resumeEtcd()
-	case o.str("server") != "":
+	case s.joins:
 		return s.joinEtcd()
+	case o.bool("cluster-init") && o.str("server") != "":
+		return errors.New("token is required to join a cluster")
 	case o.bool("cluster-init"):
 		return s.initEtcd(sqlite)
 	}
@@ -182,13 +188,11 @@ func (s *server) readTokens() error {
 	if err != nil {
 		return err
 	}
+	s.joins = text != "" && s.opt.str("server") != ""
 	if text == "" {
 		text = readTrim(filepath.Join(s.dir, "token"))
 	}
 	if text == "" {
-		if s.opt.str("server") != "" && !s.hasEtcd() {
-			return errors.New("token is required to join a cluster: set --token or K3S_TOKEN")
-		}
 		text = randomHex(16)
 	}
 	if s.given, err = parseToken(text, "server"); err != nil {
