@@ -13,10 +13,12 @@ export const hasNodePassword: Fact<boolean> = {
  * Exits the script if the host has joined a cluster since its facts were gathered. k3s writes the node password, and a server its
  * database, before the Node exists, so a Node observed before this check belongs to an earlier installation.
  * @param dataFolder set for a server that has a node password from a rejected join
+ * @param joinsEtcd it would not use a state.db, which may be left from before its migration to etcd
  */
-export function notJoinedYet(dataFolder?: string): ShellScript {
+export function notJoinedYet(dataFolder?: string, joinsEtcd = false): ShellScript {
   return dataFolder === undefined
     ? sh`[ ! -s /etc/rancher/node/password ] || exit ${changedMeanwhile}`
     : sh`cd ${dataFolder}/server/db 2> /dev/null || exit 0
-if [ -e state.db ] || { [ -d etcd/member/wal ] && [ ! -e etcd/tombstone ]; }; then exit ${changedMeanwhile}; fi`;
+set -- etcd/member/wal/*.wal
+if [ ! -e etcd/tombstone ] && { [ -e "$1" ] || ${joinsEtcd ? sh`false` : sh`[ -s state.db ]`}; }; then exit ${changedMeanwhile}; fi`;
 }

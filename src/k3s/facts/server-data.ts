@@ -1,92 +1,139 @@
-import { Secret } from '../../core/secret.ts';
-import { type ShellScript, sh } from '../../core/shell.ts';
 import type { Fact } from '../../engine/fact.ts';
-import { configFolder, configPath } from '../rules/paths.ts';
-import { kubeletListens } from './late-agent.ts';
-import { searchedLines } from './log-endings.ts';
+import { byDirectories, type Finding, reportIn, reportScript, type ServerReport } from './server-report.ts';
 
-const datastores = ['none', 'sqlite', 'etcd', 'external'] as const;
+/**
+ * - `empty`: no database, and no record of one.
+ * - `current`: the data of the cluster, or the credentials for a database elsewhere.
+ * - `stale`: a restore or a reset has superseded its data.
+ * - `foreign`: its data is of another cluster, or of a generation that is neither older nor newer.
+ * - `removed`: etcd has removed its member. k3s puts the data aside at its next start.
+ * - `damaged`: it had a database, and only files that k3s would not start with are left.
+ * - `missing`: it had a database, and nothing of it is left.
+ * - `unmounted`: the disk that had its database is not mounted.
+ *
+ * One server alone cannot show `stale` or `foreign`: `identifyCluster` finds them by comparing the servers that have data.
+ */
+export type DataState =
+  | 'empty'
+  | 'current'
+  | 'stale'
+  | 'foreign'
+  | 'removed'
+  | 'damaged'
+  | 'missing'
+  | 'unmounted';
 
-/** The message in etcd's log. */
-const removalMessage = '"the member has been permanently removed from the cluster"';
-
-/** The data of a cluster on a server's disk. */
-export interface ServerData {
+/** What steps read, and predict, of the data of a server. */
+export interface ServerData extends Pick<ServerReport, 'token' | 'agentToken' | 'running'> {
+  readonly state: DataState;
   /**
-   * `none`: it never was in a cluster, or its data was wiped; it may have CA certificates for a new cluster. `external`: it has
+   * The kind of its files, usable or not. `none` may have CAs for a new cluster, or the data of a removed member. `external` has
    * certificates and a token, but no database.
    */
-  readonly datastore: (typeof datastores)[number];
-  /** In full form: `K10<sha256 of the CA>::server:<password>`. */
-  readonly token: Secret | undefined;
-  /** The separate token for agents (`agent-token`), if the cluster has one. */
-  readonly agentToken?: Secret;
-  readonly running: boolean;
-  /**
-   * Its Node was deleted, so that etcd removed its member. Then `datastore` is `none`: k3s puts this data aside at its next start and joins
-   * again.
-   */
-  readonly left?: true;
-  /**
-   * `datastore` is `etcd`, but only other files are left, such as a backup. Without `member/wal` k3s joins or creates a cluster at
-   * its next start. Source: `IsInitialized` in pkg/etcd of k3s.
-   */
-  readonly isUninitialized?: true;
+  readonly datastore: 'none' | 'sqlite' | 'etcd' | 'external';
+  /** A database or credentials are in their usual place. */
+  readonly hasClusterFiles: boolean;
+  /** Stamps of restores that have moved its database aside completely. */
+  readonly movedAside: readonly string[];
+  /** The move of its database was interrupted. */
+  readonly isHalfMoved: boolean;
+}
+
+export interface ClassifiedServer extends ServerReport, ServerData {
+  /** The database that k3s would open. */
+  readonly database: 'etcd' | 'sqlite' | undefined;
+  /** The setting because of which it needs none. */
+  readonly setting?: 'datastore-endpoint' | 'disable-etcd' | undefined;
+  /** A database lies beneath the mount point of its missing disk. `database`, `member`, `ca` and `markers` leave it out. */
+  readonly hasOldCopy?: true;
+}
+
+/** The one judgement of a server's report. A pure function. `has_database` in probes/start-guard.sh must agree with it. */
+export function classifyServer(report: ServerReport): ClassifiedServer {
+  const has = (...findings: readonly Finding[]): boolean =>
+    findings.some((one) => report.found.includes(one));
+  const { database, setting } = storageOf(report);
+  const isRemoved = has('db/etcd/tombstone', 'logged removal');
+  const datastore = isRemoved ? 'none' : datastoreOf(report);
+  const isHalfMoved = has('db.fleet-next');
+  const stamps = report.keptFolders.flatMap((path) => /\/db-before-restore-([\d-]+)$/.exec(path)?.[1] ?? []);
+  const server = {
+    ...report,
+    datastore,
+    database,
+    setting,
+    member: database === 'etcd' ? report.member : undefined,
+    hasClusterFiles: has('write-ahead log', 'state.db', 'tls/server-ca.crt', 'cred/passwd', 'token'),
+    movedAside: isHalfMoved ? [] : stamps,
+    isHalfMoved,
+  };
+  const hadDatabase = report.record?.server.hadDatabase === true;
+  if (setting !== undefined) {
+    const state = report.ca === undefined ? 'empty' : 'current';
+    // k3s keeps a backup of its member when it gets `disable-etcd`.
+    return { ...server, state, datastore: datastore === 'etcd' ? 'external' : datastore };
+  }
+  if (hadDatabase && database !== undefined && isBeneathRecordedMount(report)) {
+    const unread = { database: undefined, member: undefined, ca: undefined, markers: undefined };
+    return { ...server, ...unread, hasOldCopy: true, state: 'unmounted' };
+  }
+  if (hadDatabase && database === undefined && !report.isRecordedMountPresent)
+    return { ...server, state: 'unmounted' };
+  if (isRemoved) return { ...server, state: 'removed' };
+  if (database !== undefined) return { ...server, state: 'current' };
+  if (!hadDatabase) return { ...server, state: 'empty' };
+  return { ...server, state: datastore === 'etcd' || datastore === 'sqlite' ? 'damaged' : 'missing' };
+}
+
+/** In the order in which k3s chooses. Source: `assignManagedDriver` in pkg/cluster, `Register` and `IsInitialized` in pkg/etcd. */
+function storageOf(report: ServerReport): Pick<ClassifiedServer, 'database' | 'setting'> {
+  const { found, settings } = report;
+  if (found.includes('db/etcd/tombstone')) return { database: undefined };
+  if (found.includes('write-ahead log')) return { database: 'etcd' };
+  if (settings.includes('datastore-endpoint')) return { database: undefined, setting: 'datastore-endpoint' };
+  if (found.includes('state.db') && datastoreOf(report) === 'sqlite') return { database: 'sqlite' };
+  return { database: undefined, setting: settings.includes('disable-etcd') ? 'disable-etcd' : undefined };
+}
+
+function datastoreOf({ found, settings, record }: ServerReport): ServerData['datastore'] {
+  if (found.includes('db/etcd/member/wal')) return 'etcd';
+  // On a server that had an etcd member, state.db is from before the migration, unless a restore has just written it.
+  const hadEtcd = record?.server.member !== undefined && record.operation.restore?.phase !== 'restored';
+  if (found.includes('state.db')) return hadEtcd ? 'etcd' : 'sqlite';
+  if (found.includes('db/etcd/member')) return 'etcd';
+  if (found.includes('token') && found.includes('other file'))
+    return settings.includes('etcd') ? 'etcd' : 'sqlite';
+  const hasToken = found.includes('token') || found.includes('node-token');
+  return hasToken && found.includes('tls/server-ca.crt') ? 'external' : 'none';
+}
+
+/** Data that has moved to another path, or to a disk that is mounted further down, is not. */
+function isBeneathRecordedMount({ record, realPath, mount }: ServerReport): boolean {
+  const recorded = record?.server.mount ?? '/';
+  return mount.length < recorded.length && `${realPath}/`.startsWith(`${recorded}/`);
 }
 
 /** Whether k3s would start as an existing etcd member. */
 export function hasMemberData(data: ServerData | undefined): boolean {
-  return data?.datastore === 'etcd' && data.isUninitialized !== true;
+  return data?.datastore === 'etcd' && ['current', 'stale', 'foreign'].includes(data.state);
 }
 
-/**
- * Whether etcd reported during k3s startup that this member was removed. A running k3s then writes a `tombstone` file; a starting
- * k3s usually misses the message and waits for etcd forever.
- * Source: `StartETCD` in pkg/executor/embed/etcd of k3s, `ErrMemberRemoved` in etcd.
- */
-export const loggedRemoval: ShellScript = sh`if ${kubeletListens}; then false
-elif [ -d /run/systemd/units ]; then
-  start=$(readlink /run/systemd/units/invocation:k3s.service) &&
-    journalctl "_SYSTEMD_INVOCATION_ID=$start" -o cat --no-pager 2> /dev/null | head -n ${searchedLines} | grep -q ${removalMessage}
-else
-  tail -n ${searchedLines} /var/log/k3s.log 2> /dev/null |
-    awk ${`/ msg="Starting k3s /{heard=0} /${removalMessage}/{heard=1} END{exit !heard}`}
-fi`;
-
-/** @see https://docs.k3s.io/datastore and https://docs.k3s.io/cli/token */
-export function serverData(dataFolder: string): Fact<ServerData> {
-  return {
-    key: `k3s:server-data:${dataFolder}`,
-    sh: sh`data=${dataFolder}/server
-if [ -e "$data/db/etcd/tombstone" ]; then echo left
-elif [ -d "$data/db/etcd/member/wal" ]; then if ${loggedRemoval}; then echo left; else echo etcd; fi
-elif [ -e "$data/db/state.db" ]; then echo sqlite
-elif [ -d "$data/db/etcd/member" ]; then echo uninitialized
-elif [ -e "$data/token" ] && [ -n "$(find -L "$data/db" \\( -name snapshots -o -name 'etcd-old-*' -o -name reset-flag \\) -prune -o -type f -print 2> /dev/null)" ]; then
-  # The database has an unknown file name, so the settings of k3s decide its kind.
-  if grep -Eqs '^(cluster-init|server):' ${configPath} ${configFolder}/config.yaml.d/*.yaml; then echo uninitialized; else echo sqlite; fi
-elif [ -e "$data/tls/server-ca.crt" ] && { [ -e "$data/token" ] || [ -e "$data/node-token" ]; }; then echo external
-else echo none; fi
-if [ -d /run/systemd/units ] && [ ! -L /run/systemd/units/invocation:k3s.service ]; then echo stopped
-elif systemctl is-active --quiet k3s 2> /dev/null || rc-service k3s status > /dev/null 2>&1; then echo running; else echo stopped; fi
-{ [ -d "$data" ] && { cat "$data/token" || cat "$data/node-token"; }; } 2> /dev/null || echo
-if [ -f "$data/agent-token" ] && [ ! -L "$data/agent-token" ]; then cat "$data/agent-token"; fi
-true`,
-    parse: ({ stdout }) => {
-      const [datastore, running, token = '', agentToken = ''] = stdout.split('\n');
-      const left = datastore === 'left';
-      const isUninitialized = datastore === 'uninitialized';
-      const kind = left ? 'none' : isUninitialized ? 'etcd' : datastores.find((one) => one === datastore);
-      if (kind === undefined) throw new Error(`unknown datastore ${JSON.stringify(datastore)}`);
-      const secretOf = (text: string) => (text.trim() === '' ? undefined : new Secret(text.trim()));
-      return {
-        datastore: kind,
-        token: secretOf(token),
-        agentToken: agentToken.trim() === token.trim() ? undefined : secretOf(agentToken),
-        running: running === 'running',
-        ...(left ? { left } : {}),
-        ...(isUninitialized ? { isUninitialized } : {}),
-      };
-    },
-  };
+/** Decides whether a server begins or joins a cluster. k3s ignores etcd files without a write-ahead log. */
+export function startingDatastore(data: ServerData): ServerData['datastore'] {
+  return data.datastore === 'etcd' && !hasMemberData(data) ? 'none' : data.datastore;
 }
+
+/** For a plan: the server after its database and its credentials were moved away or deleted. */
+export function emptied(data: ServerData): ServerData {
+  const gone = { token: undefined, agentToken: undefined, hasClusterFiles: false, isHalfMoved: false };
+  return { ...data, ...gone, state: 'empty', datastore: 'none' };
+}
+
+/** The classified report of a server. It makes no API request, so steps may poll it. */
+export const serverData = byDirectories(
+  (directories, subject): Fact<ServerData> => ({
+    key: `k3s:server-data:${subject}`,
+    sh: reportScript(directories),
+    parse: ({ stdout }) => classifyServer(reportIn(stdout, directories)),
+  }),
+);

@@ -1,6 +1,12 @@
 import { amended, type DeclaredProblem } from '../../core/declare-error.ts';
 import { isRestoreOfRollback, unfinishedRollback } from '../facts/cluster-record.ts';
-import { type ClusterIdentity, hostsThatAre, type Standing } from '../planner/cluster-identity.ts';
+import type { DataState } from '../facts/server-data.ts';
+import {
+  type ClusterIdentity,
+  hostsThatAre,
+  type IdentifiedServer,
+  withLostDatabase,
+} from '../planner/cluster-identity.ts';
 import { twoClusters } from '../rules/error-codes.ts';
 import {
   allDatabasesLost,
@@ -127,27 +133,11 @@ export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
         problem: recordFormatNewer({ host: newer.host, format: Number(newer.unreadable) }),
       },
     ];
-  const placesOf = (standing: Standing) =>
-    servers
-      .filter((server) => server.standing === standing)
-      .map(({ host, directories, record, hasOldCopy }) => ({
-        host,
-        directory: directories.k3sServerLocation,
-        mount: record?.server.mount ?? '/',
-        hasOldCopy,
-      }));
-  const ofServers = (
-    name: ConditionName,
-    standing: Standing,
-    problem: (places: ReturnType<typeof placesOf>) => DeclaredProblem,
-  ): readonly Condition[] => {
-    const places = placesOf(standing);
-    return places.length === 0
-      ? []
-      : [{ name, problem: problem(places), servers: places.map(({ host }) => host) }];
-  };
+  const inState = (state: DataState): readonly IdentifiedServer[] =>
+    servers.filter((one) => one.state === state);
+  const missing = withLostDatabase(identity);
   const hasOldCopy = servers.some((server) => server.hasOldCopy);
-  const unmounted = ofServers(hasOldCopy ? 'old copy' : 'unmounted', 'unmounted', (places) =>
+  const unmounted = ofServers(hasOldCopy ? 'old copy' : 'unmounted', inState('unmounted'), (places) =>
     dataNotMounted({ places }),
   );
   if (split !== undefined) {
@@ -161,14 +151,12 @@ export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
   }
   const { restore } = shared.operation;
   const current = hostsThatAre(identity, 'current');
-  const hasDatabase = servers.some(
-    ({ standing, database }) => standing === 'current' && database !== undefined,
-  );
+  const hasDatabase = servers.some(({ state, database }) => state === 'current' && database !== undefined);
   const isLost = !hasDatabase && unmounted.length === 0 && servers.length === identity.observed.size;
   // A restore moves the databases away on purpose.
   const isReplacing = restore !== undefined && restore.phase !== 'started';
   const lost =
-    isLost && !isReplacing ? ofServers('lost', 'missing', (places) => allDatabasesLost({ places })) : [];
+    isLost && !isReplacing ? ofServers('lost', missing, (places) => allDatabasesLost({ places })) : [];
   return [
     ...unmounted,
     ...(replaced.length === 0
@@ -177,13 +165,29 @@ export function conditionsOf(identity: ClusterIdentity): readonly Condition[] {
     ...lost,
     ...(pendingReset === undefined ? [] : [resetCondition(pendingReset)]),
     ...operationConditions(identity),
-    ...ofServers('stale', 'stale', (places) =>
+    ...ofServers('stale', inState('stale'), (places) =>
       serversStale({ places, current, generation: shared.generation }),
     ),
     ...(isLost || restore !== undefined
       ? []
-      : ofServers('missing', 'missing', (places) => databaseLost({ places }))),
+      : ofServers('missing', missing, (places) => databaseLost({ places }))),
   ];
+}
+
+function ofServers(
+  name: ConditionName,
+  servers: readonly IdentifiedServer[],
+  problem: (places: Parameters<typeof dataNotMounted>[0]['places']) => DeclaredProblem,
+): readonly Condition[] {
+  const places = servers.map(({ host, directories, record, hasOldCopy }) => ({
+    host,
+    directory: directories.k3sServerLocation,
+    mount: record?.server.mount ?? '/',
+    hasOldCopy,
+  }));
+  return places.length === 0
+    ? []
+    : [{ name, problem: problem(places), servers: places.map(({ host }) => host) }];
 }
 
 function resetCondition({ reset, oldMembers }: NonNullable<ClusterIdentity['pendingReset']>): Condition {
@@ -213,7 +217,7 @@ function operationConditions({
     const gone = restore.recovery.gone.flatMap(({ host }) => (observed.get(host) === undefined ? host : []));
     // `up` would delete the Node of a server that has yet to join.
     const haveJoined =
-      restore.phase === 'started' && servers.every((one) => one.standing === 'current' || !one.isInstalled);
+      restore.phase === 'started' && servers.every((one) => one.state === 'current' || !one.isInstalled);
     open.push({
       name: haveJoined ? 'restore started' : 'recovery',
       problem: recoveryUnfinished({ on: restore.on, gone }),

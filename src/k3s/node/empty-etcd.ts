@@ -2,10 +2,10 @@ import { sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile } from '../../engine/action.ts';
 import { ask } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
+import { sharedBootstrapFiles } from '../facts/aside-folders.ts';
 import { type EtcdUse, etcdUse } from '../facts/etcd-history.ts';
 import type { InUse } from '../facts/in-use.ts';
-import { sharedBootstrapFiles } from '../facts/restore-state.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { emptied, type ServerData } from '../facts/server-data.ts';
 import { unitName } from '../rules/paths.ts';
 import { nodeStep } from './node-step.ts';
 import { askServerData, askService } from './queries.ts';
@@ -63,7 +63,7 @@ set_aside etcd ${folder}/db/etcd "$aside/etcd"; sync`,
             observed.service.state === 'absent'
               ? observed.service
               : { ...observed.service, state: 'inactive' },
-          data: { datastore: 'none', token: undefined, running: false },
+          data: { ...emptied(observed.data), running: false },
         },
       },
     );

@@ -7,7 +7,7 @@ import { ask, askEach, askStable } from '../../engine/fact.ts';
 import { type HostView, problemOf, refuse, refuseWith, unchanged } from '../../engine/step.ts';
 import type { Installation } from '../facts/installation.ts';
 import { keptFleetConfig } from '../facts/kept-config.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { type ServerData, startingDatastore } from '../facts/server-data.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import type { ClusterNetwork } from '../network/cluster-network.ts';
 import type { NetworkReport } from '../network/facts/network-report.ts';
@@ -121,7 +121,7 @@ export function observedServers(
       name,
       data && {
         ...data,
-        datastore: data.isUninitialized === true ? 'none' : data.datastore,
+        datastore: startingDatastore(data),
         caHash: data.token === undefined || !comparesCas ? undefined : caHashOf(data.token),
       },
     ]),

@@ -41,12 +41,12 @@ export function askCertificates({ settings }: K3sNodeView): HostQuery<NodeCertif
 }
 
 export function askServerData({ settings }: K3sNodeView) {
-  return ask(serverData(settings.k3sServerLocation));
+  return ask(serverData(settings));
 }
 
 /** @param among default: all servers of the cluster */
 export function askServersData(node: K3sNodeView, among: readonly string[] = node.servers) {
-  return askEach(among, inDataFolder(node, serverData));
+  return askEach(among, (server) => serverData(node.peer(server).settings));
 }
 
 /** A fact about files in the k3s data directory, for each server: an agent can have its data elsewhere. */

@@ -47,9 +47,11 @@ export const k3sRemovedMemberStep = nodeStep<Observed>({
     const isOld = ({ invocation }: StartState): boolean => restarts && invocation === service.invocation;
     const waitForStart: Action = waitUntil({
       what: `${unit} to start, or to hear that its etcd member was removed`,
-      fact: withProcess(node.role, serverData(node.settings.k3sServerLocation)),
+      fact: withProcess(node.role, serverData(node.settings)),
       holds: ({ process, value }) =>
-        value.left === true || (process.state === 'active' && !isOld(process)) || startProgress(process),
+        value.state === 'removed' ||
+        (process.state === 'active' && !isOld(process)) ||
+        startProgress(process),
       hopeless: (now, first) => {
         const failure = isOld(now.process)
           ? undefined
@@ -66,7 +68,7 @@ export const k3sRemovedMemberStep = nodeStep<Observed>({
         touches: ['k3s:server-data:*'],
         after: {
           service: { ...service, state: 'activating' },
-          data: { ...data, datastore: 'none', running: true, left: true },
+          data: { ...data, state: 'removed', datastore: 'none', running: true },
         },
       },
     );

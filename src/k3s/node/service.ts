@@ -21,7 +21,8 @@ import type { InUse } from '../facts/in-use.ts';
 import type { K3sNode } from '../facts/nodes.ts';
 import { hasRewrittenPasswords } from '../facts/rewritten-passwords.ts';
 import { k3sDomain, type WrongDomain, wrongDomain } from '../facts/selinux-domain.ts';
-import { loggedRemoval, type ServerData } from '../facts/server-data.ts';
+import type { ServerData } from '../facts/server-data.ts';
+import { loggedRemoval } from '../facts/server-report.ts';
 import { type StartState, startState } from '../facts/start.ts';
 import { inputOf } from '../inventory/operation-inputs.ts';
 import { membersAmong, restartProblem } from '../planner/may-server-stop.ts';
@@ -113,7 +114,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     const isReplaced = reported !== undefined && runsOtherVersion(reported, observed.binary, observed.there);
     const stale = service.newerThanStart.length === 0 && isReplaced ? [binaryPath] : service.newerThanStart;
     const runs = service.state === 'active';
-    const nodeDeleted = runs && (observed.data.left === true || isNodeDeleted(node, host, observed));
+    const nodeDeleted = runs && (observed.data.state === 'removed' || isNodeDeleted(node, host, observed));
     const domain = observed.domain?.needsRestart === true ? observed.domain.domain : undefined;
     const renewal = runs ? renewalReason(node, certificates) : undefined;
     const isOutdated = stale.length > 0 || domain !== undefined || renewal !== undefined;
@@ -139,14 +140,14 @@ export const k3sServiceStep = nodeStep<Observed>({
     const admitted = admission(node, host, observed);
     // A run that only waits would not update the start guard.
     const needsRestart =
-      isOutdated || observed.data.left === true || observed.needsGuard || admitted.isRefused;
+      isOutdated || observed.data.state === 'removed' || observed.needsGuard || admitted.isRefused;
     const restarts = runs || (isActivating(service) && needsRestart);
     const continues = isActivating(service) && !needsRestart;
     const hasMoved = inputOf(host, 'has_new_addresses');
     const isMoveSuspected = !hasMoved && mayHaveMoved(host, own, observed.data);
     if (starts)
       actions.push(
-        ...(observed.data.left === true ? [writeTombstone(node)] : []),
+        ...(observed.data.state === 'removed' ? [writeTombstone(node)] : []),
         ...(continues ? [] : [...admitted.actions, startAction(node, restarts)]),
         // Other causes of a failed start are reported without waiting for the Node.
         ...(isMoveSuspected ? [startWait(node, service, continues, name)] : []),
@@ -178,7 +179,7 @@ export const k3sServiceStep = nodeStep<Observed>({
         nodes: withReadyNode(node, name, observed.nodes),
         certificates: afterRenewal(node, certificates),
         ...(domain === undefined ? {} : { domain: undefined }),
-        ...(observed.data.left === true ? { data: joinedAgain(observed.data) } : {}),
+        ...(observed.data.state === 'removed' ? { data: joinedAgain(observed.data) } : {}),
       },
     });
   },
@@ -197,8 +198,8 @@ function writeTombstone({ settings: { k3sServerLocation: folder } }: K3sNodeView
   };
 }
 
-function joinedAgain({ left: _left, ...data }: ServerData): ServerData {
-  return { ...data, datastore: 'etcd' };
+function joinedAgain(data: ServerData): ServerData {
+  return { ...data, state: 'current', datastore: 'etcd' };
 }
 
 /**

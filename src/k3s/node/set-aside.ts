@@ -1,7 +1,7 @@
 import { lines, type ShellScript, sh } from '../../core/shell.ts';
+import { nextDatabase, sharedBootstrapFiles } from '../facts/aside-folders.ts';
 import { keepToken } from '../facts/old-tokens.ts';
 import { deleteWhileWalking, ownFileFunctions } from '../facts/own-files.ts';
-import { nextDatabase, sharedBootstrapFiles } from '../facts/restore-state.ts';
 
 /**
  * Shell functions that move a server's data. Mount points, symlinks and unmanaged files stay in place. Each function exits the

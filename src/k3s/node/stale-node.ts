@@ -59,7 +59,10 @@ export const k3sStaleNodeStep = nodeStep({
           what: `check that ${name} has not joined meanwhile`,
           subject: dangerSubject('join-check', name),
           checksFirst: true,
-          script: notJoinedYet(observed.hasPassword ? node.settings.k3sServerLocation : undefined),
+          script: notJoinedYet(
+            observed.hasPassword ? node.settings.k3sServerLocation : undefined,
+            node.servers.length > 1,
+          ),
         },
         ...deleteNode(name, answer.server, known.object),
       ],

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { groupBy } from '../../core/grouping.ts';
 import {
   type ClusterRecord,
   initialGeneration,
@@ -7,37 +6,23 @@ import {
   type SharedRecord,
   unfinishedRollback,
 } from '../facts/cluster-record.ts';
+import { classifyServer, type DataState } from '../facts/server-data.ts';
 import type { ServerIdentity } from '../facts/server-identity.ts';
+import { type Sides, severalClusters, sidesOf } from '../rules/several-clusters.ts';
+import {
+  isReplaced,
+  type Lineage,
+  lineageOf,
+  matchesRecord,
+  newestRecord,
+  recordedLineage,
+  type Server,
+} from './lineage.ts';
 
 /** By host, in inventory order; `undefined` for an unreachable server. */
 export type ObservedIdentities = ReadonlyMap<string, ServerIdentity | undefined>;
 
-/**
- * How the data of a server relates to the cluster.
- * - `stale`: a restore or a reset has superseded it.
- * - `separate`: it is of another cluster, or of a generation that is neither older nor newer. The largest side counts as `current`.
- * - `missing`, `unmounted`: the server had a database.
- * - `empty`: it never had one.
- */
-export type Standing = 'current' | 'stale' | 'separate' | 'missing' | 'unmounted' | 'empty';
-
-interface Lineage {
-  /** `undefined` may be any cluster. */
-  readonly cluster: string | undefined;
-  /** The generation, and then its ancestors. */
-  readonly generations: readonly string[];
-  /** A reset by hand has begun the generation, so no record has it yet. */
-  readonly isByHand?: true;
-}
-
-interface Server extends ServerIdentity {
-  readonly host: string;
-  /** A database lies beneath the mount point of its missing disk. The other fields leave it out. */
-  readonly hasOldCopy?: true;
-}
-
 export interface IdentifiedServer extends Server {
-  readonly standing: Standing;
   /** Of its data, or else of the cluster. */
   readonly generations: readonly string[];
 }
@@ -50,11 +35,8 @@ export interface ClusterIdentity {
   readonly shared: SharedRecord;
   /** False for a cluster that has no record, and whose API does not answer. */
   readonly isKnown: boolean;
-  /** Set if fleet cannot tell which side is the cluster. The largest side comes first. */
-  readonly split?: {
-    readonly of: 'clusters' | 'generations';
-    readonly sides: readonly (readonly string[])[];
-  };
+  /** Set if fleet cannot tell which side is the cluster. The largest side counts as `current`. */
+  readonly split?: { readonly of: 'clusters' | 'generations'; readonly sides: Sides };
   /** The servers that run another cluster than their records name. */
   readonly replaced: readonly string[];
   /** Servers that were reset by hand, and the members from before. Only a start shows whether that has begun a generation. */
@@ -66,19 +48,19 @@ export interface ClusterIdentity {
 /** Compares the records of the servers with their disks and their APIs. A pure function. */
 export function identifyCluster(observed: ObservedIdentities): ClusterIdentity {
   const servers = reachableServers(observed);
-  const holders = servers.filter(holdsData);
+  const holders = servers.filter(({ state, database }) => state === 'current' || database !== undefined);
   const placed = new Map(holders.map((server) => [server, lineageOf(server, servers)]));
   const hasOperation = servers.some(
     ({ record, markers }) => record?.operation.rotation ?? markers?.rotation ?? markers?.restore,
   );
-  const clusterOf = (server: Server): string | undefined =>
-    placed.get(server)?.cluster ??
-    (placed.get(server) || hasOperation ? undefined : clusterByCa(server, placed));
-  const clusters = sidesOf(holders, clusterOf);
+  const clusters = severalClusters(
+    // An open operation may explain a second CA in one cluster.
+    [...placed].flatMap(([{ host, ca }, lineage]) => (lineage || !hasOperation ? { host, ca, lineage } : [])),
+  );
   const lineages = [...placed.values()].filter((lineage) => lineage !== undefined);
   const descendant = lineages.find((one) => lineages.every((other) => descendsFrom(one, other)));
   const split =
-    clusters.length > 1
+    clusters !== undefined
       ? ({ of: 'clusters', sides: clusters } as const)
       : lineages.length > 0 && descendant === undefined
         ? ({ of: 'generations', sides: sidesOf(holders, (one) => placed.get(one)?.generations[0]) } as const)
@@ -94,9 +76,9 @@ export function identifyCluster(observed: ObservedIdentities): ClusterIdentity {
   );
   const identified = servers.map((server): IdentifiedServer => {
     const { generations } = placed.get(server) ?? newest;
-    const isSeparate = split?.sides.slice(1).some((side) => side.includes(server.host)) === true;
-    const withData = isSeparate ? 'separate' : generations[0] === newest.generations[0] ? 'current' : 'stale';
-    return { ...server, generations, standing: placed.has(server) ? withData : standingWithoutData(server) };
+    const isForeign = split?.sides.slice(1).some((side) => side.includes(server.host)) === true;
+    const isStale = generations[0] !== newest.generations[0];
+    return { ...server, generations, state: isForeign ? 'foreign' : isStale ? 'stale' : server.state };
   });
   const shared = sharedRecord(identified, newest);
   return {
@@ -128,18 +110,28 @@ export function withChosenSide(identity: ClusterIdentity, host: string): Cluster
     ...chosen,
     observed,
     servers: servers.map(
-      (one) => chosen.servers.find((own) => own.host === one.host) ?? { ...one, standing: 'stale' },
+      (one) => chosen.servers.find((own) => own.host === one.host) ?? { ...one, state: 'stale' },
     ),
     shared: { ...shared, serial: shared.serial + 1, ancestors },
   };
 }
 
-/** The servers with one of these standings, by name. */
+/** The servers in one of these states, by name. */
 export function hostsThatAre(
   { servers }: ClusterIdentity,
-  ...standings: readonly Standing[]
+  ...states: readonly DataState[]
 ): readonly string[] {
-  return servers.filter(({ standing }) => standings.includes(standing)).map(({ host }) => host);
+  return servers.filter(({ state }) => states.includes(state)).map(({ host }) => host);
+}
+
+/** The servers that had a database, and have none on a disk that is mounted. */
+export function withLostDatabase({ servers }: ClusterIdentity): readonly IdentifiedServer[] {
+  return servers.filter(
+    ({ state, database, record }) =>
+      state === 'missing' ||
+      state === 'damaged' ||
+      (state === 'removed' && database === undefined && record?.server.hadDatabase === true),
+  );
 }
 
 /** The generation that begins when a restore is undone without its server, which may have finished the restore. */
@@ -153,13 +145,10 @@ function reachableServers(observed: ObservedIdentities): readonly Server[] {
     if (server === undefined) return [];
     const isRestoring =
       server.record?.operation.restore?.on === host || server.markers?.restore !== undefined;
-    return [
-      withoutOldCopy({
-        ...server,
-        host,
-        ...(server.isInstalled || isRestoring ? {} : { record: undefined, markers: undefined }),
-      }),
-    ];
+    const classified = classifyServer(
+      server.isInstalled || isRestoring ? server : { ...server, record: undefined, markers: undefined },
+    );
+    return [{ ...classified, host, live: classified.hasOldCopy ? undefined : server.live }];
   });
   // An API that lists a member answers for it too.
   return all.map((server) => ({
@@ -168,42 +157,8 @@ function reachableServers(observed: ObservedIdentities): readonly Server[] {
   }));
 }
 
-/** Data that has moved to another path, or to a disk that is mounted further down, is no such copy. */
-function withoutOldCopy(server: Server): Server {
-  const { record, database, realPath, mount } = server;
-  if (database === undefined || record?.server.hadDatabase !== true) return server;
-  const recorded = record.server.mount;
-  if (mount.length >= recorded.length || !`${realPath}/`.startsWith(`${recorded}/`)) return server;
-  const unread = {
-    database: undefined,
-    member: undefined,
-    ca: undefined,
-    live: undefined,
-    markers: undefined,
-  };
-  return { ...server, ...unread, hasOldCopy: true };
-}
-
-function holdsData({ database, setting, ca }: Server): boolean {
-  return database !== undefined || (setting !== undefined && ca !== undefined);
-}
-
-function standingWithoutData({ record, setting, isRecordedMountPresent }: Server): Standing {
-  if (record?.server.hadDatabase !== true || setting !== undefined) return 'empty';
-  return isRecordedMountPresent ? 'missing' : 'unmounted';
-}
-
-/** Whether the disk has the data that the record was written for. */
-function matchesRecord({ record, member, ca }: Server): boolean {
-  return record?.server.ca !== undefined && record.server.ca === ca && record.server.member === member;
-}
-
-function isReplaced({ record, live }: Server): boolean {
-  return record?.cluster !== undefined && live !== undefined && live.cluster !== record.cluster;
-}
-
 function pendingResetAmong(servers: readonly IdentifiedServer[]): ClusterIdentity['pendingReset'] {
-  const members = servers.filter(({ standing, database }) => standing === 'current' && database === 'etcd');
+  const members = servers.filter(({ state, database }) => state === 'current' && database === 'etcd');
   const reset = members
     .filter((one) => one.isJustReset && one.live === undefined && !matchesRecord(one))
     .map(({ host }) => host);
@@ -211,85 +166,8 @@ function pendingResetAmong(servers: readonly IdentifiedServer[]): ClusterIdentit
   return reset.length === 0 || members.length === 1 ? undefined : { reset, oldMembers };
 }
 
-function recordedLineage({ cluster, generation, ancestors }: ClusterRecord): Lineage {
-  return { cluster, generations: [generation, ...ancestors] };
-}
-
-function earlierLineage(record: ClusterRecord): Lineage {
-  return { cluster: record.cluster, generations: record.ancestors };
-}
-
-/** `undefined` if nothing shows where the data of the server belongs. */
-function lineageOf(server: Server, servers: readonly Server[]): Lineage | undefined {
-  const { live, member = '', host } = server;
-  const peers = servers.filter((one) => one === server || live?.members.includes(one.member ?? ''));
-  const witness = [server, ...peers].find(matchesRecord)?.record;
-  if (witness !== undefined)
-    return { ...recordedLineage(witness), cluster: witness.cluster ?? live?.cluster };
-  const record = newestRecord(peers.filter((one) => !isReplaced(one)));
-  // With a member that no reachable server has, a matching record may be out of reach.
-  const isWhole = live !== undefined && live.members.length === peers.length;
-  // k3s ends the name of a member with eight random digits.
-  const ownGeneration = live?.members.toSorted()[0]?.slice(-8) ?? '';
-  if (record !== undefined) {
-    const lineage = { ...recordedLineage(record), cluster: live?.cluster ?? record.cluster };
-    if (server.record?.server.formerMembers.includes(member)) return earlierLineage(server.record);
-    const isRenamed = ({ record, member }: Server): boolean =>
-      ![member, undefined].includes(record?.server.member);
-    const isReset =
-      isWhole && peers.some(isRenamed) && peers.every((one) => one.record?.server.member !== one.member);
-    return isReset
-      ? { ...lineage, generations: [ownGeneration, ...lineage.generations], isByHand: true }
-      : lineage;
-  }
-  const others = servers.filter((one) => !peers.includes(one));
-  const leftBehind = newestRecord(others.filter((one) => one.record?.gone.includes(host)));
-  if (leftBehind !== undefined) return { ...earlierLineage(leftBehind), cluster: live?.cluster };
-  if (live === undefined) return undefined;
-  const hasOtherEtcd = others.some(
-    (one) => one.member !== undefined && (matchesRecord(one) || (one.live?.members.length ?? 0) > 0),
-  );
-  if (isWhole && hasOtherEtcd) return { cluster: live.cluster, generations: [ownGeneration] };
-  const ofCluster = newestRecord(
-    others.filter((one) => [live.cluster, undefined].includes(one.record?.cluster)),
-  );
-  return {
-    generations: [initialGeneration],
-    ...(ofCluster && recordedLineage(ofCluster)),
-    cluster: live.cluster,
-  };
-}
-
-function newestRecord(servers: readonly Server[]): ClusterRecord | undefined {
-  return servers
-    .flatMap(({ record }) => record ?? [])
-    .sort(
-      (a, b) =>
-        b.ancestors.length - a.ancestors.length ||
-        b.serial - a.serial ||
-        a.generation.localeCompare(b.generation),
-    )[0];
-}
-
 function descendsFrom({ generations }: Lineage, other: Lineage): boolean {
   return generations.includes(other.generations[0] ?? '');
-}
-
-/** Without a record and an API, only the CA tells two clusters apart. */
-function clusterByCa({ ca }: Server, placed: ReadonlyMap<Server, Lineage | undefined>): string | undefined {
-  const twin = [...placed].find(([other, lineage]) => lineage !== undefined && other.ca === ca);
-  return twin === undefined ? ca : twin[1]?.cluster;
-}
-
-/** Largest first. A server without a key is on no side. */
-function sidesOf(
-  servers: readonly Server[],
-  keyOf: (server: Server) => string | undefined,
-): readonly (readonly string[])[] {
-  const known = servers.filter((server) => keyOf(server) !== undefined);
-  return groupBy(known, (server) => keyOf(server) ?? '')
-    .map((side) => side.map(({ host }) => host))
-    .sort((a, b) => b.length - a.length);
 }
 
 /** A generation is the cluster also after its servers have lost their data. @param ofData the newest one that has data */
@@ -308,7 +186,7 @@ function newestLineage(ofData: Lineage | undefined, withoutData: readonly Server
 
 function sharedRecord(servers: readonly IdentifiedServer[], newest: Lineage): SharedRecord {
   const [generation = initialGeneration, ...ancestors] = newest.generations;
-  const ofCluster = servers.filter(({ standing }) => standing !== 'stale' && standing !== 'separate');
+  const ofCluster = servers.filter(({ state }) => state !== 'stale' && state !== 'foreign');
   const copy = newestRecord(
     ofCluster.filter(
       ({ record }) =>

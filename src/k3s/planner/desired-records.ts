@@ -39,7 +39,7 @@ export function withRestoreStarted(identity: ClusterIdentity, restore: RestoreRe
     shared: { ...shared, cluster: undefined, generation: restore.generation, ancestors, gone },
     servers: identity.servers.map((one) => ({
       ...one,
-      standing: one.standing === 'stale' ? 'current' : one.standing,
+      state: one.state === 'stale' ? 'current' : one.state,
     })),
   };
 }
@@ -68,7 +68,7 @@ export function desiredRecord(
   const isHeld = holdsServers(shared.operation) && wasHeld;
   // `--back` returns a held server to its generation.
   const [generation = shared.generation, ...ancestors] =
-    server.standing === 'stale'
+    server.state === 'stale'
       ? server.generations
       : isHeld && record !== undefined
         ? [record.generation, ...record.ancestors]
@@ -106,8 +106,8 @@ export type RecordChanges = ReadonlyMap<string, ClusterRecord | undefined>;
 
 /** The servers whose record, guard or markers are not as they should be. A stale server is left alone, unless a restore replaces its data. */
 export function recordChanges(identity: ClusterIdentity): RecordChanges {
-  const takesPart = ({ standing }: IdentifiedServer): boolean =>
-    standing !== 'stale' || holdsServers(identity.shared.operation);
+  const takesPart = ({ state }: IdentifiedServer): boolean =>
+    state !== 'stale' || holdsServers(identity.shared.operation);
   const changes = identity.servers.filter(takesPart).flatMap((server) => {
     const desired = desiredRecord(identity, server);
     const { record, unreadable, hasGuard, markers } = identity.observed.get(server.host) ?? server;

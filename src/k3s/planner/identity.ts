@@ -1,5 +1,10 @@
 import { problemOf } from '../../engine/step.ts';
-import { type Membership, membershipOf, type ObservedServer, severalClusters } from '../rules/membership.ts';
+import {
+  type Membership,
+  membershipOf,
+  type ObservedServer,
+  whySeveralClusters,
+} from '../rules/membership.ts';
 import type { RefusedCluster } from './cluster-plan.ts';
 import {
   type ClusterView,
@@ -39,12 +44,12 @@ function observedServer({ observed }: NodeView): ObservedServer | undefined {
 
 /** Why the hosts do not form exactly one cluster, or could become two. */
 export function whyNotOneCluster(view: ClusterView): RefusedCluster | undefined {
-  return whySeveralClusters(view) ?? whyDataWouldBeLost(view) ?? whyNotBootstrap(view) ?? whyNotMember(view);
+  return whyNotSameCluster(view) ?? whyDataWouldBeLost(view) ?? whyNotBootstrap(view) ?? whyNotMember(view);
 }
 
-function whySeveralClusters(view: ClusterView): RefusedCluster | undefined {
+function whyNotSameCluster(view: ClusterView): RefusedCluster | undefined {
   const candidates = [...view.servers, ...view.agents.filter(needsDemotion)];
-  const several = severalClusters(new Map(candidates.map(({ host, observed }) => [host, observed])));
+  const several = whySeveralClusters(new Map(candidates.map(({ host, observed }) => [host, observed])));
   return several && refused(problemOf(several));
 }
 

@@ -38,7 +38,7 @@ export function movedEvidence(from: string): string {
   return `${memberFaults.moved}: etcd knows it at ${from}, which the host no longer has, so k3s cannot start`;
 }
 
-export const memberData = perServer(({ k3sServerLocation }) => serverData(k3sServerLocation));
+export const memberData = perServer(serverData);
 
 export const etcdDataCheck = defineCheck({
   name: 'etcd-data',

@@ -174,8 +174,8 @@ function byQuorum(at: Situation): Cure {
 }
 
 /** `up` joins a server that has never been a member. */
-function needsJoin({ fault, standing, hasLeft }: Server): boolean {
-  return fault !== undefined && (standing !== 'empty' || hasLeft);
+function needsJoin({ fault, state }: Server): boolean {
+  return fault !== undefined && state !== 'empty';
 }
 
 function isInCluster({ members, observed }: Situation, { node, addresses }: GoneMachine): boolean {
@@ -255,9 +255,9 @@ function reset(
   stamp?: string,
 ): Cure {
   const others = at.servers.filter(({ host }) => host !== source.host);
-  const isOlder = ({ health, standing }: Server): boolean =>
+  const isOlder = ({ health, state }: Server): boolean =>
     at.apart.length === 0 &&
-    standing === source.standing &&
+    state === source.state &&
     (health?.revision ?? Number.POSITIVE_INFINITY) <= (source.health?.revision ?? 0);
   const silentAgents = hostsOf(at.silent.filter(({ isServer }) => !isServer));
   const plan: DataPlan = {

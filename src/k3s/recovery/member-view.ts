@@ -11,7 +11,7 @@ import type { ObservedNodes, ObservedServer } from './observed-nodes.ts';
 
 export interface Server
   extends ObservedServer,
-    Pick<IdentifiedServer, 'standing' | 'database' | 'setting' | 'record' | 'member'> {
+    Pick<IdentifiedServer, 'state' | 'database' | 'setting' | 'record' | 'member'> {
   readonly fault: MemberFault | undefined;
   /** The open recovery has moved its database aside. */
   readonly isEmptied: boolean;
@@ -38,15 +38,13 @@ export interface MemberView {
 export function memberView(observed: ObservedNodes, identity: ClusterIdentity): MemberView {
   const { restore, rotation } = identity.shared.operation;
   const open = restore?.recovery && restore;
-  const installed = identity.servers.flatMap(({ host, standing, database, setting, record, member }) => {
+  const installed = identity.servers.flatMap(({ host, state, database, setting, record, member }) => {
     const server = observed.servers.find((one) => one.host === host && one.isInstalled);
     const isEmptied = server?.movedAside.includes(open?.stamp ?? '') === true;
-    return server === undefined ? [] : { ...server, standing, database, setting, record, member, isEmptied };
+    return server === undefined ? [] : { ...server, state, database, setting, record, member, isEmptied };
   });
   const peers =
-    rotation === undefined
-      ? installed.filter(({ standing, database }) => standing === 'current' && database)
-      : [];
+    rotation === undefined ? installed.filter(({ state, database }) => state === 'current' && database) : [];
   const judged = installed.map((server): Server => ({ ...server, fault: ownFault(server, peers) }));
   const holders = judged.filter(
     ({ database, fault }) => database === 'etcd' && (fault ?? 'moved') === 'moved',
@@ -125,12 +123,12 @@ function isMemberOf({ name, address }: EtcdMember, server: Server): boolean {
   return name === '' ? server.etcd.addresses.includes(address) : name === server.member;
 }
 
+/** etcd's log and the other servers can show a fault in a database that is in place. */
 function ownFault(server: Omit<Server, 'fault'>, peers: readonly ObservedServer[]): MemberFault | undefined {
-  const { standing, database, setting, health, etcd } = server;
-  if (standing === 'stale') return 'stale';
+  const { state, setting, health, etcd } = server;
+  if (state === 'stale' || state === 'removed') return state;
   if (setting !== undefined) return undefined;
-  if (server.hasLeft) return 'removed';
-  if (database === undefined) return 'missing';
+  if (state !== 'current' && state !== 'foreign') return 'missing';
   if (health?.fault === 'damaged' || health?.fault === 'behind') return health.fault;
   if (hasOutdatedToken(server, peers)) return 'behind';
   return etcd.movedFrom === undefined ? undefined : 'moved';

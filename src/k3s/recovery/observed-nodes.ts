@@ -6,8 +6,6 @@ import { inUse, isStopped } from '../facts/in-use.ts';
 import { nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
 import { oldTokens } from '../facts/old-tokens.ts';
-import { restoreState } from '../facts/restore-state.ts';
-import { serverData } from '../facts/server-data.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import { isLoopback } from '../network/address-kinds.ts';
 import { whyNotReady } from '../node/facts/ready.ts';
@@ -34,8 +32,6 @@ export interface ObservedNode {
 export interface ObservedServer extends ObservedNode, ServerTokens {
   readonly health: EtcdHealth | undefined;
   readonly etcd: EtcdMembers;
-  /** The other members have told it that it was removed. */
-  readonly hasLeft: boolean;
   /** The stamps under which its database is moved aside. */
   readonly movedAside: readonly string[];
 }
@@ -59,9 +55,7 @@ function factsOf({ role, settings }: K3sNodeView) {
       nodes: k3sNodes,
       health: etcdHealth(folder),
       etcd: etcdMembers(folder),
-      data: serverData(folder),
       oldTokens: oldTokens(folder),
-      restore: restoreState(folder),
     },
   };
 }
@@ -113,16 +107,16 @@ export function observedNodes(
     nodes,
     servers: servers.filter(answers).map((server): ObservedServer => {
       const { of, ofServer } = server;
+      const data = identity.servers.find(({ host }) => host === server.host.name);
       const health = of(ofServer.health);
       return {
         ...common(server),
         isReady: server.nodes !== undefined && (health?.revision === undefined || health.hasLeader),
         health,
         etcd: of(ofServer.etcd) ?? { members: [], isLive: false, addresses: [], movedFrom: undefined },
-        hasLeft: of(ofServer.data)?.left === true,
-        token: of(ofServer.data)?.token,
+        token: data?.token,
         oldTokens: of(ofServer.oldTokens) ?? [],
-        movedAside: of(ofServer.restore)?.movedAside ?? [],
+        movedAside: data?.movedAside ?? [],
       };
     }),
     agents: all.filter((one) => one.node.role === 'agent' && answers(one)).map(common),

@@ -86,9 +86,7 @@ export const k3sRecoveryBeginStep = nodeStep<Observed>({
     };
     const begun = withOperation(identity, { restore });
     // Without a guard, a stale server that boots after its data was moved would create a cluster.
-    const unguarded = begun.servers.filter(
-      ({ standing, record }) => standing === 'stale' && record === undefined,
-    );
+    const unguarded = begun.servers.filter(({ state, record }) => state === 'stale' && record === undefined);
     const changes = new Map([
       // Also when it is resumed, so that the plan names the dangers of the later steps.
       [host.name, recordOf(begun, host.name)] as const,
@@ -153,7 +151,7 @@ function whyOutdated(
     if (now === undefined) return true;
     if (decision.resets)
       return (
-        now.standing === 'current' &&
+        now.state === 'current' &&
         answeringServer(apis, [host]) !== undefined &&
         !decision.answering.includes(host)
       );

@@ -7,7 +7,7 @@ import { type InUse, inUse } from '../facts/in-use.ts';
 import { type Installation, installation } from '../facts/installation.ts';
 import { configPartsFolder } from '../facts/kept.ts';
 import { k3sNodes } from '../facts/nodes.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { emptied, type ServerData } from '../facts/server-data.ts';
 import { type K3sPlaces, type K3sTraces, k3sTraces, noTraces } from '../facts/traces.ts';
 import { nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
 import { externalRuntimeOf, runtimeCheck } from '../node/external-runtime.ts';
@@ -122,7 +122,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
       after: {
         there: { ...observed.there, otherRole: false },
         service: { ...observed.service, state: 'absent', invocation: '', newerThanStart: [] },
-        data: { ...observed.data, datastore: 'none', token: undefined, running: false },
+        data: { ...emptied(observed.data), running: false },
         traces: noTraces,
         nodes: withoutNode(observed.nodes, name),
       },

@@ -21,7 +21,12 @@ import { nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
 import { type RunOutcome, succeeded } from '../operation/run.ts';
-import { type ClusterIdentity, hostsThatAre, identifyCluster } from '../planner/cluster-identity.ts';
+import {
+  type ClusterIdentity,
+  hostsThatAre,
+  identifyCluster,
+  withLostDatabase,
+} from '../planner/cluster-identity.ts';
 import { requireOwnNodes } from './claimed-nodes.ts';
 import {
   endpointLeaves,
@@ -152,7 +157,10 @@ async function observe(
   const nodes = staying[0]?.nodes ?? [];
   const nodeNameOf = (host: Host): string | undefined =>
     nodeOf(host, loaded, nodes, byHost.get(host)?.facts.hostName);
-  const withoutData = hostsThatAre(identity, 'stale', 'missing', 'unmounted');
+  const withoutData = [
+    ...hostsThatAre(identity, 'stale', 'unmounted'),
+    ...withLostDatabase(identity).map(({ host }) => host),
+  ];
   return {
     staying: staying.map(({ name }) => name),
     nodes,

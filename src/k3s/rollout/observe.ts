@@ -13,7 +13,7 @@ import { type InUse, inUse } from '../facts/in-use.ts';
 import { installation } from '../facts/installation.ts';
 import { nodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, type K3sNodes, k3sNodes, unreportedNode } from '../facts/nodes.ts';
-import { hasMemberData, serverData } from '../facts/server-data.ts';
+import { hasMemberData, serverData, startingDatastore } from '../facts/server-data.ts';
 import { preparedHostName } from '../host/preparation.ts';
 import type { Cluster } from '../inventory/cluster.ts';
 import { expiredAuthority, expiredCertificates } from '../node/certificate-renewal.ts';
@@ -51,7 +51,7 @@ export const queriesFor = sharedByNodes((node): readonly Fact<unknown>[] => {
     nodeCertificates(settings.k3sServerLocation),
   ];
   if (node.servers.length === 0) return [...ofBoth, ownNodeOf(node)];
-  return role === 'agent' ? ofBoth : [...ofBoth, serverData(settings.k3sServerLocation), k3sNodes];
+  return role === 'agent' ? ofBoth : [...ofBoth, serverData(settings), k3sNodes];
 });
 
 /** Unreachable hosts are missing from the result. */
@@ -185,9 +185,7 @@ async function observeHost(
   const other: Role = role === 'server' ? 'agent' : 'server';
   // A host that is an agent in the inventory may still be a server with the cluster's data.
   const data =
-    role === 'server' || there.otherRole
-      ? await outlook.ask(host.name, serverData(settings.k3sServerLocation))
-      : undefined;
+    role === 'server' || there.otherRole ? await outlook.ask(host.name, serverData(settings)) : undefined;
   const etcd =
     hasMemberData(data) && nodes?.find((one) => one.name === nodeName)?.etcdVoter !== true
       ? await outlook.ask(host.name, etcdUse(settings.k3sServerLocation))
@@ -208,8 +206,8 @@ async function observeHost(
       service: service.state,
       invocation: service.invocation,
       ...(await versionsOf(host.name, nodeName, service, outlook, nodes)),
-      data: data?.isUninitialized === true || etcd === 'empty' ? 'none' : (data?.datastore ?? 'none'),
-      hasLeft: data?.left === true,
+      data: data === undefined || etcd === 'empty' ? 'none' : startingDatastore(data),
+      hasLeft: data?.state === 'removed',
       everVoted:
         etcd === 'used' && nodes === undefined
           ? await outlook.ask(host.name, etcdVoters(settings.k3sServerLocation))

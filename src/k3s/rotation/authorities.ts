@@ -1,10 +1,10 @@
 import { candidatesFor } from '../../ansible/facts/control-file.ts';
 import type { Action } from '../../engine/action.ts';
-import { ask, askControl, askEach } from '../../engine/fact.ts';
+import { ask, askControl } from '../../engine/fact.ts';
 import { change, unchanged, unchangedBut } from '../../engine/step.ts';
-import { serverData } from '../facts/server-data.ts';
 import { observedServers } from '../node/membership.ts';
 import { nodeStep } from '../node/node-step.ts';
+import { askServersData } from '../node/queries.ts';
 import { makeFolder, rootFile } from '../node/root-files.ts';
 import { membershipOf } from '../rules/membership.ts';
 import { caDiffers } from './error-codes.ts';
@@ -23,11 +23,12 @@ export const k3sAuthoritiesStep = nodeStep({
     'A new cluster starts with the certificate authorities of ca_dir. An existing cluster keeps its CAs; the step warns if they differ.',
   does: 'install the CAs from ca_dir',
   alters: ['there'],
-  look({ settings, role, servers }, host) {
+  look(node, host) {
+    const { settings, role, servers } = node;
     const { caDir, k3sServerLocation } = settings;
     const applies = caDir !== undefined && role === 'server';
     return {
-      servers: askEach(applies ? servers : [], serverData(k3sServerLocation)),
+      servers: askServersData(node, applies ? servers : []),
       there: applies ? ask(serverAuthorities(k3sServerLocation)) : askControl(noCustomCas),
       own: applies
         ? askControl(readCustomCas(candidatesFor(caDir, host.searchPath, 'files')))

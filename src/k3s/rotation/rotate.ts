@@ -133,7 +133,7 @@ async function rotatingServer(
   admit(`rotate ${of}`, identity);
   const { rotation } = identity.shared.operation;
   await requireIntactMembers(loaded, context);
-  const begun = servers.find(({ host, standing }) => host.name === rotation?.on && standing === 'current');
+  const begun = servers.find(({ host, data }) => host.name === rotation?.on && data?.state === 'current');
   return {
     server: begun ?? readyServer(servers),
     isLoaded: begun !== undefined && rotation?.phase === 'loaded',

@@ -11,7 +11,7 @@ import { tokenFile } from '../node/facts/token-file.ts';
 import { setVariable } from '../node/install-environment.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
-import { askInstallation, askService, inDataFolder } from '../node/queries.ts';
+import { askInstallation, askService } from '../node/queries.ts';
 import { rootFile } from '../node/root-files.ts';
 import { k3sSetting } from '../node/written-settings.ts';
 import { type WrittenToken, writtenTokens } from '../node/written-token.ts';
@@ -53,7 +53,7 @@ export const k3sTokenHeldStep = k3sStep<typeof args, Observed>({
     return {
       there: askInstallation(node),
       inUse: askService(node),
-      source: askOn(args.from, inDataFolder(node, serverData)(args.from)),
+      source: askOn(args.from, serverData(node.peer(args.from).settings)),
       file: ask(tokenFile(node)),
       config: ask(contentOf(configPath)),
       ...askNewTokenFacts,

@@ -5,7 +5,7 @@ import { refuse, unchanged } from '../../engine/step.ts';
 import { serverData } from '../facts/server-data.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
-import { askInstallation, inDataFolder } from '../node/queries.ts';
+import { askInstallation } from '../node/queries.ts';
 import { askIdentities } from '../node/record-writes.ts';
 import { overridingTokens, writtenTokens } from '../node/written-token.ts';
 import { caHashOf, passwordOf } from '../rules/membership.ts';
@@ -32,7 +32,7 @@ export const k3sTokenMovableStep = k3sStep({
     return {
       there: askInstallation(node),
       config: ask(contentOf(configPath)),
-      source: askOn(from, inDataFolder(node, serverData)(from)),
+      source: askOn(from, serverData(node.peer(from).settings)),
       identities: askIdentities(node),
     };
   },

@@ -128,7 +128,7 @@ export const k3sTokenNotedStep = k3sStep({
   examples: ['- k3s_token_noted: {path: .fleet/lab.token}\n'],
   mayImpact: ({ path }) => (path === '' ? [] : [impactCheck({}, () => ({ localFiles: [path] }))]),
   look: (args, host) => ({
-    data: ask(serverData(k3sNode(host).settings.k3sServerLocation)),
+    data: ask(serverData(k3sNode(host).settings)),
     noted: askControl(localSecretText(args.path)),
   }),
   plan(observed, args) {

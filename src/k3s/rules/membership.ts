@@ -1,6 +1,7 @@
 import { reveal, type Secret } from '../../core/secret.ts';
 import { type Refuse, refuseWith } from '../../engine/step.ts';
 import { clusterMayBeAway, sqliteBesideEtcd, sqliteOnTwoServers, twoClusters } from './error-codes.ts';
+import { severalClusters } from './several-clusters.ts';
 
 /** The state of one reachable server. */
 export interface ObservedServer {
@@ -36,7 +37,7 @@ export function membershipOf(
   externalDatastore: boolean,
   forced = false,
 ): Membership {
-  const several = severalClusters(servers);
+  const several = whySeveralClusters(servers);
   if (several !== undefined) return { kind: 'refused', ...several };
   if (externalDatastore) return { kind: 'external' };
   const local = servers.get(self);
@@ -74,26 +75,13 @@ export function membershipOf(
   return { kind: 'join', through: first ?? self, because: `${first} creates the cluster` };
 }
 
-/** Servers of different clusters. */
-export interface SeveralClusters extends Refuse {
-  /** The servers of the cluster that has most of them. */
-  readonly largest: readonly string[];
-  /** The servers of all other clusters. */
-  readonly others: readonly string[];
-}
-
-/** A server that was wiped and started again without its settings has a new, separate cluster, with another CA. */
-export function severalClusters(
+/** For callers that know only the tokens of the servers. */
+export function whySeveralClusters(
   servers: ReadonlyMap<string, Pick<ObservedServer, 'caHash'> | undefined>,
-): SeveralClusters | undefined {
-  const byHash = new Map<string, string[]>();
-  for (const [name, observed] of servers) {
-    if (observed?.caHash === undefined) continue;
-    byHash.set(observed.caHash, [...(byHash.get(observed.caHash) ?? []), name]);
-  }
-  const [largest = [], ...others] = [...byHash.values()].sort((a, b) => b.length - a.length);
-  if (others.length === 0) return undefined;
-  return { ...refuseWith(twoClusters({ largest, others })), largest, others: others.flat() };
+): Refuse | undefined {
+  const [largest, ...others] =
+    severalClusters([...servers].map(([host, one]) => ({ host, ca: one?.caHash }))) ?? [];
+  return largest && refuseWith(twoClusters({ largest, others }));
 }
 
 /** The sha256 of the cluster's CA in a full token, `K10<hash>::server:<password>`. Short tokens have none. */

@@ -51,7 +51,7 @@ export const k3sSavedBeforeStep = nodeStep<Observed>({
       wanted: askRelease(node),
       binary: askStable(installedBinary),
       space: askSpace(node, snapshotFolderOf(node)),
-      servers: askEach(own, serverData(settings.k3sServerLocation)),
+      servers: askEach(own, serverData(settings)),
       nodes: askEach(own, k3sNodes),
       snapshots: askEach(isServer ? servers : [], snapshotFolder(snapshotFolderOf(node))),
     };

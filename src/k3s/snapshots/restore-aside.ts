@@ -1,10 +1,9 @@
 import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
-import { ask } from '../../engine/fact.ts';
 import { change, type Plan, unchanged } from '../../engine/step.ts';
+import { asideFolder } from '../facts/aside-folders.ts';
 import type { InUse } from '../facts/in-use.ts';
-import { asideFolder, type RestoreState, restoreState } from '../facts/restore-state.ts';
-import type { ServerData } from '../facts/server-data.ts';
+import { emptied, type ServerData } from '../facts/server-data.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askServerData, askService } from '../node/queries.ts';
@@ -19,7 +18,6 @@ const args = argumentsOf(['stamp'], {
 
 interface Observed {
   readonly service: InUse;
-  readonly state: RestoreState;
   readonly data: ServerData;
   readonly identities: ObservedIdentities;
 }
@@ -42,19 +40,18 @@ export const k3sRestoreAsideStep = k3sStep<typeof args, Observed>({
     const node = k3sNode(host);
     return {
       service: askService(node),
-      state: ask(restoreState(node.settings.k3sServerLocation)),
       data: askServerData(node),
       identities: askIdentities(node),
     };
   },
   plan(observed, args, host): Plan<Observed> {
     const folder = k3sNode(host).settings.k3sServerLocation;
-    const { state, identities } = observed;
+    const { data, identities } = observed;
     if (hasRestoredData(identifyCluster(identities), host))
       return unchanged('it joins the restored database');
-    if (!state.hasData && state.isHalfMoved !== true)
+    if (!data.hasClusterFiles && !data.isHalfMoved)
       return unchanged(
-        state.movedAside.includes(args.stamp) ? 'its database was moved aside' : 'it has no database',
+        data.movedAside.includes(args.stamp) ? 'its database was moved aside' : 'it has no database',
       );
     const running = observed.service.state === 'absent' ? undefined : refuseUnlessStopped(observed.service);
     if (running !== undefined) return running;
@@ -76,14 +73,7 @@ sync`,
       ],
       {
         touches: ['k3s:snapshots:*', 'k3s:ca-rotation:*', 'k3s:old-tokens:*'],
-        after: {
-          state: {
-            movedAside: [...state.movedAside, args.stamp],
-            keptFolders: [...state.keptFolders, aside],
-            hasData: false,
-          },
-          data: { datastore: 'none', token: undefined, running: observed.data.running },
-        },
+        after: { data: { ...emptied(data), movedAside: [...data.movedAside, args.stamp] } },
       },
     );
   },

@@ -2,17 +2,10 @@ import { argumentsOf, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { ask } from '../../engine/fact.ts';
 import { change, type Plan, refuseWith, unchanged } from '../../engine/step.ts';
+import { asideFolder, nextDatabase, sharedBootstrapFiles } from '../facts/aside-folders.ts';
 import type { ClusterRecord, RestoreRecord } from '../facts/cluster-record.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
-import {
-  asideFolder,
-  nextDatabase,
-  type RestoreState,
-  restoreState,
-  sharedBootstrapFiles,
-} from '../facts/restore-state.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
 import { askService } from '../node/queries.ts';
@@ -35,7 +28,6 @@ const args = argumentsOf(['stamp'], { stamp: text('The restore to undo, `2026112
 
 interface Observed {
   readonly service: InUse;
-  readonly state: RestoreState;
   readonly identities: ObservedIdentities;
 }
 
@@ -56,11 +48,10 @@ export const k3sRestoreBackStep = k3sStep<typeof args, Observed>({
     const node = k3sNode(host);
     return {
       service: askService(node),
-      state: ask(restoreState(node.settings.k3sServerLocation)),
       identities: askIdentities(node),
     };
   },
-  plan({ service, state, identities }, args, host): Plan<Observed> {
+  plan({ service, identities }, args, host): Plan<Observed> {
     const folder = k3sNode(host).settings.k3sServerLocation;
     const identity = identifyCluster(identities);
     const { record, markers } = identities.get(host.name) ?? {};
@@ -69,8 +60,9 @@ export const k3sRestoreBackStep = k3sStep<typeof args, Observed>({
       (one) => one?.stamp === args.stamp,
     );
     if (restore !== undefined && !canGoBack(restore)) return refuseWith(snapshotAlreadyRestored(restore));
+    const own = identity.servers.find((one) => one.host === host.name);
     const isMoved =
-      restore !== undefined && (state.movedAside.includes(args.stamp) || state.isHalfMoved === true);
+      restore !== undefined && own !== undefined && (own.movedAside.includes(args.stamp) || own.isHalfMoved);
     const isRecorded = [record?.operation.restore?.stamp, markers?.restore?.stamp].includes(args.stamp);
     // A rollback holds the servers of an external database without a restore.
     const isHeld = record?.server.isHeld === true && record.operation.restore === undefined;
@@ -105,11 +97,6 @@ export const k3sRestoreBackStep = k3sStep<typeof args, Observed>({
           ...service,
           ...(stops ? { state: 'inactive' } : {}),
           ...(disables ? { enabled: false } : {}),
-        },
-        state: {
-          movedAside: state.movedAside.filter((stamp) => stamp !== args.stamp),
-          keptFolders: state.keptFolders.filter((kept) => kept !== aside),
-          hasData: true,
         },
         identities: records.identities,
       },

@@ -3,11 +3,12 @@ import { argumentsOf, flag, text } from '../../ansible/steps/arguments.ts';
 import { type ShellScript, sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import { change, type HostView, type Plan, refuse, unchanged } from '../../engine/step.ts';
+import { asideFolder, credentialFiles, sharedBootstrapFiles } from '../facts/aside-folders.ts';
 import { disarmSpaceAlarms, etcdFunctions } from '../facts/etcd-requests.ts';
 import type { InUse } from '../facts/in-use.ts';
 import type { Installation } from '../facts/installation.ts';
-import { asideFolder, credentialFiles, sharedBootstrapFiles } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
+import type { Finding } from '../facts/server-report.ts';
 import { decisionOf } from '../inventory/operation-inputs.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
@@ -176,7 +177,6 @@ export const k3sRestoreResetStep = k3sStep<typeof args, Observed>({
           'k3s:snapshots:*',
           'k3s:old-tokens:*',
           'k3s:ca-rotation:*',
-          'k3s:restore:*',
           'file:*',
           'content:*',
         ],
@@ -198,11 +198,15 @@ export function withDatabase(
   database: 'etcd' | 'sqlite',
 ): ObservedIdentities {
   const own = identities.get(host);
-  return new Map(identities).set(host, own && { ...own, database });
+  const found: readonly Finding[] =
+    database === 'etcd' ? ['db/etcd/member/wal', 'write-ahead log'] : ['state.db'];
+  return new Map(identities).set(host, own && { ...own, found });
 }
 
 function restored(data: ServerData | undefined, isOwn: boolean): ServerData | undefined {
-  return isOwn && data !== undefined ? { ...data, datastore: 'etcd' } : data;
+  return isOwn && data !== undefined
+    ? { ...data, state: 'current', datastore: 'etcd', hasClusterFiles: true }
+    : data;
 }
 
 /**

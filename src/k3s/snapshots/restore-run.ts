@@ -64,8 +64,8 @@ export async function keptState(
   // Not cancellable: the caller must learn where the token is.
   const { servers } = await queryServers(loaded, { ...context, signal: new AbortController().signal });
   return {
-    keptDatabases: servers.flatMap(({ host, restore }) =>
-      (restore?.keptFolders ?? []).map((path) => ({ host: host.name, path })),
+    keptDatabases: servers.flatMap(({ host, data }) =>
+      (data?.keptFolders ?? []).map((path) => ({ host: host.name, path })),
     ),
     undoSnapshot: newestSnapshot(servers, label),
   };

@@ -1,10 +1,9 @@
 import { posix } from 'node:path';
 import { argumentsOf, secretText, text } from '../../ansible/steps/arguments.ts';
 import { sh } from '../../core/shell.ts';
-import { ask } from '../../engine/fact.ts';
 import { change, type Plan, refuse, refuseWith, unchanged } from '../../engine/step.ts';
+import { asideFolder } from '../facts/aside-folders.ts';
 import type { InUse } from '../facts/in-use.ts';
-import { asideFolder, type RestoreState, restoreState } from '../facts/restore-state.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { k3sNode } from '../node/node.ts';
@@ -34,10 +33,7 @@ function unpackedFolder(dataFolder: string): string {
 }
 
 /** Runs before k3s is stopped, so that a damaged snapshot, a wrong token or a full disk causes no downtime. */
-export const k3sRestoreUnpackedStep = k3sStep<
-  typeof unpackArgs,
-  Omit<Observed, 'service'> & { state: RestoreState }
->({
+export const k3sRestoreUnpackedStep = k3sStep<typeof unpackArgs, Omit<Observed, 'service'>>({
   name: 'k3s_restore_unpacked',
   nodeEffect: 'live',
   summary: 'A SQLite snapshot is unpacked next to the database. Its checksums and its token are verified.',
@@ -47,7 +43,6 @@ export const k3sRestoreUnpackedStep = k3sStep<
   look(_args, host) {
     const node = k3sNode(host);
     return {
-      state: ask(restoreState(node.settings.k3sServerLocation)),
       data: askServerData(node),
       identities: askIdentities(node),
     };
@@ -61,7 +56,7 @@ export const k3sRestoreUnpackedStep = k3sStep<
     // The restore stays open while the server has no database.
     const isBegun =
       restore !== undefined &&
-      (observed.state.movedAside.includes(restore.stamp) || observed.state.isHalfMoved);
+      (observed.data.movedAside.includes(restore.stamp) || observed.data.isHalfMoved);
     const close = isBegun
       ? sh`:`
       : ownRecordScript(withOperation(identity, { restore: undefined }), host.name);
@@ -175,10 +170,10 @@ rm -rf "$work"`,
       ],
       {
         dangers: [laterChangesLost(args.snapshot)],
-        touches: ['k3s:snapshots:*', 'k3s:restore:*', 'file:*', 'content:*'],
+        touches: ['k3s:snapshots:*', 'file:*', 'content:*'],
         after: {
           identities: withDatabase(writeRecords(done, host.name).identities, host.name, 'sqlite'),
-          data: { ...observed.data, datastore: 'sqlite' },
+          data: { ...observed.data, state: 'current', datastore: 'sqlite', hasClusterFiles: true },
         },
       },
     );

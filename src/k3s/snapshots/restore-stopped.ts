@@ -58,7 +58,7 @@ export function hasRestoredData(identity: ClusterIdentity, host: HostView): bool
   if (inputOf(host, 'restore_plan')?.replaced.includes(host.name)) return false;
   return (
     identity.shared.operation.restore?.phase === 'started' &&
-    !hostsThatAre(identity, 'stale', 'separate').includes(host.name)
+    !hostsThatAre(identity, 'stale', 'foreign').includes(host.name)
   );
 }
 

@@ -4,8 +4,6 @@ import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { type Installation, installation } from '../facts/installation.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type OldToken, oldTokens } from '../facts/old-tokens.ts';
-import { type RestoreState, restoreState } from '../facts/restore-state.ts';
-import { type ServerData, serverData } from '../facts/server-data.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
 import { requireServer } from '../inventory/cluster.ts';
 import type { K3sNodeView } from '../node/node.ts';
@@ -14,7 +12,7 @@ import { askSpace, type Needs, type ObservedSpace, whyNoSpace } from '../node/sp
 import type { OperationContext } from '../operation/context.ts';
 import { type LoadedCluster, nodeViewOf } from '../operation/loaded-cluster.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
-import { type ClusterIdentity, identifyCluster, type Standing } from '../planner/cluster-identity.ts';
+import { type ClusterIdentity, type IdentifiedServer, identifyCluster } from '../planner/cluster-identity.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { externalDatastoreHasNoSnapshots, noApiReady, noClusterYet } from './error-codes.ts';
 import {
@@ -31,7 +29,7 @@ export interface ServerState extends ObservedSpace {
   readonly node: K3sNodeView;
   /** Set if it is unreachable; then the facts are missing. */
   readonly failed: FleetError | undefined;
-  readonly data: ServerData | undefined;
+  readonly data: IdentifiedServer | undefined;
   readonly installed: Installation | undefined;
   readonly binary: InstalledBinary | undefined;
   readonly api: true | string | undefined;
@@ -39,9 +37,6 @@ export interface ServerState extends ObservedSpace {
   readonly stored: readonly StoredSnapshot[];
   /** Of the whole cluster, oldest first. */
   readonly oldTokens: readonly OldToken[];
-  readonly restore: RestoreState | undefined;
-  /** How its data relates to the cluster. */
-  readonly standing: Standing | undefined;
 }
 
 export interface ServerStates {
@@ -54,17 +49,14 @@ export async function queryServers(loaded: LoadedCluster, context: OperationCont
   requireServer(loaded.cluster(), 'this command');
   const servers = await queryHosts(loaded, context, loaded.cluster().servers, (host) => {
     const node = nodeViewOf(loaded, host);
-    const folder = node.settings.k3sServerLocation;
     return {
-      data: serverData(folder),
       installed: installation(node.role, node.settings.systemdDir),
       binary: installedBinary,
       api: apiReady,
       snapshots: snapshotFolder(snapshotFolderOf(node)),
       stored: storedSnapshots,
       space: askSpace(node, snapshotFolderOf(node)).fact,
-      oldTokens: oldTokens(folder),
-      restore: restoreState(folder),
+      oldTokens: oldTokens(node.settings.k3sServerLocation),
       identity: serverIdentity(node.settings),
     };
   });
@@ -82,7 +74,7 @@ export async function queryServers(loaded: LoadedCluster, context: OperationCont
       failed: result.failed,
       stored: facts.stored ?? [],
       oldTokens: allOldTokens,
-      standing: identity.servers.find((one) => one.host === host.name)?.standing,
+      data: identity.servers.find((one) => one.host === host.name),
     })),
   };
 }
@@ -99,7 +91,7 @@ export function refuseWithoutSnapshots(states: ServerStates): void {
 /** A server that can save a snapshot of the cluster now. Unlike etcd, SQLite needs no API for that. */
 export function savingServer(servers: readonly ServerState[]): ServerState | undefined {
   return servers.find(
-    ({ standing, api, data }) => standing === 'current' && (api === true || data?.datastore === 'sqlite'),
+    ({ api, data }) => data?.state === 'current' && (api === true || data.database === 'sqlite'),
   );
 }
 
@@ -131,7 +123,7 @@ export function withRoomToSave(
 
 /** The first server of the cluster whose API is ready. @throws FleetError NO_CLUSTER or NO_SERVER_ANSWERS */
 export function readyServer(servers: readonly ServerState[]): ServerState {
-  const ofCluster = servers.filter(({ standing }) => standing !== 'stale');
+  const ofCluster = servers.filter(({ data }) => data?.state !== 'stale');
   const found = ofCluster.find(({ api }) => api === true);
   if (found !== undefined) return found;
   if (servers.every(({ failed, data }) => failed === undefined && data?.datastore === 'none')) {

@@ -69,7 +69,7 @@ export const k3sSnapshotScheduleStep = k3sStep<typeof args, Observed>({
     return {
       hostName: askIdentity(node),
       // Several servers never share SQLite. Before the first start, `startsOnSqlite` gives the datastore.
-      ...(node.servers.length === 1 ? { data: askStable(serverData(node.settings.k3sServerLocation)) } : {}),
+      ...(node.servers.length === 1 ? { data: askStable(serverData(node.settings)) } : {}),
       schedule: ask(snapshotSchedule(node.settings.systemdDir)),
     };
   },

@@ -54,7 +54,7 @@ export const k3sSnapshotStep = k3sStep({
   examples: ['- k3s_snapshot: {name: before-migration}\n'],
   look: (_args, host) => ({
     hostName: askIdentity(k3sNode(host)),
-    data: ask(serverData(k3sNode(host).settings.k3sServerLocation)),
+    data: ask(serverData(k3sNode(host).settings)),
     binary: askStable(installedBinary),
     api: ask(apiReady),
     space: askSpace(k3sNode(host), snapshotFolderOf(k3sNode(host))),

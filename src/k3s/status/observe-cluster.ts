@@ -135,7 +135,7 @@ export class ClusterObserver {
     const resultOf = new Map(results.map((result) => [result.host, result]));
     const observed = observedNodes(this.loaded, resultOf);
     const { identity } = observed;
-    const elsewhere = hostsThatAre(identity, 'stale', 'separate');
+    const elsewhere = hostsThatAre(identity, 'stale', 'foreign');
     const ofCluster = results.filter(({ host }) => !elsewhere.includes(host));
     const found = ofCluster.map(listedNodes).find((nodes) => nodes !== undefined) ?? this.#ownNodes(resultOf);
     const nodes = this.#targets.flatMap((one) => {
@@ -256,9 +256,10 @@ function sideOfNode(
   const witnesses = servers.filter(({ host }) =>
     target.role === 'server' ? host === target.host.name : listsAsReady(host),
   );
-  return (['current', 'stale', 'separate'] as const).find((side) =>
-    witnesses.some(({ standing }) => standing === side),
+  const side = (['current', 'stale', 'foreign'] as const).find((one) =>
+    witnesses.some(({ state }) => state === one),
   );
+  return side === 'foreign' ? 'separate' : side;
 }
 
 function selinuxWarnings(

@@ -191,7 +191,7 @@ async function observeCluster(
 ): Promise<ObservedCluster> {
   const servers = await queryHosts(loaded, context, loaded.cluster().servers, (host) => ({
     api: k3sNodes,
-    data: serverData(nodeViewOf(loaded, host).settings.k3sServerLocation),
+    data: serverData(nodeViewOf(loaded, host).settings),
   }));
   const hasEtcd = servers.some(({ facts }) => facts.data?.datastore === 'etcd');
   const nodes = answeringServer(new Map(servers.map(({ host, facts }) => [host.name, facts.api])))?.nodes;

@@ -12,6 +12,7 @@ import { apiReady, k3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import { desiredRelease } from '../../../src/k3s/facts/release.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
 import { startState } from '../../../src/k3s/facts/start.ts';
+import { directories } from '../rules/identities-of.ts';
 
 /** What a fact makes of a captured answer. */
 function read<Value>(fact: Fact<Value>, stdout: string, code = 0, stderr = ''): Value {
@@ -379,21 +380,13 @@ describe('the nodes', () => {
 });
 
 describe('the data of a server', () => {
-  const fact = serverData('/var/lib/rancher/k3s');
+  const fact = serverData(directories);
 
   it('has its token as a secret', () => {
-    const observed = read(fact, `etcd\nrunning\nK10${'a'.repeat(64)}::server:hunter2\n`);
-    expect(observed).toMatchObject({ datastore: 'etcd', running: true });
+    const observed = read(fact, `token K10${'a'.repeat(64)}::server:hunter2\nservice running\n`);
+    expect(observed.running).toBe(true);
     expect(observed.token?.reveal()).toContain('hunter2');
     expect(inspect(observed, { depth: 9 }) + JSON.stringify(observed)).not.toContain('hunter2');
-  });
-
-  it('none of it', () => {
-    expect(read(fact, 'none\nstopped\n')).toEqual({
-      datastore: 'none',
-      token: undefined,
-      running: false,
-    });
   });
 
   it('an unknown answer is an error, and never taken as "no data"', () => {

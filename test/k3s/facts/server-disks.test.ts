@@ -1,5 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
+import { classifyServer } from '../../../src/k3s/facts/server-data.ts';
+import { restoreOnS1 } from '../rules/identities-of.ts';
 import { type Disk, makeDisk } from './server-disks.ts';
 
 const wal = { 'DB/etcd/member/wal/0.wal': 'x' };
@@ -11,6 +13,11 @@ const config = (text: string) => ({ 'config.yaml.d/a.yaml': text });
 const address = config('server: https://a:6443\n');
 const env = { K3S_TOKEN: 'secret' };
 const hadSqlite = { member: undefined };
+const restored = (text: string): string =>
+  text.replace(
+    '"operation": {}',
+    `"operation": ${JSON.stringify({ restore: { ...restoreOnS1, phase: 'restored' } })}`,
+  );
 const onSsd = { mount: '/mnt/ssd' };
 
 const starts = undefined;
@@ -26,9 +33,10 @@ const disks: readonly (readonly [string, Disk, string, RegExp | undefined])[] = 
   ['etcd beside an old state.db', { files: { ...wal, ...sqlite } }, 'current etcd', starts],
   ['etcd that a restore holds', { server: { isHeld: true }, files: wal }, 'current etcd', /a restore or a rollback/],
   ['SQLite', { server: hadSqlite, files: sqlite }, 'current sqlite', starts],
-  ['SQLite that a restore has put in the place of etcd', { server: { isHeld: true }, files: sqlite }, 'current sqlite', /a restore/],
+  ['SQLite that a restore has put in the place of etcd', { server: { isHeld: true }, record: restored, files: sqlite }, 'current sqlite', /a restore/],
   ['an external database', { files: { ...credentials, ...config('datastore-endpoint: postgres://a') } }, 'current external', starts],
   ['disable-etcd', { files: { ...credentials, ...config('disable-etcd: true') } }, 'current external', starts],
+  ['disable-etcd, and the backup of its member', { files: { ...credentials, ...config('server: https://a\ndisable-etcd: true'), 'DB/etcd-backup-1/name': 's1' } }, 'current external', starts],
   ['nothing yet', { server: { hadDatabase: false } }, 'empty none', starts],
   ['nothing, and no record', { record: () => undefined }, 'empty none', starts],
   ['CAs for a new cluster', { record: () => undefined, files: { 'DATA/server/tls/server-ca.crt': 'ca' } }, 'empty none', starts],
@@ -77,13 +85,14 @@ const disks: readonly (readonly [string, Disk, string, RegExp | undefined])[] = 
   ['an address that a flag empties', { args: 'server --server=', env: { ...env, K3S_URL: 'https://a' } }, 'missing none', isMissing],
 ];
 
-describe.each(disks)('a server with %s', (_name, disk, _state, refusal) => {
-  it(refusal === undefined ? 'may start' : 'is stopped by the guard', () => {
-    const { status, stderr } = makeDisk(disk).guard();
-    expect([status, stderr]).toEqual(refusal === undefined ? [0, ''] : [78, expect.stringMatching(refusal)]);
-    if (refusal !== undefined) expect(stderr).toMatch(/To start anyway, delete \S+\/fleet-cluster\.json\./);
-    expect(stderr).not.toContain('secret');
-  });
+it.each(disks)('a server with %s', (_name, disk, expected, refusal) => {
+  const { report, guard } = makeDisk(disk);
+  const { state, datastore } = classifyServer(report());
+  expect(`${state} ${datastore}`).toBe(expected);
+  const { status, stderr } = guard();
+  expect([status, stderr]).toEqual(refusal === undefined ? [0, ''] : [78, expect.stringMatching(refusal)]);
+  if (refusal !== undefined) expect(stderr).toMatch(/To start anyway, delete \S+\/fleet-cluster\.json\./);
+  expect(stderr).not.toContain('secret');
 });
 
 it.each([

@@ -1,10 +1,12 @@
 /** The disk of a server in a temporary directory, which also stands for /etc/rancher/k3s and the directories of fleet and systemd. */
-import { type SpawnSyncReturns, spawnSync } from 'node:child_process';
+import { execFileSync, type SpawnSyncReturns, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { ClusterRecord } from '../../../src/k3s/facts/cluster-record.ts';
+import { type ServerIdentity, serverIdentity } from '../../../src/k3s/facts/server-identity.ts';
+import { fleetFolder } from '../../../src/k3s/rules/paths.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
-import { recordedServer } from '../rules/identities-of.ts';
+import { recordedServer, withRecordIn } from '../rules/identities-of.ts';
 
 export interface Disk {
   /** Changes to a record which says that the server had an etcd member. */
@@ -17,9 +19,10 @@ export interface Disk {
 }
 
 export interface MadeDisk {
-  readonly root: string;
   readonly dataDirectory: string;
   guard(): SpawnSyncReturns<string>;
+  /** Of a server that has k3s. */
+  report(): ServerIdentity;
 }
 
 export function makeDisk({ server, record = (text) => text, files, args = 'server', env }: Disk): MadeDisk {
@@ -41,8 +44,13 @@ export function makeDisk({ server, record = (text) => text, files, args = 'serve
   copyFileSync('probes/start-guard.sh', join(root, 'guard.sh'));
   const variables = Object.entries(env ?? {}).map(([name, value = '']) => [name, placed(value)]);
   return {
-    root,
     dataDirectory,
+    report() {
+      const fact = serverIdentity({ k3sServerLocation: dataDirectory, systemdDir: root });
+      const script = withRecordIn(root, fact.sh.text).replaceAll(fleetFolder, root);
+      const stdout = execFileSync('sh', ['-c', script], { encoding: 'utf8' });
+      return { ...fact.parse({ stdout, stderr: '', code: 0 }), isInstalled: true };
+    },
     guard: () =>
       spawnSync('sh', [join(root, 'guard.sh'), `k3s ${placed(args)}`], {
         encoding: 'utf8',

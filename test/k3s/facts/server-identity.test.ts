@@ -1,13 +1,8 @@
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { serverIdentity } from '../../../src/k3s/facts/server-identity.ts';
 import { admission } from '../../../src/k3s/history/operation-table.ts';
 import { identifyCluster } from '../../../src/k3s/planner/cluster-identity.ts';
-import { fleetFolder } from '../../../src/k3s/rules/paths.ts';
-import { emptyFolder } from '../../cli/run-fleet.ts';
-import { withRecordIn } from '../rules/identities-of.ts';
+import { makeDisk } from './server-disks.ts';
 
 const recordText = readFileSync(new URL('cluster-record-1.json', import.meta.url), 'utf8');
 const rollbackText = readFileSync(new URL('../rollback/rollback-record-1.json', import.meta.url), 'utf8');
@@ -18,17 +13,10 @@ const afterReset = {
   'server/db/etcd/config': 'election-timeout: 5000\nforce-new-cluster: true\n',
 };
 
-/** A server with these files. One directory stands for those of its data, its config and fleet. */
+/** A server with these files, and no record unless they have one. */
 function observe(files: Readonly<Record<string, string>>) {
-  const root = emptyFolder();
-  for (const [name, content] of Object.entries(files)) {
-    mkdirSync(dirname(join(root, name)), { recursive: true });
-    writeFileSync(join(root, name), content);
-  }
-  const fact = serverIdentity({ k3sServerLocation: root, systemdDir: root });
-  const script = withRecordIn(root, fact.sh.text).replaceAll(fleetFolder, root);
-  const stdout = execFileSync('sh', ['-c', script], { encoding: 'utf8' });
-  const server = { ...fact.parse({ stdout, stderr: '', code: 0 }), isInstalled: true };
+  const placed = Object.entries(files).map(([name, text]) => [name.replace(/^server/, 'DATA/server'), text]);
+  const server = makeDisk({ record: () => undefined, files: Object.fromEntries(placed) }).report();
   return { server, identity: identifyCluster(new Map([['s1', server]])) };
 }
 

@@ -43,16 +43,18 @@ import { hasProgram } from '../../fleet/programs.ts';
 
 const folder = mkdtempSync(join(tmpdir(), "fleet k3s' $(x)-"));
 const at = (...names: string[]) => join(folder, ...names);
+const serverIn = (name: string) => ({ k3sServerLocation: at(name), systemdDir: at('units') });
 
 beforeAll(() => {
   for (const name of ['etcd', 'sqlite', 'external', 'prepared', 'wiped', 'images', 'units'])
     mkdirSync(at(name));
   mkdirSync(at('etcd/server/db/etcd/member/wal'), { recursive: true });
+  writeFileSync(at('etcd/server/db/etcd/member/wal/0.wal'), 'x');
   writeFileSync(at('etcd/server/token'), `K10${'a'.repeat(64)}::server:pass\n`);
   mkdirSync(at('left/server/db/etcd/member'), { recursive: true });
   writeFileSync(at('left/server/db/etcd/tombstone'), '');
   mkdirSync(at('sqlite/server/db'), { recursive: true });
-  writeFileSync(at('sqlite/server/db/state.db'), '');
+  writeFileSync(at('sqlite/server/db/state.db'), 'x');
   writeFileSync(at('sqlite/server/node-token'), 'K10x::server:old\n');
   mkdirSync(at('renamed/server/db'), { recursive: true });
   writeFileSync(at('renamed/server/db/kine.json'), '');
@@ -94,15 +96,15 @@ const facts: readonly Fact<unknown>[] = [
   hasTraefikValues('v1.34.1+k3s1'),
   hasTraefikValues(undefined),
   apiReady,
-  serverData(at('etcd')),
-  serverData(at('left')),
-  serverData(at('sqlite')),
-  serverData(at('renamed')),
-  serverData(at('external')),
+  serverData(serverIn('etcd')),
+  serverData(serverIn('left')),
+  serverData(serverIn('sqlite')),
+  serverData(serverIn('renamed')),
+  serverData(serverIn('external')),
   serverAuthorities(at('prepared')),
   serverAuthorities(at('missing')),
-  serverData(at('wiped')),
-  serverData(at('missing')),
+  serverData(serverIn('wiped')),
+  serverData(serverIn('missing')),
   startState('server'),
   startState('agent'),
   agentNode(at('missing')),
@@ -186,7 +188,7 @@ describe('their answers on this machine', () => {
     ['wiped', 'none', undefined],
     ['missing', 'none', undefined],
   ])('the data of a server: %s', (name, datastore, token) => {
-    const data = ask(serverData(at(name)));
+    const data = ask(serverData(serverIn(name)));
     expect([data.datastore, data.token?.reveal()]).toEqual([datastore, token]);
   });
 
@@ -220,11 +222,6 @@ describe('their answers on this machine', () => {
   it('who root is, and that there is no such user', () => {
     expect(ask(userKubectl('root'))).toMatchObject({ group: 'root', home: '/root' });
     expect(ask(userKubectl('no-such-user'))).toBeUndefined();
-  });
-
-  it('for a server that was removed from etcd: no data, which k3s puts aside at its next start', () => {
-    expect(ask(serverData(at('left')))).toMatchObject({ datastore: 'none', left: true });
-    expect(ask(serverData(at('etcd'))).left).toBeUndefined();
   });
 
   it.each([

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
 import type { Fact } from '../../../src/engine/fact.ts';
+import { nextDatabase } from '../../../src/k3s/facts/aside-folders.ts';
 import { nodeCertificates } from '../../../src/k3s/facts/certificates.ts';
 import { oldTokens } from '../../../src/k3s/facts/old-tokens.ts';
-import { restoreState } from '../../../src/k3s/facts/restore-state.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
 import { encryptionStatus } from '../../../src/k3s/rotation/facts/encryption.ts';
 import { snapshotFolder, storedSnapshots } from '../../../src/k3s/snapshots/facts/snapshots.ts';
@@ -37,16 +37,10 @@ describe('answers of servers', () => {
     expect(JSON.stringify(tokens)).not.toContain('second');
     expect(tokens[0]?.token).toBeInstanceOf(Secret);
   });
-
-  it('an interrupted move does not count as done', () => {
-    const state = restoreState('/d').parse(
-      answer('kept /d/server/db-before-restore-20261121-003000\nunfinished\n'),
-    );
-    expect(state.movedAside).toEqual([]);
-  });
 });
 
 describe('files on a disk', () => {
+  const dataIn = (folder: string) => asked(serverData({ k3sServerLocation: folder, systemdDir: folder }));
   const dataFolder = (): string => {
     const folder = emptyFolder();
     mkdirSync(join(folder, 'server', 'db', 'snapshots'), { recursive: true });
@@ -67,17 +61,19 @@ describe('files on a disk', () => {
 
   it('the databases that restores have kept', () => {
     const folder = dataFolder();
-    expect(asked(restoreState(folder))).toEqual({ movedAside: [], keptFolders: [], hasData: false });
     const kept = ['db-before-restore-20261121-003000', 'db-discarded-2', 'db/etcd-old-1'].map((name) =>
       join(folder, 'server', name),
     );
     for (const path of kept) mkdirSync(path);
-    writeFileSync(join(folder, 'server', 'db', 'state.db'), 'x');
-    expect(asked(restoreState(folder))).toEqual({
+    expect(dataIn(folder)).toMatchObject({
       movedAside: ['20261121-003000'],
       keptFolders: kept,
-      hasData: true,
+      hasClusterFiles: false,
     });
+    writeFileSync(join(folder, 'server', 'db', 'state.db'), 'x');
+    // An interrupted move does not count as done.
+    mkdirSync(nextDatabase(folder));
+    expect(dataIn(folder)).toMatchObject({ movedAside: [], isHalfMoved: true, hasClusterFiles: true });
   });
 
   it('a separate agent-token, and the link that k3s creates without one', () => {
@@ -85,11 +81,11 @@ describe('files on a disk', () => {
     const server = join(folder, 'server');
     writeFileSync(join(server, 'token'), 'K10aa::server:one\n');
     symlinkSync('token', join(server, 'agent-token'));
-    expect(asked(serverData(folder)).agentToken).toBeUndefined();
+    expect(dataIn(folder).agentToken).toBeUndefined();
     const other = dataFolder();
     writeFileSync(join(other, 'server', 'token'), 'K10aa::server:one\n');
     writeFileSync(join(other, 'server', 'agent-token'), 'K10aa::node:two\n');
-    expect(asked(serverData(other)).agentToken?.reveal()).toBe('K10aa::node:two');
+    expect(dataIn(other).agentToken?.reveal()).toBe('K10aa::node:two');
   });
 
   it('certificates, separated from authorities', () => {

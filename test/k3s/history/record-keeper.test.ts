@@ -51,7 +51,7 @@ describe('a disk that goes missing during a run', () => {
   async function endAs(status: 'changed' | 'failed') {
     const { servers, server, run, recorder } = await upOn(recordedServer('a'));
     await recorder.begin(run, newRunId());
-    server.identity = { ...server.identity, database: undefined, isRecordedMountPresent: false };
+    server.identity = { ...server.identity, found: [], isRecordedMountPresent: false };
     const failure = await recorder.end(run, status);
     return { error: failure?.code, warnings: servers.codes, history: servers.entries.at(-1)?.outcome };
   }

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { sha256Of } from '../../../src/ansible/facts/file.ts';
-import { Secret } from '../../../src/core/secret.ts';
 import { sh } from '../../../src/core/shell.ts';
 import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
 import type { AirgapFile } from '../../../src/k3s/facts/airgap-folder.ts';
@@ -15,7 +14,6 @@ import { k3sStageStep } from '../../../src/k3s/upgrade/stage.ts';
 import { runIn } from '../../ansible/steps/here.ts';
 import {
   actionsIn,
-  clusterToken,
   decided,
   type Nodes,
   nodesOf,
@@ -23,6 +21,7 @@ import {
   scriptsIn,
   settled,
 } from '../rules/inventory-of.ts';
+import { member, noData as none } from '../rules/seen-of.ts';
 import { disk, runningWithDefaults, spaceOn } from './space-fixtures.ts';
 
 const running: InUse = {
@@ -30,12 +29,6 @@ const running: InUse = {
   enabled: true,
   invocation: '1',
   newerThanStart: [],
-};
-const none: ServerData = { datastore: 'none', token: undefined, running: false };
-const member: ServerData = {
-  datastore: 'etcd',
-  token: new Secret(clusterToken),
-  running: true,
 };
 const file = (name: string): AirgapFile => ({ name, path: `/srv/airgap/${name}`, sizeBytes: 1 });
 

@@ -13,6 +13,7 @@ import { k3sRegistriesStep } from '../../../src/k3s/node/registries.ts';
 import { configPath, fleetConfigPath, registriesPath } from '../../../src/k3s/rules/paths.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { reportOf } from '../network/machines.ts';
+import { directories } from '../rules/identities-of.ts';
 import {
   actionsIn,
   clusterToken,
@@ -440,7 +441,7 @@ describe('how a node joins its cluster', () => {
       [`${folder}/server/token`]: '',
       [`${folder}/server/db/${file}`]: '',
     };
-    const data = new MovedRoot(files).ask(serverData(folder));
+    const data = new MovedRoot(files).ask(serverData(directories));
     const plan = await planFor('s1', three, all(data, member, member), began);
     expect(parse(writtenBy(plan, fleetConfigPath).text)).toEqual({
       server: 'https://10.0.0.2:6443',

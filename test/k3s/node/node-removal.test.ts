@@ -1,6 +1,6 @@
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { raw } from '../../../src/core/shell.ts';
 import { changedMeanwhile } from '../../../src/engine/action.ts';
@@ -72,7 +72,10 @@ describe('deleting a Node', () => {
 describe('a host that has joined since it was asked', () => {
   const joined = (...files: string[]): number => {
     const data = mkdtempSync(join(tmpdir(), 'data-'));
-    for (const file of files) mkdirSync(join(data, 'server/db', file), { recursive: true });
+    for (const file of files) {
+      mkdirSync(dirname(join(data, 'server/db', file)), { recursive: true });
+      writeFileSync(join(data, 'server/db', file), 'x');
+    }
     expect(existsSync(data)).toBe(true);
     return runIn('dash', notJoinedYet(data)).code;
   };
@@ -80,8 +83,9 @@ describe('a host that has joined since it was asked', () => {
   it.each<[string[], number]>([
     [[], 0],
     [['snapshots'], 0],
-    [['etcd/member/wal', 'etcd/tombstone'], 0],
-    [['etcd/member/wal'], changedMeanwhile],
+    [['etcd/member/wal/0.wal', 'etcd/tombstone'], 0],
+    [['etcd/member/wal/0.tmp'], 0],
+    [['etcd/member/wal/0.wal'], changedMeanwhile],
     [['state.db'], changedMeanwhile],
   ])('with %j in its database folder ends the script with %j', (files, code) => {
     expect(joined(...files)).toBe(code);

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import type { K3sNodes } from '../../../src/k3s/facts/nodes.ts';
 import { serverData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sRemovedMemberStep } from '../../../src/k3s/node/removed-member.ts';
+import { directories } from '../rules/identities-of.ts';
 import { actionsIn, decided, nodesOf, settled } from '../rules/inventory-of.ts';
 import { member, running, serverNode, stopped, uninitialized } from '../rules/seen-of.ts';
 
@@ -27,8 +28,12 @@ it('a stopped server whose Node was deleted hears of it from the other members, 
   ]);
   expect(settled(k3sRemovedMemberStep, seen, host).verdict).toBe('unchanged');
   // What the next step will see: the tombstone.
-  const left = serverData('/var/lib/rancher/k3s').parse({ stdout: 'left\nrunning\n\n', stderr: '', code: 0 });
-  expect(plan).toMatchObject({ after: { data: { datastore: left.datastore, left: left.left } } });
+  const left = serverData(directories).parse({
+    stdout: 'found db/etcd/tombstone\nservice running\n',
+    stderr: '',
+    code: 0,
+  });
+  expect(plan).toMatchObject({ after: { data: { datastore: left.datastore, state: left.state } } });
 });
 
 it('one that has started at boot is only waited for', async () => {

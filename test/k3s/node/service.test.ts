@@ -171,7 +171,7 @@ describe('the service', () => {
     });
 
     it('is restarted on a server that has left etcd, whose API does not answer', async () => {
-      const left: ServerData = { ...empty, running: true, left: true };
+      const left: ServerData = { ...empty, running: true, state: 'removed' };
       const { plan, all, view } = await planned({
         nodes: three,
         service: running,
@@ -194,7 +194,7 @@ describe('the service', () => {
     ])('marks its etcd data after the log line %j: %s', async (line, isMarked) => {
       const folder = '/var/lib/rancher/k3s/server/db/etcd';
       const server = new MovedRoot({ [`${folder}/name`]: 's1', '/var/log/k3s.log': `"${line}"\n` });
-      const { plan } = await planned({ service: stopped, data: { ...empty, left: true } });
+      const { plan } = await planned({ service: stopped, data: { ...empty, state: 'removed' } });
       const mark =
         plan.verdict === 'change' ? plan.actions.find((one) => one.kind === 'run' && one.subject) : undefined;
       expect(mark?.kind === 'run' && server.run(mark.script).code).toBe(0);

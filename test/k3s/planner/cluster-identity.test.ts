@@ -117,7 +117,7 @@ describe('random clusters', () => {
         .filter((one) => one.lineage === lineage && one.fate !== 'lost')
         .map((one) => `${one.host}-00000001`);
       const unrecorded = { ...server, record: undefined, live: { cluster: 'uid', members } };
-      const empty = { ...server, database: undefined, member: undefined };
+      const empty = { ...server, found: [], member: undefined };
       const byFate = {
         well: server,
         off: undefined,
@@ -193,7 +193,7 @@ describe('random clusters', () => {
     const broken = breaking(({ identity }) => {
       if (identity.split !== undefined) return undefined;
       const after = identifyCluster(written(identity));
-      const sides = ({ servers }: ClusterIdentity) => servers.map(({ standing }) => standing).join();
+      const sides = ({ servers }: ClusterIdentity) => servers.map(({ state }) => state).join();
       const changes = [...recordChanges(identity).values()];
       return (
         recordChanges(after).size === 0 &&
@@ -321,7 +321,7 @@ describe('what a person has done by the manual of k3s', () => {
   });
 
   test('the record of an uninstalled server does not count', () => {
-    const identity = withS3({ isInstalled: false, database: undefined, member: undefined, ca: undefined });
+    const identity = withS3({ isInstalled: false, found: [], member: undefined, ca: undefined });
     expect([conditionsOf(identity), [...recordChanges(identity)]]).toEqual([[], [['s3', undefined]]]);
   });
 

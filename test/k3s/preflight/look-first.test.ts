@@ -12,14 +12,14 @@ import { configPath } from '../../../src/k3s/rules/paths.ts';
 import { mustParseVersion, parseVersion } from '../../../src/k3s/rules/version.ts';
 import { rotating } from '../rules/identities-of.ts';
 import { type AnyPlan, decided, nodesOf, shownOf } from '../rules/inventory-of.ts';
-import { plainInstallation } from '../rules/seen-of.ts';
+import { noData, plainInstallation } from '../rules/seen-of.ts';
 
 /** Refusals before anything is changed on any host. */
 
 const ca = 'a'.repeat(64);
 const live = (password = 'the-live-password', hash = ca): Secret =>
   new Secret(`K10${hash}::server:${password}`);
-const member: ServerData = { datastore: 'etcd', token: live(), running: true };
+const member: ServerData = { ...noData, state: 'current', datastore: 'etcd', token: live(), running: true };
 
 interface Cluster {
   readonly on?: string;
@@ -285,7 +285,7 @@ describe('the agent-token', () => {
   const inFile = yaml({ 'agent-token-file': '/etc/agents' });
   const env = { K3S_AGENT_TOKEN: 'hunter2' };
   const joining: Cluster = { on: 's2', args: undefined };
-  const fresh: Cluster = { ...joining, data: { datastore: 'none', token: undefined, running: false } };
+  const fresh: Cluster = { ...joining, data: noData };
 
   it.each<[string, string, Cluster]>([
     ['added', 'in the config', { vars: yaml(config) }],
@@ -479,7 +479,7 @@ describe('the release of a channel', () => {
     )(on);
     const wanted = mustParseVersion(release);
     const installed = { machine: 'x86_64', version: undefined, broken: undefined };
-    const data: ServerData = { datastore: 'none', token: undefined, running: false };
+    const data: ServerData = noData;
     const plan = decided(
       k3sReleaseStep,
       {

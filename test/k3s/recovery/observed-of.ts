@@ -80,7 +80,6 @@ export function observedOf(all: readonly Found[], operation: Operation = {}): Ob
             addresses: [more.hasMoved ? `10.9.9.${host.slice(1)}` : addressOf(host)],
             movedFrom: more.hasMoved ? addressOf(host) : undefined,
           },
-          hasLeft: false,
           movedAside: more.isEmptied ? [stamp] : [],
         };
       },
@@ -120,4 +119,4 @@ export const away: Found = { is: 'away' };
 export const stopped: Found = { is: 'stopped' };
 export const starting: Found = { is: 'starting' };
 export const moved: Found = { ...starting, hasMoved: true };
-export const missing: Found = { ...stopped, disk: { database: undefined, member: undefined } };
+export const missing: Found = { ...stopped, disk: { found: [], member: undefined } };

@@ -63,7 +63,7 @@ describe('k3s_recovery_begin', () => {
     const after = identifyCluster(
       (plan.verdict === 'change' && plan.after?.identities) as ObservedIdentities,
     );
-    expect(after.servers.map(({ standing }) => standing)).toEqual(['stale', 'current']);
+    expect(after.servers.map(({ state }) => state)).toEqual(['stale', 'current']);
   });
 
   it('stops a held server before its guard would let it start', async () => {

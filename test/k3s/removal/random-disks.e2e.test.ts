@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { quote } from '../../../src/core/shell.ts';
 import type { AnyStep } from '../../../src/engine/step.ts';
+import { asideFolder } from '../../../src/k3s/facts/aside-folders.ts';
 import { absentActions, uninstallDanger } from '../../../src/k3s/removal/absent.ts';
 import { k3sRestoreAsideStep } from '../../../src/k3s/snapshots/restore-aside.ts';
 import { k3sRestoreBackStep } from '../../../src/k3s/snapshots/restore-back.ts';
@@ -10,7 +11,7 @@ import { k3sRestoreSqliteStep } from '../../../src/k3s/snapshots/restore-sqlite.
 import { hasProgram } from '../../fleet/programs.ts';
 import { seed } from '../../up/random-moments.ts';
 import { install, onScratchHost, script, scriptsOf, tracesQuery, useBusybox } from '../node/scratch-host.ts';
-import { identitiesOf, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
+import { identitiesOf, reporting, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
 import { nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { member, stopped } from '../rules/seen-of.ts';
 
@@ -175,19 +176,18 @@ ${query.text}`);
 
 test('a restore and its undoing leave them too, and move all data of the server', async () => {
   const stamp = '20261121-003000';
-  const state = { movedAside: [], keptFolders: [], hasData: true };
   const identities = identitiesOf(['s1'], { restore: restoreOnS1 });
   await fc.assert(
     fc.asyncProperty(layouts, fc.boolean(), async (layout, isSqlite) => {
       const { setup, check } = disksOf(layout);
       const host = (await nodesOf({ vars: { k3s_server_location: layout.data } }))('s1');
-      const run = (step: AnyStep, observed: object): string =>
+      const run = (step: AnyStep, keptFolders: readonly string[] = []): string =>
         script(
           withRecordIn(
             '/run/record',
             scriptsIn(
               step.plan(
-                { service: stopped, data: member, state: observed, identities },
+                { service: stopped, data: member, identities: reporting(identities, { keptFolders }) },
                 { stamp, snapshot: 'x' },
                 host,
               ),
@@ -197,11 +197,11 @@ test('a restore and its undoing leave them too, and move all data of the server'
       const holders = `for name in ${replaced.join(' ')}; do if grep -qs SECRET "$name"; then echo "$name"; fi; done; echo`;
       const said = onScratchHost(`${setup}
 cd ${quote(layout.data)}; mkdir server/db-unpacked-by-fleet; echo snapshot > server/db-unpacked-by-fleet/state.db
-${run(isSqlite ? k3sRestoreSqliteStep : k3sRestoreAsideStep, state)}
+${run(isSqlite ? k3sRestoreSqliteStep : k3sRestoreAsideStep)}
 ${check}
 ${isSqlite ? 'grep -q snapshot server/db/state.db' : ':'}
 ${holders}
-${run(k3sRestoreBackStep, { ...state, movedAside: [stamp] })}
+${run(k3sRestoreBackStep, [asideFolder(layout.data, stamp)])}
 ${check}
 [ ! -e server/db-before-restore-${stamp} ]; [ ! -e server/db.fleet-next ]
 ${holders}`);

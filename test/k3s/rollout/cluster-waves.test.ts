@@ -100,7 +100,7 @@ function answerOf(
   if (question.startsWith('server-data'))
     return {
       datastore: data,
-      left: host.left,
+      state: host.left ? 'removed' : data === 'none' ? 'empty' : 'current',
       token: data === 'none' ? undefined : new Secret(`K10${(host.ca ?? 'a').repeat(64)}::server:pw`),
     };
   if (question === 'nodes') return nodes === undefined || host.silent ? { unavailable: 'no' } : { nodes };

@@ -3,7 +3,6 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Secret } from '../../../src/core/secret.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sAuthoritiesStep } from '../../../src/k3s/rotation/authorities.ts';
 import { k3sCaRotatableStep } from '../../../src/k3s/rotation/ca-rotatable.ts';
@@ -25,6 +24,7 @@ import {
   writtenBy,
 } from '../rules/inventory-of.ts';
 import { makeAuthorities } from '../rules/make-authorities.ts';
+import { noData as empty, member as full } from '../rules/seen-of.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'fleet-k3s-authorities-'));
 const data = '/var/lib/rancher/k3s';
@@ -52,8 +52,6 @@ function onServer(name: string): ServerAuthorities {
 }
 
 describe('a new cluster starts with the authorities of its inventory', () => {
-  const empty: ServerData = { datastore: 'none', token: undefined, running: false };
-  const full: ServerData = { ...empty, datastore: 'etcd', token: new Secret('t'), running: true };
   const vars = { ca_dir: './ca' };
   const observed = (s1: ServerData | undefined, s2: ServerData | undefined, there = none) => ({
     servers: new Map([

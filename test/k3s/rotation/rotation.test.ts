@@ -30,7 +30,7 @@ import {
   shownOf,
   writtenBy,
 } from '../rules/inventory-of.ts';
-import { newTokenFacts, plainInstallation } from '../rules/seen-of.ts';
+import { member, newTokenFacts, plainInstallation } from '../rules/seen-of.ts';
 
 const env = '/etc/systemd/system/k3s.service.env';
 const running: InUse = {
@@ -45,7 +45,7 @@ const fresh = 'the-fresh-password';
 const old = 'the-old-password';
 
 function source(password: string, more: Partial<ServerData> = {}): ServerData {
-  return { datastore: 'etcd', token: new Secret(full(password)), running: true, ...more };
+  return { ...member, token: new Secret(full(password)), ...more };
 }
 
 function installed(variables: Readonly<Record<string, string>>): Installation {

@@ -8,7 +8,7 @@ import type {
 import type { ServerIdentity } from '../../../src/k3s/facts/server-identity.ts';
 import type { ObservedIdentities } from '../../../src/k3s/planner/cluster-identity.ts';
 
-const directories = { k3sServerLocation: '/var/lib/rancher/k3s', systemdDir: '/etc/systemd/system' };
+export const directories = { k3sServerLocation: '/var/lib/rancher/k3s', systemdDir: '/etc/systemd/system' };
 
 export const restoreOnS1: RestoreRecord = {
   phase: 'begun',
@@ -30,7 +30,11 @@ export function recordedServer(
     directories,
     isInstalled: true,
     hasGuard: true,
-    database: 'etcd',
+    running: true,
+    found: ['db/etcd/member', 'db/etcd/member/wal', 'write-ahead log'],
+    settings: [],
+    token: undefined,
+    keptFolders: [],
     isRecordedMountPresent: true,
     record: {
       format: 1,
@@ -61,6 +65,14 @@ export function identitiesOf(
   own: Partial<ClusterRecord['server']> = {},
 ): ObservedIdentities {
   return new Map(hosts.map((host) => [host, recordedServer(host, { operation }, own)]));
+}
+
+/** The servers, each with these changes to its report. */
+export function reporting(
+  identities: ObservedIdentities,
+  changes: Partial<ServerIdentity>,
+): ObservedIdentities {
+  return new Map([...identities].map(([host, server]) => [host, server && { ...server, ...changes }]));
 }
 
 /** One server, in this phase of a rotation that it has begun. Any other word stands for no rotation. */

@@ -18,17 +18,24 @@ export const running: InUse = {
 };
 export const stopped: InUse = { ...running, state: 'inactive', invocation: '' };
 
-/** The data of a server that is a member of etcd. */
-export const member: ServerData = {
-  datastore: 'etcd',
-  token: new Secret(clusterToken),
-  running: true,
-};
-/** Of one that never ran. */
+/** The data of a server that never ran. */
 export const noData: ServerData = {
+  state: 'empty',
   datastore: 'none',
   token: undefined,
   running: false,
+  hasClusterFiles: false,
+  movedAside: [],
+  isHalfMoved: false,
+};
+/** Of a member of etcd. */
+export const member: ServerData = {
+  ...noData,
+  state: 'current',
+  datastore: 'etcd',
+  token: new Secret(clusterToken),
+  running: true,
+  hasClusterFiles: true,
 };
 
 /** A server as the API tells of it, with a vote in etcd. */
@@ -71,6 +78,6 @@ export const noConfigFiles: ConfigFiles = {
 };
 
 /** A stopped server whose `db` has files, but no etcd database. */
-export const uninitialized: ServerData = { ...member, running: false, isUninitialized: true };
+export const uninitialized: ServerData = { ...member, running: false, state: 'damaged' };
 
 export const newTokenFacts = { seed: new Secret('seed'), binary: {} };

@@ -15,10 +15,10 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { dangersOf } from '../../../src/engine/approval/detect-dangers.ts';
 import type { AnyStep, HostView } from '../../../src/engine/step.ts';
+import { asideFolder } from '../../../src/k3s/facts/aside-folders.ts';
 import type { RestoreRecord } from '../../../src/k3s/facts/cluster-record.ts';
 import type { InUse } from '../../../src/k3s/facts/in-use.ts';
 import type { Installation } from '../../../src/k3s/facts/installation.ts';
-import type { RestoreState } from '../../../src/k3s/facts/restore-state.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import type { ObservedIdentities } from '../../../src/k3s/planner/cluster-identity.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
@@ -31,7 +31,13 @@ import { k3sRestoreStartedStep } from '../../../src/k3s/snapshots/restore-starte
 import { k3sRestoreStoppedStep } from '../../../src/k3s/snapshots/restore-stopped.ts';
 import { assessed } from '../../engine/assessed.ts';
 import { disk, runningWithDefaults, spaceOn } from '../node/space-fixtures.ts';
-import { identitiesOf, recordedServer, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
+import {
+  identitiesOf,
+  recordedServer,
+  reporting,
+  restoreOnS1,
+  withRecordIn,
+} from '../rules/identities-of.ts';
 import { type AnyPlan, type Nodes, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
 import { running as active, member as running, serverNode, stopped } from '../rules/seen-of.ts';
 
@@ -39,14 +45,20 @@ const stamp = '20261121-003000';
 const snapshot = 'nightly-s1-1';
 const data = '/var/lib/rancher/k3s';
 
-const nothing: RestoreState = { movedAside: [], keptFolders: [], hasData: true };
-const moved: RestoreState = { ...nothing, movedAside: [stamp], hasData: false };
+const member: ServerData = { ...running, running: false };
+const nothing: ServerData = member;
+const moved: ServerData = { ...member, movedAside: [stamp], hasClusterFiles: false };
+/** The servers with a report that has this state of a move. */
+const withMove = (identities: ObservedIdentities, { movedAside, isHalfMoved }: ServerData) =>
+  reporting(identities, {
+    keptFolders: movedAside.map((one) => asideFolder(data, one)),
+    ...(isHalfMoved ? { found: ['db.fleet-next'] } : {}),
+  });
 const hosts = ['s1', 's2', 's3'];
 const closed = identitiesOf(hosts);
 const at = (phase: RestoreRecord['phase'], more: Partial<RestoreRecord> = {}, isHeld = false) =>
   identitiesOf(hosts, { restore: { ...restoreOnS1, phase, ...more } }, { isHeld });
 const failed: InUse = { ...stopped, state: 'failed' };
-const member: ServerData = { ...running, running: false };
 const there: Installation = {
   manager: 'systemd',
   envPath: '/etc/systemd/system/k3s.service.env',
@@ -97,8 +109,8 @@ describe('stopping servers for a restore', () => {
 });
 
 describe('the database of another server', () => {
-  const aside = (state: RestoreState, service = stopped, identities = at('begun')) =>
-    planned(k3sRestoreAsideStep, { stamp }, { service, state, data: member, identities }, 's2');
+  const aside = (state: ServerData, service = stopped, identities = at('begun')) =>
+    planned(k3sRestoreAsideStep, { stamp }, { service, data: state, identities }, 's2');
 
   const inPlace = (server: string) =>
     readdirSync(server)
@@ -115,9 +127,9 @@ describe('the database of another server', () => {
     for (const name of ['db/snapshots/one', 'tls/server-ca.crt', 'cred/passwd', 'token'])
       writeFileSync(join(server, name), 'old');
     symlinkSync(join(server, 'token'), join(server, 'node-token'));
-    const run = async (step: AnyStep, state: RestoreState): Promise<void> => {
+    const run = async (step: AnyStep, state: ServerData): Promise<void> => {
       const vars = { k3s_server_location: folder };
-      const observed = { service: stopped, state, data: member, identities: at('begun') };
+      const observed = { service: stopped, data: state, identities: withMove(at('begun'), state) };
       execFileSync('sh', [
         '-c',
         withRecordIn(folder, scriptsIn(await planned(step, { stamp }, observed, 's2', { ...three, vars }))),
@@ -183,7 +195,7 @@ describe('the database of another server', () => {
       await run(k3sRestoreAsideStep, nothing);
       mkdirSync(join(server, 'db/etcd/member/wal'), { recursive: true });
       writeFileSync(join(server, 'db/etcd/member/wal/0.wal'), 'later writes');
-      await run(step, { ...moved, hasData: true });
+      await run(step, { ...moved, hasClusterFiles: true });
       const discarded = readdirSync(server).find((name) => name.startsWith('db-discarded-')) ?? '';
       expect(readFileSync(join(server, discarded, 'etcd/member/wal/0.wal'), 'utf8')).toBe('later writes');
       expect(readdirSync(join(server, 'db'), { recursive: true })).not.toContain('etcd/member');
@@ -192,7 +204,9 @@ describe('the database of another server', () => {
 
   it('is not moved twice, so that a server that has joined the restored cluster keeps its data', async () => {
     expect((await aside(moved)).verdict).toBe('unchanged');
-    expect((await aside({ ...moved, hasData: true }, active, at('started'))).verdict).toBe('unchanged');
+    expect((await aside({ ...moved, hasClusterFiles: true }, active, at('started'))).verdict).toBe(
+      'unchanged',
+    );
   });
 
   it('is not moved while k3s runs', async () => {
@@ -555,10 +569,10 @@ describe('fleet up', () => {
 });
 
 describe('going back', () => {
-  const back = (state: RestoreState, identities = at('begun')) =>
-    planned(k3sRestoreBackStep, { stamp }, { service: stopped, state, identities });
+  const back = (state: ServerData, identities = at('begun')) =>
+    planned(k3sRestoreBackStep, { stamp }, { service: stopped, identities: withMove(identities, state) });
 
-  it.each<[string, RestoreState, ObservedIdentities, object]>([
+  it.each<[string, ServerData, ObservedIdentities, object]>([
     ['a database that was moved aside', moved, at('begun'), { verdict: 'change', does: undefined }],
     ['a database that is still in place', nothing, at('begun'), { does: ['cancel the restore'] }],
     ['no database', moved, at('begun', { isOnEmpty: true }), { does: ['move the restored data aside'] }],

@@ -8,6 +8,7 @@ import {
 import { k3sSnapshotScheduleStep } from '../../../src/k3s/snapshots/snapshot-schedule.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { nodesOf } from '../rules/inventory-of.ts';
+import { member } from '../rules/seen-of.ts';
 
 const empty: SnapshotSchedule = {
   manager: 'systemd',
@@ -31,7 +32,7 @@ async function planned(
   state?: 'absent',
 ): Promise<Planned> {
   const view = (await nodesOf({ servers: ['s1'], vars: { server_config_yaml: config } }))('s1');
-  const data = { datastore, token: undefined, running: true };
+  const data = { ...member, datastore };
   const hostName = { inUse: 's1' } as never;
   return k3sSnapshotScheduleStep.plan({ hostName, data, schedule }, { state }, view) as Planned;
 }

@@ -14,7 +14,6 @@ import {
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
-import type { RestoreState } from '../../../src/k3s/facts/restore-state.ts';
 import type { ServerData } from '../../../src/k3s/facts/server-data.ts';
 import { k3sNode } from '../../../src/k3s/node/node.ts';
 import { nodePrograms } from '../../../src/k3s/preflight/rules/node-programs.ts';
@@ -23,7 +22,7 @@ import { saveSqlite } from '../../../src/k3s/snapshots/save-sqlite.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { identitiesOf, restoreOnS1, withRecordIn } from '../rules/identities-of.ts';
 import { type AnyPlan, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
-import { stopped } from '../rules/seen-of.ts';
+import { member, stopped } from '../rules/seen-of.ts';
 
 const stamp = '20261121-003000';
 const token = new Secret(`K10${'a'.repeat(64)}::server:right`);
@@ -109,9 +108,8 @@ touch ${programs}/done; echo 'newer database' > ${folder}/db/state.db; echo 2222
 });
 
 describe('restoring SQLite', () => {
-  const begun: RestoreState = { movedAside: [], keptFolders: [], hasData: true };
   const identities = identitiesOf(['s1'], { restore: restoreOnS1 });
-  const data: ServerData = { datastore: 'sqlite', token, running: false };
+  const data: ServerData = { ...member, datastore: 'sqlite', token, running: false };
 
   /** A server with a snapshot, whose database has changed since. */
   const changed = async (config?: string) => {
@@ -132,9 +130,13 @@ describe('restoring SQLite', () => {
     const phase = () => JSON.parse(readFileSync(record, 'utf8')).operation.restore?.phase;
     const run = (plan: AnyPlan) =>
       spawnSync('sh', ['-c', withRecordIn(made.data, scriptsIn(plan))], { encoding: 'utf8' });
-    const unpack = (given?: Secret, state = begun) =>
+    const unpack = (given?: Secret, moved: Partial<ServerData> = {}) =>
       run(
-        k3sRestoreUnpackedStep.plan({ state, data, identities }, { snapshot: name, token: given }, made.view),
+        k3sRestoreUnpackedStep.plan(
+          { data: { ...data, ...moved }, identities },
+          { snapshot: name, token: given },
+          made.view,
+        ),
       );
     const restore = () =>
       run(
@@ -219,7 +221,7 @@ describe('restoring SQLite', () => {
 
   it('keeps a restore open that has moved the database already', async () => {
     const { unpack, phase } = await changed();
-    const { stderr } = unpack(new Secret('wrong'), { ...begun, movedAside: [stamp] });
+    const { stderr } = unpack(new Secret('wrong'), { movedAside: [stamp] });
     expect(stderr).toContain('--back');
     expect(phase()).toBe('begun');
   });

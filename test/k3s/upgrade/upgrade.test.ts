@@ -282,7 +282,7 @@ describe('putting back', () => {
     ['whose own config has cluster-init', { ...refusedJoin, keptConfig: '' }, 'unchanged'],
     ['that has only named its new member', { data: uninitialized }, 'unchanged'],
     ['that was wiped', { data: noData }, 'unchanged'],
-    ['with a tombstone', { data: { ...noData, left: true } }, 'unchanged'],
+    ['with a tombstone', { data: { ...noData, state: 'removed' } }, 'unchanged'],
     ['with its etcd data', {}, 'change'],
     ['that still has SQLite', { data: { ...member, datastore: 'sqlite' } }, 'change'],
     ['that would join', { ...refusedJoin, keptConfig: 'server: https://10.0.0.2:6443' }, 'change'],

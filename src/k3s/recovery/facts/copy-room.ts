@@ -1,7 +1,7 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { asideFolder } from '../../facts/restore-state.ts';
+import { asideFolder } from '../../facts/aside-folders.ts';
 
 export interface CopyRoom {
   /** For a copy of the etcd data, and a snapshot. */
