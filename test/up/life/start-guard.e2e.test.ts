@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { realReleases } from '../../fleet/k3s-artifacts.ts';
 import { variant, withVariants } from '../../fleet/variants.ts';
 import { endedAs } from '../fleet-cli.ts';
-import { confirmed } from '../follow-advice.ts';
+import { confirmed, serverFolder } from '../follow-advice.ts';
 import { type Lab, on } from '../lab.ts';
 import { Machines, mountPoint } from './machines.ts';
 
@@ -102,3 +102,71 @@ for (const [families, options] of withVariants(['debian'], realReleases() === un
       expect(await server(`ls -d ${files} ${hooks} 2> /dev/null; true`)).toBe('');
     });
   });
+
+describe('one of three servers', variant, () => {
+  const patience = { timeout: 120_000, interval: 500 };
+  let machines: Machines;
+  let lab: Lab;
+  const logOf = (host: string) => () => on(lab, host, 'journalctl -b -u k3s -o cat');
+  const expectOneCluster = async (): Promise<void> => {
+    await lab.cli.up();
+    for (const host of machines.servers) expect(await machines.objectsOn(host), host).toEqual([1]);
+    await lab.cli.plan({ expect: 0 });
+  };
+  const removeFromEtcd = async (host: string): Promise<void> => {
+    const deletion = `k3s kubectl delete node --ignore-not-found ${host}`;
+    await on(lab, 'server-2', `timeout 90 sh -c "until ${deletion}; do sleep 0.5; done"`);
+    await on(
+      lab,
+      host,
+      `timeout 60 sh -c "until [ -e ${serverFolder}/db/etcd/tombstone ]; do sleep 0.2; done"`,
+    );
+  };
+
+  beforeAll(async () => {
+    machines = await Machines.start({ servers: 3 });
+    lab = machines.lab;
+    await lab.cli.up();
+    await machines.write('server-1', 1);
+  });
+
+  afterAll(() => lab?.stop());
+
+  test('gets a new guard without a restart', async () => {
+    const invocation = () => on(lab, 'server-1', 'systemctl show -p InvocationID k3s');
+    const before = await invocation();
+    await on(lab, 'server-1', 'echo "exit 0" > /etc/rancher/k3s/fleet-guard.sh');
+    expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
+    await on(lab, 'server-1', 'grep -q tombstone /etc/rancher/k3s/fleet-guard.sh');
+    expect(await invocation()).toBe(before);
+  });
+
+  test('that began the cluster and was removed stays down, until up joins it', async () => {
+    await removeFromEtcd('server-1');
+    await machines.boot(['server-1']);
+    await expect
+      .poll(logOf('server-1'), patience)
+      .toContain('fleet-guard: this server was removed from etcd');
+    expect(await machines.objectsOn('server-1')).toBeUndefined();
+    await expectOneCluster();
+  });
+
+  test('that has lost its token and its database stays down, until up joins it', async () => {
+    await on(lab, 'server-3', "sed -i '/^K3S_TOKEN=/d' /etc/systemd/system/k3s.service.env");
+    await machines.loseDatabase(['server-3']);
+    await expect.poll(logOf('server-3'), patience).toContain('without a token to join with');
+    expect(await on(lab, 'server-3', `find ${serverFolder}/db -name 'state.db*'`)).toBe('');
+    await expectOneCluster();
+  });
+
+  test('that was removed, and whose join address does not answer, creates no cluster', async () => {
+    const dropIn = '/etc/rancher/k3s/config.yaml.d/99-self.yaml';
+    await removeFromEtcd('server-3');
+    await on(lab, 'server-3', `echo 'server: https://127.0.0.1:6443' > ${dropIn}`);
+    await machines.boot(['server-3']);
+    await expect.poll(logOf('server-3'), patience).toContain('failed to validate token');
+    expect(await machines.objectsOn('server-3')).toBeUndefined();
+    await on(lab, 'server-3', `systemctl stop k3s; rm ${dropIn}`);
+    await expectOneCluster();
+  });
+});
