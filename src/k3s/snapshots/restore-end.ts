@@ -63,7 +63,6 @@ export const k3sRestoreEndStep = k3sStep({
       'warnings',
     );
     return change(because, [first, ...rest], {
-      does: identity.shared.operation.restore?.recovery && ['finish the recovery'],
       ...(deletions.length === 0 ? {} : { dangers: goneNodesDeleted(args.gone), impact: [volumes] }),
       after: {
         identities: records.identities,

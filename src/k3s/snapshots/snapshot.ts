@@ -5,6 +5,7 @@ import { change, refuse, unchanged, unchangedBut } from '../../engine/step.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { apiReady } from '../facts/nodes.ts';
 import { type ServerData, serverData } from '../facts/server-data.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { diskPressureCheck } from '../node/disk-pressure.ts';
 import { k3sStep } from '../node/k3s-step.ts';
 import { type K3sNodeView, k3sNode, observedNodeName } from '../node/node.ts';
@@ -78,10 +79,10 @@ export const k3sSnapshotStep = k3sStep({
     }
     const full = whyNoSpace(host.name, observed.space, savingNeeds(node, isSqlite));
     if (full !== undefined) {
-      // A recovery is complete without its snapshot.
-      return identity.shared.operation.restore?.recovery === undefined
-        ? full
-        : unchangedBut('there is no space for it', snapshotSkipped({ when: 'after the recovery' }));
+      // The cluster is back without the snapshot of the result.
+      return args.name !== undefined && args.name === inputOf(host, 'restore_plan')?.snapshotAfterwards
+        ? unchangedBut('there is no space for it', snapshotSkipped({ when: 'after the recovery' }))
+        : full;
     }
     const place = `to ${snapshotFolderOf(node)}${args.name === undefined ? '' : ` as ${args.name}-…`}`;
     return change(

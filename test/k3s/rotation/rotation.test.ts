@@ -20,6 +20,7 @@ import { k3sTokenMovableStep } from '../../../src/k3s/rotation/token-movable.ts'
 import { k3sTokenRotationStep } from '../../../src/k3s/rotation/token-rotation.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
 import { k3sSnapshotStep } from '../../../src/k3s/snapshots/snapshot.ts';
+import { disk, spaceOn } from '../node/space-fixtures.ts';
 import { identitiesOf, rotating, withRecordIn } from '../rules/identities-of.ts';
 import {
   type AnyPlan,
@@ -30,6 +31,7 @@ import {
   shownOf,
   writtenBy,
 } from '../rules/inventory-of.ts';
+import { planFor, requests } from '../rules/restore-requests.ts';
 import { member, newTokenFacts, plainInstallation } from '../rules/seen-of.ts';
 
 const env = '/etc/systemd/system/k3s.service.env';
@@ -361,18 +363,15 @@ describe('a new encryption key', () => {
 });
 
 describe('a snapshot', () => {
+  const observedWith = (datastore: ServerData['datastore'], api: true | string) => ({
+    hostName: { inUse: 'S1' },
+    data: { ...source(old), datastore },
+    binary: { version: parseVersion('v1.30.0+k3s1') },
+    api,
+    identities: identitiesOf(['s1']),
+  });
   const save = (datastore: ServerData['datastore'], required?: boolean, api: true | string = true) =>
-    planned(
-      k3sSnapshotStep,
-      { name: 'nightly', required },
-      {
-        hostName: { inUse: 'S1' },
-        data: { ...source(old), datastore },
-        binary: { version: parseVersion('v1.30.0+k3s1') },
-        api,
-        identities: identitiesOf(['s1']),
-      },
-    );
+    planned(k3sSnapshotStep, { name: 'nightly', required }, observedWith(datastore, api));
 
   it('is made by k3s for etcd, and by fleet for SQLite even if no API answers', async () => {
     expect(scriptsIn(await save('etcd'))).toMatch(/k3s etcd-snapshot save .* --name nightly\)$/m);
@@ -390,5 +389,14 @@ describe('a snapshot', () => {
 
   it('is skipped if none can be taken and it is optional', async () => {
     expect((await save('external', false)).verdict).toBe('unchanged');
+  });
+
+  it.each([
+    ['after-recovery', 'unchanged'],
+    ['nightly', 'refuse'],
+  ])('named %s, during a recovery on a full disk: %s', async (name, verdict) => {
+    const observed = { ...observedWith('etcd', true), space: spaceOn(disk(0), { bytesOf: { etcd: 8e6 } }) };
+    const inputs = { restore_plan: planFor(requests['recover with a quorum']) };
+    expect((await planned(k3sSnapshotStep, { name }, observed, 's1', { inputs })).verdict).toBe(verdict);
   });
 });
