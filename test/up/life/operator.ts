@@ -87,7 +87,7 @@ export class Operator {
     );
     const versions =
       added.length === 0 ? [] : await this.machines.onEach(this.machines.servers, 'k3s --version; true');
-    if (versions.join().includes(testedReleases.minor))
+    if (testedReleases.minor !== '' && versions.join().includes(testedReleases.minor))
       for (const name of added) this.#savedByNewer.add(name);
     this.ledger.sawSnapshots([...found.keys()], areJobsOver);
     this.#known = found;

@@ -12,6 +12,7 @@ import {
   operator,
   recoverWithPlan,
   startsWithoutFleet,
+  supersedesFailedRestore,
   untilStatusSays,
   useCluster,
   withoutTwo,
@@ -75,25 +76,10 @@ describe('three servers and an agent', () => {
     expect(await uidsOf('nodes')).toBe(before);
   });
 
-  test('a failed restore refuses other commands and boots, and another snapshot supersedes it', async () => {
-    const saved = async (server: string): Promise<string> => {
-      await operator.write();
-      await operator.noteSnapshots();
-      await on(machines.lab, server, 'k3s etcd-snapshot save --name saved');
-      await operator.noteSnapshots();
-      return operator.snapshots.find(([, where]) => where === server)?.[0] ?? '';
-    };
-    const [older, newer] = [await saved('server-1'), await saved('server-2')];
-    await machines.whileBroken('server-2', () => ends(1, `snapshot restore ${newer}`, '--back'));
-    await machines.boot(['server-1']);
-    await expect
-      .poll(() => on(machines.lab, 'server-1', 'journalctl -b -u k3s -o cat'), { timeout: 60_000 })
-      .toContain('a restore or a rollback is replacing the data of this server');
-    for (const command of ['status', 'start', 'restart', 'reboot', 'remove agent-1', 'up'])
-      await ends(1, command, `the restore of ${newer} on server-2 is not finished`);
-    await ends(0, `snapshot restore ${older}`);
-    await ends(1, 'snapshot restore --back', 'error[');
-  });
+  test(
+    'a failed restore refuses other commands and boots, and another snapshot supersedes it',
+    supersedesFailedRestore,
+  );
 
   test('the old members boot after a reset by hand', variant, async () => {
     await machines.powerOff(['server-1', 'server-2']);

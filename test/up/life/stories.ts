@@ -1,7 +1,7 @@
 /** What the fixed stories of `fleet recover` share. After each the plan must be empty, and on a real k3s a Service must answer. */
 import { afterAll, afterEach, beforeAll, beforeEach, expect } from 'vitest';
 import { loadCluster, recover } from '../../../src/index.ts';
-import { realReleases } from '../../fleet/k3s-artifacts.ts';
+import { realReleases, testedReleases } from '../../fleet/k3s-artifacts.ts';
 import type { NodesWanted } from '../../fleet/nodes.ts';
 import { on } from '../lab.ts';
 import { randomOf } from '../random-moments.ts';
@@ -57,7 +57,8 @@ export async function startsWithoutFleet(): Promise<void> {
 /** @param script runs on each server before the installation */
 export function useCluster(desired: NodesWanted, script = 'true'): void {
   beforeAll(async () => {
-    machines = await Machines.start(desired);
+    // Most stories upgrade nothing, and so run with real releases of one minor version too.
+    machines = await Machines.start(desired, testedReleases.minor || testedReleases.first);
     operator = new Operator(machines, randomOf(1));
     await machines.setQuota(smallQuotaBytes);
     await machines.onEach(machines.servers, script);
@@ -96,4 +97,25 @@ export async function curesFullEtcd(): Promise<void> {
   await machines.setQuota(8 * smallQuotaBytes);
   await ends(0, 'up');
   expect(await ends(0, 'status')).not.toContain('quota');
+}
+
+/** Writes an object before each of two snapshots. The restore of the newer one fails, and that of the older one succeeds. */
+export async function supersedesFailedRestore(): Promise<void> {
+  const saved = async (server: string): Promise<string> => {
+    await operator.write();
+    await operator.noteSnapshots();
+    await on(machines.lab, server, 'k3s etcd-snapshot save --name saved');
+    await operator.noteSnapshots();
+    return operator.snapshots.find(([, where]) => where === server)?.[0] ?? '';
+  };
+  const [older, newer] = [await saved('server-1'), await saved('server-2')];
+  await machines.whileBroken('server-2', () => ends(1, `snapshot restore ${newer}`, '--back'));
+  await machines.boot(['server-1']);
+  await expect
+    .poll(() => on(machines.lab, 'server-1', 'journalctl -b -u k3s -o cat'), { timeout: 60_000 })
+    .toContain('a restore or a rollback is replacing the data of this server');
+  for (const command of ['status', 'start', 'restart', 'reboot', 'remove agent-1', 'up'])
+    await ends(1, command, `the restore of ${newer} on server-2 is not finished`);
+  await ends(0, `snapshot restore ${older}`);
+  await ends(1, 'snapshot restore --back', 'error[');
 }
