@@ -134,21 +134,25 @@
       when: lookup('input', 'restore_plan').source.data in ['member', 'quorum']
       k3s_recovery_started:
 
-# Together, because the quorum may need each of them.
+# Together, because the quorum may need each of them. The play has the emptied servers too: they are stopped, and `k3s_running` gives up
+# the quorum only in a play with all servers.
 - name: Unfinished rotation
-  hosts: "{{ lookup('input', 'restore_plan').reloaded }}"
+  hosts: "{{ lookup('setting', 'server_group') if lookup('input', 'restore_plan').reloaded else [] }}"
   gather_facts: false
   become: true
   strategy: linear
   any_errors_fatal: true
   steps:
-    - name: Stop k3s
-      k3s_running:
-        state: stopped
-    - name: Start stopped servers together
-      k3s_running:
-        state: started
-    - name: Wait for k3s to start
-      k3s_recovery_started:
-    - name: Node is ready
-      k3s_ready:
+    - name: Load the new credentials
+      when: inventory_hostname in lookup('input', 'restore_plan').reloaded
+      block:
+        - name: Stop k3s
+          k3s_running:
+            state: stopped
+        - name: Start stopped servers together
+          k3s_running:
+            state: started
+        - name: Wait for k3s to start
+          k3s_recovery_started:
+        - name: Node is ready
+          k3s_ready:

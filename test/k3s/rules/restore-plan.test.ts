@@ -11,7 +11,7 @@ import { participants, planFor, requests } from './restore-requests.ts';
 type Kind = keyof typeof requests;
 const { fleet } = (await nodesOf(participants))('s1');
 
-/** The tasks that a playbook runs, each as its step with its hosts, and its arguments. */
+/** The tasks that a playbook runs, each as its step with its hosts, its arguments, and the hosts of its play. */
 async function tasksOf(path: string, extraVars: Record<string, unknown>) {
   const plays = await compilePlaybook(path, { fleet, extraVars, steps: { allSteps, stepNamed } });
   return plays.flatMap(({ hosts, tasks, vars }) => {
@@ -19,15 +19,16 @@ async function tasksOf(path: string, extraVars: Record<string, unknown>) {
       name: host.name,
       scope: host.vars.with({ ...vars, ...extraVars }),
     }));
-    const run = (entry: Entry): { step: string; args: unknown }[] => {
+    const run = (entry: Entry): { step: string; args: unknown; inPlay: string[] }[] => {
       if (entry.kind !== 'task') return entry.kind === 'block' ? entry.tasks.flatMap(run) : [];
       const chosen = scopes.filter(({ scope }) =>
         entry.when.every(({ expression }) => scope.test(expression)),
       );
       const step = `${entry.step.name.replace('k3s_', '')} ${chosen.map(({ name }) => name).join(',')}`;
+      const inPlay = hosts.map(({ name }) => name);
       return chosen
         .slice(0, 1)
-        .map(({ scope }) => ({ step, args: entry.loop ?? scope.template(entry.args) }));
+        .map(({ scope }) => ({ step, args: entry.loop ?? scope.template(entry.args), inPlay }));
     };
     return tasks.flatMap(run);
   });
@@ -117,6 +118,19 @@ test('only agents that have seen other data restart', async () => {
     'recover without a quorum',
     'rollback',
   ]);
+});
+
+// In a play of fewer servers, `k3s_running` refuses to give up the quorum.
+test('the voters of an unfinished rotation stop in a play of all servers', async () => {
+  const plan = { ...planFor(requests['recover with a quorum']), reloaded: ['s1', 's2'] };
+  const tasks = await tasksOf(bundledPlaybook('restore'), {
+    [OPERATION_INPUTS]: asData({ restore_plan: plan }),
+  });
+  expect(tasks).toContainEqual({
+    step: 'running s1,s2',
+    args: { state: 'stopped' },
+    inPlay: participants.servers,
+  });
 });
 
 describe('fleet play', () => {
