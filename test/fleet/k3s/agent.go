@@ -131,6 +131,7 @@ func (k *kubelet) run() {
 		makeFlannelDevice()
 	}
 	k.listenKubelet()
+	k.learnServers()
 	for {
 		err := k.register()
 		if err == nil {
@@ -536,12 +537,18 @@ func (k *kubelet) heartbeats() {
 		if c := condition(node, "Ready"); c == nil || newPressure || c["status"] != want[1] || strAt(node, "status", "nodeInfo", "kubeletVersion") != version {
 			k.call("PATCH", path+"/status", strategic, obj{"status": k.status()}, nil)
 		}
-		if k.lb != nil && tick%4 == 0 {
-			var servers []string
-			if k.sup.getJSON("/v1-k3s/apiservers", &servers) == nil {
-				k.lb.update(servers)
-			}
+		if tick%4 == 0 {
+			k.learnServers()
 		}
+	}
+}
+
+// learnServers updates the load balancer of an agent. k3s first does so during its start (startWatches in
+// pkg/agent/tunnel).
+func (k *kubelet) learnServers() {
+	var servers []string
+	if k.lb != nil && k.sup.getJSON("/v1-k3s/apiservers", &servers) == nil {
+		k.lb.update(servers)
 	}
 }
 
