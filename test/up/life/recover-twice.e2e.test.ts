@@ -59,7 +59,8 @@ describe('servers with a token-file', () => {
 
   test('a server joins with the new token after the rotating server has lost its files', async () => {
     await killAt('Restart k3s', ['rotate', 'token', '--yes']);
-    await on(machines.lab, 'server-1', `systemctl stop k3s; rm -r ${serverFolder}`);
+    // A restart that the killed run has already sent cancels a stop.
+    await on(machines.lab, 'server-1', `systemctl stop k3s || systemctl stop k3s; rm -r ${serverFolder}`);
     await ends(0, 'recover');
     await ends(0, 'rotate token');
     await startsWithoutFleet();
