@@ -81,7 +81,7 @@ export interface NodeTokens {
   readonly inFile: Secret | undefined;
   /** The text of config.yaml. */
   readonly config: string | undefined;
-  readonly data: ServerData | undefined;
+  readonly data: Pick<ServerData, 'token' | 'agentToken'> | undefined;
 }
 
 /** The agents that have the server token, and would get their own in a rotation. */

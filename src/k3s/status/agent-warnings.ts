@@ -4,13 +4,14 @@ import type { Fact } from '../../engine/fact.ts';
 import { installedBinary } from '../facts/binary.ts';
 import { configParts } from '../facts/config-parts.ts';
 import { oldData } from '../facts/old-data.ts';
+import { serverIdentity } from '../facts/server-identity.ts';
 import { agentsWithServerToken } from '../node/agent-token.ts';
 import { agentsHaveServerToken } from '../node/error-codes.ts';
 import { tokenFile } from '../node/facts/token-file.ts';
 import { installedSettings } from '../node/host-settings.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { oldDataWarnings } from '../node/old-data.ts';
-import { askInstallation, askServerData, askService } from '../node/queries.ts';
+import { askInstallation, askService } from '../node/queries.ts';
 import type { QueryResult } from '../operation/query-hosts.ts';
 import type { ObservedNodes } from '../recovery/observed-nodes.ts';
 import { configPath } from '../rules/paths.ts';
@@ -36,7 +37,7 @@ export function serverTokenWarnings(
         there: result?.of(askInstallation(node).fact),
         inFile: result?.of(tokenFile(node)),
         config: result?.of(contentOf(configPath))?.text,
-        data: result?.of(askServerData(node).fact),
+        data: result?.of(serverIdentity(node.settings)),
       };
     }),
   );
