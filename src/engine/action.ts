@@ -39,6 +39,11 @@ export interface Run {
   readonly danger?: DangerKind | 'none';
   /** For built-in scripts that are or may be a danger: it identifies the script in approvals and saved plans. Default: `what`. */
   readonly subject?: DangerSubject;
+  /**
+   * The volumes or claims of applications that it deletes. The engine performs it only in a run with `mayDeleteData`, whatever plan was
+   * approved.
+   */
+  readonly deletesData?: readonly string[];
   /** See `plural` of a danger. */
   readonly plural?: string;
 }

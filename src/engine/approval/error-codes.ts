@@ -1,4 +1,5 @@
 import { declareError } from '../../core/declare-error.ts';
+import { nameList } from '../../core/wording.ts';
 
 export const dangerNotPlanned = declareError('DANGER_NOT_PLANNED', {
   explanation:
@@ -7,4 +8,13 @@ export const dangerNotPlanned = declareError('DANGER_NOT_PLANNED', {
     `stopped before a change that the approved plan did not name: ${dangers.join('; ')}`,
   fix: 'Make a new plan by running the command again: it names this change, if that is still needed.',
   example: { dangers: ['remove /var/lib/app and all below it'] },
+});
+
+export const deletionNotConfirmed = declareError('DATA_WOULD_BE_DELETED', {
+  explanation:
+    'A change would delete volumes of applications. Approving a plan does not allow that: it needs the name of the cluster, and for a removal also --delete-volumes.',
+  message: ({ data }: { data: readonly string[] }) =>
+    `stopped before the deletion of data that was not confirmed: ${nameList(data)}`,
+  fix: 'The data is still there. Run the command again: it lists the volumes, and says how to keep or delete them.',
+  example: { data: ['/var/lib/rancher/k3s/storage/pvc-1f0e_shop_data-db-0'] },
 });

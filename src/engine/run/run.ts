@@ -269,6 +269,7 @@ export class Run {
       predictions: this.#predictions,
       isControlNode: (host) => this.#initialFacts.isControlNode(host),
       oneByOne: this.options.oneByOne,
+      mayDeleteData: this.options.mayDeleteData,
       summarize: this.options.summarize,
       running: this.#running,
       extraVars,

@@ -2,7 +2,7 @@ import { FleetError } from '../../core/errors.ts';
 import { type Outcome, type PendingChange, perform } from '../actions/perform.ts';
 import type { ActingTask } from '../actions/perform-context.ts';
 import { notPlanned } from '../approval/approval.ts';
-import type { Danger } from '../danger.ts';
+import { deletionNotConfirmed } from '../approval/error-codes.ts';
 import type { Fact } from '../fact.ts';
 import { controlNode } from '../hosts/action-clock.ts';
 import { asHostError } from '../hosts/host-error.ts';
@@ -68,12 +68,12 @@ export class Applier {
     const { context, decider } = this;
     for (const { ready } of changes) requirePerformable(context, ready.task);
     const session = decider.sessionFor(first.ready);
-    const stop = changes.findIndex((pending) => this.#unapproved(pending).length > 0);
+    const stop = changes.findIndex((pending) => this.#refusal(pending) !== undefined);
     if (stop > 0) return this.#send(changes.slice(0, stop), []);
     if (stop === 0) {
       // A change that was predicted from outdated facts is decided again first.
       if (first.guards.some(({ fact, known }) => session.facts.get(fact.key, this.host) !== known)) return [];
-      return [{ answers: [], observed: new Map(), error: notPlanned(this.#unapproved(first)) }];
+      return [{ answers: [], observed: new Map(), error: this.#refusal(first) }];
     }
     try {
       if (changes.some(changesHost)) await context.beforeChange(session);
@@ -139,10 +139,14 @@ export class Applier {
     };
   }
 
-  /** A `rescue` is not part of the plan, and must be free to undo a failed change. */
-  #unapproved({ ready, change }: TaskChange): readonly Danger[] {
-    if (this.context.unapproved === undefined || ready.scope.has('ansible_failed_result')) return [];
-    return this.report.unapproved(ready, change);
+  #refusal({ ready, change }: TaskChange): FleetError | undefined {
+    const { mayDeleteData, unapproved } = this.context;
+    const data = change.actions.flatMap((action) => (action.kind === 'run' && action.deletesData) || []);
+    if (data.length > 0 && mayDeleteData !== true) return new FleetError(deletionNotConfirmed({ data }));
+    // A `rescue` is not part of the plan, and must be free to undo a failed change.
+    if (unapproved === undefined || ready.scope.has('ansible_failed_result')) return undefined;
+    const dangers = this.report.unapproved(ready, change);
+    return dangers.length === 0 ? undefined : notPlanned(dangers);
   }
 
   async #errorOf(pending: TaskChange, outcome: Outcome): Promise<FleetError | undefined> {

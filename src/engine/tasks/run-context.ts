@@ -68,6 +68,8 @@ export interface TaskOptions {
   readonly checkArgs: CheckArgs;
   /** Fires once for Ctrl-C: running tasks are completed, and no new one is started. */
   readonly signal: AbortSignal;
+  /** Allows the actions with `deletesData`: the user has confirmed that deletion, or has written the playbook. */
+  readonly mayDeleteData?: boolean;
   /** Marks each planned change with a digest, so that plans can be compared. */
   readonly digests?: KeyedDigests;
   /** Describes changes for plans and logs. Without it, they show the names of the tasks. */

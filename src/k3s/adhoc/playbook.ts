@@ -10,12 +10,8 @@ export async function runPlaybook(
   options: PlaybookOptions & { readonly path: string },
   context: OperationContext,
 ): Promise<RunOutcome> {
-  const run = await preparePlaybook(
-    loaded,
-    { command: 'play', path: options.path, mayConnect: true },
-    options,
-    context,
-  );
+  const playbook = { command: 'play', path: options.path, mayConnect: true };
+  const run = { ...(await preparePlaybook(loaded, playbook, options, context)), mayDeleteData: true };
   // Only a rolling play, as in a copy of site.yml, ties a playbook to one cluster.
   const isRecorded = run.waves !== undefined && appliesInventory(run);
   return applyRun(

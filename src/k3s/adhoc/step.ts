@@ -22,5 +22,9 @@ export async function runStep(
     become,
     becomeUser: defaults?.becomeUser,
   };
-  return applyRun(await prepareStep(loaded, task, options, context), options, context);
+  return applyRun(
+    { ...(await prepareStep(loaded, task, options, context)), mayDeleteData: true },
+    options,
+    context,
+  );
 }

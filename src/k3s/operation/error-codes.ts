@@ -24,7 +24,7 @@ export const clusterNameNeeded = nobodyToConfirm.variant({
 
 export const wrongCluster = declareError('WRONG_CLUSTER', {
   explanation: 'An operation that destroys data was confirmed with another name than that of the cluster.',
-  message: ({ clusterName, answer }: { clusterName: string; answer: string | boolean }) =>
+  message: ({ clusterName, answer }: { clusterName: string; answer: string }) =>
     `the cluster is called ${JSON.stringify(clusterName)}, not ${JSON.stringify(answer)}`,
   fix: 'Check that this is the right inventory.',
   example: { clusterName: 'shop', answer: 'staging' },

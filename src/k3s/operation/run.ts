@@ -104,14 +104,16 @@ interface ClusterNames {
 /**
  * Like `confirmAndApply`, and requires the name of the cluster, so that the wrong one is not destroyed.
  * @param texts.summary for the error without a name: `fleet reset destroys a cluster`
+ * @param texts.deletesData the user is confirming that applications lose their volumes
  * @throws FleetError NOBODY_TO_ASK or WRONG_CLUSTER
  */
 export async function confirmByNameAndApply(
-  prepared: PreparedRun & ClusterNames,
-  texts: { readonly summary: string; readonly question: string },
+  unconfirmed: PreparedRun & ClusterNames,
+  texts: { readonly summary: string; readonly question: string; readonly deletesData?: boolean },
   options: ApprovalOptions,
   context: OperationContext,
 ): Promise<RunOutcome> {
+  const prepared = { ...unconfirmed, mayDeleteData: texts.deletesData };
   if (options.dryRun) return planRun(prepared, context);
   const clusterName = await prepared.shownName();
   const { question } = texts;
@@ -120,11 +122,13 @@ export async function confirmByNameAndApply(
     return confirmAndApply(prepared, question, options, context);
   }
   const { confirm } = context;
-  if (options.approved || confirm === undefined) {
-    throw usageError(clusterNameNeeded({ summary: texts.summary, clusterName }));
-  }
+  const nameNeeded = clusterNameNeeded({ summary: texts.summary, clusterName });
+  if (options.approved || confirm === undefined) throw usageError(nameNeeded);
   return applyIfConfirmed(prepared, context, async (request) => {
-    requireName(prepared, clusterName, await confirm({ ...request, question, clusterName }), context);
+    const answer = await confirm({ ...request, question, clusterName });
+    // The callback of the library can only say yes or no.
+    if (typeof answer !== 'string') throw usageError(nameNeeded);
+    requireName(prepared, clusterName, answer, context);
     return true;
   });
 }
@@ -132,7 +136,7 @@ export async function confirmByNameAndApply(
 function requireName(
   accepted: ClusterNames,
   clusterName: string,
-  answer: string | boolean,
+  answer: string,
   context: OperationContext,
 ): void {
   if (answer === clusterName) return;

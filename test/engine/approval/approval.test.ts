@@ -1,7 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { argumentsOf } from '../../../src/ansible/steps/arguments.ts';
+import { sh } from '../../../src/core/shell.ts';
 import { Approval } from '../../../src/engine/approval/approval.ts';
+import { change, defineStep } from '../../../src/engine/step.ts';
 import { here, only, opened, planned, play, tasksIn } from '../run-here.ts';
 
 const remove = (name: string, more = '') =>
@@ -82,6 +85,55 @@ describe('an approved run', () => {
       `- command: echo found\n  register: name\n- file: {path: "{{ playbook_dir }}/{{ name.stdout }}", state: absent}\n`,
     );
     expect([result.failed.size, has('found')]).toEqual([0, false]);
+  });
+});
+
+describe('an action that deletes data', () => {
+  const wipe = defineStep({
+    name: 'wipe',
+    summary: 'The volume is deleted.',
+    args: argumentsOf([], {}),
+    examples: ['- wipe:\n'],
+    look: () => ({}),
+    plan: (_observed, _args, { vars }) =>
+      change(
+        'it is there',
+        [
+          { kind: 'run', what: 'begin', script: sh`touch ${`${vars.get('playbook_dir')}/begun`}` },
+          {
+            kind: 'run',
+            what: 'wipe',
+            deletesData: ['shop/db'],
+            script: sh`rm ${`${vars.get('playbook_dir')}/volume`}`,
+          },
+        ],
+        { imperative: true },
+      ),
+  });
+  const inRescue = '- block:\n    - command: "false"\n  rescue:\n    - wipe:\n';
+
+  test.each([
+    ['an approved plan', '- wipe:\n', true],
+    ['a run without a plan', '- wipe:\n', false],
+    ['a rescue', inRescue, true],
+  ])('is refused, with the rest of its change, in %s', async (_, tasks, isPlanned) => {
+    const where = await here({ volume: '' });
+    const { run, events } = await opened(where, play(tasks), { steps: [wipe] });
+    if (isPlanned) await run.plan();
+    const { failed } = await run.apply(isPlanned ? new Approval(events) : undefined);
+    expect(failed.get('a')).toMatchObject({
+      code: 'DATA_WOULD_BE_DELETED',
+      message: expect.stringContaining('shop/db'),
+    });
+    expect(['volume', 'begun'].map((name) => existsSync(join(where.folder, name)))).toEqual([true, false]);
+  });
+
+  test('is performed in a run that may delete data', async () => {
+    const { result, has } = await approved({ volume: '' }, '- wipe:\n', {
+      steps: [wipe],
+      mayDeleteData: true,
+    });
+    expect([result.status, has('volume')]).toEqual(['changed', false]);
   });
 });
 
