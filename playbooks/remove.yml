@@ -26,4 +26,7 @@
       k3s_node_absent:
         along_with: "{{ lookup('input', 'removed_nodes') }}"
         through: "{{ lookup('input', 'staying') }}"
+    # Before their directories, by which a repeated removal finds them.
+    - name: Delete the claims of its local volumes
+      k3s_claims_absent:
     - import: uninstall.yml

@@ -107,6 +107,10 @@ export interface RemoveOptions extends OperationOptions {
   readonly hosts: readonly string[];
   /** Delete the Nodes of hosts that are unreachable or not in the inventory. k3s stays installed on them. */
   readonly gone?: boolean;
+  /** Delete the local volumes of the hosts, and their claims. Without it, a host that has any is refused. */
+  readonly deleteVolumes?: boolean;
+  /** Required with `deleteVolumes`. Must equal the name of the cluster. */
+  readonly clusterName?: string;
 }
 
 export interface ResetOptions extends OperationOptions {

@@ -274,6 +274,8 @@ export function removeNodes(cluster: Cluster, options: RemoveOptions): Promise<R
     confirm: ['a function'],
     hosts: ['a list of at least one string'],
     gone: 'a boolean',
+    deleteVolumes: 'a boolean',
+    clusterName: 'a string',
   };
   return operate('removeNodes', cluster, options, types, async (loaded, context) =>
     resultOf(await remove(loaded, options, context)),

@@ -1,4 +1,5 @@
 import { writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { variant } from '../fleet/variants.ts';
@@ -72,6 +73,49 @@ async function members(): Promise<{ voters: string[]; agents: string[] }> {
 const caOf = (node: string): Promise<string> =>
   on(lab, node, 'sha256sum < /var/lib/rancher/k3s/server/tls/server-ca.crt');
 
+const kubectl = (args: string): Promise<string> => on(lab, 'server-1', `k3s kubectl ${args}`);
+const tableOf = (claim: string): string => `/var/lib/rancher/k3s/storage/pvc-${claim}_default_${claim}/table`;
+
+/** As the local-path provisioner makes it. */
+async function provision(claim: string, node: string): Promise<void> {
+  await on(lab, node, `mkdir -p "$(dirname ${tableOf(claim)})" && echo rows > ${tableOf(claim)}`);
+  const matchExpressions = [{ key: 'kubernetes.io/hostname', operator: 'In', values: [node] }];
+  const resources = { requests: { storage: '2Gi' } };
+  const accessModes = ['ReadWriteOnce'];
+  const objects = [
+    {
+      kind: 'PersistentVolumeClaim',
+      metadata: { name: claim, namespace: 'default' },
+      spec: { accessModes, resources, storageClassName: '', volumeName: `pvc-${claim}` },
+    },
+    {
+      kind: 'PersistentVolume',
+      metadata: { name: `pvc-${claim}` },
+      spec: {
+        accessModes,
+        capacity: resources.requests,
+        local: { path: dirname(tableOf(claim)) },
+        claimRef: { namespace: 'default', name: claim },
+        nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } },
+      },
+    },
+  ];
+  for (const object of objects)
+    await kubectl(
+      `create --validate=false -f - <<'END'\n${JSON.stringify({ apiVersion: 'v1', ...object })}\nEND`,
+    );
+}
+
+/** What a pod needs to return to its volume on agent-1. */
+async function expectVolumeUsable(): Promise<void> {
+  expect(await on(lab, 'agent-1', `cat ${tableOf('db')}; ls /usr/local/lib/fleet`)).toMatch(
+    /^rows\n(?!.*former)/s,
+  );
+  expect(await kubectl(`get node agent-1 -o jsonpath='{.metadata.labels.disk} {.spec.taints[*].key}'`)).toBe(
+    'ssd db',
+  );
+}
+
 test('one server keeps its data in SQLite; both agents join at the same time', async () => {
   await inventory(['server-1'], ['agent-1', 'agent-2']);
   expect(wavesOf(await upAsPlanned())).toEqual(['bootstrap server-1', 'join agent-1 agent-2']);
@@ -92,6 +136,11 @@ test('two more servers: the data is migrated to etcd, then they join one after t
 });
 
 test('a fourth server joins, and an agent becomes the fifth, without a loss of the quorum', async () => {
+  await provision('db', 'agent-1');
+  await kubectl('label node agent-1 disk=ssd');
+  await kubectl('taint node agent-1 db:PreferNoSchedule');
+  // Its volume is tied to the name of its Node.
+  await on(lab, 'agent-1', 'hostname renamed');
   await inventory(['server-1', 'server-2', 'server-3', 'server-4', 'agent-1'], ['agent-2']);
   const watch = await ReadyzWatch.start(lab.nodes.servers.slice(0, 3), lab.cli.kubeconfig);
   try {
@@ -104,10 +153,33 @@ test('a fourth server joins, and an agent becomes the fifth, without a loss of t
     voters: ['agent-1', 'server-1', 'server-2', 'server-3', 'server-4'],
     agents: ['agent-2'],
   });
+  await expectVolumeUsable();
 });
 
-test('back to three servers: one is removed, one becomes an agent again; the cluster stays the same', async () => {
-  await lab.cli.run(['remove', 'server-4', '--yes'], { expect: 0 });
+test('the removal of a host with a volume needs --delete-volumes and the name of the cluster, and takes the claim too', async () => {
+  await provision('logs', 'server-4');
+  // An old copy, whose claim belongs to another node.
+  await on(lab, 'server-4', `mkdir -p ${dirname(tableOf('db'))}`);
+  const remove = (expect: number, ...flags: string[]) =>
+    lab.cli.run(['remove', 'server-4', ...flags], { expect });
+  const { stdout } = await remove(2, '--check');
+  expect(stdout).toMatch(/! Delete the data of the claim default\/logs \(2Gi, [\d.]+ kB used\) on server-4/);
+  expect(stdout).not.toContain('Lose access');
+  const refused = await remove(64, '--yes');
+  expect(refused.stderr).toMatch(
+    /DATA_WOULD_BE_DELETED.*default\/logs \(2Gi\).*--delete-volumes --confirm /s,
+  );
+  const name = /--confirm (\S+)/.exec(refused.stderr)?.[1] ?? '';
+  expect((await remove(64, '--confirm', name)).stderr).toContain('DATA_WOULD_BE_DELETED');
+  expect((await remove(64, '--yes', '--delete-volumes')).stderr).toContain('needs the name of the cluster');
+  expect((await remove(64, '--delete-volumes', '--confirm', 'other')).stderr).toContain('WRONG_CLUSTER');
+  expect((await members()).voters).toContain('server-4');
+  await remove(0, '--delete-volumes', '--confirm', name);
+  await on(lab, 'server-4', 'test ! -e /var/lib/rancher');
+  expect(await kubectl('get pv,pvc -o name')).toBe('persistentvolume/pvc-db\npersistentvolumeclaim/db');
+});
+
+test('back to three servers: one becomes an agent again, and keeps its volume; the cluster stays the same', async () => {
   await inventory(['server-1', 'server-2', 'server-3'], ['agent-1', 'agent-2']);
   expect(wavesOf(await upAsPlanned())).toEqual(['convert agent-1']);
   expect(await members()).toEqual({
@@ -115,6 +187,7 @@ test('back to three servers: one is removed, one becomes an agent again; the clu
     agents: ['agent-1', 'agent-2'],
   });
   for (const server of ['server-1', 'server-2', 'server-3']) expect(await caOf(server), server).toBe(ca);
+  await expectVolumeUsable();
 });
 
 test('a wiped first server joins the others again, and does not form a second cluster', async () => {

@@ -27,7 +27,7 @@ export const operationCommands = [
     summary: 'Remove hosts from the cluster and uninstall k3s there',
     details:
       'For each host in turn: drains the node, deletes it, waits until its etcd member is gone, uninstalls k3s and reverts the ' +
-      'host preparation. Refuses to remove the last server or to lose etcd quorum. For a dead host, only its Node object is deleted.',
+      'host preparation. Refuses to remove the last server, to lose etcd quorum, or to delete local volumes unasked. For a dead host, only its Node object is deleted.',
     arguments: [
       {
         name: '<host...>',
@@ -42,8 +42,14 @@ export const operationCommands = [
         description:
           'Remove nodes that are unreachable or not in the inventory. k3s stays installed on them.',
       },
+      {
+        flags: '--delete-volumes',
+        description:
+          'Delete the local volumes of the hosts, with their claims. Asks for the name of the cluster.',
+      },
+      confirm,
     ],
-    usual: ['inventory', 'gone', 'check', 'yes'],
+    usual: ['inventory', 'gone', 'delete-volumes', 'check', 'yes'],
     without: ['limit'],
     examples: [
       ['Drain and remove an agent', 'fleet remove agent3'],

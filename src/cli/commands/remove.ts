@@ -8,7 +8,16 @@ export const remove: RunCommand = (invocation) => {
   return runChange(invocation, {
     requirements: existingCluster,
     operation: (loaded, options, context) =>
-      removeNodes(loaded, { ...options, hosts: invocation.arguments, gone: flags.has('gone') }, context),
+      removeNodes(
+        loaded,
+        {
+          ...options,
+          hosts: invocation.arguments,
+          gone: flags.has('gone'),
+          deleteVolumes: flags.has('deleteVolumes'),
+        },
+        context,
+      ),
     onSuccess: ({ hosts }) => {
       if (hosts.length === 0 || settings.output !== 'text') return;
       console.note(

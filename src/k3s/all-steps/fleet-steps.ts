@@ -99,6 +99,8 @@ export { k3sRecoveryBeginStep } from '../recovery/recovery-begin.ts';
 export { k3sRecoveryMembersStep } from '../recovery/recovery-members.ts';
 export { k3sRecoveryStartedStep } from '../recovery/recovery-started.ts';
 export { k3sAbsentStep } from '../removal/absent.ts';
+export { k3sClaimsAbsentStep } from '../removal/claims-absent.ts';
+export { k3sFormerLabelsStep } from '../removal/former-labels.ts';
 export { k3sLeftoversStep } from '../removal/leftovers.ts';
 export { k3sNodeAbsentStep } from '../removal/node-absent.ts';
 export { k3sOtherRoleStep } from '../removal/other-role.ts';

@@ -75,11 +75,12 @@ ${Object.entries(fileLayout)
  *
  * `read_mounts` comes first. `$recorded` has the paths that fleet has written, one a line. `$unmounted` is set if the mounts in
  * runtime trees are no longer expected to go away. With `$other_kubelet` the directories that it shares with k3s stay.
+ * With `$keeps_volumes` the local volumes stay, and with `$keeps_identity` the files of that kind.
  *
  * The functions call each other, so that they keep their state in their arguments: POSIX sh has no other local variables.
  */
 export const ownFileFunctions: ShellScript = sh`${mountFunctions}
-recorded=$nl unmounted= other_kubelet=
+recorded=$nl unmounted= other_kubelet= keeps_volumes= keeps_identity=
 on_own() { :; }; on_directory() { :; }; on_emptied() { :; }; on_kept() { :; }
 ${kindOf}
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
@@ -93,7 +94,9 @@ visit() {
     ignored) return 1 ;;
     foreign) stays file "$2" ;;
     file|state|kubeconfig|recorded|config) visit_file "$@" ;;
-    tree|inner|runtime|pod|volume) visit_tree "$@" ;;
+    identity) [ -z "$keeps_identity" ] && visit_file "$@" ;;
+    volume) if [ -n "$keeps_volumes" ]; then stays storage "\${2%/*}"; else visit_tree "$@"; fi ;;
+    tree|inner|runtime|pod) visit_tree "$@" ;;
     ${raw(sharedWithOtherKubelets.join('|'))}) if [ -n "$other_kubelet" ]; then stays file "$2"; else visit_directory "$@"; fi ;;
     *) visit_directory "$@" ;;
   esac

@@ -8,12 +8,21 @@ export interface PinnedVolume {
   readonly name: string;
   /** `namespace/name`; empty if it was never bound. */
   readonly claim: string;
+  /** `10Gi` */
+  readonly capacity: string;
+  /** Its claim was deleted. */
+  readonly isReleased: boolean;
+  /** It is kept only by its finalizers. */
+  readonly isDeleted: boolean;
   readonly terms: readonly NodeSelectorTerm[];
 }
 
 const volumes = new ObjectTable({
   name: identity.name,
   claim: stringAt('.spec.claimRef.namespace', '.spec.claimRef.name'),
+  capacity: stringAt('.spec.capacity.storage'),
+  isReleased: { paths: ['.status.phase'], parse: (phase) => phase === 'Released' || phase === 'Failed' },
+  isDeleted: { paths: ['.metadata.deletionTimestamp'], parse: (time) => time !== '' },
   terms: jsonAt<readonly NodeSelectorTerm[]>('.spec.nodeAffinity.required.nodeSelectorTerms', []),
 });
 

@@ -42,7 +42,10 @@ export interface K3sPlaces {
   readonly configFiles?: readonly string[];
   /** Paths from k3s settings that must be preserved. */
   readonly named?: readonly KeptPath[];
-  /** The previous role during a role change. Nothing is scanned unless its unit exists, and the staged binary is preserved. */
+  /**
+   * The previous role during a role change. Nothing is scanned unless its unit exists. The staged binary, the local volumes and the
+   * identity of the Node are preserved.
+   */
   readonly formerRole?: Role;
 }
 
@@ -124,6 +127,7 @@ export function walkOfAllFiles(places: K3sPlaces): ShellScript {
   return sh`${ownFileFunctions}
 cd /
 if ${hasOtherKubelet}; then other_kubelet=yes; fi
+${places.formerRole === undefined ? [] : sh`keeps_volumes=yes keeps_identity=yes`}
 ${readRecord}
 recorded=$recorded$(
   [ ! -r ${imagesRecordPath(images)} ] || while read -r _ _ _ _ _ name; do printf '%s\\n' ${images}/"$name"; done < ${imagesRecordPath(images)}

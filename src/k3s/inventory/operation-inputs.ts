@@ -41,6 +41,8 @@ const currentInputs = {
   speaker: optionalList(),
   /** All Nodes that are removed. */
   removed_nodes: listOf(),
+  /** The PersistentVolumes whose directories are deleted with the hosts. */
+  deleted_volumes: listOf(),
 
   /** The server that makes the new token, CAs or key. */
   rotate_on: optional(),

@@ -163,7 +163,7 @@ function shown(work: Work): string {
  * The annotation is written together with the labels and before the taints, so that an interrupted run leaves nothing
  * unrecorded.
  */
-function scriptFor(name: string, { labels, taints, meanwhile, outcome }: Work): ShellScript {
+export function scriptFor(name: string, { labels, taints, meanwhile, outcome }: Work): ShellScript {
   const patchNode = (what: LabelsAndTaints['byFleet'], set: Work['labels']): ShellScript => {
     const text = annotationText(what);
     const patch = {

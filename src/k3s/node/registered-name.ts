@@ -35,8 +35,7 @@ export function nameToPin(
 ): string | Refuse | undefined {
   const { name, there } = observed;
   const { registered } = name;
-  // A change of role deletes the Node.
-  if (registered === undefined || there.otherRole) return undefined;
+  if (registered === undefined) return undefined;
   const facts = {
     ...observed,
     parts: observed.parts.filter((part) => `${configPartsFolder}/${part.name}` !== nodeNamePath),
@@ -59,7 +58,10 @@ export function nameToPin(
     return refuseWith(nodeNameChanged({ registered, other, setIn, hasNodeId: hasNodeId(next), files }));
   }
   // A rollback starts k3s with the installed settings.
-  const isAtRisk = (other ?? otherName(installed) ?? name.pinned) !== undefined;
+  const isAtRisk =
+    (other ?? otherName(installed) ?? name.pinned) !== undefined ||
+    // A change of role may take away the file that has the name.
+    (there.otherRole && otherName({ args: [], configs: [], env: new Map() }) !== undefined);
   return canPin && isAtRisk && name.pinned !== registered ? registered : undefined;
 }
 

@@ -12,16 +12,20 @@ import { type StrandedVolume, volumeText } from './volume-text.ts';
  * Names the PersistentVolumes that no node can mount once these Nodes are deleted. Each has its own danger, so that an approved run
  * continues if one was deleted meanwhile.
  * @param as `warnings` if the plan cannot list the volumes
+ * @param deleted PersistentVolumes that the run deletes
  */
 export function strandedVolumes(
   leaving: readonly string[],
   { server, nodes }: ServerAnswer,
   as: 'dangers' | 'warnings' = 'dangers',
+  deleted: readonly string[] = [],
 ): ImpactCheck {
   return impactCheck({ volumes: askEach([server], pinnedVolumes) }, (observed) => {
     const volumes = observed.volumes.get(server);
     if (volumes === undefined) return { warnings: [volumesUnknown({ nodes: leaving })] };
-    const stranded = volumes.flatMap((volume) => ifStranded(volume, leaving, nodes) ?? []);
+    const stranded = volumes
+      .filter(({ name }) => !deleted.includes(name))
+      .flatMap((volume) => ifStranded(volume, leaving, nodes) ?? []);
     return as === 'dangers'
       ? { dangers: stranded.map(danger) }
       : { warnings: stranded.map((volume) => volumeWithoutNode(volume)) };

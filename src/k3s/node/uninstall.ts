@@ -2,7 +2,7 @@ import { raw, type ShellScript, sh } from '../../core/shell.ts';
 import type { Run } from '../../engine/action.ts';
 import { deleteWhileWalking } from '../facts/own-files.ts';
 import { removeGuard } from '../facts/start-guard.ts';
-import { configuredDataFolder, type K3sPlaces, walkOfAllFiles } from '../facts/traces.ts';
+import { configuredDataFolder, type K3sPlaces, type K3sTraces, walkOfAllFiles } from '../facts/traces.ts';
 import { ciliumPins, pluginDevices, pluginRules } from '../rules/network-plugins.ts';
 import { killallPath } from '../rules/paths.ts';
 
@@ -131,13 +131,18 @@ on_own() {
 }
 walk_all; read_mounts "$kubelet"`;
 
-/** Deletes the files of k3s and fleet. It decides as `k3sTraces` does, but after k3s has stopped writing. */
-export function deleteFiles(places: K3sPlaces, paths: readonly string[]): Run {
+/**
+ * Deletes the files of k3s and fleet. It decides as `k3sTraces` does, but after k3s has stopped writing. If no volume was observed, one
+ * that has appeared since then stays.
+ */
+export function deleteFiles(places: K3sPlaces, { paths, volumes }: K3sTraces): Run {
   return {
     ...longRun,
+    ...(volumes.length === 0 ? {} : { deletesData: volumes }),
     what: `remove the files of k3s: ${paths.join(', ')}`,
     script: sh`${removeGuard(places.systemdFolder)}
 ${walkOfAllFiles(places)}
+${volumes.length === 0 ? sh`keeps_volumes=yes` : []}
 ${unmountVolumes}
 # The mount of the kubelet's directory onto itself can hide earlier mounts.
 self_mounts "$kubelet" | while IFS= read -r mount; do umount -l "$mount" || exit 1; done || exit 1

@@ -24,6 +24,7 @@ import {
   stopWithoutKillall,
 } from '../node/uninstall.ts';
 import { defaultDataFolder, uninstallPath } from '../rules/paths.ts';
+import { lostVolumes } from './local-volumes.ts';
 import { lostSnapshots } from './lost-snapshots.ts';
 
 export const k3sAbsentStep = nodeStep({
@@ -46,6 +47,7 @@ export const k3sAbsentStep = nodeStep({
     return change(`k3s has files in ${traces.paths.join(', ')}`, [first, ...rest], {
       dangers: [uninstallDanger(traces, places.dataFolder)],
       impact: [
+        ...lostVolumes(node, traces.volumes),
         ...lostSnapshots(node, traces.kept),
         ...(runtime === undefined ? [] : [runtimeCheck(runtime)]),
       ],
@@ -55,7 +57,7 @@ export const k3sAbsentStep = nodeStep({
   },
 });
 
-/** The danger of removing k3s: lists the deleted and the kept data. */
+/** The danger of removing k3s: lists the deleted and the kept files. Each volume has a danger of its own. */
 export function uninstallDanger(traces: K3sTraces, dataFolder: string): KnownDanger {
   const { paths, linked, volumes, kept } = traces;
   const top = dataFolder === defaultDataFolder ? posix.dirname(dataFolder) : dataFolder;
@@ -63,13 +65,7 @@ export function uninstallDanger(traces: K3sTraces, dataFolder: string): KnownDan
   const removal = hasData
     ? `remove k3s and its data in ${listed([dataFolder, ...linked])}, with any database, keys and snapshots there`
     : `remove what is left of k3s${linked.length === 0 ? '' : `, also in ${listed(linked)}`}`;
-  const parts = [
-    removal,
-    ...(volumes.length === 0
-      ? []
-      : [`delete the local volume${volumes.length === 1 ? '' : 's'} ${listed(volumes)}`]),
-    ...(kept.length === 0 ? [] : [`keep ${keptPhrases(kept).join('; ')}`]),
-  ];
+  const parts = [removal, ...(kept.length === 0 ? [] : [`keep ${keptPhrases(kept).join('; ')}`])];
   // Paths are absolute, so the words between the lists are unambiguous.
   const subject = dangerSubject(
     'k3s-installation',
@@ -122,7 +118,7 @@ export function absentActions(
     ...(runtime === undefined ? [] : [endPodContainers(runtime, 'remove')]),
     ...endActions(traces, places, spared),
     ...uninstallers(traces).map((script) => runUninstallScript(script, spared)),
-    deleteFiles(places, traces.paths),
+    deleteFiles(places, traces),
   ];
 }
 

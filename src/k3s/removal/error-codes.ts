@@ -1,5 +1,6 @@
 import { declareError } from '../../core/declare-error.ts';
 import { count, nameList } from '../../core/wording.ts';
+import { deletionNotConfirmed } from '../../engine/approval/error-codes.ts';
 import { hostUnknown } from '../../engine/hosts/error-codes.ts';
 import { notAK3sNode } from '../node/error-codes.ts';
 import { limitMeaningless } from '../operation/error-codes.ts';
@@ -57,6 +58,36 @@ export const unreachableNodeReady = goneHostReachable.variant({
     fix: 'Make it reachable, so that k3s can be uninstalled; or remove only its Node with the option gone.',
   },
   example: { host: 'node1', node: 'node1', reason: 'connection refused' },
+});
+
+interface VolumesOnHosts {
+  readonly hosts: readonly string[];
+  readonly nodes: readonly string[];
+  readonly volumes: readonly string[];
+  readonly clusterName: string;
+}
+
+/** `fleet remove --gone` connects to no host outside the inventory, so it leaves the disk as it is. */
+function keepingAdvice({ hosts, nodes }: VolumesOnHosts, stop: string, removal: string): string {
+  const rest = nodes.length === 0 ? '' : `, and ${removal}`;
+  return `To keep the data and its claims, leave k3s on the disk: ${stop}, take ${nameList(hosts, 12)} out of the inventory${rest}.`;
+}
+
+export const volumesOnHosts = deletionNotConfirmed.variant({
+  message: ({ hosts, volumes }: VolumesOnHosts) =>
+    `removing ${nameList(hosts, 12)} would delete the data of ${nameList(volumes, 12)}`,
+  fix: (found) =>
+    `${keepingAdvice(found, `run fleet stop --pods --limit ${found.hosts.join(',')}`, `run fleet remove --gone ${found.nodes.join(' ')}`)} To delete them, once you have copied what you need, add --delete-volumes --confirm ${found.clusterName}`,
+  library: {
+    fix: (found) =>
+      `${keepingAdvice(found, 'stop k3s there', 'call removeNodes with the option gone')} To delete them, once you have copied what you need, set the option deleteVolumes, and clusterName to ${JSON.stringify(found.clusterName)}.`,
+  },
+  example: {
+    hosts: ['node1'],
+    nodes: ['node1'],
+    volumes: ['the claim shop/data-db-0 (10Gi)'],
+    clusterName: 'shop',
+  },
 });
 
 export const endpointLeaves = declareError('ENDPOINT_LEAVES', {

@@ -17,6 +17,7 @@ import { type BarePod, barePods } from '../facts/bare-pods.ts';
 import { type InUse, isStopped } from '../facts/in-use.ts';
 import type { NodeIdentity } from '../facts/node-identity.ts';
 import { type K3sNode, k3sNodes } from '../facts/nodes.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { isNodeOf, type NodesByServer, nodeListWithVotes, withoutNode } from '../node/cluster-nodes.ts';
 import { tokensNotListed } from '../node/error-codes.ts';
 import { k3sStep } from '../node/k3s-step.ts';
@@ -123,7 +124,7 @@ export const k3sNodeAbsentStep = k3sStep<typeof args, Observed>({
       ...(lost.length === 0 ? {} : { warning: losesPods(name, lost), dangers: [podsLost(name, lost)] }),
       impact: [
         ...drainImpact(node, name, answering.server, { leaving, drains: isOwn && draining.length > 0 }),
-        strandedVolumes([name], answering),
+        strandedVolumes([name], answering, 'dangers', inputOf(host, 'deleted_volumes')),
       ],
       after: {
         service:

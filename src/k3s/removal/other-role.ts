@@ -20,6 +20,7 @@ import { deleteNode, sameNode } from '../node/node-removal.ts';
 import { nodeStep } from '../node/node-step.ts';
 import type { ObservedNodes } from '../node/own-node.ts';
 import { askIdentity, askInstallation, askServerData } from '../node/queries.ts';
+import { nameToPin, pinNodeName } from '../node/registered-name.ts';
 import { stopAction } from '../node/stop-action.ts';
 import { membersAmong, whyNotRemoveNode, whyNotStop } from '../planner/may-server-stop.ts';
 import { configPath, unitName } from '../rules/paths.ts';
@@ -27,6 +28,7 @@ import { drainBeforeDeletion } from '../workloads/drain.ts';
 import { newestRecord, type RecordReading, rolloutRecord } from '../workloads/facts/rollout-record.ts';
 import { absentActions, uninstallDanger } from './absent.ts';
 import { noRemainingServerAnswers } from './error-codes.ts';
+import { carriedOver, type FormerNode, formerNode, saveFormerNode } from './former-labels.ts';
 
 interface Observed extends ObservedNodes, ConfigFiles {
   readonly former: Installation;
@@ -34,6 +36,7 @@ interface Observed extends ObservedNodes, ConfigFiles {
   readonly service: InUse;
   readonly data: ServerData;
   readonly traces: K3sTraces;
+  readonly formerNode: FormerNode | undefined;
   /** By server. */
   readonly records: ReadonlyMap<string, RecordReading | undefined>;
 }
@@ -46,7 +49,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
   nodeEffect: ['drain', 'restart'],
   k3s: { report: { partOf: 'wave' } },
   summary:
-    'The host is not a k3s node in its former role. If it was one, it is drained, its Node (and etcd member) is deleted, and k3s is uninstalled. Refused if the cluster would lose its last server or its quorum.',
+    'The host is not a k3s node in its former role. If it was one, it is drained, its Node (and etcd member) is deleted, and k3s is uninstalled. Its local volumes and its node name stay. Refused if the cluster would lose its last server or its quorum.',
   does: 'uninstall k3s to change its role',
   look: (node, host) => ({
     there: askInstallation(node),
@@ -55,6 +58,7 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     ...askConfigFiles(askStable),
     data: askServerData(node),
     traces: ask(k3sTraces(formerPlaces(node))),
+    formerNode: ask(formerNode),
     records: askEach(node.servers, rolloutRecord),
     hostName: askIdentity(node),
     nodes: askEach(
@@ -93,6 +97,10 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     const registered = answering.nodes.find((one) => one.name === name);
     const foreign = whyNotOwnNode(host, registered);
     if (foreign !== undefined) return foreign;
+    // The local volumes are tied to the name.
+    const pinned = nameToPin(node, { ...observed, name: observed.hostName }, 'up');
+    if (typeof pinned === 'object') return pinned;
+    const carried = registered && carriedOver(registered);
     const stops =
       observed.service.state === 'active' && whyNotStop(membersAmong(answering.nodes), [name]) === undefined;
     const leaving: readonly Action[] =
@@ -108,6 +116,8 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
     const { traces } = observed;
     const runtime = traces.hasOtherKubelet ? undefined : externalRuntimeOf(node, observed.former, observed);
     const [first, ...rest] = [
+      ...(pinned === undefined ? [] : [pinNodeName(pinned)]),
+      ...(carried === undefined ? [] : saveFormerNode(carried)),
       ...leaving,
       ...absentActions(traces, formerPlaces(node), { ...uninstallExclusionsOf(node), policy: true }, runtime),
       ...(was === 'server' ? disableServerConfig(traces) : []),
@@ -124,6 +134,8 @@ export const k3sOtherRoleStep = nodeStep<Observed>({
         service: { ...observed.service, state: 'absent', invocation: '', newerThanStart: [] },
         data: { ...emptied(observed.data), running: false },
         traces: noTraces,
+        formerNode: carried ?? observed.formerNode,
+        ...(pinned === undefined ? {} : { hostName: { ...observed.hostName, pinned } }),
         nodes: withoutNode(observed.nodes, name),
       },
     });

@@ -1,5 +1,5 @@
 import { FleetError, usageError } from '../../core/errors.ts';
-import { oneLine } from '../../core/wording.ts';
+import { count, oneLine } from '../../core/wording.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { type K3sNode, k3sNodes, nodeNamed } from '../../k3s/facts/nodes.ts';
@@ -8,19 +8,22 @@ import { settingsOf } from '../../k3s/inventory/settings.ts';
 import { addressOf, k3sNode } from '../../k3s/node/node.ts';
 import { type AgentToken, agentTokens } from '../facts/agent-tokens.ts';
 import { type NodeIdentity, nodeIdentity } from '../facts/node-identity.ts';
+import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
 import { serverIdentity } from '../facts/server-identity.ts';
+import { k3sTraces } from '../facts/traces.ts';
 import type { OperationInputs } from '../inventory/operation-inputs.ts';
 import { tokensNotListed } from '../node/error-codes.ts';
+import { placesOf } from '../node/k3s-places.ts';
 import { observedNodeName } from '../node/node.ts';
 import { hasAddressOf, ownersOf } from '../node/node-owner.ts';
 import { admit } from '../operation/admit.ts';
-import { confirmPlaybook } from '../operation/cluster-run.ts';
+import { prepareClusterRun } from '../operation/cluster-run.ts';
 import { note, type OperationContext, warn } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import { nodeViewOf, refuseLimit } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
 import { queryHosts } from '../operation/query-hosts.ts';
-import { type RunOutcome, succeeded } from '../operation/run.ts';
+import { confirmAndApply, confirmByNameAndApply, type RunOutcome, succeeded } from '../operation/run.ts';
 import {
   type ClusterIdentity,
   hostsThatAre,
@@ -36,14 +39,18 @@ import {
   noRemainingServerAnswers,
   removingAllServers,
   unreachableNodeReady,
+  volumesOnHosts,
 } from './error-codes.ts';
 import { credentialsWarning, tokensWithoutNode } from './left-credentials.ts';
+import { localVolumeText, volumesIn } from './local-volumes.ts';
 
 export interface RemoveOptions extends PlaybookOptions {
   /** Hosts or groups of the inventory; with `gone` also names of Nodes that are not in it. */
   readonly hosts: readonly string[];
   /** Delete the Nodes of hosts that are unreachable or not in the inventory, even if they are Ready. */
   readonly gone?: boolean;
+  /** Delete the local volumes of the hosts, and their claims. It needs the name of the cluster. */
+  readonly deleteVolumes?: boolean;
 }
 
 export interface RemoveOutcome extends RunOutcome {
@@ -68,6 +75,19 @@ export async function removeNodes(
   const { staying, leaving, unreachable, gone } = removalOf(named, cluster, observed, options.gone === true);
   const claims = leaving.map((host) => [host, nodeNamed(observed, observed.nodeNameOf(host) ?? '')] as const);
   await requireOwnNodes(loaded, new Map(claims), context);
+  const holders = leaving.filter((host) => observed.directoriesOf(host).length > 0);
+  const directories = holders.flatMap(observed.directoriesOf);
+  const deletesData = options.deleteVolumes === true && directories.length > 0;
+  if (directories.length > 0 && !deletesData) {
+    const problem = volumesOnHosts({
+      hosts: holders.map(({ name }) => name),
+      nodes: holders.flatMap((host) => observed.nodeNameOf(host) ?? []),
+      volumes: directories.map((directory) => localVolumeText(directory, observed.volumes)),
+      clusterName: await loaded.shownName(),
+    });
+    if (!options.dryRun) throw usageError(problem);
+    warn(context, problem);
+  }
   for (const host of unreachable) {
     const node = observed.nodeNameOf(host);
     note(
@@ -83,15 +103,17 @@ export async function removeNodes(
     speaker: gone.length === 0 ? [] : staying.slice(0, 1),
     gone,
     removed_nodes: [...gone, ...leaving.flatMap((host) => observed.nodeNameOf(host) ?? [])],
+    deleted_volumes: holders.flatMap((host) =>
+      volumesIn(observed.directoriesOf(host), observed.ownNameOf(host), observed),
+    ),
   };
-  const playbook = {
-    command: 'remove',
-    playbook: 'remove',
-    inputs,
-    activity,
-    question: 'Remove them?',
-  } as const;
-  const outcome = await confirmPlaybook(loaded, playbook, options, context);
+  const playbook = { command: 'remove', playbook: 'remove', inputs, activity } as const;
+  const run = await prepareClusterRun(loaded, playbook, options, context);
+  const loss = `the data of ${count(directories.length, 'local volume')}`;
+  const texts = { summary: `this removal deletes ${loss}`, question: `This deletes ${loss}.`, deletesData };
+  const outcome = await (deletesData || options.clusterName !== undefined
+    ? confirmByNameAndApply(run, texts, options, context)
+    : confirmAndApply(run, 'Remove them?', options, context));
   if (gone.length > 0 && succeeded(outcome)) warn(context, credentialsWarning(gone, observed.tokens ?? []));
   return { ...outcome, hosts: [...leaving, ...unreachable].map(({ name }) => name) };
 }
@@ -124,6 +146,11 @@ interface Observed {
   readonly staying: readonly string[];
   readonly nodes: readonly K3sNode[];
   readonly tokens: readonly AgentToken[] | undefined;
+  readonly volumes: readonly PinnedVolume[] | undefined;
+  /** The local volumes that are deleted with k3s on a leaving host. */
+  readonly directoriesOf: (host: Host) => readonly string[];
+  /** Its node name, also if an interrupted removal has deleted the Node. */
+  readonly ownNameOf: (host: Host) => string;
   /** Set for an unreachable host. */
   readonly errorOf: (host: Host) => FleetError | undefined;
   readonly nodeNameOf: (host: Host) => string | undefined;
@@ -142,6 +169,8 @@ async function observe(
     hostName: nodeIdentity(k3sNode(viewOf(host, loaded.fleet)).settings.k3sServerLocation),
     api: servers.includes(host) ? k3sNodes : undefined,
     tokens: servers.includes(host) ? agentTokens : undefined,
+    volumes: servers.includes(host) ? pinnedVolumes : undefined,
+    traces: leaving.includes(host) ? k3sTraces(placesOf(nodeViewOf(loaded, host))) : undefined,
     identity: servers.includes(host) ? serverIdentity(nodeViewOf(loaded, host).settings) : undefined,
   }));
   const byHost = new Map(hosts.map((queried) => [queried.host, queried]));
@@ -149,9 +178,9 @@ async function observe(
     new Map(servers.map((host) => [host.name, byHost.get(host)?.facts.identity])),
   );
   const stale = hostsThatAre(identity, 'stale');
-  const staying = hosts.flatMap(({ host, facts: { api, tokens } }) =>
+  const staying = hosts.flatMap(({ host, facts: { api, tokens, volumes } }) =>
     api !== undefined && 'nodes' in api && !leaving.includes(host) && !stale.includes(host.name)
-      ? [{ name: host.name, nodes: api.nodes, tokens }]
+      ? [{ name: host.name, nodes: api.nodes, tokens, volumes }]
       : [],
   );
   const nodes = staying[0]?.nodes ?? [];
@@ -165,6 +194,9 @@ async function observe(
     staying: staying.map(({ name }) => name),
     nodes,
     tokens: staying[0]?.tokens,
+    volumes: staying[0]?.volumes,
+    directoriesOf: (host) => byHost.get(host)?.facts.traces?.volumes ?? [],
+    ownNameOf: (host) => observedNodeName(nodeViewOf(loaded, host), byHost.get(host)?.facts.hostName),
     errorOf: (host) => byHost.get(host)?.result.failed,
     nodeNameOf,
     identity,

@@ -10,6 +10,7 @@
  * - `kubeconfig`: the same, but k3s makes the link itself (`write-kubeconfig`).
  * - `recorded`: a file that users add too. It is fleet's if fleet's records name it.
  * - `config`: the same, and also the cluster's if it has the cluster's token or address.
+ * - `identity`: a file from which the host's next Node gets the name, labels or taints of the present one.
  * - `tree`: a directory with all that is in it, except for mounts.
  * - `runtime`: a tree in which the kubelet or containerd mount volumes and root file systems.
  * - `pod`: a runtime tree, if it has the name or the content of a pod's directory.
@@ -21,6 +22,7 @@ export type LeafKind =
   | 'kubeconfig'
   | 'recorded'
   | 'config'
+  | 'identity'
   | 'tree'
   | 'runtime'
   | 'pod'
@@ -125,13 +127,14 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
   ],
   drop_ins: [
     // The second one is on the machines of `fleet try`.
-    ['90-fleet.yaml 91-fleet-node-name.yaml 00-container.yaml', 'file'],
+    ['90-fleet.yaml 00-container.yaml', 'file'],
+    ['91-fleet-node-name.yaml', 'identity'],
     ['*.yaml *.yml', 'config'],
   ],
   startup_files: [['*', 'recorded']],
   node: [
     ['password', 'state'],
-    ['id', 'file'],
+    ['id', 'identity'],
   ],
   lib_rancher: [['k3s', 'data_dir']],
   data_dir: [
@@ -246,6 +249,7 @@ export const fileLayout: Readonly<Record<DirectoryKind, Entries>> = {
   ],
   fleet: [
     ['k3s-kept k3s-before-rollback', 'tree'],
+    ['k3s-former-node.json', 'identity'],
     ['k3s-*', 'file'],
   ],
 };

@@ -12,7 +12,7 @@ export interface Disruption {
   readonly drains: 'yes' | 'maybe' | 'no';
   /** It may reboot, or get new system packages. */
   readonly reboots: boolean;
-  /** It registers as a new Node, which gets its labels only after the last wave. */
+  /** It registers as a new Node. */
   readonly changesRole: boolean;
   /** The k3s versions, if they differ. */
   readonly upgrade?: { readonly from: string; readonly to: string } | undefined;

@@ -62,7 +62,6 @@ export interface GateState extends GateRequest {
   readonly previousVersion: string | undefined;
   /** Nodes that were down before this run, and still are. */
   readonly downBefore?: readonly string[];
-  readonly converted: readonly string[];
   readonly watchedRoles: readonly Role[];
   readonly lastWave?: { readonly nodes: readonly string[]; readonly endedAtMs: number };
   /** The gate has opened since the last wave. Without this, a workload that flaps could be awaited again and again. */
@@ -84,7 +83,6 @@ export function initialGate(request: GateRequest, inherited: OpenRollout | undef
     ...possibleHarm(inherited),
     accepted: [],
     previousVersion: inherited?.upgrade?.from,
-    converted: [],
     watchedRoles: [],
     isPassed: false,
     cutsPodTraffic: false,
@@ -142,8 +140,8 @@ export function withDownNodes(gate: GateState, nodes: readonly DownNode[]): Gate
   return { ...gate, downBefore: excused.map(({ node }) => node) };
 }
 
-export function excusedNodes({ downBefore = [], converted }: GateState): ReadonlySet<string> {
-  return new Set([...downBefore, ...converted]);
+export function excusedNodes({ downBefore = [] }: GateState): ReadonlySet<string> {
+  return new Set(downBefore);
 }
 
 /** Drops the harm of an earlier run that is made good or accepted, and warns of the rest. */
@@ -308,7 +306,6 @@ export function begun(
     ...gate,
     baseline,
     addons: gate.addons ?? addonBaseline(baseline, state),
-    converted: [...gate.converted, ...wave.filter(({ changesRole }) => changesRole).map(({ node }) => node)],
     watchedRoles,
     isPassed: false,
     rollout: {

@@ -16,15 +16,14 @@ test.each<[string, Partial<K3sTraces>, RegExp]>([
   ['data behind a link', { serverUninstaller: true, linked: ['/mnt/ssd'] }, /k3s and \/mnt\/ssd, with/],
   ['settings alone', { paths: ['/etc/rancher'] }, /^remove what is left of k3s$/],
   [
-    'volumes, and what stays',
+    'what stays',
     {
-      volumes: ['/a/pvc-1', '/a/pvc-2'],
       kept: [
         { kind: 'file', path: '/a/photos' },
         { kind: 'mount', path: '/a' },
       ],
     },
-    /; delete the local volumes \/a\/pvc-1 and \/a\/pvc-2; keep what k3s did not make: \/a\/photos; the mount at \/a \(but no file of k3s on it\)$/,
+    /; keep what k3s did not make: \/a\/photos; the mount at \/a \(but no file of k3s on it\)$/,
   ],
 ])('a plan that removes k3s says what is lost: %s', (_, traces, said) => {
   expect(uninstallDanger({ ...noTraces, ...traces }, data).what).toMatch(said);

@@ -64,9 +64,7 @@ test('volumes and snapshots outside of the data directory stay, and are named', 
     },
   );
   expect(left).toEqual(kept);
-  expect(plan).toMatch(
-    /volume \S+pvc-2_shop_old; keep the local volumes in \/mnt\/volumes; the snapshots in \/mnt\/backup$/,
-  );
+  expect(plan).toMatch(/; keep the local volumes in \/mnt\/volumes; the snapshots in \/mnt\/backup$/);
 });
 
 test("settings, manifests and images go if they are fleet's or lead into the cluster", () => {
@@ -124,6 +122,7 @@ test("a server that becomes an agent keeps the user's settings where k3s does no
     service: running,
     data: {},
     traces: query.parse(onScratchHost(`${setup}\n${query.text}`)),
+    formerNode: undefined,
     hostName: { inUse: 'a1' },
     nodes: new Map([['s1', { nodes: [serverNode('s1')] }]]),
   };
@@ -132,6 +131,33 @@ test("a server that becomes an agent keeps the user's settings where k3s does no
   expect(onScratchHost(`${setup}\n{ ${actions}\n} >&2\n${files('/etc/rancher /var/lib')}`)).toBe(
     '/etc/rancher/k3s/config.yaml.d/10-site.yaml.of-server\n',
   );
+});
+
+test.each(['server', 'agent'] as const)(
+  'a former %s keeps its volumes and what names its Node',
+  (formerRole) => {
+    const kept = [
+      '/etc/rancher/k3s/config.yaml.d/91-fleet-node-name.yaml',
+      '/etc/rancher/node/id',
+      '/usr/local/lib/fleet/k3s-former-node.json',
+      `${data}/storage/pvc-1_shop_data/table`,
+    ];
+    const setup = `put ${kept.join(' ')} /etc/rancher/node/password ${data}/agent/client-kubelet.crt /etc/systemd/system/k3s-agent.service`;
+    const listing = files('/etc/rancher /var/lib /usr/local/lib');
+    const { plan, left } = removed(setup, listing, { formerRole });
+    expect(left).toEqual(kept);
+    expect(plan).toMatch(/; keep the local volumes in \/var\/lib\/rancher\/k3s\/storage$/);
+    expect(removed(setup, listing).left).toEqual([]);
+  },
+);
+
+test('a volume that was made after the host was observed stays', () => {
+  const places = { dataFolder: data, systemdFolder: '/etc/systemd/system' };
+  const query = tracesQuery(places);
+  const host = `${put}\n${install}\nput ${data}/server/token`;
+  const actions = scriptsOf(absentActions(query.parse(onScratchHost(`${host}\n${query.text}`)), places));
+  const table = `${data}/storage/pvc-1_shop_data/table`;
+  expect(onScratchHost(`${host} ${table}\n{ ${actions}\n} >&2\n${files('/var/lib')}`)).toBe(`${table}\n`);
 });
 
 test('a disk with very many files is named briefly', () => {

@@ -144,6 +144,12 @@ describe('within a run', () => {
     expect([cluster.files.size, cluster.warnings]).toEqual([0, []]);
   });
 
+  it('a change of role waits for the pods of its node', async () => {
+    const cluster = new Cluster();
+    const wave = [restart('a', { drains: 'yes', changesRole: true })];
+    await expect(cluster.wave(await cluster.gate(), wave, harmed)).rejects.toMatchObject(unavailable);
+  });
+
   it('the error has the workload, its counts, the reason, the nodes and both ways out', async () => {
     const cluster = new Cluster();
     await expect(cluster.wave(await cluster.gate(), [upgrade('a')], harmed)).rejects.toMatchObject({

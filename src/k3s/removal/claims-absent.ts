@@ -1,0 +1,71 @@
+import { lines, sh } from '../../core/shell.ts';
+import { count } from '../../core/wording.ts';
+import type { Run } from '../../engine/action.ts';
+import { dangerSubject } from '../../engine/danger.ts';
+import { askEach, askStable } from '../../engine/fact.ts';
+import { change, refuseWith, unchanged } from '../../engine/step.ts';
+import { type PinnedVolume, pinnedVolumes } from '../facts/pinned-volumes.ts';
+import { k3sTraces } from '../facts/traces.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
+import { placesOf } from '../node/k3s-places.ts';
+import { nodeStep } from '../node/node-step.ts';
+import { kubectl } from '../rules/paths.ts';
+import { noRemainingServerAnswers } from './error-codes.ts';
+import { volumeNameOf } from './local-volumes.ts';
+
+/** A claim that stayed bound to a deleted directory would keep its pod Pending for ever. */
+export const k3sClaimsAbsentStep = nodeStep({
+  name: 'k3s_claims_absent',
+  nodeEffect: 'live',
+  module: { isReplaceable: true },
+  summary:
+    'The cluster has no claim and no PersistentVolume of the local volumes that fleet remove deletes with this host.',
+  does: 'delete the claims of its local volumes',
+  look: (node, host) => ({
+    traces: askStable(k3sTraces(placesOf(node))),
+    lists: askEach(
+      inputOf(host, 'deleted_volumes').length === 0 ? [] : (inputOf(host, 'staying') ?? []),
+      pinnedVolumes,
+    ),
+  }),
+  plan({ traces, lists }, _node, host) {
+    const names = traces.volumes
+      .map(volumeNameOf)
+      .filter((name) => inputOf(host, 'deleted_volumes').includes(name));
+    if (names.length === 0) return unchanged('no claim has its data here');
+    const [server, listed] = [...lists].find(([, list]) => list !== undefined) ?? [];
+    if (server === undefined || listed === undefined)
+      return refuseWith(noRemainingServerAnswers({ unreachable: [] }));
+    const volumes = listed.filter(({ name, isDeleted }) => names.includes(name) && !isDeleted);
+    if (volumes.length === 0) return unchanged('its claims are deleted');
+    return change(`${count(volumes.length, 'claim')} would have no data`, [deleteClaims(volumes, server)], {
+      after: {},
+    });
+  },
+});
+
+/**
+ * A released volume names a claim that may exist again, with another volume. Nothing is awaited: a claim outlasts the pods of the deleted
+ * Node, and the provisioner cannot clean up there.
+ */
+function deleteClaims(volumes: readonly PinnedVolume[], server: string): Run {
+  const names = volumes.map(({ name }) => name);
+  const remove = sh`${kubectl} delete --ignore-not-found --wait=false`;
+  const claims = volumes.flatMap(({ claim, isReleased }) =>
+    claim === '' || isReleased ? [] : [claim.split('/')],
+  );
+  return {
+    kind: 'run',
+    what: 'delete the claims and PersistentVolumes of that data: a StatefulSet then gets an empty volume',
+    subject: dangerSubject('claims'),
+    deletesData: names,
+    host: server,
+    script: lines(
+      sh`set -e`,
+      ...claims.map(
+        ([namespace = '', name = '']) => sh`${remove} persistentvolumeclaim -n ${namespace} ${name}`,
+      ),
+      sh`${remove} persistentvolume ${names}`,
+    ),
+  };
+}

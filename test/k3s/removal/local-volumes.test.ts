@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest';
+import { k3sNode } from '../../../src/k3s/node/node.ts';
+import { k3sClaimsAbsentStep } from '../../../src/k3s/removal/claims-absent.ts';
+import { lostVolumes, volumesIn } from '../../../src/k3s/removal/local-volumes.ts';
+import { assessed } from '../../engine/assessed.ts';
+import { decided, nodesOf, scriptsIn } from '../rules/inventory-of.ts';
+import { agentNode } from '../rules/seen-of.ts';
+
+const directory = '/var/lib/rancher/k3s/storage/pvc-1_shop_data-db-0';
+const volumeOn = (values: string[], more = {}) => ({
+  name: 'pvc-1',
+  claim: 'shop/data-db-0',
+  capacity: '10Gi',
+  isReleased: false,
+  isDeleted: false,
+  terms: [{ matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values }] }],
+  ...more,
+});
+
+test.each([
+  ['both sizes', [volumeOn(['a1'])], new Map([[directory, 48e6]]), ' (10Gi, 48.0 MB used)'],
+  ['no API', undefined, new Map([[directory, 48e6]]), ' (48.0 MB used)'],
+  ['a slow disk', [volumeOn(['a1'])], new Map(), ' (10Gi)'],
+])('each claim has a line in the plan: %s', async (_, lists, used, sizes) => {
+  const node = k3sNode((await nodesOf({ agents: ['a1'] }))('a1'));
+  expect(assessed(lostVolumes(node, [directory, '/srv/pvc-2']), { lists, used })).toEqual([
+    `removes: delete the data of the claim shop/data-db-0${sizes}`,
+    'removes: delete the data of the volume /srv/pvc-2',
+  ]);
+});
+
+test.each([
+  ['is tied to the node', ['a1'], ['a1', 'a2'], ['pvc-1']],
+  ['is tied to the node, which an earlier run has deleted', ['a1'], ['a2'], ['pvc-1']],
+  ['was moved to another node', ['a2'], ['a1', 'a2'], []],
+  ['was moved to a node that is gone', ['a3'], ['a1', 'a2'], []],
+  ['can be mounted by another node too', ['a1', 'a2'], ['a1', 'a2'], []],
+])('the directory of a PersistentVolume that %s', (_, tiedTo, names, deleted) => {
+  const nodes = names.map((name) => agentNode(name, { marks: undefined }));
+  expect(volumesIn([directory], 'a1', { volumes: [volumeOn(tiedTo)], nodes })).toEqual(deleted);
+});
+
+test.each([
+  ['with its claim', {}, true],
+  ['without the claim that has taken the name of its former one', { isReleased: true }, false],
+])('a volume is deleted %s', async (_, more, hasClaim) => {
+  const inputs = { deleted_volumes: ['pvc-1'], staying: ['s1'] };
+  const host = (await nodesOf({ agents: ['a1'], inputs }))('a1');
+  const observed = { traces: { volumes: [directory] }, lists: new Map([['s1', [volumeOn(['a1'], more)]]]) };
+  const plan = decided(k3sClaimsAbsentStep, observed, host);
+  expect(plan).toMatchObject({ actions: [{ deletesData: ['pvc-1'] }] });
+  expect(scriptsIn(plan)).toContain('persistentvolume pvc-1');
+  expect(scriptsIn(plan).includes('-n shop data-db-0')).toBe(hasClaim);
+});
