@@ -55,7 +55,7 @@ export const features: Readonly<Record<string, Feature>> = {
   'day-2': {
     pages: ['day-2', 'history'],
     tests: [
-      ...inUp('day2', 'topologies', 'agents-only', 'status-and-drift'),
+      ...inUp('day2', 'topologies', 'agents-only', 'status-and-drift', 'volumes'),
       ...inK3s('checkout', 'history', 'removal', 'status'),
     ],
   },

@@ -14,6 +14,8 @@ export interface TestImage {
   readonly content?: Buffer | string;
   /** In place of that file. */
   readonly files?: TarFiles;
+  /** How its containers run, such as `StopSignal`. */
+  readonly config?: object;
 }
 
 export type TarFiles = Readonly<Record<string, Buffer | string>>;
@@ -38,13 +40,13 @@ export function tarOfAll(files: TarFiles): Buffer {
   return Buffer.concat([...entries, tarEnd]);
 }
 
-function partsOf({ name, arch = 'amd64', content = name, files }: TestImage): {
+function partsOf({ name, arch = 'amd64', content = name, files, config }: TestImage): {
   layer: Buffer;
   config: string;
 } {
   const layer = tarOfAll(files ?? { file: content });
   const rootfs = { type: 'layers', diff_ids: [`sha256:${hexOf(layer)}`] };
-  return { layer, config: JSON.stringify({ architecture: arch, os: 'linux', rootfs }) };
+  return { layer, config: JSON.stringify({ architecture: arch, os: 'linux', config, rootfs }) };
 }
 
 /** The files of `docker save` before Docker 25. */
