@@ -37,7 +37,8 @@ esac`,
     sh`members=$(printf '%s\\n' "$members" | sed -E 's|^/+||; /^$/d; /(^|\\/)\\.\\.(\\/|$)/d')`,
     sh`[ -n "$members" ] || { echo 'the archive has no files to unpack' >&2; exit 1; }`,
     sh`members() { printf '%s\\n' "$members"; }`,
-    sh`state() { members | ${membersListing}; members | ${existing(sh`[ -f "$name" ]`)} | xargs -0 -r cksum 2>/dev/null || true; }`,
+    sh`checksums() { members | ${existing(sh`[ -f "$name" ]`)} | xargs -0 -r cksum 2>/dev/null || true; }`,
+    sh`state() { members | ${membersListing}; checksums; }`,
     sh`before=$(state)`,
     sh`if differs; then unpack >&2; fi`,
     ...attributeScripts(args),
@@ -60,7 +61,15 @@ function zipFunctions(args: UnpackArgs, archive: string): ShellScript {
     sh`command -v unzip >/dev/null || { echo 'the host has no unzip' >&2; exit 127; }`,
     sh`list() { unzip -l ${selection} | sed -n -E 's/^ *[0-9]+ +[-0-9]+ +[:0-9]+   //p' ${extra.includes('-j') ? sh`| sed 's|.*/||'` : sh``}; }`,
     sh`differs() { true; }`,
-    sh`unpack() { unzip -q -o ${args.keep_newer === true ? ['-u'] : []} ${extra} ${selection}; }`,
+    sh`extract() { unzip -q -o ${args.keep_newer === true ? ['-u'] : []} ${extra} ${selection}; }`,
+    // BusyBox's unzip gives each file the current time. If no content has changed, the files get their earlier times back.
+    sh`unpack() {
+  if unzip -v 2>&1 | grep -q Info-ZIP; then extract; return; fi
+  sums=$(checksums); mtimes=$(members | ${existing(sh`[ -f "$name" ] && [ ! -L "$name" ]`)} | xargs -0 -r stat -c '%Y %n')
+  extract
+  [ -n "$mtimes" ] && [ "$sums" = "$(checksums)" ] || return 0
+  printf '%s\\n' "$mtimes" | while IFS= read -r line; do touch -c -d "@\${line%% *}" "\${line#* }"; done
+}`,
   );
 }
 

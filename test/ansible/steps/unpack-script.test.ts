@@ -52,6 +52,17 @@ describe.runIf(process.getuid?.() === 0).each(cases)('in %s, %s', (shell, name) 
     expect(output(sh`cat out/top/tool`)).toBe('1');
   });
 
+  // BusyBox's unzip gives a file the current time, and not the time in the archive.
+  test.runIf(shell === 'busybox' && name === 'a.zip')('changes nothing when it runs again later', () => {
+    unpack();
+    output(sh`touch -d @1700000000 out/top/*`);
+    expect(unpack()).not.toContain('changed');
+    expect(output(sh`stat -c %Y out/top/*`)).toBe('1700000000\n1700000000');
+    expect(isIntact()).toBe(true);
+    output(sh`echo 3 > out/top/tool`);
+    expect(unpack()).toContain('changed');
+  });
+
   test('gives attributes only to its members', () => {
     expect(unpack({ owner: 'nobody', mode: '0750', list_files: true })).toContain('member top/an other');
     const attributes = output(sh`stat -c '%a %U' out out/mine out/top 'out/top/an other'`);
