@@ -77,8 +77,9 @@ const strategy = (maxSurge: unknown) => ({
   strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge } },
 });
 const withBudget = (more: Cells) => [{ ...budget('web', 1, 1), ...more }, ...surging(['a'])];
-const withVolume = (mode: string) => [
-  { kind: 'PersistentVolume', claim: 'shop data', accessModes: [mode] },
+const withVolume = (...accessModes: string[]) => [
+  { kind: 'PersistentVolume', claim: 'shop data', accessModes: [...accessModes, 'ReadWriteMany'] },
+  { kind: 'PersistentVolumeClaim', namespace: 'shop', name: 'data', accessModes },
   ...surging([{ node: 'a', claims: 'data' }]),
 ];
 
@@ -92,7 +93,10 @@ it.each<[string, Cells[], boolean, Partial<Disruption>?]>([
   ['an old pod of a rollout', surging(['a'], { replicas: 1, updatedReplicas: 0 }), false],
   ['a change that is not observed yet', surging(['a'], { generation: 2, observedGeneration: 1 }), false],
   ['ReadWriteMany', withVolume('ReadWriteMany'), true],
-  ['ReadWriteOnce', withVolume('ReadWriteOnce'), false],
+  ['ReadOnlyMany', withVolume('ReadOnlyMany'), true],
+  ['ReadWriteOnce, on a volume that allows more', withVolume('ReadWriteOnce'), false],
+  ['one writer or many readers', withVolume('ReadWriteOnce', 'ReadOnlyMany'), false],
+  ['a claim that is not listed', surging([{ node: 'a', claims: 'data' }]), false],
   ['ReadWriteOncePod', withVolume('ReadWriteOncePod'), false],
   ['a disk without a claim', surging([{ node: 'a', inlineDisks: '{"lun":0}' }]), false],
   ['no other node', [...tainted, ...surging(['a'])], false],

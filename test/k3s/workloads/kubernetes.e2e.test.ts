@@ -696,7 +696,7 @@ describe.skipIf(needs !== undefined || realReleases() !== undefined)(
         const before = (await api.auditedRequests()).length;
         await read();
         const requests = (await api.auditedRequests()).slice(before);
-        expect(requests, requests.join(' ')).toHaveLength(12);
+        expect(requests, requests.join(' ')).toHaveLength(13);
         expect(requests.filter((url) => /limit=(?!1\b)/.test(url))).toEqual([]);
       },
     );

@@ -62,7 +62,12 @@ const twice = (more: Cells) =>
     { node: 'a', ...more },
     { node: 'a', ...more },
   ]);
-const volume = (more: Cells): Cells => ({ kind: 'PersistentVolume', name: 'v', claim: 'shop data', ...more });
+const claim = (mode: string): Cells => ({
+  kind: 'PersistentVolumeClaim',
+  namespace: 'shop',
+  name: 'data',
+  accessModes: [mode],
+});
 const nowhere = { nodeSelector: { disk: 'gone' } };
 
 it.each<[string, Cells[][], string[]]>([
@@ -132,14 +137,10 @@ it.each<[string, Cells[][], string[]]>([
   ['pinned replicas leave together', [twice({ nodeSelector: { host: 'a' } })], ['drain']],
   [
     'so do those that share a ReadWriteOnce volume',
-    [[volume({ accessModes: ['ReadWriteOnce'] }), ...twice({ claims: 'data' })]],
+    [[claim('ReadWriteOnce'), ...twice({ claims: 'data' })]],
     ['drain'],
   ],
-  [
-    'but not a ReadWriteMany volume',
-    [[volume({ accessModes: ['ReadWriteMany'] }), ...twice({ claims: 'data' })]],
-    ['web-1'],
-  ],
+  ['but not a ReadWriteMany volume', [[claim('ReadWriteMany'), ...twice({ claims: 'data' })]], ['web-1']],
   [
     'a replica that can move leaves before one that cannot',
     ['a', starting('b'), 'b'].map((pod) => app([pod, { node: 'a', nodeSelector: { host: 'a' } }])),

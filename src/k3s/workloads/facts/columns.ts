@@ -100,7 +100,7 @@ export const objectTable = new ObjectTable(
     allocatable: jsonAt<StringMap>('.status.allocatable', {}),
     bootId: stringAt('.status.nodeInfo.bootID'),
 
-    // PersistentVolumes
+    // PersistentVolumes and their claims
     claim: stringAt('.spec.claimRef.namespace', '.spec.claimRef.name'),
     accessModes: jsonAt<readonly string[]>('.spec.accessModes', []),
     volumeAffinity: jsonAt<Terms>('.spec.nodeAffinity.required.nodeSelectorTerms', undefined),

@@ -17,10 +17,12 @@ interface Surroundings {
   readonly nodes: ReadonlyMap<string, PodHost>;
   /** PersistentVolumes by `namespace name` of their claim. */
   readonly volumes: ReadonlyMap<string, ObjectRow>;
+  /** PersistentVolumeClaims by `namespace name`. */
+  readonly claims: ReadonlyMap<string, ObjectRow>;
   readonly lastEvent: LastEvent;
 }
 
-export function podOf(row: ObjectRow, { nowS, nodes, volumes, lastEvent }: Surroundings): Pod {
+export function podOf(row: ObjectRow, { nowS, nodes, volumes, claims, lastEvent }: Surroundings): Pod {
   const { uid, namespace, name, node, containerIds, nodeSelector, tolerations } = row;
   // The node's clock may be ahead of the server's.
   const runsForS = Math.abs(nowS - Math.max(0, ...row.starts.map((time) => secondsOf(time) ?? 0)));
@@ -28,7 +30,8 @@ export function podOf(row: ObjectRow, { nowS, nodes, volumes, lastEvent }: Surro
   const earlyExits = earlyExitReasons(row);
   const hasJustCrashed = runsForS < stableAfterS && earlyExits.some((reason) => reason !== 'Completed');
   const trouble = troubleOf(row, nodes.get(node), hasJustCrashed, nowS, lastEvent(row));
-  const bound = row.claims.flatMap((claim) => volumes.get(`${namespace} ${claim}`) ?? []);
+  const claimKeys = row.claims.map((claim) => `${namespace} ${claim}`);
+  const bound = claimKeys.flatMap((key) => volumes.get(key) ?? []);
   const set = controllerOf(row);
   const templateHash = row.labels[templateHashLabel] ?? row.releasedHash;
   return {
@@ -56,15 +59,21 @@ export function podOf(row: ObjectRow, { nowS, nodes, volumes, lastEvent }: Surro
     resourceVersion: row.resourceVersion,
     hasEmptyDir: row.emptyDirs !== '',
     hasInlineDisk: row.inlineDisks !== '',
-    singleNodeClaims: bound
-      .filter(({ accessModes }) => !accessModes.some((mode) => mode.endsWith('Many')))
-      .map(({ claim }) => claim),
+    singleNodeClaims: claimKeys.filter((key) => !allowsManyNodes(claims.get(key)?.accessModes ?? [])),
     nodeSelector,
     tolerations,
     affinities: [row.affinity, ...bound.map(({ volumeAffinity }) => volumeAffinity)].filter(
       (terms) => terms !== undefined,
     ),
   };
+}
+
+/**
+ * The modes of the claim decide. If its volume lists more, Kubernetes attaches it to a second node, even with a file system that only
+ * one node may mount. A claim with `ReadWriteOnce` and `ReadOnlyMany` may be mounted for writing.
+ */
+function allowsManyNodes(modes: readonly string[]): boolean {
+  return modes.includes('ReadWriteMany') || (modes.length === 1 && modes[0] === 'ReadOnlyMany');
 }
 
 /** A released pod still counts for its ReplicaSet. */

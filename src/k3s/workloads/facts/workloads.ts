@@ -20,7 +20,7 @@ import { allowsSurge, forbidsSurge } from './surge-rules.ts';
 export type WorkloadReading = WorkloadState | { readonly unavailable: string };
 
 const resources =
-  'deployments.apps,replicasets.apps,statefulsets.apps,daemonsets.apps,poddisruptionbudgets.policy,persistentvolumes,nodes,pods';
+  'deployments.apps,replicasets.apps,statefulsets.apps,daemonsets.apps,poddisruptionbudgets.policy,persistentvolumes,persistentvolumeclaims,nodes,pods';
 
 const listTimeoutS = 60;
 
@@ -40,7 +40,7 @@ pod && (ended || ${column('ready')} == "True" || ++explained > ${mostExplainedPo
 { print }'`;
 
 /**
- * Lists the workloads with one request for each of eight resources, however many pods there are, up to four for Longhorn, and
+ * Lists the workloads with one request for each of nine resources, however many pods there are, up to four for Longhorn, and
  * the events while a pod is slow to start.
  * @param exempt patterns of `namespace/name`: these workloads are left out
  */
@@ -98,13 +98,14 @@ function stateOf(rows: readonly ObjectRow[], nowS: number, lastEvent: LastEvent)
       row.phase === 'Released' ? [] : [[row.claim, row] as const],
     ),
   );
+  const claims = new Map(ofKind('PersistentVolumeClaim').map((row) => [`${row.namespace} ${row.name}`, row]));
   const setOwners = new Map(ofKind('ReplicaSet').map((row) => [row.uid, controllerOf(row).uid]));
   const ownerOf = (row: ObjectRow): string => setOwners.get(controllerOf(row).uid) || controllerOf(row).uid;
   const pods = ofKind('Pod')
     .filter((row) => !hasEnded(row))
     .map(
       (row): OwnedPod => ({
-        pod: podOf(row, { nowS, nodes, volumes, lastEvent }),
+        pod: podOf(row, { nowS, nodes, volumes, claims, lastEvent }),
         labels: row.labels,
         ownerKind: controllerOf(row).kind,
         owner: ownerOf(row),
