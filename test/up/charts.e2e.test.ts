@@ -156,3 +156,25 @@ test('a chart that left the list is uninstalled, but not one with data until it 
   expect(await get('secrets -n kube-system -l fleet.k3s/chart -o name')).toBe('');
   expect(endedAs((await lab.cli.up()).events, 'changed')).toEqual([]);
 });
+
+test('an upgrade keeps a claim that the chart no longer has, and a release that Flux has taken over stays', async () => {
+  const claim = {
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { name: 'rows', namespace: 'shop' },
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
+  };
+  const old = { ...greeting, metadata: { name: 'old', namespace: 'shop' } };
+  await wanted({ ...rules, objects: [greeting, old, claim] });
+  await lab.cli.up();
+  await wanted(rules);
+  await lab.cli.up();
+  const remaining = () => get('configmap/greeting configmap/old pvc/rows -n shop --ignore-not-found -o name');
+  expect(await remaining()).toBe('configmap/greeting\npersistentvolumeclaim/rows');
+  await wanted();
+  await on(lab, 'server-1', `${kube} label configmap greeting -n shop helm.toolkit.fluxcd.io/name=rules`);
+  expect(changed(await lab.cli.up())).toEqual(['server-1: Charts']);
+  expect(await remaining()).toBe('configmap/greeting\npersistentvolumeclaim/rows');
+  const again = await lab.cli.up();
+  expect([...changed(again), ...warnings(again)]).toEqual([]);
+});

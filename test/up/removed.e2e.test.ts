@@ -154,3 +154,135 @@ test('data is named in every run until somebody deletes it', variant, async () =
   expect(await on(lab, 'server-1', `${kube} get addons -n kube-system -o name`)).not.toContain('/app');
   expect(warnings(await lab.cli.plan({ expect: 0 }))).toEqual([]);
 });
+
+const definitionOf = (group: string, kind: string): object => ({
+  apiVersion: 'apiextensions.k8s.io/v1',
+  kind: 'CustomResourceDefinition',
+  metadata: { name: `${kind.toLowerCase()}s.${group}` },
+  spec: {
+    group,
+    scope: 'Namespaced',
+    names: { kind, plural: `${kind.toLowerCase()}s` },
+    versions: [
+      {
+        name: 'v1',
+        served: true,
+        storage: true,
+        schema: { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } },
+      },
+    ],
+  },
+});
+const inShop = (apiVersion: string, kind: string, name: string, metadata: object = {}) => ({
+  apiVersion,
+  kind,
+  metadata: { name, namespace: 'shop', ...metadata },
+});
+const claimSpec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
+const yamlOf = (...items: readonly object[]): string =>
+  items.map((one) => `---\n${JSON.stringify(one)}\n`).join('');
+const create = (object: object): Promise<string> =>
+  on(
+    lab,
+    'server-1',
+    `printf %s '${JSON.stringify(object)}' | ${kube} create --validate=false -f - -o jsonpath={.metadata.uid}`,
+  );
+
+test('objects that would take data with them stay, and so do those that Flux has taken over', async () => {
+  const flux = 'kustomize.toolkit.fluxcd.io';
+  const base = [
+    definitionOf(flux, 'Kustomization'),
+    definitionOf('example.org', 'Database'),
+    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop' } },
+  ];
+  // Each set has its own kinds, because k3s forgets a kind with its last object.
+  const part = [
+    inShop(`${flux}/v1`, 'Kustomization', 'apps', { finalizers: ['finalizers.fluxcd.io'] }),
+    inShop('v1', 'Secret', 'taken'),
+    inShop('v1', 'Secret', 'plain'),
+  ];
+  const rest = ['full', 'empty', 'taken'].map((name) => inShop('example.org/v1', 'Database', name));
+  const upWith = async (...items: readonly object[]): Promise<string> => {
+    await writeFile(path.join(lab.nodes.directory, 'manifests/shop.yml'), yamlOf(...items));
+    await lab.nodes.writeInventory(items.length === 0 ? {} : { extra_manifests: ['manifests/shop.yml'] });
+    return ofKind((await lab.cli.up()).events, 'warning')
+      .map(({ code, message }) => `${code} ${message}\n`)
+      .join('');
+  };
+  const remaining = async (): Promise<string[]> => {
+    const columns = 'custom-columns=k:.kind,n:.metadata.name,d:.metadata.deletionTimestamp';
+    const listed = await on(
+      lab,
+      'server-1',
+      `${kube} get kustomizations,databases,secrets,pvc -n shop --no-headers -o ${columns}`,
+    );
+    return listed
+      .split('\n')
+      .map((line) => line.replace(/ +<none>/, '').replace(/ +/g, ' '))
+      .sort();
+  };
+
+  await upWith(...base, ...part, ...rest);
+  const ownedBy = (apiVersion: string, kind: string, name: string, uid: string) => ({
+    ownerReferences: [{ apiVersion, kind, name, uid }],
+  });
+  const database = await on(lab, 'server-1', `${kube} get database full -n shop -o jsonpath={.metadata.uid}`);
+  const between = await create(
+    inShop('v1', 'ConfigMap', 'between', ownedBy('example.org/v1', 'Database', 'full', database)),
+  );
+  await create({
+    ...inShop('v1', 'PersistentVolumeClaim', 'rows', ownedBy('v1', 'ConfigMap', 'between', between)),
+    spec: claimSpec,
+  });
+  await on(lab, 'server-1', `${kube} label secret/taken database/taken -n shop ${flux}/name=apps`);
+
+  const afterPart = await upWith(...base, ...rest);
+  expect(afterPart).toMatch(/MANIFEST_DATA_KEPT .*Kustomization shop\/apps has a controller/);
+  expect(afterPart).toMatch(/MANIFEST_OBJECTS_RELEASED .*Flux manages Secret shop\/taken\n/);
+  const kept = [
+    'Database full',
+    'Database taken',
+    'Kustomization apps',
+    'PersistentVolumeClaim rows',
+    'Secret taken',
+  ];
+  expect(await remaining()).toEqual(['Database empty', ...kept]);
+
+  const afterFile = await upWith();
+  expect(afterFile).toMatch(
+    /Database shop\/full would take data with it \(PersistentVolumeClaim shop\/rows\)/,
+  );
+  expect(afterFile).toMatch(/MANIFEST_OBJECTS_RELEASED .*Flux manages Database shop\/taken\n/);
+  expect(await remaining()).toEqual(kept);
+
+  const later = await upWith();
+  expect(later).toMatch(/MANIFEST_DATA_KEPT .*Kustomization shop\/apps/);
+  expect(later).not.toContain('MANIFEST_OBJECTS_RELEASED');
+});
+
+test('a manifest that is disabled loses its objects, but not data', variant, async () => {
+  const contentOf = (name: string): string =>
+    yamlOf(
+      { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace: 'default' } },
+      {
+        apiVersion: 'v1',
+        kind: 'PersistentVolumeClaim',
+        metadata: { name, namespace: 'default' },
+        spec: claimSpec,
+      },
+    );
+  await writeFile(path.join(lab.nodes.directory, 'manifests/listed.yml'), contentOf('listed'));
+  await lab.nodes.writeInventory({ extra_manifests: ['manifests/listed.yml'] });
+  await lab.cli.up();
+  await on(
+    lab,
+    'server-1',
+    `printf %s '${contentOf('copied')}' > ${folder}/copied.yaml
+timeout 60 sh -c 'until ${kube} get pvc copied; do sleep 0.5; done'`,
+  );
+  await lab.nodes.writeInventory({ extra_server_args: '--disable listed --disable copied' });
+  await lab.cli.up();
+  await expect
+    .poll(async () => (await objects()).filter((name) => /listed|copied/.test(name)), { timeout: 60_000 })
+    .toEqual(['persistentvolumeclaim/copied', 'persistentvolumeclaim/listed']);
+});

@@ -1,6 +1,6 @@
 import { ask, askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
-import type { HostView } from '../../engine/step.ts';
+import type { Change, HostView } from '../../engine/step.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { replacesData } from '../inventory/operation-inputs.ts';
 import { answeringServer } from '../node/cluster-nodes.ts';
@@ -13,6 +13,7 @@ import { replacedComponents } from '../node/written-settings.ts';
 import { disabledComponents, disabledIn, isPackaged, isSkipped } from '../rules/addons.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
 import { addonDeletion, deletedAddons } from './deleted-addons.ts';
+import { protectDisabledManifests } from './disabled-manifests.ts';
 import { addonDisabledPartly } from './error-codes.ts';
 import { addonObjects, isServiceLbUsed } from './facts/addon-objects.ts';
 import { newlyNamed, serverAddons } from './facts/server-addons.ts';
@@ -33,7 +34,7 @@ export const k3sServiceStep: typeof serviceStep = {
       service.newerThanStart.length === 0 &&
       domain?.needsRestart !== true;
     const isNewCluster = data.datastore === 'none' && answeringServer(nodes) === undefined;
-    return isOnlyEnabled || isNewCluster ? plan : { ...plan, impact: startImpact(host, 'inventory') };
+    return isOnlyEnabled || isNewCluster ? plan : withStartImpact(plan, host, 'inventory');
   },
 };
 
@@ -41,11 +42,22 @@ export const k3sRunningStep: typeof runningStep = {
   ...runningStep,
   plan(observed, args, host) {
     const plan = runningStep.plan(observed, args, host);
-    return plan.verdict === 'change' && args.state !== 'stopped'
-      ? { ...plan, impact: startImpact(host, 'disk') }
-      : plan;
+    return plan.verdict === 'change' && args.state !== 'stopped' ? withStartImpact(plan, host, 'disk') : plan;
   },
 };
+
+function withStartImpact<Observed>(
+  plan: Change<Observed>,
+  host: HostView,
+  settingsFrom: 'inventory' | 'disk',
+): Change<Observed> {
+  const protection = protectDisabledManifests(k3sNode(host));
+  return {
+    ...plan,
+    actions: protection === undefined ? plan.actions : [protection, ...plan.actions],
+    impact: startImpact(host, settingsFrom),
+  };
+}
 
 /** @param settingsFrom `inventory` if earlier tasks write the settings: check mode cannot always predict their files */
 function startImpact(host: HostView, settingsFrom: 'inventory' | 'disk'): readonly ImpactCheck[] | undefined {

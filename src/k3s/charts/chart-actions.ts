@@ -21,6 +21,7 @@ import {
 import { type HelmRun, helmRun } from './facts/helm-run.ts';
 import { helmWorkloads, troubledPods } from './facts/helm-workloads.ts';
 import { chartsWrittenMarker } from './facts/installed-charts.ts';
+import { protectRelease } from './release-data.ts';
 
 const inSystem = raw('-n kube-system');
 /** Placeholder in the HelmChart's JSON for the uid of the previous job. */
@@ -108,6 +109,7 @@ function applyScript(desired: DesiredChart, next: NextSpec, there: HelmChart | u
   ];
   return lines(
     sh`mkdir -p /run/k3s && touch ${chartsWrittenMarker} || exit 1`,
+    protectRelease(chart),
     ...secrets,
     isSettled ? deleteFailedRevisions(chart) : pauseAndReset(chart),
     sh`job=$(${kubectl} get jobs.batch ${`helm-install-${name}`} ${inSystem} --ignore-not-found ${onlyField(stringAt('.metadata.uid'))}) || exit 1`,

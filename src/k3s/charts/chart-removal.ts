@@ -4,8 +4,9 @@ import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { waitOnApi } from '../node/wait-obstacles.ts';
 import { kubectl } from '../rules/paths.ts';
 import { chartUninstallFailed } from './error-codes.ts';
-import { chartAnnotation, type HelmChart, jobLabel } from './facts/helm-charts.ts';
+import { chartAnnotation, type HelmChart, jobLabel, unmanagedAnnotation } from './facts/helm-charts.ts';
 import { helmRun } from './facts/helm-run.ts';
+import type { Takeover } from './facts/installed-charts.ts';
 import { type Holding, holdingsText } from './holding.ts';
 
 /** Charts that fleet installed and that have left the inventory. */
@@ -60,6 +61,17 @@ ${kubectl} delete helmcharts.helm.cattle.io ${name} -n kube-system --wait=false 
       script: sh`${kubectl} delete secrets -n kube-system -l ${`${chartAnnotation}=${name}`} > /dev/null`,
     },
   ];
+}
+
+/** The HelmChart stays, because k3s would uninstall the release with it. k3s must not upgrade a release that another tool manages. */
+export function releaseAction({ name }: HelmChart, { of }: Takeover): Action {
+  const annotations = [`${chartAnnotation}-`, ...(of === 'release' ? [`${unmanagedAnnotation}=true`] : [])];
+  return {
+    kind: 'run',
+    what: `stop managing the chart ${name}`,
+    danger: 'none',
+    script: sh`${kubectl} annotate helmcharts.helm.cattle.io ${name} -n kube-system --overwrite ${annotations} > /dev/null`,
+  };
 }
 
 export function goneWait({ name, targetNamespace }: HelmChart, delay: DelayWatch): Wait {

@@ -6,10 +6,11 @@ import { changedSecret } from '../node/shown-settings.ts';
 import { versionStep } from '../rules/chart-version.ts';
 import { chartActions, installWaits, loginAction, runningWaits } from './chart-actions.ts';
 import { chartMovedRefusal, chartTakenRefusal } from './chart-refusals.ts';
-import { goneWait, removalActions, removalDanger } from './chart-removal.ts';
+import { goneWait, releaseAction, removalActions, removalDanger } from './chart-removal.ts';
 import { isSameSpec, type NextSpec, nextSpec, specDiff, withDigest } from './chart-spec.ts';
 import { accessSecretName, type DesiredChart, secretDigest } from './desired-chart.ts';
 import type { HelmChart, HelmCharts } from './facts/helm-charts.ts';
+import type { Takeover } from './facts/installed-charts.ts';
 import type { Holding } from './holding.ts';
 import { allowPrivilegedPods, needsPrivilegedNamespace } from './pod-security.ts';
 
@@ -48,6 +49,14 @@ export class ChartWork {
     this.phrases.push(`uninstall the chart ${chart.name}`);
     this.dangers.push(removalDanger(chart, holdings));
     this.after = this.after.filter((one) => one !== chart);
+    this.isOnlyWaiting = false;
+  }
+
+  release(chart: HelmChart, takeover: Takeover): void {
+    this.actions.push(releaseAction(chart, takeover));
+    this.reasons.push(`${chart.name} is no longer in the inventory, and ${takeover.manager} manages it`);
+    this.phrases.push(`hand the chart ${chart.name} over to ${takeover.manager}`);
+    this.after = this.after.map((one) => (one === chart ? { ...one, owner: 'others' } : one));
     this.isOnlyWaiting = false;
   }
 

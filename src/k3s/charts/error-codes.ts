@@ -200,7 +200,8 @@ interface KeptChart {
 }
 
 export const chartsKept = declareError('CHART_KEPT', {
-  explanation: 'A chart was removed from the inventory, but stays installed because it has volumes or CRDs.',
+  explanation:
+    'A chart was removed from the inventory, but stays installed because it has volumes, CRDs, or objects whose controller may delete data.',
   message: ({ charts }: { charts: readonly KeptChart[] }) => {
     const descriptions = charts.map(
       ({ name, holdings }) =>

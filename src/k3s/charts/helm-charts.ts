@@ -27,6 +27,7 @@ import { planRemovals } from './chart-removal.ts';
 import { ChartWork, noCharts } from './chart-work.ts';
 import { type DesiredChart, desiredChart } from './desired-chart.ts';
 import { chartsKept, helmControllerDisabled } from './error-codes.ts';
+import type { HelmChart } from './facts/helm-charts.ts';
 import { type InstalledCharts, installedCharts } from './facts/installed-charts.ts';
 import { askNetwork, type ObservedNetwork, whyNotBootstrap } from './missing-bootstrap.ts';
 import { needsPrivilegedNamespace } from './pod-security.ts';
@@ -52,7 +53,7 @@ export const k3sHelmChartsStep = k3sStep<typeof args, Partial<Observed>>({
   nodeEffect: 'live',
   k3s: { rollout: { mayRestoreWorkloads: true }, applies: 'charts', isDocumented: true },
   summary:
-    'The Helm charts of the variable charts are installed, in order. Charts removed from the variable are uninstalled, except for those with volumes or custom resources. After a failed upgrade, nothing is uninstalled.',
+    'The Helm charts of the variable charts are installed, in order. Charts removed from the variable are uninstalled, except for those with data and those that another tool manages now. An upgrade deletes no object with data. After a failed upgrade, nothing is uninstalled.',
   does: ({ state }) => hostless(state === 'checked' ? 'check the Helm charts' : 'update the Helm charts'),
   args,
   examples: [
@@ -111,7 +112,7 @@ function planned(
   installed: InstalledCharts,
   host: HostView,
 ): Plan<Partial<Observed>> {
-  const { found, holdings } = installed;
+  const { found, holdings, takeovers } = installed;
   const isPlan = host.vars.get('ansible_check_mode') === true;
   if ('unavailable' in found && !isPlan) {
     return charts.length === 0
@@ -129,7 +130,12 @@ function planned(
   );
   const foreign = others.find(({ name, owner }) => owner !== 'fleet' && absent.has(name));
   if (foreign !== undefined) return chartTakenRefusal(foreign);
-  const left = others.filter(({ owner }) => owner === 'fleet');
+  const left: HelmChart[] = [];
+  for (const chart of others.filter(({ owner }) => owner === 'fleet')) {
+    const takeover = absent.has(chart.name) ? undefined : takeovers?.get(chart.name);
+    if (takeover === undefined) left.push(chart);
+    else work.release(chart, takeover);
+  }
   const { removed, kept } = planRemovals(left, absent, holdings);
   for (const chart of removed) work.remove(chart, holdings.get(chart.name) ?? []);
   for (const one of desired) {

@@ -1,5 +1,6 @@
 import { declareError } from '../../core/declare-error.ts';
 import { fileUnreadable } from '../../core/error-codes.ts';
+import { groupBy } from '../../core/grouping.ts';
 import { manifestReplacesAddon } from '../rules/error-codes.ts';
 import { type NamedObject, objectNames } from './kept-data.ts';
 
@@ -95,23 +96,24 @@ export const removedObjectsUnknown = removedManifestEdited.variant({
 });
 
 interface ObjectWithData {
-  readonly object: NamedObject & { readonly addon: string };
+  readonly object: NamedObject & { readonly addon: string; readonly apiVersion: string };
   readonly because: string;
 }
 
 export const manifestDataKept = declareError('MANIFEST_DATA_KEPT', {
   explanation:
-    'Objects of a removed or changed manifest stay, because deleting them would delete data: volumes, namespaces with other content, or CRDs with other custom resources.',
+    'Objects of a removed or changed manifest stay, because deleting them would or may delete data: volumes, their owners, objects whose finalizer lets a controller delete more, namespaces with other content, or CRDs with other custom resources.',
   message: ({ kept }: { kept: readonly ObjectWithData[] }) => {
     const addons = [...new Set(kept.map(({ object }) => object.addon))].join(', ');
     const reasons = kept.map(({ object, because }) => `${objectNames([object])} ${because}`);
     return `objects of ${addons} left the inventory, but fleet deletes no data: ${reasons.join('; ')}`;
   },
   fix: ({ kept }) => {
-    const commands = kept.map(({ object: { kind, namespace, name } }) =>
+    const commands = kept.map(({ object: { apiVersion, kind, namespace, name } }) =>
       [
         'sudo k3s kubectl delete',
-        kind.toLowerCase(),
+        // Several operators have an Application or a Cluster.
+        [kind.toLowerCase(), ...apiVersion.split('/').slice(0, -1)].join('.'),
         ...(namespace === '' ? [] : ['-n', namespace]),
         name,
       ].join(' '),
@@ -121,9 +123,28 @@ export const manifestDataKept = declareError('MANIFEST_DATA_KEPT', {
   example: {
     kept: [
       {
-        object: { addon: 'shop', kind: 'PersistentVolumeClaim', namespace: 'shop', name: 'data' },
+        object: {
+          addon: 'shop',
+          apiVersion: 'v1',
+          kind: 'PersistentVolumeClaim',
+          namespace: 'shop',
+          name: 'data',
+        },
         because: 'holds data',
       },
     ],
   },
+});
+
+export const manifestObjectsReleased = declareError('MANIFEST_OBJECTS_RELEASED', {
+  explanation:
+    'Objects of a removed or changed manifest stay, because another tool manages them now. fleet reports them once, and then forgets them.',
+  message: ({ objects }: { objects: readonly (NamedObject & { readonly manager: string })[] }) => {
+    const parts = groupBy(objects, ({ manager }) => manager).map(
+      (group) => `${group[0].manager} manages ${objectNames(group)}`,
+    );
+    return `objects left the inventory, but stay in the cluster: ${parts.join('; ')}`;
+  },
+  fix: 'From now on, change or delete them with that tool.',
+  example: { objects: [{ kind: 'Deployment', namespace: 'shop', name: 'web', manager: 'Flux' }] },
 });

@@ -1,4 +1,5 @@
 import { type DangerSubject, dangerSubject } from '../../engine/danger.ts';
+import type { DataReason } from '../facts/deletion-rules.ts';
 import type { OwnedObject, RemovedAddons } from './facts/removed-addons.ts';
 
 /** An object that is not deleted, because a user's data would go with it. */
@@ -8,41 +9,35 @@ export interface KeptObject {
   readonly because: string;
 }
 
-/** Kinds whose deletion can delete data that is not in the manifest. */
-export const dataKinds = [
-  'persistentvolumeclaims',
-  'persistentvolumes',
-  'namespaces',
-  'customresourcedefinitions',
-];
+const reasonTexts: Readonly<Record<Exclude<DataReason, '' | 'definition'>, (dataObject: string) => string>> =
+  {
+    volume: () => 'holds data',
+    retention: () => 'would delete its claims (whenDeleted: Delete)',
+    controller: () => 'has a controller that may delete data with it',
+    owner: (dataObject) => `would take data with it (${dataObject})`,
+    unknown: () => 'may own data: the API did not list all related objects',
+  };
 
 /** Made by Kubernetes itself in every namespace or for every Service. */
 const madeByKubernetes = new Set(['ConfigMap/kube-root-ca.crt', 'ServiceAccount/default']);
 const kindsMadeByKubernetes = new Set(['Endpoints', 'EndpointSlice', 'Event', 'Lease']);
 
 /**
- * The objects whose deletion would delete data: volumes and claims, owners of claims (a StatefulSet, a database or a Helm release),
- * namespaces with other content, and CRDs with other custom resources.
+ * The objects whose deletion would or may delete data: those with a `dataReason`, namespaces with other content, and CRDs with other
+ * custom resources.
  * @param objects the candidates for deletion
  */
 export function objectsWithData(
   objects: readonly OwnedObject[],
-  { claims, contents, instances }: Pick<RemovedAddons, 'claims' | 'contents' | 'instances'>,
+  { contents, instances }: Pick<RemovedAddons, 'contents' | 'instances'>,
 ): readonly KeptObject[] {
   const kept = new Map<string, KeptObject>();
   const keep = (object: OwnedObject, because: string): void => {
     kept.set(object.uid, { object, because });
   };
   for (const object of objects) {
-    if (object.kind === 'PersistentVolumeClaim' || object.kind === 'PersistentVolume') {
-      keep(object, 'holds data');
-      continue;
-    }
-    const its = claims.filter(
-      ({ owners, release }) =>
-        owners.includes(object.uid) || (object.kind === 'HelmChart' && release === object.name),
-    );
-    if (its.length > 0) keep(object, `its volume would be deleted too (${objectNames(its)})`);
+    const { dataReason, dataObject } = object;
+    if (dataReason !== '' && dataReason !== 'definition') keep(object, reasonTexts[dataReason](dataObject));
   }
   const goes = new Set(objects.map(({ uid }) => uid));
   const stays = (object: OwnedObject): boolean => !goes.has(object.uid) || kept.has(object.uid);

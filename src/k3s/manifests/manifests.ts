@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { basename } from 'node:path';
 import { sha256Of } from '../../ansible/facts/file.ts';
 import { type FileDigests, fileDigests } from '../../ansible/facts/file-digests.ts';
@@ -8,7 +7,7 @@ import type { Action } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { ask, askControl, type Fact } from '../../engine/fact.ts';
 import { change, type HostView, type Notice, type Refuse, refuseWith, unchanged } from '../../engine/step.ts';
-import { identity, ObjectTable } from '../facts/kubectl-get.ts';
+import { protectAddons, protectExistingAddons } from '../addons/protect-objects.ts';
 import { isWritten, type WrittenFiles, withWritten, writtenFiles } from '../facts/written-files.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import type { K3sNodeView } from '../node/node.ts';
@@ -25,10 +24,8 @@ import {
   isPackaged,
   manifestProblem,
 } from '../rules/addons.ts';
-import { kubectl } from '../rules/paths.ts';
 import { removedManifestEdited, unmanagedManifestConflicts } from './error-codes.ts';
 import { airgapManifests, type LocalManifests, localManifests } from './facts/local-manifests.ts';
-import { dataKinds } from './kept-data.ts';
 import { objectChanges } from './object-changes.ts';
 
 interface Observed {
@@ -69,11 +66,15 @@ export const k3sManifestsStep = nodeStep<Observed>({
     const ours = desired.map(({ path, sha256 }) => ({ path: `${folder}/${basename(path)}`, sha256 }));
     const unrecorded = ours.filter(({ path, sha256 }) => !isWritten(observed.written, path, sha256));
     const edited = wrong.map(({ path }) => basename(path)).filter((name) => observed.there.has(name));
-    // The objects of a recorded file stay when it is missing, as after a rollback.
-    const replaced = wrong
-      .map(({ path }) => basename(path))
-      .filter((name) => edited.includes(name) || observed.written.has(`${folder}/${name}`));
-    const changed = [...new Set(replaced.map(addonOf))];
+    // The objects of a recorded file stay when it is missing, as after a rollback. A file with another extension is the same add-on.
+    const known = [
+      ...observed.there.keys(),
+      ...[...observed.written.keys()].flatMap((path) =>
+        path.startsWith(`${folder}/`) ? [basename(path)] : [],
+      ),
+    ].map(addonOf);
+    const addons = [...new Set(wrong.map(({ path }) => addonOf(basename(path))))];
+    const changed = addons.filter((addon) => known.includes(addon));
     const marks = changed.map((addon) => ({
       path: `${folder}/${changedAddon(addon)}`,
       sha256: sha256Of(addon),
@@ -116,8 +117,9 @@ export const k3sManifestsStep = nodeStep<Observed>({
       reasons.join('; '),
       [
         makeFolder(folder, true),
+        ...protectExistingAddons(addons.filter((addon) => !changed.includes(addon))),
         ...record.slice(1),
-        ...protectData(changed),
+        ...protectAddons([...new Set([...changed, ...old.contested])]),
         ...wrong.map(({ path, content }) => rootFile(`${folder}/${basename(path)}`, content)),
         ...old.removed.map((name): Action => ({ kind: 'remove', path: `${folder}/${name}` })),
         ...old.setAside.map((name) => skipFile(folder, name)),
@@ -219,28 +221,6 @@ function oldFiles(
     contested: [...new Set([...removed, ...setAside].filter(isContested).map(addonOf))],
     warning,
   };
-}
-
-/** The namespace is last, because `read` skips an empty column. */
-const names = new ObjectTable({ kind: identity.kind, name: identity.name, namespace: identity.namespace });
-
-/** k3s prunes objects that a changed file no longer contains, even volumes and namespaces, unless they have the label `prune=false`. */
-function protectData(addons: readonly string[]): readonly Action[] {
-  return addons.map((addon) => ({
-    kind: 'run',
-    what: `protect data of ${addon}`,
-    danger: 'none',
-    deadlineMs: 60_000,
-    script: sh`found=$(${kubectl} get ${dataKinds.join(',')} -A -l ${`objectset.rio.cattle.io/hash=${ownerHash(addon)}`} ${names.output}) || exit 1
-printf '%s\\n' "$found" | while read -r kind name namespace; do
-  [ -z "$kind" ] || ${kubectl} label "$kind" "$name" \${namespace:+-n "$namespace"} objectset.rio.cattle.io/prune=false --overwrite > /dev/null || exit 1
-done`,
-  }));
-}
-
-/** The label value by which k3s selects the objects of an add-on. */
-function ownerHash(addon: string): string {
-  return createHash('sha1').update(`k3s.cattle.io/v1, Kind=Addon${addon}kube-system`).digest('hex');
 }
 
 /** k3s ignores FILE if FILE.skip exists. Renaming keeps the content for the user. */

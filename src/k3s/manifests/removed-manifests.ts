@@ -3,16 +3,24 @@ import { type ShellScript, sh } from '../../core/shell.ts';
 import { type Action, changedMeanwhile } from '../../engine/action.ts';
 import { dangerSubject, type KnownDanger } from '../../engine/danger.ts';
 import { askControl, askEach } from '../../engine/fact.ts';
+import { impactCheck } from '../../engine/impact.ts';
 import { hostless } from '../../engine/phrase.ts';
 import { change, type HostView, unchanged, unchangedBut } from '../../engine/step.ts';
+import { dataKinds, ownerLabel } from '../addons/facts/owned-objects.ts';
+import { protectedLabel, pruneLabel } from '../facts/deletion-rules.ts';
 import { forgetWritten } from '../facts/written-files.ts';
 import { manifestsFolder } from '../node/manifests-folder.ts';
 import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { addonOf, changedAddon, disabledComponents, isAddonOfK3s, isChangedAddon } from '../rules/addons.ts';
 import { kubectl } from '../rules/paths.ts';
-import { manifestDataKept, removedManifestOnOtherServers, removedObjectsUnknown } from './error-codes.ts';
-import { kubectlOnObjects } from './facts/kubernetes.ts';
+import {
+  manifestDataKept,
+  manifestObjectsReleased,
+  removedManifestOnOtherServers,
+  removedObjectsUnknown,
+} from './error-codes.ts';
+import { kubectlOnObjects, type ObjectsQuery } from './facts/kubernetes.ts';
 import { airgapManifests, type LocalManifests, localManifests } from './facts/local-manifests.ts';
 import {
   type OwnedObject,
@@ -20,7 +28,7 @@ import {
   type RemovedAddons,
   removedAddons,
 } from './facts/removed-addons.ts';
-import { dataKinds, objectNames, objectsSubject, objectsWithData } from './kept-data.ts';
+import { objectNames, objectsSubject, objectsWithData } from './kept-data.ts';
 import { parseManifest } from './rules/manifest-objects.ts';
 
 interface Observed {
@@ -33,7 +41,6 @@ interface Observed {
 const nothing: RemovedAddons = {
   files: [],
   objects: [],
-  claims: [],
   contents: new Map(),
   instances: new Map(),
   packaged: [],
@@ -44,7 +51,7 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
   name: 'k3s_removed_manifests',
   nodeEffect: 'live',
   summary:
-    'The objects of manifests that fleet wrote earlier, and that have left the inventory, are deleted. Objects with data (volumes, namespaces with other content, CRDs with other custom resources) stay, and a warning names them.',
+    'The objects of manifests that fleet wrote earlier, and that have left the inventory, are deleted. Objects whose deletion would delete data stay, and so do those that another tool manages now. A warning names them.',
   does: hostless('clean up after removed manifests'),
   examples: ['- k3s_removed_manifests:\n  run_once: true\n'],
   look: (node, host) => ({
@@ -83,11 +90,14 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
         .map(identityOf),
     );
     // Skip objects that a desired manifest also contains, as after a rename: k3s moves them to that add-on within seconds.
-    const objects = all.objects.filter(
+    const left = all.objects.filter(
       (one) =>
-        (addons.has(one.addon) || (changed.includes(one.addon) && isDataKind(one.kind))) &&
+        (addons.has(one.addon) ||
+          (changed.includes(one.addon) && (one.isProtected || dataKinds.includes(one.kind)))) &&
         !desired.has(identityOf(one)),
     );
+    const released = left.filter(({ manager }) => manager !== '');
+    const objects = left.filter(({ manager }) => manager === '');
     const kept = objectsWithData(objects, all);
     const isKept = new Set(kept.map(({ object }) => object.uid));
     const rest = objects.filter(({ uid }) => !isKept.has(uid));
@@ -100,8 +110,10 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
       ...[...addons, ...changed].filter(isFinished).map(changedAddon),
     ];
     const warning = kept.length === 0 ? undefined : manifestDataKept({ kept });
-    const reset = deleted.length === 0 ? [] : [...addons].filter((addon) => !isFinished(addon));
+    const reset =
+      deleted.length + released.length === 0 ? [] : [...addons].filter((addon) => !isFinished(addon));
     const [first, ...more] = [
+      ...release(released),
       ...restorePackaged(returned, host),
       ...deletion(deleted, finished),
       ...markChanged(reset),
@@ -116,14 +128,20 @@ export const k3sRemovedManifestsStep = nodeStep<Observed>({
     );
     return change(
       deleted.length === 0
-        ? `${names} left the inventory, and nothing remains of it`
+        ? `${names} left the inventory, and ${released.length === 0 ? 'nothing remains of it' : `another tool manages ${objectNames(released)}`}`
         : `${names} left the inventory, and ${objectNames(deleted)} remain${deleted.length === 1 ? 's' : ''}`,
       [first, ...more],
       {
-        ...(deleted.length + returned.length === 0 ? { changesNothing: true as const } : {}),
+        ...(deleted.length + returned.length + released.length === 0
+          ? { changesNothing: true as const }
+          : {}),
         // k3s needs a few seconds to restore its packaged objects.
         ...(returned.length > 0 ? { imperative: true as const } : {}),
         ...(warning === undefined ? {} : { warning }),
+        impact:
+          released.length === 0
+            ? []
+            : [impactCheck({}, () => ({ warnings: [manifestObjectsReleased({ objects: released })] }))],
         dangers: deleted.length === 0 ? [] : [objectsDeleted(deleted)],
         diff: deleted.length === 0 ? [] : [{ subject: 'objects', before: listed(deleted), after: undefined }],
         touches: ['kubernetes:*'],
@@ -182,10 +200,6 @@ function removedFiles({ local, airgap, removed }: Observed, node: K3sNodeView): 
   };
 }
 
-function isDataKind(kind: string): boolean {
-  return dataKinds.includes(`${kind.toLowerCase()}s`);
-}
-
 /** Servers that are not in this play and still have one of the files: k3s would apply it again at its next start. */
 function serversLeftOut({ removed }: Observed, host: HostView, names: readonly string[]): readonly string[] {
   const inPlay = host.vars.get('ansible_play_hosts_all');
@@ -210,11 +224,33 @@ function merged(answers: readonly RemovedAddons[]): RemovedAddons {
   return {
     files: [],
     objects: unique(answers.flatMap(({ objects }) => objects)),
-    claims: unique(answers.flatMap(({ claims }) => claims)),
     contents: new Map(answers.flatMap(({ contents }) => [...contents])),
     instances: new Map(answers.flatMap(({ instances }) => [...instances])),
     packaged: answers.flatMap(({ packaged }) => packaged),
   };
+}
+
+function referenceTo({ apiVersion, kind, namespace, name }: OwnedObject): object {
+  return { apiVersion, kind, metadata: namespace === '' ? { name } : { namespace, name } };
+}
+
+function listOf(items: readonly object[]): ObjectsQuery {
+  return { objects: { text: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) } };
+}
+
+/** Without its label an object belongs to no add-on, so neither k3s nor fleet will delete it. */
+function release(objects: readonly OwnedObject[]): readonly Action[] {
+  if (objects.length === 0) return [];
+  const labels = [ownerLabel, pruneLabel, protectedLabel].map((key) => `${key}-`);
+  return [
+    {
+      kind: 'run',
+      what: `stop managing ${objectNames(objects)}`,
+      danger: 'none',
+      script: kubectlOnObjects(['label', ...labels], listOf(objects.map(referenceTo))),
+      deadlineMs: 120_000,
+    },
+  ];
 }
 
 /** CRDs and namespaces are deleted last, because their deletion cascades. */
@@ -223,11 +259,7 @@ const lastKinds = ['CustomResourceDefinition', 'Namespace'];
 function deletion(objects: readonly OwnedObject[], addons: readonly string[]): readonly Action[] {
   const owned = objects
     .toSorted((a, b) => lastKinds.indexOf(a.kind) - lastKinds.indexOf(b.kind))
-    .map(({ apiVersion, kind, namespace, name }) => ({
-      apiVersion,
-      kind,
-      metadata: namespace === '' ? { name } : { namespace, name },
-    }));
+    .map(referenceTo);
   const items = [
     ...owned,
     ...addons.map((name) => ({
@@ -237,9 +269,6 @@ function deletion(objects: readonly OwnedObject[], addons: readonly string[]): r
     })),
   ];
   if (items.length === 0) return [];
-  const listOf = (all: readonly object[]) => ({
-    objects: { text: JSON.stringify({ apiVersion: 'v1', kind: 'List', items: all }) },
-  });
   const { what, subject } =
     objects.length === 0
       ? { what: `delete the add-on ${addons.join(', ')}`, subject: undefined }

@@ -268,7 +268,10 @@ func (h *helm) apply(next, current *release) error {
 	if current != nil {
 		for _, o := range manifestObjects(current.Manifest) {
 			if r := h.c.api.findKind(strAt(o, "apiVersion"), strAt(o, "kind")); r != nil && !wanted[r.key(h.place(r, o), nameOf(o))] {
-				h.remove(o)
+				// Unlike an uninstall, an upgrade reads the resource policy from the live object.
+				if live, err := h.c.api.get(r, h.place(r, o), nameOf(o)); err == nil && strAt(live, "metadata", "annotations", "helm.sh/resource-policy") != "keep" {
+					h.remove(o)
+				}
 			}
 		}
 	}

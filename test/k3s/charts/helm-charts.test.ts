@@ -267,6 +267,20 @@ describe('charts that left the inventory', () => {
     ]);
   });
 
+  it('are left to a tool that has taken their release over, unless they are written as absent', async () => {
+    const there: InstalledCharts = {
+      ...(await installedWith(web)),
+      takeovers: new Map([['web', { manager: 'Flux', of: 'release' }]]),
+    };
+    const plan = planOf(await hostWith([]), there);
+    expect(actionsIn(plan)).toEqual(['stop managing the chart web']);
+    expect(plan).toMatchObject({ does: ['hand the chart web over to Flux'], dangers: [] });
+    expect(planOf(await hostWith([]), outcome(plan)).verdict).toBe('unchanged');
+    expect(actionsIn(planOf(await hostWith([{ name: 'web', state: 'absent' }]), there))).toContain(
+      'uninstall the chart web',
+    );
+  });
+
   it('stay if they have data, with what belongs to them, until they are written as absent', async () => {
     const there: InstalledCharts = {
       ...(await installedWith({ ...web, name: 'db' }, { ...web, name: 'db-users' })),

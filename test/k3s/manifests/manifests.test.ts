@@ -109,6 +109,13 @@ describe('manifests on a server', () => {
     );
   });
 
+  it('that get another extension, or are new on this server only, cannot either', async () => {
+    for (const known of [['app.yml'], []])
+      expect(actionsIn(await planned({ local: ['app.yaml'], there: known, written: known }))).toContain(
+        'protect data of app',
+      );
+  });
+
   it('that were edited make another plan, although their content is not shown', async () => {
     const host = (await nodesOf())('s1');
     const replaced = ['old', 'edited'].map((sha256) => {
@@ -152,7 +159,8 @@ describe('manifests on a server', () => {
 const object = (kind: string, path: string, more: Partial<OwnedObject> = {}): OwnedObject => {
   const [name = '', namespace = ''] = path.split('/').reverse();
   const uid = `${kind} ${path}`;
-  return { apiVersion: 'v1', kind, namespace, name, uid, addon: 'app', owners: [], release: '', ...more };
+  const harmless = { isProtected: false, dataReason: '', dataObject: '', manager: '' } as const;
+  return { apiVersion: 'v1', kind, namespace, name, uid, addon: 'app', owners: [], ...harmless, ...more };
 };
 
 describe('objects of manifests that have left the inventory', () => {
@@ -162,7 +170,6 @@ describe('objects of manifests that have left the inventory', () => {
   ): RemovedAddons => ({
     files: [{ name: 'app.yaml', state }],
     objects: [],
-    claims: [],
     contents: new Map(),
     instances: new Map(),
     packaged: [],
@@ -208,7 +215,7 @@ describe('objects of manifests that have left the inventory', () => {
     expect((await deletionOf('d', 'c', 'b', 'a'))?.subject).toEqual(one?.subject);
   });
 
-  const claim = object('PersistentVolumeClaim', 'shop/data');
+  const claim = object('PersistentVolumeClaim', 'shop/data', { dataReason: 'volume' });
   it.each<[string, Partial<RemovedAddons>, string]>([
     ['claims', { objects: [claim] }, 'persistentvolumeclaim -n shop data'],
     [
@@ -231,19 +238,13 @@ describe('objects of manifests that have left the inventory', () => {
     ],
     [
       'databases that own a claim',
-      {
-        objects: [object('Database', 'shop/db')],
-        claims: [{ ...claim, addon: '', owners: ['Database shop/db'] }],
-      },
-      'database -n shop db',
+      { objects: [object('Cluster', 'shop/db', { apiVersion: 'db.example.org/v1', dataReason: 'owner' })] },
+      'cluster.db.example.org -n shop db',
     ],
     [
-      'charts that installed a claim',
-      {
-        objects: [object('HelmChart', 'kube-system/shop')],
-        claims: [{ ...claim, addon: '', release: 'shop' }],
-      },
-      'helmchart -n kube-system shop',
+      'objects that could not be checked',
+      { objects: [object('Pod', 'shop/a', { dataReason: 'unknown' })] },
+      'pod -n shop a',
     ],
   ])('with data stay, and are named with the command that deletes them: %s', async (_name, more, command) => {
     const warning = { code: 'MANIFEST_DATA_KEPT', fix: expect.stringContaining(`kubectl delete ${command}`) };
@@ -252,6 +253,30 @@ describe('objects of manifests that have left the inventory', () => {
     expect(plan).toMatchObject({ verdict: 'change', warning });
     // As long as something remains, it is not forgotten. If the file comes back, k3s must apply it.
     expect(actionsIn(plan)).toEqual(['delete ConfigMap default/settings', 'mark the add-on app as changed']);
+  });
+
+  it('stay if another tool manages them, even with data, and are reported once and forgotten', async () => {
+    const objects = [
+      { ...claim, manager: 'Flux' },
+      object('Deployment', 'shop/web', { manager: 'Helm' }),
+      config,
+    ];
+    const plan = await planOf([state2({ objects })]);
+    if (plan.verdict !== 'change') throw new Error(plan.because);
+    expect(actionsIn(plan)).toEqual([
+      'stop managing PersistentVolumeClaim shop/data, Deployment shop/web',
+      'delete ConfigMap default/settings',
+      'forget app.yaml',
+    ]);
+    expect(plan.warning).toBeUndefined();
+    expect(plan.impact?.flatMap(({ assess }) => assess({}).warnings)).toMatchObject([
+      {
+        code: 'MANIFEST_OBJECTS_RELEASED',
+        message: expect.stringContaining(
+          'Flux manages PersistentVolumeClaim shop/data; Helm manages Deployment shop/web',
+        ),
+      },
+    ]);
   });
 
   it('stay if another manifest has them, as after a file was renamed', async () => {
@@ -307,6 +332,11 @@ describe('objects of manifests that have left the inventory', () => {
         message: expect.stringContaining('PersistentVolumeClaim shop/data'),
       },
     });
+    const application = object('Application', 'argocd/shop', { isProtected: true });
+    expect(await plan([{ ...application, dataReason: 'controller' }])).toMatchObject({
+      warning: { code: 'MANIFEST_DATA_KEPT' },
+    });
+    expect(actionsIn(await plan([application]))[0]).toBe('delete Application argocd/shop');
     const over = await plan([config]);
     expect(over).toMatchObject({ changesNothing: true });
     expect(actionsIn(over)).toEqual(['forget app.changed']);

@@ -2,6 +2,8 @@ import { linesOf } from '../../../ansible/facts/answer-lines.ts';
 import { type ShellScript, sh } from '../../../core/shell.ts';
 import type { Fact } from '../../../engine/fact.ts';
 import { apiGet } from '../../facts/api-get.ts';
+import { deletionCheck } from '../../facts/deletion-check.ts';
+import { checkedTable } from '../../facts/deletion-rules.ts';
 import {
   annotation,
   identity,
@@ -9,6 +11,7 @@ import {
   label,
   ObjectTable,
   onlyField,
+  type RowOf,
   stringAt,
 } from '../../facts/kubectl-get.ts';
 import { isNewCluster } from '../../facts/new-cluster.ts';
@@ -30,11 +33,19 @@ const claims = new ObjectTable({
 });
 const enforcing = new ObjectTable({ name: identity.name }, 'enforces');
 
+/** Another tool manages the HelmChart, or its release directly. */
+export interface Takeover {
+  readonly manager: string;
+  readonly of: 'chart' | 'release';
+}
+
 /** The charts of a cluster, and the data that uninstalling fleet's removed charts would delete. */
 export interface InstalledCharts {
   readonly found: HelmCharts;
   /** Volumes and CRDs by chart. */
   readonly holdings: ReadonlyMap<string, readonly Holding[]>;
+  /** By removed chart. */
+  readonly takeovers?: ReadonlyMap<string, Takeover>;
   /** Whether a HelmChart can read values from a Secret. k3s versions before April 2025 cannot. */
   readonly takesSecrets: boolean;
   /** The namespaces that enforce any Pod Security level; empty unless queried. */
@@ -69,8 +80,11 @@ export function installedCharts(
 ${listChartsScript}
 ${usesSecrets ? schema : sh``}
 ${needsSecurityLevels ? securityLevels : sh``}
+${deletionCheck}
 printf '%s\\n' "$found" | awk -F '\\t' '${chartTable.awk('namespace')} == "kube-system" && ${chartTable.awk('owned')} != "" { print ${chartTable.awk('name')}, ${chartTable.awk('target')} }' | while read -r name namespace; do
   for one in ${desired}; do [ "$name" != "$one" ] || continue 2; done
+  chart=$(rows_of helmcharts.helm.cattle.io -n kube-system --field-selector "metadata.name=$name") && checked=$(check_deletion "$chart") || exit 9
+  printf '%s\\n' "$checked" | awk -F '\\t' -v name="$name" '${checkedTable.awk('kind')} == "HelmChart" && ${checkedTable.awk('namespace')} == "kube-system" && ${checkedTable.awk('name')} == name { print "checked " $0 }'
   revision=$(printf '%s\\n' "$releases" | awk -v name="$name" -v space="$namespace" '$1 == space && $2 == name { print $3 }')
   [ -n "$revision" ] || continue
   command -v gzip > /dev/null || { echo "gzip is not installed, and fleet needs it to find the data of the chart $name" >&2; exit 9; }
@@ -81,6 +95,7 @@ done; [ $? != 9 ]`,
     parse: (answer) => ({
       found: parseHelmCharts(answer),
       holdings: holdingsIn(answer.stdout),
+      takeovers: takeoversIn(answer.stdout),
       takesSecrets: !/^values in HelmCharts only$/m.test(answer.stdout),
       withSecurityLevel: enforcing.rows(answer.stdout).map(({ name }) => name),
     }),
@@ -126,5 +141,22 @@ function holdingsIn(stdout: string): ReadonlyMap<string, readonly Holding[]> {
     // Claims that exist are named above.
     else if (!withClaims.has(name)) add(name, { kind: 'volumes' });
   }
+  for (const { name, dataReason, dataObject } of checkedCharts(stdout)) {
+    if (dataReason !== '' && !all.has(name))
+      add(name, { kind: 'object', name: dataObject || 'objects that the API did not list' });
+  }
   return all;
+}
+
+function checkedCharts(stdout: string): readonly RowOf<typeof checkedTable>[] {
+  return linesOf(stdout, 'checked').map((line) => checkedTable.row(line));
+}
+
+function takeoversIn(stdout: string): ReadonlyMap<string, Takeover> {
+  return new Map(
+    checkedCharts(stdout).flatMap(({ name, manager, releaseManager }): readonly [string, Takeover][] => {
+      if (manager !== '') return [[name, { manager, of: 'chart' }]];
+      return releaseManager === '' ? [] : [[name, { manager: releaseManager, of: 'release' }]];
+    }),
+  );
 }

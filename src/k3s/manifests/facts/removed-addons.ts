@@ -1,8 +1,10 @@
 import { linesOf } from '../../../ansible/facts/answer-lines.ts';
-import { raw, sh } from '../../../core/shell.ts';
+import { sh } from '../../../core/shell.ts';
 import { scaled } from '../../../core/timeout-factor.ts';
 import type { Fact } from '../../../engine/fact.ts';
-import { annotation, identity, kubectlGet, ObjectTable, stringAt } from '../../facts/kubectl-get.ts';
+import { ownedObjects } from '../../addons/facts/owned-objects.ts';
+import { checkedTable, type DataReason } from '../../facts/deletion-rules.ts';
+import { kubectlGet } from '../../facts/kubectl-get.ts';
 import { lastError } from '../../facts/last-error.ts';
 import { writtenRecord } from '../../facts/written-files.ts';
 import { packagedFiles } from '../../rules/addons.ts';
@@ -20,8 +22,14 @@ export interface OwnedObject {
   readonly addon: string;
   /** The uids of its owners. It is garbage-collected with the last owner. */
   readonly owners: readonly string[];
-  /** The Helm release that it was installed with; empty without one. */
-  readonly release: string;
+  /** Whether fleet has told k3s not to delete it. */
+  readonly isProtected: boolean;
+  /** This and the following fields are empty for the contents of namespaces and the custom resources of CRDs. */
+  readonly dataReason: DataReason;
+  /** The object with data that it would take with it. */
+  readonly dataObject: string;
+  /** The tool that has taken it over; empty without one. */
+  readonly manager: string;
 }
 
 /** A manifest on one server. `edited`: the file exists, but differs from what fleet wrote. */
@@ -39,7 +47,6 @@ export interface PackagedObject extends Pick<OwnedObject, 'kind' | 'name'> {
 export interface RemovedAddons {
   readonly files: readonly RemovedFile[];
   readonly objects: readonly OwnedObject[];
-  readonly claims: readonly OwnedObject[];
   /** By namespace, for the namespaces in `objects`. */
   readonly contents: ReadonlyMap<string, readonly OwnedObject[]>;
   /** Custom resources by CRD name, for the CRDs in `objects`. */
@@ -49,20 +56,6 @@ export interface RemovedAddons {
   /** Why the API did not answer. */
   readonly unavailable?: string;
 }
-
-const objects = new ObjectTable({
-  apiVersion: stringAt('.apiVersion'),
-  ...identity,
-  uid: stringAt('.metadata.uid'),
-  ownerKind: annotation('objectset.rio.cattle.io/owner-gvk'),
-  addon: annotation('objectset.rio.cattle.io/owner-name'),
-  owners: stringAt('.metadata.ownerReferences[*].uid'),
-  release: annotation('meta.helm.sh/release-name'),
-  deletedAt: stringAt('.metadata.deletionTimestamp'),
-});
-const addonKinds = new ObjectTable({ name: identity.name, kinds: annotation('addon.k3s.cattle.io/gvks') });
-
-const protectedKinds = raw('PersistentVolumeClaim PersistentVolume Namespace CustomResourceDefinition');
 
 /**
  * Queries the API only if this server's record lists manifests that have left the inventory. k3s records the applied kinds in each
@@ -86,33 +79,18 @@ while read -r _ path; do
   if grep -qxF "\${sum%% *}  $path" ${writtenRecord}; then echo "there $file"; else echo "edited $file"; fi
 done < ${writtenRecord}
 [ -n "$addons" ] || exit 0
-get() { ${kubectlGet(sh`"$@"`)} --ignore-not-found; }
-found=
+${ownedObjects}
+kinds=$(addon_kinds "$addons") && found=$(check_addons "$addons" "$kinds") || exit 1
+found=$(printf '%s\\n' "$found" | awk -F '\\t' '${checkedTable.awk('addon')} != ""')
+printf '%s\\n' "$found" | sed 's/^/object /'
 list() {
   list_as=$1; shift
-  said=$(get "$@" ${objects.output} 2>&1) || { printf '%s\\n' "$said" >&2; return 1; }
-  found="$found$said
-"
-  [ -z "$said" ] || printf '%s\\n' "$said" | while read -r line; do printf '%s %s\\n' "$list_as" "$line"; done
+  listed=$(${kubectlGet(sh`"$@"`)} --ignore-not-found ${checkedTable.output}) || return 1
+  printf '%s\\n' "$listed" | sed "s/^/$list_as /"
 }
-kinds=$(get addons.k3s.cattle.io -n kube-system ${addonKinds.output}) || exit 1
-kinds=$(printf '%s\\n' "$kinds" | while read -r addon of; do
-  case $addons in *" $addon "*) printf '%s\\n' "$of" | tr ';' '\\n' ;; esac
-done | sed -n 's|^\\([^/]*\\)/\\([^,]*\\), Kind=\\(.*\\)$|\\3.\\2.\\1|p' | sort -u)
-# An add-on keeps protected objects of kinds that are no longer in its file.
-kinds="$kinds ${protectedKinds}"
-if ! list object "$(printf '%s' "$kinds" | tr -s ' \\n' ,)" -A -l objectset.rio.cattle.io/hash 2> /dev/null; then
-  # A kind whose definition was deleted has no objects any more.
-  for kind in $kinds; do
-    list object "$kind" -A -l objectset.rio.cattle.io/hash 2> /dev/null && continue
-    case $said in *"have a resource type"*) ;; *) printf '%s\\n' "$said" >&2; exit 1 ;; esac
-  done
-fi
-# Those of the add-ons that are not being deleted.
 named() {
-  printf '%s' "$found" | awk -F '\\t' -v kind="$1" -v addons="$addons" '${objects.awk('kind')} == kind && ${objects.awk('deletedAt')} == "" && index(addons, " " ${objects.awk('addon')} " ") { print ${objects.awk('name')} }' | sort -u
+  printf '%s\\n' "$found" | awk -F '\\t' -v kind="$1" '${checkedTable.awk('kind')} == kind { print ${checkedTable.awk('name')} }'
 }
-list claim persistentvolumeclaims -A || exit 1
 for file in ${packagedFiles}; do
   [ ! -f ${folder}/"$file" ] || awk -v file="$file" '/^kind:/ { kind = $2 } /^metadata:/ { inside = 1; next }
     /^[^ ]/ { inside = 0 } inside && /^  name:/ { print "packaged", file, kind, $2; inside = 0 }' ${folder}/"$file"
@@ -140,7 +118,6 @@ function parseRemoved(stdout: string): RemovedAddons {
       linesOf(stdout, state).map((name) => ({ name, state })),
     ),
     objects: linesOf(stdout, 'object').flatMap(objectIn),
-    claims: linesOf(stdout, 'claim').flatMap(objectIn),
     contents: grouped(linesOf(stdout, 'in')),
     instances: grouped(linesOf(stdout, 'of')),
     packaged: linesOf(stdout, 'packaged').map((line) => {
@@ -162,13 +139,22 @@ function grouped(lines: readonly string[]): ReadonlyMap<string, readonly OwnedOb
 
 /** Nothing for an object that is being deleted. */
 function objectIn(line: string): readonly OwnedObject[] {
-  const { ownerKind, addon, owners, deletedAt, ...object } = objects.row(line);
-  if (object.name === '' || deletedAt !== '') return [];
+  const { apiVersion, kind, namespace, name, uid, owners, dataReason, dataObject, ...row } =
+    checkedTable.row(line);
+  if (name === '' || row.deletedAt !== '') return [];
   return [
     {
-      ...object,
-      addon: ownerKind.endsWith('Kind=Addon') ? addon : '',
-      owners: owners.split(' ').filter((uid) => uid !== ''),
+      apiVersion,
+      kind,
+      namespace,
+      name,
+      uid,
+      dataReason,
+      dataObject,
+      addon: row.addonKind.endsWith('Kind=Addon') ? row.addon : '',
+      isProtected: row.protection !== '',
+      manager: row.manager || row.releaseManager,
+      owners: owners.split(' ').filter((owner) => owner !== ''),
     },
   ];
 }
