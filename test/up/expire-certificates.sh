@@ -1,4 +1,4 @@
-# Reissues the certificates in "$@" as expired ones, with their keys and extensions. Runs on a server, which has the keys of the CAs.
+# Reissues the certificates in "$@" with $days left (default: expired), with their keys and extensions. Runs on a server, which has the keys of the CAs.
 set -e
 tls=/var/lib/rancher/k3s/server/tls
 for file; do
@@ -13,7 +13,7 @@ for file; do
   # The request only carries the subject and the extensions, so any key can sign it.
   openssl x509 -in "$file" -noout -pubkey > /run/expired.pub
   expired=$(openssl x509 -x509toreq -in "$file" -key "$tls/$ca.key" -copy_extensions copy |
-    openssl x509 -req -force_pubkey /run/expired.pub -copy_extensions copy -CA "$tls/$ca.crt" -CAkey "$tls/$ca.key" -set_serial 1 -days -1 2> /dev/null)
+    openssl x509 -req -force_pubkey /run/expired.pub -copy_extensions copy -CA "$tls/$ca.crt" -CAkey "$tls/$ca.key" -set_serial 1 -days "${days:--1}" 2> /dev/null)
   rest=$(sed '1,/END CERTIFICATE/d' "$file")
   printf '%s\n' "$expired" "$rest" > "$file"
 done

@@ -239,9 +239,9 @@ describe('three servers and an agent', () => {
     const servers = ['server-1', 'server-2', 'server-3'];
 
     /** The kubeconfigs get the expired admin certificate too. */
-    async function expire(hosts: readonly string[], files: string): Promise<void> {
+    async function expire(hosts: readonly string[], files: string, days = -1): Promise<void> {
       const script = await readFile(new URL('expire-certificates.sh', import.meta.url), 'utf8');
-      await Promise.all(hosts.map((host) => on(lab, host, `set -- ${files}\n${script}`)));
+      await Promise.all(hosts.map((host) => on(lab, host, `days=${days}; set -- ${files}\n${script}`)));
       const expired = await on(lab, 'server-1', `base64 -w0 ${admin}`);
       const text = await readFile(lab.cli.kubeconfig, 'utf8');
       await writeKubeconfig(lab.cli, text.replace(/(?<=client-certificate-data: ).*/, expired));
@@ -266,6 +266,17 @@ describe('three servers and an agent', () => {
       expect(withChange.stdout + withChange.stderr).toContain('RENEWAL_NEEDED');
       await lab.cli.run(['up', '--yes', '--forks', '1'], { expect: 0 });
       await expectRenewed();
+    });
+
+    test('up renews a certificate that expires in a week', async () => {
+      await expire(['server-1'], admin, 7);
+      const before = await readFile(lab.cli.kubeconfig, 'utf8');
+      const { stdout } = await lab.cli.run(['plan'], { expect: 2 });
+      expect(stdout).toContain('certificates expire on');
+      await lab.cli.up();
+      expect(await readFile(lab.cli.kubeconfig, 'utf8')).not.toBe(before);
+      await expectRenewed();
+      await lab.cli.plan({ expect: 0 });
     });
 
     for (const [commands, options] of withVariants(['reboot'], ['restart']))

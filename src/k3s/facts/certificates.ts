@@ -9,14 +9,20 @@ export interface Expiry {
   readonly at: Date;
   /** Rounded down: 0 means that it expires within a day. Negative once it has expired. */
   readonly days: number;
+  /** The days for which it was issued. */
+  readonly lifetimeDays: number;
 }
 
 const mark = '--- fleet: certificate ';
 
-const validTo = (pem: string): string => new X509Certificate(pem).validTo;
+function validityOf(pem: string): Pick<Expiry, 'at' | 'lifetimeDays'> {
+  const { validFrom, validTo } = new X509Certificate(pem);
+  const at = new Date(validTo);
+  return { at, lifetimeDays: Math.round((at.getTime() - Date.parse(validFrom)) / dayMs) };
+}
 
 /** All nodes of a cluster have the same CAs. */
-const authorityValidTo = cacheByString(validTo);
+const authorityValidity = cacheByString(validityOf);
 
 /** The certificates of a node, sorted by expiry. */
 export interface NodeCertificates {
@@ -45,10 +51,10 @@ awk -v mark=${mark} 'FNR == 1 { print mark FILENAME } /BEGIN CERTIFICATE/, /END 
         .flatMap((part): Expiry[] => {
           const path = part.slice(0, part.indexOf('\n'));
           try {
-            const at = new Date(
-              (isAuthority(path) ? authorityValidTo : validTo)(part.slice(path.length + 1)),
+            const validity = (isAuthority(path) ? authorityValidity : validityOf)(
+              part.slice(path.length + 1),
             );
-            return [{ path, at, days: daysUntil(at, Number(nowS) * 1000) }];
+            return [{ path, ...validity, days: daysUntil(validity.at, Number(nowS) * 1000) }];
           } catch {
             // The file has a key instead, or is being written.
             return [];
@@ -63,6 +69,23 @@ awk -v mark=${mark} 'FNR == 1 { print mark FILENAME } /BEGIN CERTIFICATE/, /END 
     volatile: 'cluster',
   };
 }
+
+/**
+ * The days for which a server issues certificates, also those of agents. k3s overwrites its environment in /proc with its process title,
+ * so this reads the places from which the service gets it.
+ * Source: `NewSignedCert` in rancher/dynamiclistener.
+ */
+export const issuedLifetimeDays: Fact<number> = {
+  key: 'k3s:issued-lifetime',
+  sh: sh`if [ -d /run/systemd/system ]; then
+  systemctl show-environment
+  systemctl show -p Environment -p EnvironmentFiles k3s | while read -r line; do
+    case $line in EnvironmentFiles=*) line=\${line#*=}; cat "\${line% (*}" ;; *) printf '%s\\n' "$line" ;; esac
+  done
+else cat /etc/conf.d/k3s /etc/environment /etc/rancher/k3s/k3s.env; fi 2> /dev/null |
+  sed -n 's/^[^#]*CATTLE_NEW_SIGNED_CERT_EXPIRATION_DAYS=[^0-9]\\{0,1\\}\\([0-9][0-9]*\\).*/\\1/p'`,
+  parse: ({ stdout }) => Number(stdout.match(/\d+/g)?.at(-1) ?? 365),
+};
 
 const dayMs = 24 * 60 * 60 * 1000;
 

@@ -9,6 +9,7 @@ import {
   isRenewedAtStart,
   isSigningAuthority,
   renewalDays,
+  restartDays,
 } from '../rules/certificate-files.ts';
 import { kubeconfigPath } from '../rules/paths.ts';
 import type { K3sNodeView } from './node.ts';
@@ -41,6 +42,28 @@ export function renewalReason(node: K3sNodeView, certificates: NodeCertificates)
   return more.length === 0
     ? `the certificate ${posix.basename(first.path)} has expired, and k3s renews it when it starts`
     : `${count(more.length + 1, 'certificate')} have expired, and k3s renews them when it starts`;
+}
+
+/**
+ * Why k3s should restart before certificates expire.
+ * @param lifetimes the days for which each server issues certificates. Without any, a new certificate is taken to last as long as the old one
+ */
+export function earlyRenewalReason(
+  node: K3sNodeView,
+  certificates: NodeCertificates,
+  lifetimes: ReadonlyMap<string, number | undefined>,
+): string | undefined {
+  const due = dueCertificates(node, certificates);
+  if (due.length === 0) return undefined;
+  const known = [...lifetimes.values()].filter((days) => days !== undefined);
+  const [first] = due.filter(
+    ({ days, lifetimeDays }) => days < restartDays(known.length === 0 ? lifetimeDays : Math.min(...known)),
+  );
+  // The date, because the days would differ between two drift reports.
+  return (
+    first &&
+    `certificates expire on ${first.at.toISOString().slice(0, 10)}, and k3s renews them when it starts`
+  );
 }
 
 /** The prediction for a plan. It omits the renewed certificates, whose dates are unknown. */

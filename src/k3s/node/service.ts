@@ -2,7 +2,7 @@ import { sh } from '../../core/shell.ts';
 import { scaled } from '../../core/timeout-factor.ts';
 import type { Action } from '../../engine/action.ts';
 import { dangerSubject } from '../../engine/danger.ts';
-import { ask, askStable } from '../../engine/fact.ts';
+import { ask, askEach, askStable } from '../../engine/fact.ts';
 import {
   change,
   type HostView,
@@ -14,7 +14,7 @@ import {
   unchangedBut,
 } from '../../engine/step.ts';
 import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
-import type { NodeCertificates } from '../facts/certificates.ts';
+import { issuedLifetimeDays, type NodeCertificates } from '../facts/certificates.ts';
 import { type EtcdHealth, etcdHealth } from '../facts/etcd-health.ts';
 import { etcdUse } from '../facts/etcd-history.ts';
 import type { InUse } from '../facts/in-use.ts';
@@ -32,6 +32,7 @@ import { parseVersion } from '../rules/version.ts';
 import { type AdmissionFacts, admission, askAdmission, dropRejectedCertificate } from './agent-admission.ts';
 import {
   afterRenewal,
+  earlyRenewalReason,
   kubeconfigTouches,
   nodesForQuorumCheck,
   renewalReason,
@@ -62,6 +63,7 @@ interface Observed extends ObservedNodes, ConfigFiles, AdmissionFacts, ObservedS
   readonly service: InUse;
   readonly data: ServerData;
   readonly certificates: NodeCertificates;
+  readonly lifetimes: ReadonlyMap<string, number | undefined>;
   readonly domain?: WrongDomain | undefined;
   readonly etcd?: EtcdHealth | undefined;
   readonly needsGuard: boolean;
@@ -80,7 +82,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     isDocumented: true,
   },
   summary:
-    'k3s is enabled and runs with the binary, config, arguments and variables on disk, with valid certificates, and in its SELinux domain. After a start the step waits until the node is Ready and, on a server with etcd, until it is a voting member.',
+    'k3s is enabled and runs with the binary, config, arguments and variables on disk, with certificates that are not about to expire, and in its SELinux domain. After a start the step waits until the node is Ready and, on a server with etcd, until it is a voting member.',
   does: 'start or restart k3s',
   alters: ['service', 'data', 'nodes'],
   outcome: ({ nodes, hostName: called }, _args, host) => {
@@ -92,6 +94,7 @@ export const k3sServiceStep = nodeStep<Observed>({
     service: askService(node),
     data: askServerData(node),
     certificates: askCertificates(node),
+    lifetimes: askEach(node.servers, issuedLifetimeDays),
     domain: ask(wrongDomain(node.role)),
     ...askNodes(node),
     ...askAdmission(node),
@@ -116,7 +119,9 @@ export const k3sServiceStep = nodeStep<Observed>({
     const runs = service.state === 'active';
     const nodeDeleted = runs && (observed.data.state === 'removed' || isNodeDeleted(node, host, observed));
     const domain = observed.domain?.needsRestart === true ? observed.domain.domain : undefined;
-    const renewal = runs ? renewalReason(node, certificates) : undefined;
+    const renewal = runs
+      ? (renewalReason(node, certificates) ?? earlyRenewal(node, host, observed))
+      : undefined;
     const isOutdated = stale.length > 0 || domain !== undefined || renewal !== undefined;
     if (runs && !isOutdated && service.enabled && !nodeDeleted) {
       // A wrapper script may add flags.
@@ -184,6 +189,17 @@ export const k3sServiceStep = nodeStep<Observed>({
     });
   },
 });
+
+/** A renewal that can still wait gives way if the restart would be refused or could not finish, so that it never stops a repair. */
+function earlyRenewal(node: K3sNodeView, host: HostView, observed: Observed): string | undefined {
+  const reason = earlyRenewalReason(node, observed.certificates, observed.lifetimes);
+  if (reason === undefined || answeringServer(observed.nodes) === undefined) return undefined;
+  const { name, own } = ownNode(node, host, observed);
+  const obstacle =
+    whyNoRestart(node, observed, parseVersion(own?.version ?? '')) ??
+    restartRefusal(node, name, nodeListWithVotes(host, observed.nodes)?.nodes);
+  return obstacle === undefined ? reason : undefined;
+}
 
 /**
  * Writes the tombstone of a removed etcd member, so that k3s moves the data aside at its next start and rejoins. The script reads

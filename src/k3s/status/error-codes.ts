@@ -35,7 +35,7 @@ export const certificatesExpire = declareError('CERTIFICATE_ENDS', {
     "Certificates of a node or of the control node's kubeconfig expire within 30 days, or have expired.",
   message: ({ host, days }: { host: string; days: number }) =>
     `certificates of ${host} ${expiryText(days, 'expire')}`,
-  fix: 'k3s renews them when it starts: fleet restart. For new keys too: fleet rotate certs.',
+  fix: 'k3s renews them when it starts: fleet up, or fleet restart. For new keys too: fleet rotate certs.',
   example: { host: 'node1', days: 12 },
 });
 

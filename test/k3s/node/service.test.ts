@@ -40,6 +40,8 @@ interface Case {
   readonly domain?: WrongDomain;
   /** Days left, by path in the data directory. */
   readonly days?: Readonly<Record<string, number>>;
+  /** The days for which the servers issue certificates. */
+  readonly lifetimes?: readonly (number | undefined)[];
   readonly seen?: ReadonlyMap<string, K3sNodes | undefined>;
 }
 
@@ -50,13 +52,20 @@ async function planned({
   data = member,
   domain,
   days = {},
+  lifetimes = [365],
   seen = new Map([['s1', api(node('s1'))]]),
 }: Case) {
   const view = (await nodesOf(nodes))(on);
   const hostName = { ...host.hostName, inUse: on };
-  const leaves = Object.entries(days).map(([path, days]) => ({ path: `/data/${path}.crt`, days }));
+  const leaves = Object.entries(days).map(([path, days]) => ({
+    path: `/data/${path}.crt`,
+    days,
+    at: new Date('2030-01-02'),
+    lifetimeDays: 30,
+  }));
   const all = {
     certificates: { leaves, authorities: [] },
+    lifetimes: new Map(lifetimes.map((one, index) => [`s${index + 1}`, one])),
     service,
     data,
     domain,
@@ -634,7 +643,7 @@ describe('certificates', () => {
     ['s1', 'server/tls/client-admin', -1, 'change'],
     ['s1', 'server/tls/etcd/server-client', -1, 'change'],
     ['a1', 'agent/client-kubelet', -1, 'change'],
-    ['s1', 'server/tls/client-admin', 0, 'unchanged'],
+    ['s1', 'server/tls/client-admin', 0, 'change'],
     ['s1', 'server/tls/client-kube-proxy', -1, 'unchanged'],
     ['a1', 'server/tls/client-admin', -1, 'unchanged'],
   ])('on %s, %s with %i days left: %s', async (on, path, left, verdict) => {
@@ -659,5 +668,41 @@ describe('certificates', () => {
       days: { 'server/tls/client-admin': left },
     });
     expect(plan.verdict === 'change' && plan.touches?.includes('k3s:kubeconfig')).toBe(changes);
+  });
+});
+
+describe('a certificate that expires soon', () => {
+  const admin = 'server/tls/client-admin';
+  const agent = { on: 'a1', nodes: { agents: ['a1'] }, seen: new Map([['s1', api(node('s1'), node('a1'))]]) };
+
+  it.each<[string, Partial<Case>]>([
+    ['on a server', { days: { [admin]: 89 } }],
+    ['on an agent', { ...agent, days: { 'agent/client-kubelet': 7 } }],
+    ['in the last third of a short lifetime', { days: { [admin]: 9 }, lifetimes: [365, 30] }],
+    ['with a lifetime that no server reports', { days: { [admin]: 9 }, lifetimes: [undefined] }],
+  ])('is renewed by one restart %s', async (_case, more) => {
+    const { plan, all, view } = await planned({ service: running, ...more });
+    expect(plan.because).toContain('certificates expire on 2030-01-02');
+    expect(actionsIn(plan)[0]).toMatch(/^restart k3s/);
+    expect(settled(k3sServiceStep, all, view).verdict).toBe('unchanged');
+  });
+
+  it.each<[string, Partial<Case>]>([
+    ['older versions would not renew it', { days: { [admin]: 90 } }],
+    ["it is not k3s' own", { days: { 'server/tls/custom': 7 } }],
+    ['the next would be as short', { days: { [admin]: 29 }, lifetimes: [365, 30] }],
+    ['the next would last a day', { days: { [admin]: 0 }, lifetimes: [1] }],
+    ['the next may be as short', { days: { [admin]: 29 }, lifetimes: [] }],
+    ['no API answers', { days: { [admin]: 7 }, seen: new Map([['s1', down]]) }],
+    [
+      'etcd would lose its quorum',
+      {
+        days: { [admin]: 7 },
+        nodes: three,
+        seen: quorum(node('s1'), node('s2'), node('s3', { ready: false })),
+      },
+    ],
+  ])('causes no restart if %s', async (_case, more) => {
+    expect((await planned({ service: running, ...more })).plan.verdict).toBe('unchanged');
   });
 });
