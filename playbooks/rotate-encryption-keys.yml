@@ -19,6 +19,10 @@
   strategy: linear
   any_errors_fatal: true
   steps:
+    # The servers get the settings of the inventory below.
+    - name: Check settings that cannot change
+      when: lookup('input', 'rotate_begins') and not lookup('input', 'rotate_goes_on')
+      k3s_fixed_settings:
     - name: Check the space for a start
       when: not lookup('input', 'rotate_goes_on')
       k3s_restartable:

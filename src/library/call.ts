@@ -43,6 +43,7 @@ export async function call<Result>(
         onCallbackError(error);
       }
     },
+    isConfirmedByProgram: true,
     confirm: async (request) => {
       try {
         return (await confirm?.(planOf(request.plan, inventory))) === true;

@@ -30,7 +30,10 @@ const removals = ({ events }: Ended): readonly string[] =>
 async function pasteAdvice(lab: Lab, { events }: Ended): Promise<void> {
   const directory = path.join(lab.nodes.directory, 'host_vars');
   await mkdir(directory, { recursive: true });
-  for (const { code, host, fix } of ofKind(events, 'warning'))
+  for (const { code, host, fix } of ofKind(events, 'host-failed').map(({ host, error }) => ({
+    ...error,
+    host,
+  })))
     if (code === 'SETTINGS_NOT_IN_INVENTORY')
       await writeFile(path.join(directory, `${host}.yml`), fix?.match(/^ {2}.*/gm)?.join('\n') ?? '');
 }
@@ -38,7 +41,7 @@ async function pasteAdvice(lab: Lab, { events }: Ended): Promise<void> {
 /** The install script alone does not get a real k3s running on the imitated Alpine. */
 const families: readonly NodeFamily[] = realReleases() === undefined ? ['debian', 'alpine'] : ['debian'];
 
-test.each(families)('%s: the lines of the plan keep every setting', async (family) => {
+test.each(families)('%s: the lines of the refusal keep every setting', async (family) => {
   const { directory, installScript } = await k3sArtifacts();
   await using lab = await startLab({
     servers: 1,
@@ -80,7 +83,12 @@ test.each(families)('%s: the lines of the plan keep every setting', async (famil
   ]);
   expect(first.stdout).not.toContain(token);
 
-  await pasteAdvice(lab, first);
+  const refused = await lab.cli.up({ expect: 1 });
+  expect(ofKind(refused.events, 'task-started')).toEqual([]);
+  expect(refused.stdout).not.toContain(token);
+  await lab.cli.run(['upgrade', '--yes'], { expect: 1 });
+
+  await pasteAdvice(lab, refused);
   await lab.cli.run(['validate'], { expect: 0 });
   const second = await lab.cli.plan();
   expect(removals(second)).toEqual([]);
@@ -89,12 +97,14 @@ test.each(families)('%s: the lines of the plan keep every setting', async (famil
   expect(await settings()).toBe(before);
   await lab.cli.plan({ expect: 0 });
 
-  // Without a plan, the run announces the loss. After that the unit is fleet's.
+  // A saved plan may drop a flag. After that the unit is fleet's.
   const withArgs = (args: string): Promise<void> =>
     writeFile(path.join(lab.nodes.directory, 'host_vars', 'server-1.yml'), `extra_server_args: ${args}`);
   await withArgs(`${disabled} --tls-san other.example.org`);
-  const { stdout, stderr } = await lab.cli.run(['up', '--yes'], { expect: 0 });
-  expect(stdout + stderr).toContain(`! Remove --tls-san=${address}`);
+  await lab.cli.up({ expect: 1 });
+  const { stdout } = await lab.cli.run(['plan', '--out', 'drop.plan'], { expect: 2 });
+  expect(stdout).toContain(`! Remove --tls-san=${address}`);
+  await lab.cli.run(['up', 'drop.plan', '--yes'], { expect: 0 });
   expect(await on(lab, 'server-1', 'stat -c %a /etc/rancher/k3s/k3s.yaml')).toBe('640');
   await withArgs(disabled);
   expect(removals(await lab.cli.plan({ expect: 2 }))).toEqual([]);

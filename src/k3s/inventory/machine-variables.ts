@@ -31,6 +31,14 @@ export const machineVariables = {
     description:
       "Whether fleet may reboot a host to prepare it for k3s. Three cases need it: a Raspberry Pi without memory cgroups, a read-only root file system (MicroOS, SLE Micro) that gets k3s' SELinux policy from airgap_dir, and a new host whose running kernel lost its modules in an upgrade. Hosts that already run k3s are rebooted one after the other.",
   }),
+  allow_takeover: words({
+    scope: 'node',
+    setting: false,
+    default: [],
+    description:
+      'What fleet may take over although it is in use. `settings`: unmanaged k3s settings are dropped without an approved plan. `ports`: ServiceLB takes ports 80 and 443 from a program on the host. `agent`: the host leaves another running cluster. `gateway-crds`: an upgrade replaces Gateway API CRDs of another owner; the value of the first server holds for the cluster.',
+    example: ['ports'],
+  }),
   reboot_timeout: seconds({
     scope: 'node',
     minimum: 1,

@@ -19,6 +19,8 @@ import {
 const currentInputs = {
   prune_nodes: yesOrNo('fleet up --prune'),
   allow_removed_apis: yesOrNo('fleet up --allow-removed-apis'),
+  /** The run is applied without a plan that somebody has approved. */
+  is_unattended: yesOrNo(),
   /** The plan is only counted, by `fleet status` or `fleet drift`. */
   reports_drift: yesOrNo(),
 

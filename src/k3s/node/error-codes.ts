@@ -185,7 +185,7 @@ export const inventoryOverridden = declareError('INVENTORY_OVERRIDDEN', {
   },
 });
 
-interface UnmanagedSettings {
+export interface UnmanagedSettings {
   readonly settings: readonly string[];
   readonly paths: readonly string[];
   /** YAML for the inventory. */
@@ -197,7 +197,7 @@ interface UnmanagedSettings {
 
 export const settingsNotInInventory = declareError('SETTINGS_NOT_IN_INVENTORY', {
   explanation:
-    'k3s has settings on a node that fleet has no record of writing, and the inventory lacks them or has other values.',
+    'k3s has settings on a node that fleet has no record of writing, and the inventory lacks them or has other values. A warning in a plan, and an error if nobody approves a plan.',
   message: ({ settings, paths }: UnmanagedSettings) =>
     `fleet up removes or overrides unmanaged settings of ${listed(paths)}: ${settings.join(', ')}`,
   fix: ({ lines, secrets, invalid }) =>
@@ -219,6 +219,40 @@ export const settingsNotInInventory = declareError('SETTINGS_NOT_IN_INVENTORY', 
     lines: ['extra_server_args:', '  - --disable traefik'],
     secrets: [],
     invalid: [],
+  },
+});
+
+interface UnapprovedLoss {
+  readonly unmanaged: UnmanagedSettings | undefined;
+  /** Losses that no inventory line prevents, each with its remedy. */
+  readonly others: readonly string[];
+}
+
+function keepingAdvice({ unmanaged }: UnapprovedLoss): string {
+  return unmanaged === undefined ? '' : `${settingsNotInInventory(unmanaged).fix}\n`;
+}
+
+export const settingsLossUnapproved = settingsNotInInventory.variant({
+  message: ({ unmanaged, others }: UnapprovedLoss) => {
+    const losses = [unmanaged ?? []]
+      .flat()
+      .map(({ settings, paths }) => `remove or override ${settings.join(', ')} of ${listed(paths)}`);
+    return `k3s has settings that fleet has not written, and nobody has approved their loss: the run would ${[...losses, ...others].join('; ')}`;
+  },
+  fix: (loss) =>
+    `${keepingAdvice(loss)}To drop them, approve the plan: run the command without --yes, or apply a saved plan. Or add -e allow_takeover=settings.`,
+  library: {
+    fix: (loss) => `${keepingAdvice(loss)}To drop them, set the variable allow_takeover: [settings].`,
+  },
+  example: {
+    unmanaged: {
+      settings: ['--docker'],
+      paths: ['/etc/systemd/system/k3s.service'],
+      lines: ['extra_server_args:', '  - --docker'],
+      secrets: [],
+      invalid: [],
+    },
+    others: [],
   },
 });
 

@@ -88,6 +88,11 @@ export function hasUnmanagedUnit({ args, env }: Installation): boolean {
   return args !== undefined && env.get(argumentsVariable)?.reveal() !== checksumOf(args);
 }
 
+/** Whether the service was installed by hand or by another tool, and not only edited after fleet had written it. */
+export function hasForeignUnit({ args, env }: Installation): boolean {
+  return args !== undefined && !env.has(argumentsVariable);
+}
+
 /** The variables that an unmanaged unit sets itself, or reads from an environment file that the standard unit does not name. */
 function variablesOfUnit(there: Installation): ReadonlyMap<string, string> {
   if (!hasUnmanagedUnit(there)) return new Map();

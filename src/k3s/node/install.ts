@@ -186,17 +186,10 @@ function planInstallation(
   script: string,
 ): Change<Observed> | Unchanged {
   const { there } = observed;
-  // The install script joins consecutive blanks into one.
-  const args = [node.role, ...node.extraArgs.map((arg) => arg.replace(/\s+/g, ' '))];
+  const args = argumentsOf(node);
   const [joined, joins] = [joinedBy(there), env.get('K3S_URL')];
   const isSame = hasArguments(there, args, node, observed.hasData, joins);
-  const reasons = [
-    ...(there.args === undefined ? [`${unitName(node.role)} is not installed`] : []),
-    ...((there.program ?? binaryPath) === binaryPath ? [] : [`it starts ${there.program}`]),
-    ...(there.hasFormerUnit === true ? [`its unit is ${formerAgentUnit}`] : []),
-    ...(there.args !== undefined && !isSame ? ['its arguments differ'] : []),
-    ...(there.args !== undefined && !there.uninstaller ? ['the uninstall script is missing'] : []),
-  ];
+  const reasons = rewriteReasons(there, node.role, isSame);
   // An agent may have the same address in its arguments.
   const wrongEnv = differingVariables(complete, there.env).filter(
     (name) => name !== 'K3S_URL' || joined !== joins,
@@ -291,6 +284,28 @@ function planInstallation(
       },
     },
   );
+}
+
+/** The install script joins consecutive blanks into one. */
+function argumentsOf({ role, extraArgs }: K3sNodeView): readonly string[] {
+  return [role, ...extraArgs.map((arg) => arg.replace(/\s+/g, ' '))];
+}
+
+/** Why the install script must write the unit. */
+function rewriteReasons(there: Installation, role: Role, hasSameArguments: boolean): readonly string[] {
+  return [
+    ...(there.args === undefined ? [`${unitName(role)} is not installed`] : []),
+    ...((there.program ?? binaryPath) === binaryPath ? [] : [`it starts ${there.program}`]),
+    ...(there.hasFormerUnit === true ? [`its unit is ${formerAgentUnit}`] : []),
+    ...(there.args !== undefined && !hasSameArguments ? ['its arguments differ'] : []),
+    ...(there.args !== undefined && !there.uninstaller ? ['the uninstall script is missing'] : []),
+  ];
+}
+
+/** The custom assignments that the unit of a node with data loses. */
+export function editsAtRisk(node: K3sNodeView, there: Installation): readonly KnownDanger[] {
+  const isSame = hasArguments(there, argumentsOf(node), node, true, joinedBy(there));
+  return rewriteReasons(there, node.role, isSame).length > 0 ? lostEdits(there, node.role) : [];
 }
 
 function lostEdits({ edits = [], manager, unitPath }: Installation, role: Role): readonly KnownDanger[] {

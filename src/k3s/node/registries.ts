@@ -5,6 +5,7 @@ import { meansTheSame } from '../rules/config-text.ts';
 import { withMirrors } from '../rules/embedded-registry.ts';
 import { registriesPath } from '../rules/paths.ts';
 import { publicRegistries } from '../rules/registries-summary.ts';
+import type { K3sNodeView } from './node.ts';
 import { nodeStep } from './node-step.ts';
 import { hiddenDiff, type OwnedFileObserved, ownedFileQueries, planManagedFile } from './owned-file.ts';
 import { changedSecret, withoutSecretsOf } from './shown-settings.ts';
@@ -22,14 +23,13 @@ export const k3sRegistriesStep = nodeStep<OwnedFileObserved>({
   does: 'write registries.yaml',
   look: (node) => ownedFileQueries(registriesPath, node),
   plan(observed, node, host) {
-    const { registriesConfigYaml, embeddedRegistry } = node.settings;
-    const text = embeddedRegistry ? withMirrors(registriesConfigYaml) : registriesConfigYaml;
+    const text = desiredText(node);
     const plan = planManagedFile(observed, { path: registriesPath, text, variable });
     if (plan.verdict !== 'change' || plan.diff === undefined) return plan;
     const isRemoved = plan.diff.some(({ after }) => after === undefined);
     return {
       ...plan,
-      dangers: replacesUnmanaged(observed, text ?? '') ? [unmanagedReplaced] : [],
+      dangers: registriesAtRisk(node, observed),
       shortDiff: isRemoved ? [] : registriesDiff(host, observed.content.text, text ?? ''),
       diff: [hiddenDiff(registriesPath, isRemoved)],
     };
@@ -42,11 +42,19 @@ const unmanagedReplaced: KnownDanger = {
   what: `replace the unmanaged ${registriesPath} (to keep its settings, copy them to ${variable})`,
 };
 
-function replacesUnmanaged(
-  { content: { text, sha256 }, written }: OwnedFileObserved,
-  desired: string,
-): boolean {
-  return text !== undefined && !isWritten(written, registriesPath, sha256) && !meansTheSame(text, desired);
+function desiredText({ settings }: K3sNodeView): string | undefined {
+  const { registriesConfigYaml, embeddedRegistry } = settings;
+  return embeddedRegistry ? withMirrors(registriesConfigYaml) : registriesConfigYaml;
+}
+
+/** The loss of a file that fleet has not written, if the inventory replaces it. */
+export function registriesAtRisk(
+  node: K3sNodeView,
+  { content: { text, sha256 }, written }: Pick<OwnedFileObserved, 'content' | 'written'>,
+): readonly KnownDanger[] {
+  const desired = desiredText(node) ?? '';
+  if (text === undefined || desired.trim() === '' || isWritten(written, registriesPath, sha256)) return [];
+  return meansTheSame(text, desired) ? [] : [unmanagedReplaced];
 }
 
 /** The mirrors and TLS settings that change. Credentials are only named. */

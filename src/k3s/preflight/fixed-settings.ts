@@ -16,7 +16,7 @@ import { hasNodePassword } from '../facts/node-password.ts';
 import type { ServerData } from '../facts/server-data.ts';
 import { whyNotRename } from '../host/host-name.ts';
 import { preparationOf } from '../host/preparation.ts';
-import { replacesData } from '../inventory/operation-inputs.ts';
+import { inputOf, replacesData } from '../inventory/operation-inputs.ts';
 import { tokenFile } from '../node/facts/token-file.ts';
 import {
   askConfigFiles,
@@ -29,6 +29,7 @@ import type { K3sNodeView } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
 import { askIdentity, askInstallation, askServersData } from '../node/queries.ts';
 import { takeoverNotice } from '../node/takeover/inventory-lines.ts';
+import { type ObservedTakeover, takeoverQueries, whyNotTakeOver } from '../node/takeover/unapproved-loss.ts';
 import { writtenTokens } from '../node/written-token.ts';
 import { bootstrapTokenIn } from '../rules/bootstrap-token.ts';
 import { normalCidrs } from '../rules/cidr.ts';
@@ -52,7 +53,7 @@ import {
 import { type ObservedAgentToken, whyNotAgentToken } from './fixed-agent-token.ts';
 import { datastoreEndpoint } from './rules/datastore-endpoint.ts';
 
-interface Observed extends ConfigFiles, ObservedAgentToken {
+interface Observed extends ConfigFiles, ObservedAgentToken, ObservedTakeover {
   readonly name: NodeIdentity;
   readonly there: Installation;
   readonly installed: InstalledBinary;
@@ -68,7 +69,7 @@ interface Observed extends ConfigFiles, ObservedAgentToken {
 export const k3sFixedSettingsStep = nodeStep<Observed>({
   name: 'k3s_fixed_settings',
   summary:
-    'The settings that a cluster cannot change match the inventory: its token and agent token, the names of its nodes, the networks of its pods and services, its domain, and its data directory. Warns of unmanaged settings that the inventory would remove. Changes nothing.',
+    'The settings that a cluster cannot change match the inventory: its token and agent token, the names of its nodes, the networks of its pods and services, its domain, and its data directory. Warns of unmanaged settings that the inventory would remove, and refuses that if nobody approves a plan. Changes nothing.',
   readsOnly: true,
   look: (node) => ({
     name: askIdentity(node),
@@ -77,6 +78,7 @@ export const k3sFixedSettingsStep = nodeStep<Observed>({
     hasPassword: ask(hasNodePassword),
     keptConfig: ask(keptFleetConfig),
     ...askConfigFiles(),
+    ...takeoverQueries(node),
     servers: askServersData(node),
     agentTokenFiles: askEach(node.servers, (server) => tokenFile(node.peer(server), 'agent-token-file')),
   }),
@@ -88,7 +90,12 @@ export const k3sFixedSettingsStep = nodeStep<Observed>({
       (node.role === 'server' && !replacesData(host) ? whyNotAgentToken(node, host, observed) : undefined);
     const warning = takeoverNotice(host, observed, observed.installed.version);
     if (refusal === undefined)
-      return { ...unchanged('the fixed settings match those of the cluster'), warning };
+      return (
+        whyNotTakeOver(host, observed, observed.installed.version) ?? {
+          ...unchanged('the fixed settings match those of the cluster'),
+          warning,
+        }
+      );
     if (warning === undefined) return refusal;
     return refuseWith(withFixLine(problemOf(refusal), `${warning.message}.\n${warning.fix}`));
   },
@@ -161,7 +168,10 @@ function whyNotSettings(node: K3sNodeView, host: HostView, observed: Observed): 
     if (current === undefined || desired === undefined || current === desired) continue;
     return refuseWith(networkSettingChanged({ setting: key, current, desired }));
   }
-  return whyNotEncryption(before, after, observed.installed) ?? whyNotDatabase(before, after, serverData);
+  const encryption = inputOf(host, 'rotate_begins')
+    ? undefined
+    : whyNotEncryption(before, after, observed.installed);
+  return encryption ?? whyNotDatabase(before, after, serverData);
 }
 
 /** Without the setting, k3s reads no encrypted Secret. If it is just switched on, the servers would create different keys. */

@@ -13,6 +13,7 @@ import { warnIfTokenHasNoCopy } from '../operation/token-copy.ts';
 import { requireIntactMembers } from '../recovery/observe.ts';
 import { queryServers, readyServer, type ServerState } from '../snapshots/server-states.ts';
 import { tokenFileOf } from '../snapshots/token-file.ts';
+import { approvalInputs } from '../up/up.ts';
 import { encryptionStatus } from './facts/encryption.ts';
 
 /** New certificates and keys for every node. */
@@ -84,6 +85,7 @@ export async function rotateEncryptionKeys(
     rotate_on: ((resumes ? unconfigured[0]?.host : undefined) ?? ready).name,
     rotate_begins: unconfigured.length > 0,
     rotate_goes_on: resumes,
+    ...approvalInputs(options, context),
   };
   const question =
     unconfigured.length === 0

@@ -4,7 +4,7 @@ import { type ClusterRun, prepareClusterRun } from '../operation/cluster-run.ts'
 import type { OperationContext } from '../operation/context.ts';
 import type { LoadedCluster } from '../operation/loaded-cluster.ts';
 import type { PlaybookOptions } from '../operation/playbook-run.ts';
-import { confirmAndApply, planRun, type RunOutcome } from '../operation/run.ts';
+import { type ApprovalOptions, confirmAndApply, planRun, type RunOutcome } from '../operation/run.ts';
 import { warnIfTokenHasNoCopy } from '../operation/token-copy.ts';
 import { applyUntilUsable, type UpOutcome } from './usable-cluster.ts';
 
@@ -21,7 +21,8 @@ export async function applyCluster(
   options: UpOptions,
   context: OperationContext,
 ): Promise<UpOutcome> {
-  return applyUntilUsable(await prepareUp(loaded, 'up', options, context), options, context, (run) =>
+  const prepared = await prepareUp(loaded, 'up', options, context, approvalInputs(options, context));
+  return applyUntilUsable(prepared, options, context, (run) =>
     confirmAndApply(run, 'Do it?', options, context),
   );
 }
@@ -40,12 +41,13 @@ export async function prepareUp(
   command: 'plan' | 'up',
   options: UpOptions,
   context: OperationContext,
+  inputs: OperationInputs = {},
 ): Promise<ClusterRun> {
   FleetErrors.throwIfAny(loaded.toleratedErrors);
   if (command === 'up') warnIfTokenHasNoCopy(loaded, context);
   return prepareClusterRun(
     loaded,
-    { command, playbook: 'site', inputs: siteInputs(options) },
+    { command, playbook: 'site', inputs: { ...siteInputs(options), ...inputs } },
     options,
     context,
   );
@@ -54,4 +56,12 @@ export async function prepareUp(
 /** The options as inputs of site.yml. */
 export function siteInputs({ prune, allowRemovedApis }: UpOptions): OperationInputs {
   return { prune_nodes: prune, allow_removed_apis: allowRemovedApis };
+}
+
+/** For runs that `confirmAndApply` applies. A saved plan is approved whatever the options say. */
+export function approvalInputs(
+  { approved, dryRun }: ApprovalOptions,
+  { isConfirmedByProgram }: OperationContext,
+): OperationInputs {
+  return { is_unattended: dryRun !== true && (approved === true || isConfirmedByProgram === true) };
 }

@@ -25,7 +25,7 @@ import { queryHosts } from '../operation/query-hosts.ts';
 import { confirmAndApply, succeeded } from '../operation/run.ts';
 import { isUnfinished, progressFacts, type UpgradeProgress } from '../preflight/unfinished-upgrade.ts';
 import { isHealthy } from '../preflight/upgradable.ts';
-import { siteInputs, type UpOptions } from '../up/up.ts';
+import { approvalInputs, siteInputs, type UpOptions } from '../up/up.ts';
 import { applyUntilUsable, type UpOutcome } from '../up/usable-cluster.ts';
 import {
   intermediateVersionsNeeded,
@@ -60,6 +60,7 @@ export async function upgradeCluster(
   // The requirements of the last version, and the airgap files of all, are checked before the first one is installed.
   const inputs: OperationInputs = {
     ...siteInputs(options),
+    ...approvalInputs(options, context),
     upgrade_target: versions.at(-1),
     upgrade_versions: versions,
     upgrade_agents: agents,

@@ -1,19 +1,24 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
+import { noContent } from '../../../src/ansible/facts/file.ts';
 import { loadFleet } from '../../../src/ansible/inventory/load-fleet.ts';
 import { fileTargetQueries } from '../../../src/ansible/steps/file-write.ts';
-import { type HostView, type Notice, viewOf } from '../../../src/engine/step.ts';
+import { Approval } from '../../../src/engine/approval/approval.ts';
+import { OPERATION_INPUTS } from '../../../src/engine/fleet.ts';
+import { type HostView, type Notice, problemOf, viewOf } from '../../../src/engine/step.ts';
 import { validateFleet } from '../../../src/k3s/inventory/validate.ts';
 import { defaultInTemplates } from '../../../src/k3s/inventory/variables.ts';
 import { k3sInstallStep } from '../../../src/k3s/node/install.ts';
 import { k3sRegistriesStep } from '../../../src/k3s/node/registries.ts';
 import { takeoverNotice } from '../../../src/k3s/node/takeover/inventory-lines.ts';
 import { type InstalledFiles, lostSettingsCheck } from '../../../src/k3s/node/takeover/lost-settings.ts';
+import { whyNotTakeOver } from '../../../src/k3s/node/takeover/unapproved-loss.ts';
 import { configPath, registriesPath } from '../../../src/k3s/rules/paths.ts';
 import { editedAssignments } from '../../../src/k3s/rules/unit-edits.ts';
 import { parseVersion } from '../../../src/k3s/rules/version.ts';
+import { approvalInputs } from '../../../src/k3s/up/up.ts';
 import { emptyFolder } from '../../cli/run-fleet.ts';
 import { type AnyPlan, decided, password, writtenBy } from '../rules/inventory-of.ts';
 import { member, newTokenFacts, noData, running } from '../rules/seen-of.ts';
@@ -239,4 +244,81 @@ test('an agent that fleet has run on is not advised to keep a removed server', a
 test("a wiped server does not keep its unit's K3S_CLUSTER_INIT", async () => {
   const files = installed('server --debug', {}, 'Environment=K3S_CLUSTER_INIT=true');
   expect(writtenBy(installPlan(await hostWith({}), files, noData), envPath).text).not.toContain('INIT');
+});
+
+describe('a run that nobody has approved', () => {
+  function refusalOf(host: HostView, files: InstalledFiles, more: object = {}): Notice | undefined {
+    const unattended = { ...host, vars: host.vars.with({ [OPERATION_INPUTS]: { is_unattended: true } }) };
+    const observed = {
+      ...files,
+      registries: noContent,
+      ca: 'own',
+      serverCas: new Map([['s1', 'own']]),
+      ...more,
+    };
+    const refusal = whyNotTakeOver(unattended, observed, parseVersion(version));
+    return refusal && problemOf(refusal);
+  }
+
+  const mirrors = { registries: { text: 'mirrors: {a.example: {}}', sha256: 'a' } };
+  const config = { [configPath]: 'docker: true' };
+  const debug = { server_config_yaml: 'debug: true' };
+
+  test.each<[string, string, Files, object]>([
+    ['a flag', 'server --docker', {}, {}],
+    ['a key', 'server', config, debug],
+    ['a variable', 'server', { [envPath]: 'GOGC=50' }, { extra_service_envs: ['GOGC=70'] }],
+    ['the address of an agent', 'agent --server https://lb.example:6443', {}, {}],
+  ])('does not drop %s, and the lines of the error end the refusal', async (_what, command, files, vars) => {
+    const name = command.startsWith('agent') ? 'a1' : 's1';
+    const found = installed(command, files);
+    const refusal = refusalOf(await hostWith(vars, name), found);
+    expect(refusal).toMatchObject({
+      code: 'SETTINGS_NOT_IN_INVENTORY',
+      fix: expect.stringMatching(/without --yes.*allow_takeover=settings/),
+    });
+    expect(refusalOf(await hostWith(vars, name, refusal), found)).toBeUndefined();
+    expect(refusalOf(await hostWith({ ...vars, allow_takeover: 'settings' }, name), found)).toBeUndefined();
+  });
+
+  test('names a secret without its value', async () => {
+    const refusal = refusalOf(await hostWith({}), installed('server --etcd-s3-secret-key hunter2hunter2'));
+    expect(refusal?.fix).toContain('To keep etcd-s3-secret-key');
+    expect(`${refusal?.message}${refusal?.fix}`).not.toContain('hunter2');
+  });
+
+  test('does not drop an assignment of the unit, or registries.yaml', async () => {
+    const edited = installed('server', {}, 'ExecStartPre=/usr/bin/mount-disks');
+    expect(refusalOf(await hostWith({}), edited, mirrors)).toBeUndefined();
+    const host = await hostWith({
+      extra_server_args: '--debug',
+      registries_config_yaml: 'mirrors: {b.example: {}}',
+    });
+    expect(refusalOf(host, edited, mirrors)?.message).toMatch(
+      /custom ExecStartPre=.*unmanaged .*registries.yaml/,
+    );
+  });
+
+  test.each<[string, string, Files, object, object]>([
+    ['a flag with which k3s cannot start', 'server --no-deploy traefik', {}, {}, {}],
+    ["an edit of fleet's unit", 'server --docker', { [envPath]: 'FLEET_ARGUMENTS=1-a' }, {}, {}],
+    ["an edit of fleet's config.yaml", 'server', config, debug, { written: new Map([[configPath, ['a']]]) }],
+    ['the address of a lost cluster', 'agent --server https://old.example:6443', {}, {}, { ca: 'old' }],
+  ])('repairs %s', async (_what, command, files, vars, more) => {
+    const host = await hostWith(vars, command.startsWith('agent') ? 'a1' : 's1');
+    const found = installed(command, files);
+    expect(noticeOf(host, found)).toBeDefined();
+    expect(refusalOf(host, found, more)).toBeUndefined();
+  });
+
+  test.each([
+    ['--yes', { approved: true }, false, true],
+    ['the library', {}, true, true],
+    ['a prompt', {}, false, false],
+    ['a confirmed plan of --all', { approved: new Approval([]) }, false, false],
+    ['a dry run', { approved: true, dryRun: true }, false, false],
+  ])('%s', (_how, options, isConfirmedByProgram, expected) => {
+    const context = { emit: () => {}, signal: new AbortController().signal, isConfirmedByProgram };
+    expect(approvalInputs(options, context)).toEqual({ is_unattended: expected });
+  });
 });

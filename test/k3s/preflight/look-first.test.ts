@@ -73,6 +73,9 @@ async function fixedSettings(found: Cluster): Promise<AnyPlan> {
     servers,
     hasPassword: found.hasJoined ?? true,
     keptConfig: undefined,
+    registries: text(undefined),
+    ca: undefined,
+    serverCas: new Map(),
     agentTokenFiles: new Map(
       Object.entries(found.files ?? {}).map(([host, text]) => [host, new Secret(text)]),
     ),

@@ -7,7 +7,7 @@ import { settingProblems } from '../../rules/check-settings.ts';
 import { configOf } from '../../rules/config-text.ts';
 import { isList } from '../../rules/effective-setting.ts';
 import type { K3sVersion } from '../../rules/version.ts';
-import { settingsNotInInventory } from '../error-codes.ts';
+import { settingsNotInInventory, type UnmanagedSettings } from '../error-codes.ts';
 import { installedSettings } from '../host-settings.ts';
 import { k3sNode } from '../node.ts';
 import { overlaps } from '../service-diff.ts';
@@ -22,6 +22,8 @@ import {
   isSecretItem,
   type SettingItem,
 } from './setting-items.ts';
+
+export type TakenOverFiles = InstalledFiles & { readonly keptConfig?: string | undefined };
 
 /** The new value of one inventory variable. */
 interface Advice {
@@ -39,18 +41,36 @@ const joinSettings: readonly string[] = ['cluster-init', 'server', 'token'];
  */
 export function takeoverNotice(
   host: HostView,
-  files: InstalledFiles & { readonly keptConfig?: string | undefined },
+  files: TakenOverFiles,
   version: K3sVersion | undefined,
 ): Notice | undefined {
-  const { role } = k3sNode(host);
+  const lost = reportedSettings(host, files);
+  return lost.length === 0 ? undefined : settingsNotInInventory(keepingLines(host, files, lost, version));
+}
+
+export function reportedSettings(host: HostView, files: TakenOverFiles): readonly LostSetting[] {
   // Once fleet has run on an agent, its old address may be a server that was removed since.
-  const followsInventory = role === 'agent' && files.keptConfig !== undefined;
-  const lost = lostSettings(host, files).filter(({ name }) => name !== 'server' || !followsInventory);
-  if (lost.length === 0) return undefined;
-  const isValid = ({ name, value }: SettingItem): boolean => {
-    const written = { role, args: [`--${name}=${value}`], config: undefined, registries: undefined };
-    return version === undefined || !settingProblems(written, version).some(({ isFatal }) => isFatal);
-  };
+  const followsInventory = k3sNode(host).role === 'agent' && files.keptConfig !== undefined;
+  return lostSettings(host, files).filter(({ name }) => name !== 'server' || !followsInventory);
+}
+
+export function isValidItem(
+  host: HostView,
+  { name, value }: SettingItem,
+  version: K3sVersion | undefined,
+): boolean {
+  const { role } = k3sNode(host);
+  const written = { role, args: [`--${name}=${value}`], config: undefined, registries: undefined };
+  return version === undefined || !settingProblems(written, version).some(({ isFatal }) => isFatal);
+}
+
+export function keepingLines(
+  host: HostView,
+  files: InstalledFiles,
+  lost: readonly LostSetting[],
+  version: K3sVersion | undefined,
+): UnmanagedSettings {
+  const isValid = (item: SettingItem): boolean => isValidItem(host, item, version);
   const secret = lost.filter(({ kind, isSecret }) => isSecret && kind !== 'variable');
   const shown = lost.filter(({ isSecret }) => !isSecret);
   const advice = [
@@ -58,13 +78,13 @@ export function takeoverNotice(
     ...environmentAdvice(host, lost),
   ];
   const unique = (names: readonly string[]): readonly string[] => [...new Set(names)];
-  return settingsNotInInventory({
+  return {
     settings: unique(lost.map(shownName)),
     paths: unique(lost.map(({ path }) => path)),
     lines: advice.flatMap(({ lines }) => lines),
     secrets: unique([...secret.map(({ name }) => name), ...advice.flatMap(({ secrets }) => secrets)]),
     invalid: unique(shown.filter((one) => !isValid(one)).map(shownName)),
-  });
+  };
 }
 
 /** Each setting goes back to the place that has it now, and the inventory's conflicting values are dropped. */
