@@ -46,7 +46,7 @@ export interface Unchanged {
   /** Fields of the registered result besides `changed: false`. */
   readonly result?: Readonly<Record<string, unknown>>;
   readonly warning?: Notice;
-  /** For built-in steps: checks that can add warnings. */
+  /** For built-in steps: checks that can add warnings, or refuse. */
   readonly impact?: readonly ImpactCheck[];
 }
 

@@ -58,7 +58,7 @@ test('check and up name all of it, and change nothing', async () => {
       'error server-1 file: it has no file /etc/audit.yaml',
       `error server-1 interface: it has no interface ens18; it has eth0 (${lab.nodes.node('server-1').address})`,
       'error server-1 mount: /srv/a disk is mounted noexec',
-      'warning server-1 port-takeover: systemd-socket- listens on 80/tcp',
+      'error server-1 port-takeover: systemd-socket- listens on 80/tcp',
     ].map((start) => expect.stringContaining(start)),
   );
   expect(endedAs((await lab.cli.up({ expect: 1 })).events, 'changed')).toEqual([]);

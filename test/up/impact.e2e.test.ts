@@ -47,8 +47,8 @@ async function createCustom(group: string, kind: string, name: string, spec: obj
   await create(`${group}/v1`, kind, name, { spec });
 }
 
-async function warnings(exitCode: number): Promise<Readonly<Record<string, string>>> {
-  const { events } = await lab.cli.run(['plan', '--output', 'json'], { expect: exitCode });
+async function warnings(exitCode: number, ...flags: string[]): Promise<Readonly<Record<string, string>>> {
+  const { events } = await lab.cli.run(['plan', '--output', 'json', ...flags], { expect: exitCode });
   return Object.fromEntries(
     ofKind(events, 'warning').map(({ code, host, message }) => [code, `${host}: ${message}`]),
   );
@@ -73,7 +73,14 @@ test('the plan of an upgrade names what is known to break, and a plan without ch
   );
   await on(lab, 'server-1', `${kube} get flowschemas.v1beta3.flowcontrol.apiserver.k8s.io`);
   await lab.write({ k3s_version: withTraefik3 });
-  expect(await warnings(2)).toMatchObject({
+  const refused = await lab.cli.up({ expect: 1 });
+  expect(ofKind(refused.events, 'task-started')).toEqual([]);
+  expect(refused.stdout).toMatch(/"K3S_SETTING".*config\.yaml has the feature gate KMSv2/);
+  await on(lab, 'agent-1', 'rm /etc/rancher/k3s/config.yaml');
+  const routes = await lab.cli.up({ expect: 1 });
+  expect(ofKind(routes.events, 'task-started')).toEqual([]);
+  expect(ofKind(routes.events, 'host-failed')[0]?.error.code).toBe('TRAEFIK_ROUTES');
+  expect(await warnings(2, '--allow-removed-apis')).toMatchObject({
     REMOVED_API: expect.stringMatching(
       /v1\.32 does not serve .*flowcontrol\.apiserver\.k8s\.io\/v1beta3 flowschemas, removed in v1\.32 \(now flowcontrol\.apiserver\.k8s\.io\/v1\), requested from server-1$/,
     ),
@@ -81,9 +88,7 @@ test('the plan of an upgrade names what is known to break, and a plan without ch
     UPGRADE_CONTROLLER: expect.stringContaining('default/servers asks for v1.31.9+k3s1'),
     DEFAULT_STORAGE_CLASS: expect.stringContaining('beside nfs'),
     CONTAINERD_TEMPLATE: expect.stringMatching(/^agent-1: .*config\.toml\.tmpl/),
-    K3S_SETTING: expect.stringMatching(/^agent-1: .*config\.yaml has the feature gate KMSv2/),
   });
-  await on(lab, 'agent-1', 'rm /etc/rancher/k3s/config.yaml');
 });
 
 test('a saved plan names the add-ons that k3s deletes, and runs', async () => {

@@ -46,7 +46,8 @@ const now = {
 
 const allowRemovedApis = {
   flags: '--allow-removed-apis',
-  description: 'Continue even if extra_manifests use APIs that the target version does not serve.',
+  description:
+    'Continue even if extra_manifests use APIs, or routes use features of Traefik 2, that the target version does not serve.',
 } as const satisfies Flag;
 
 const prune = {

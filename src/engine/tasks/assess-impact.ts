@@ -1,5 +1,5 @@
-import type { AssessedImpact, Impact, ImpactCheck } from '../impact.ts';
-import type { AnyPlan } from '../step.ts';
+import type { AssessedImpact, Impact, ImpactCheck, Notice } from '../impact.ts';
+import { type AnyChange, type AnyPlan, type Refuse, refuseWith } from '../step.ts';
 import type { Decider } from './decide.ts';
 import type { ReadyTask } from './prepare.ts';
 import type { TaskReport } from './report.ts';
@@ -13,10 +13,12 @@ export class ImpactAssessor {
   ) {}
 
   /** Reports the warnings of a plan's checks, and adds their other findings to the plan. */
-  async assessed<Verdict extends AnyPlan>(ready: ReadyTask, plan: Verdict): Promise<Verdict> {
+  assessed(ready: ReadyTask, plan: AnyChange): Promise<AnyChange>;
+  assessed<Verdict extends AnyPlan>(ready: ReadyTask, plan: Verdict): Promise<Verdict | Refuse>;
+  async assessed(ready: ReadyTask, plan: AnyPlan): Promise<AnyPlan> {
     if (plan.verdict === 'refuse' || plan.impact === undefined) return plan;
-    const { dangers, shortDiff, localFiles } = await this.assess(ready, plan.impact);
-    if (plan.verdict !== 'change') return plan;
+    const { dangers, shortDiff, localFiles, refusal } = await this.assess(ready, plan.impact);
+    if (plan.verdict !== 'change') return refusal === undefined ? plan : refuseWith(refusal);
     return {
       ...plan,
       dangers: [...(plan.dangers ?? []), ...dangers],
@@ -26,14 +28,19 @@ export class ImpactAssessor {
   }
 
   /** Reports the warnings of the checks, and returns their other findings. */
-  async assess(ready: ReadyTask, checks: readonly ImpactCheck[]): Promise<AssessedImpact> {
+  async assess(
+    ready: ReadyTask,
+    checks: readonly ImpactCheck[],
+  ): Promise<AssessedImpact & { readonly refusal?: Notice }> {
     const impacts = await this.#run(
       ready,
       checks.filter(({ isMadeByRollout }) => !(this.isRolling && isMadeByRollout)),
     );
-    for (const warning of impacts.flatMap(({ warnings = [] }) => warnings))
+    const [refusal, ...further] = impacts.flatMap(({ refusals = [] }) => refusals);
+    for (const warning of [...impacts.flatMap(({ warnings = [] }) => warnings), ...further])
       this.report.warning(ready, warning);
     return {
+      refusal,
       dangers: impacts.flatMap(({ dangers = [] }) => dangers),
       shortDiff: impacts.flatMap(({ shortDiff = [] }) => shortDiff),
       localFiles: impacts.flatMap(({ localFiles = [] }) => localFiles),

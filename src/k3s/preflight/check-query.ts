@@ -35,7 +35,7 @@ export function perNode<Value>(make: (node: K3sNodeView, fleet: Fleet) => Fact<V
   };
 }
 
-const skipped: Fact<undefined> = { key: 'k3s:no-server', sh: sh`true`, parse: () => undefined };
+export const skipped: Fact<undefined> = { key: 'k3s:no-server', sh: sh`true`, parse: () => undefined };
 
 /** Like `perNode`, but agents skip it. */
 export function perServer<Value>(make: (settings: NodeSettings) => Fact<Value>): PerNode<Value | undefined> {

@@ -19,7 +19,7 @@ import { type CheckQuery, factOf } from './check-query.ts';
 import { checkedHost, excludedNodes } from './checked-host.ts';
 import { apiFailureOf } from './facts/api-access.ts';
 import type { Finding } from './finding.ts';
-import { retestsOf } from './reach-targets.ts';
+import { allRetestsOf } from './retests.ts';
 import { queriesOf, runChecks } from './run-checks.ts';
 
 /** Finds problems that would make k3s fail or hang. Changes nothing. */
@@ -94,7 +94,7 @@ export async function checkHosts(
 
 type Facts = Readonly<Record<string, Fact<unknown> | undefined>>;
 
-/** Queries the hosts, and then repeats the connection tests that `retestsOf` names. */
+/** Queries the hosts, and then runs the queries that `allRetestsOf` names. */
 async function queryWithRetests(
   { fleet }: LoadedCluster,
   query: HostQueries,
@@ -102,7 +102,7 @@ async function queryWithRetests(
   factsOf: (host: Host) => Facts,
 ): Promise<readonly QueriedHost<Facts>[]> {
   const queried = await queryEach(query, hosts, factsOf);
-  const retests = retestsOf(
+  const retests = allRetestsOf(
     queried.flatMap(
       ({ host, facts }) => checkedHost(host, fleet, facts, { askedMs: 0, release: undefined }) ?? [],
     ),

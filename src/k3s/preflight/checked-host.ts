@@ -51,6 +51,8 @@ interface CommonView {
   readonly excluded?: ReadonlySet<string>;
   /** The reports of the servers that `--limit` excludes. Only `fleet up` has them. */
   readonly serverReports?: NetworkReports;
+  /** The checksums of their CAs. */
+  readonly serverCas?: ReadonlyMap<string, string | undefined>;
   /** Only `fleet check` tests this before the run. */
   readonly apiFailure?: ApiFailure;
   /** Only `fleet check` has it: `fleet up` tests the pod network after its changes. */
@@ -80,7 +82,10 @@ export function checkedHost(
   inventoryHost: Host,
   fleet: Fleet,
   results: Partial<ResultsOf<typeof commonQueries>>,
-  run: Pick<CommonView, 'askedMs' | 'release' | 'excluded' | 'serverReports' | 'apiFailure' | 'podNetwork'>,
+  run: Pick<
+    CommonView,
+    'askedMs' | 'release' | 'excluded' | 'serverReports' | 'serverCas' | 'apiFailure' | 'podNetwork'
+  >,
 ): CheckedHost | undefined {
   const { facts, server, agent, config, parts, written, report, keptConfig } = results;
   if (facts === undefined) return undefined;

@@ -475,21 +475,24 @@ export const traefikValuesUnchecked = traefikValuesOutdated.variant({
 
 export const gatewayCrdsTakenOver = declareError('GATEWAY_CRDS', {
   explanation:
-    'The upgrade brings the packaged add-on gateway-api-crd, which overwrites Gateway API CRDs that have another owner. This is a warning.',
+    'The upgrade brings the packaged add-on gateway-api-crd, which overwrites Gateway API CRDs that have another owner. Only a warning once a server has the new version, or while a server is unhealthy.',
   message: ({ version, owners }: { version: string; owners: readonly string[] }) =>
     `the add-on gateway-api-crd of ${version} takes over the Gateway API CRDs from ${nameList(owners)}, and replaces them with its version of the standard channel`,
-  fix: 'To keep your CRDs, add gateway-api-crd to disable in server_config_yaml. See docs/upgrades.md#gateway-api.',
+  fix: 'To keep your CRDs, add gateway-api-crd to disable in server_config_yaml. To let k3s replace them, set allow_takeover: [gateway-crds]. See docs/upgrades.md#gateway-api.',
   example: { version: 'v1.37.2+k3s1', owners: ['the Helm release envoy-gateway-system/eg'] },
 });
 
 const maxListedObjects = 30;
+const adaptRoutes =
+  'Before the upgrade, move the objects to traefik.io/v1alpha1, and rewrite their rules or set core.defaultRuleSyntax: v2 in the values of Traefik (see docs/upgrades.md#traefik).';
 
 export const traefikRoutesUnserved = declareError('TRAEFIK_ROUTES', {
   explanation:
-    'Routes in the cluster or in extra_manifests use an API group or a rule syntax of Traefik 2, and would stop working after the upgrade. This is a warning.',
+    'Routes in the cluster or in extra_manifests use an API group or a rule syntax of Traefik 2, and would stop working after the upgrade. Only a warning once a server has the new version, or while a server is unhealthy.',
   message: ({ version, objects }: { version: string; objects: readonly string[] }) =>
     `${version} replaces Traefik 2 with Traefik 3, which does not serve these objects as they are: ${nameList(objects, maxListedObjects)}`,
-  fix: 'Before the upgrade, move the objects to traefik.io/v1alpha1, and rewrite their rules or set core.defaultRuleSyntax: v2 in the values of Traefik. See docs/upgrades.md#traefik.',
+  fix: `${adaptRoutes} To upgrade anyway, add --allow-removed-apis.`,
+  library: { fix: `${adaptRoutes} To upgrade anyway, set the option allowRemovedApis.` },
   example: {
     version: 'v1.32.3+k3s1',
     objects: ['IngressRoute shop/web (the API group traefik.containo.us is now traefik.io)'],

@@ -1,7 +1,9 @@
 import { askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
+import type { HostView } from '../../engine/step.ts';
 import { serverAddons } from '../addons/facts/server-addons.ts';
-import type { K3sNodeView } from '../node/node.ts';
+import { allowsTakeover } from '../inventory/allowed-takeover.ts';
+import { k3sNode } from '../node/node.ts';
 import { inDataFolder } from '../node/queries.ts';
 import { disabledComponents, gatewayAddon, isSkipped } from '../rules/addons.ts';
 import type { K3sVersion } from '../rules/version.ts';
@@ -9,10 +11,17 @@ import { gatewayCrdsTakenOver } from './error-codes.ts';
 import { type GatewayCrd, gatewayCrds } from './facts/gateway-crds.ts';
 
 /**
- * Warns of Gateway API CRDs that k3s did not install. Its chart overwrites them, even if Traefik is disabled.
+ * Finds Gateway API CRDs that k3s did not install. Its chart overwrites them, even if Traefik is disabled.
  * Source: `takeOwnership` and `forceConflicts` in manifests/gateway-api-crd.yaml of k3s.
+ * @param mayRefuse otherwise it only warns
  */
-export function gatewayCrdsCheck(node: K3sNodeView, server: string, desired: K3sVersion): ImpactCheck {
+export function gatewayCrdsCheck(
+  host: HostView,
+  server: string,
+  desired: K3sVersion,
+  mayRefuse: boolean,
+): ImpactCheck {
+  const node = k3sNode(host);
   const queries = {
     addons: askEach(node.servers, inDataFolder(node, serverAddons)),
     crds: askEach([server], gatewayCrds),
@@ -27,7 +36,10 @@ export function gatewayCrdsCheck(node: K3sNodeView, server: string, desired: K3s
     });
     const owners = [...new Set((crds.get(server) ?? []).flatMap((crd) => otherOwner(crd) ?? []))];
     if (!isApplied || owners.length === 0) return {};
-    return { warnings: [gatewayCrdsTakenOver({ version: desired.text, owners })] };
+    const problems = [gatewayCrdsTakenOver({ version: desired.text, owners })];
+    return mayRefuse && !allowsTakeover(host, 'gateway-crds')
+      ? { refusals: problems }
+      : { warnings: problems };
   });
 }
 

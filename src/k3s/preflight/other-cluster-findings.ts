@@ -1,8 +1,14 @@
+import { oncePer } from '../../core/once-per.ts';
 import { quote } from '../../core/shell.ts';
+import type { Fact } from '../../engine/fact.ts';
 import { agentCaChecksum } from '../facts/agent-ca.ts';
+import { apiServerVersion } from '../facts/nodes.ts';
 import { otherKubernetes } from '../facts/preflight.ts';
-import { perNode } from './check-query.ts';
-import { networkOf } from './checked-host.ts';
+import { allowsTakeover } from '../inventory/allowed-takeover.ts';
+import { effectiveSetting } from '../rules/effective-setting.ts';
+import type { K3sVersion } from '../rules/version.ts';
+import { perNode, skipped } from './check-query.ts';
+import { type CheckedHost, networkOf } from './checked-host.ts';
 import { defineCheck } from './define-check.ts';
 import { error, warning } from './finding.ts';
 import { endpointsOf } from './reach-targets.ts';
@@ -33,37 +39,80 @@ const otherKubernetesCheck = defineCheck({
   },
 });
 
+const agentQueries = {
+  others: otherKubernetes,
+  caChecksum: perNode(({ settings }) => agentCaChecksum(settings.k3sServerLocation)),
+  /** The version of the API that the agent is connected to. Only `agentRetests` queries it. */
+  agentApi: skipped as Fact<K3sVersion | undefined>,
+};
+
+type AgentHost = CheckedHost<typeof agentQueries>;
+
+function serverUrlOf({ role, setup, others }: AgentHost): string | undefined {
+  const installed =
+    role === 'agent' && setup.installed ? effectiveSetting('server', setup.installed) : undefined;
+  return installed ?? others?.follows;
+}
+
+/** The CAs of this cluster; none if it is new, or no server was reached. */
+const clusterCasOf = oncePer((hosts: readonly AgentHost[]): ReadonlySet<string> => {
+  // An agent that becomes a server has the CA of the cluster that it comes from.
+  const servers = hosts.filter((one) => one.role === 'server' && one.others?.follows === undefined);
+  const all = [...servers.map(({ caChecksum }) => caChecksum), ...(hosts[0]?.serverCas?.values() ?? [])];
+  return new Set(all.filter((one) => one !== undefined));
+});
+
 /**
- * An agent whose server address is not in the inventory. The CA decides whether it belongs to another cluster, because the address may be
+ * The server address of an agent, if the inventory lacks it and the agent does not have the CA of this cluster. The address alone may be
  * that of a removed server or a former `api_endpoint`.
  */
-const otherClusterCheck = defineCheck({
+function unknownServerOf(host: AgentHost, hosts: readonly AgentHost[]): string | undefined {
+  const { node, service, caChecksum } = host;
+  const [url, ipv6, name] =
+    /^https:\/\/(?:\[([^\]]+)\]|([^:/@]+))(?::\d+)?(?=\/|$)/.exec(serverUrlOf(host) ?? '') ?? [];
+  const endpoint = ipv6 ?? name;
+  if (endpoint === undefined || service?.state === 'absent') return undefined;
+  if (caChecksum !== undefined && clusterCasOf(hosts).has(caChecksum)) return undefined;
+  return endpointsOf(node, networkOf(hosts)).includes(endpoint) ? undefined : url;
+}
+
+/** Agents that may be in another cluster ask its API, which is too slow to do on all. */
+export function agentRetests(
+  hosts: readonly CheckedHost[],
+): ReadonlyMap<string, { readonly agentApi: Fact<unknown> }> {
+  const all = hosts as readonly AgentHost[];
+  return new Map(
+    all
+      .filter((one) => one.caChecksum !== undefined && unknownServerOf(one, all) !== undefined)
+      .map(({ host, node }) => [host, { agentApi: apiServerVersion(node.settings.k3sServerLocation) }]),
+  );
+}
+
+export const otherClusterCheck = defineCheck({
   name: 'other-cluster',
-  seen: 'The installed k3s agent uses a server address that is not in the inventory, and does not have the CA of the servers that were checked. A warning.',
+  seen: 'The installed k3s agent uses a server address that is not in the inventory, and does not have the CA of the servers. An error if its own API answers, and the servers have another CA or no cluster yet. Otherwise a warning.',
   why: '`fleet up` would move the node from that cluster to this one.',
-  fix: 'Nothing, if the address is that of a removed server or a former `api_endpoint`. Otherwise take the host out of this inventory, or run `fleet remove HOST` with the inventory of the other cluster first, which deletes its local volumes.',
-  onRunningNode: 'warning',
-  queries: {
-    others: otherKubernetes,
-    caChecksum: perNode(({ settings }) => agentCaChecksum(settings.k3sServerLocation)),
-  },
-  judge({ host, node, service, others, caChecksum }, hosts) {
-    const serverUrl = /^https:\/\/(?:\[([^\]]+)\]|([^:/]+))/.exec(others?.follows ?? '');
-    const endpoint = serverUrl?.[1] ?? serverUrl?.[2];
+  fix: 'Nothing, if the address is that of a removed server or a former `api_endpoint`. Otherwise take the host out of this inventory, or run `fleet remove HOST` with the inventory of the other cluster first. To move it as it is, set `allow_takeover: [agent]`.',
+  onRunningNode: 'error',
+  queries: agentQueries,
+  judge(checked, hosts) {
+    const url = unknownServerOf(checked, hosts);
+    if (url === undefined) return [];
+    const { host, node, inventoryHost, caChecksum, agentApi } = checked;
+    const hasOtherCa = caChecksum !== undefined && clusterCasOf(hosts).size > 0;
+    const areServersChecked =
+      node.servers.length > 0 && node.servers.every((name) => hosts.some((one) => one.host === name));
+    const removalAdvice = `take ${host} out of this inventory, or drain it and remove it from that cluster first (fleet remove ${quote(host)}, with the inventory of that cluster)`;
+    const evidence = `its k3s agent connects to ${url}, which is not an address of this cluster${hasOtherCa ? ', and trusts another CA' : ''}`;
     if (
-      endpoint === undefined ||
-      service?.state === 'absent' ||
-      endpointsOf(node, networkOf(hosts)).includes(endpoint)
-    )
-      return [];
-    const clusterCas = new Set(
-      hosts.filter(({ role }) => role === 'server').flatMap((one) => one.caChecksum ?? []),
-    );
-    if (caChecksum !== undefined && clusterCas.has(caChecksum)) return [];
-    const isForeign = caChecksum !== undefined && clusterCas.size > 0;
-    const removalAdvice = `take ${host} out of this inventory, or drain it and remove it from that cluster first (fleet remove ${quote(host)}, with the inventory of that cluster), which deletes its local volumes`;
-    const evidence = `its k3s agent connects to ${others?.follows}, which is not an address of this cluster${isForeign ? ', and trusts another CA' : ''}`;
-    const fix = isForeign
+      agentApi !== undefined &&
+      (hasOtherCa || areServersChecked) &&
+      !allowsTakeover(inventoryHost, 'agent')
+    ) {
+      const fix = `It is a node of another running cluster: ${removalAdvice}. To move it as it is, set allow_takeover: [agent] for it.`;
+      return [error(host, evidence, fix)];
+    }
+    const fix = hasOtherCa
       ? `It belongs to another cluster: ${removalAdvice}.`
       : `Nothing to do if that is a removed server or a former api_endpoint: fleet up gives the agent a current address. If it is another cluster, ${removalAdvice}.`;
     return [warning(host, evidence, fix)];

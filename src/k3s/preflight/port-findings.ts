@@ -1,7 +1,12 @@
+import { oncePer } from '../../core/once-per.ts';
+import { withSecretsRevealed } from '../../core/secret.ts';
 import { commaParts, listed } from '../../core/words.ts';
+import type { Host } from '../../engine/fleet.ts';
 import { type Listener, listeners } from '../facts/preflight.ts';
 import { needsOf } from '../host/firewall-needs.ts';
+import { allowsTakeover } from '../inventory/allowed-takeover.ts';
 import { hasChart } from '../inventory/charts/known/has-chart.ts';
+import { nodeMarksOf } from '../inventory/node-marks.ts';
 import { clusterCharts } from '../node/cluster-charts.ts';
 import { componentFlags } from '../rules/component-settings.ts';
 import { effectiveSetting, type SettingSources } from '../rules/effective-setting.ts';
@@ -71,50 +76,94 @@ const portCheck = defineCheck({
 });
 
 /** Kubernetes redirects these ports with firewall rules, so no program gets an error. */
-const takeoverCheck = defineCheck({
+export const portTakeoverCheck = defineCheck({
   name: 'port-takeover',
-  seen: 'A program listens on 80 or 443 while Traefik and ServiceLB are on, or on a port in the range of NodePort Services. A warning, only on hosts without k3s.',
+  seen: 'A program listens on 80 or 443 while Traefik and ServiceLB are on: an error on a host without k3s, and on all hosts if the run turns them on. A warning if the servers are managed elsewhere, or if values or labels may keep the ports free. Also a warning if a program on a host without k3s listens in the range of NodePort Services.',
   why: 'Kubernetes redirects such ports with firewall rules on every node. The program continues to listen and reports no error, but its clients reach the cluster.',
-  fix: 'Set `disable: [traefik]` or `disable: [servicelb]` in `server_config_yaml`, or move the program to other ports. For NodePorts, set `service-node-port-range`.',
-  onRunningNode: 'warning',
+  fix: 'Set `disable: [traefik]` or `disable: [servicelb]` in `server_config_yaml`, or move the program to other ports. To give the ports to the cluster, set `allow_takeover: [ports]`. For NodePorts, set `service-node-port-range`.',
+  onRunningNode: 'error',
   queries: { listeners },
   judge(host, hosts) {
-    if (!isFresh(host)) return [];
+    if (!isFresh(host) && !isIngressTurnedOn(hosts)) return [];
     // The config files of a server may have settings that the inventory lacks.
     const cluster = hosts.find(({ role }) => role === 'server')?.setup.desired ?? host.setup.ofServer;
     const exposed = (host.listeners ?? []).filter(
       ({ protocol, boundTo }) => protocol === 'tcp' && boundTo !== 'loopback',
     );
-    return [...ingressPorts(host, exposed, cluster), ...nodePorts(host, exposed, cluster)];
+    return [
+      ...ingressPorts(host, exposed, cluster),
+      ...(isFresh(host) ? nodePorts(host, exposed, cluster) : []),
+    ];
   },
 });
 
-export const portChecks = [portCheck, takeoverCheck];
+export const portChecks = [portCheck, portTakeoverCheck];
 
 /** Charts whose Service has the type LoadBalancer and the ports 80 and 443 by default. */
 const ingressCharts: readonly string[] = ['ingress-nginx', 'nginx-ingress', 'traefik'];
 
+/** @param replaced the components that charts replace, if the settings lack them */
+function ingressOf(
+  { node }: CheckedHost,
+  cluster: SettingSources | undefined,
+  replaced: readonly string[],
+): string | undefined {
+  const disabled = [...commaParts((cluster && effectiveSetting('disable', cluster)) ?? ''), ...replaced];
+  if (disabled.includes('servicelb')) return undefined;
+  if (!disabled.includes('traefik')) return 'Traefik';
+  const chart = ingressCharts.find((name) => hasChart(clusterCharts(node), name));
+  return chart && `the chart ${chart}`;
+}
+
+/** Whether the installed servers redirect no traffic, and will. */
+const isIngressTurnedOn = oncePer((hosts: readonly CheckedHost[]): boolean => {
+  const servers = hosts.filter(({ role, setup }) => role === 'server' && setup.installed !== undefined);
+  return (
+    servers.some((one) => ingressOf(one, one.setup.desired, one.setup.replaced) !== undefined) &&
+    servers.every((one) => ingressOf(one, one.setup.installed, []) === undefined)
+  );
+});
+
 /** @see https://docs.k3s.io/networking/networking-services#service-load-balancer */
 function ingressPorts(
-  { host, node, setup }: CheckedHost,
+  checked: CheckedHost,
   exposed: readonly Listener[],
   cluster: SettingSources | undefined,
 ): readonly Problem[] {
+  const { host, setup, inventoryHost } = checked;
   const web = exposed.filter(({ port }) => port === 80 || port === 443);
-  const disabled = [
-    ...commaParts((cluster && effectiveSetting('disable', cluster)) ?? ''),
-    ...setup.replaced,
-  ];
-  if (web.length === 0 || disabled.includes('servicelb')) return [];
-  const hasTraefik = !disabled.includes('traefik');
-  const chart = ingressCharts.find((name) => hasChart(clusterCharts(node), name));
-  if (!hasTraefik && chart === undefined) return [];
-  const ingress = hasTraefik ? 'Traefik' : `the chart ${chart}`;
+  if (web.length === 0 || !runsKubelet(setup.desired)) return [];
+  const ingress = ingressOf(checked, cluster, setup.replaced);
+  if (ingress === undefined) return [];
   const evidence = `${listenersText(web)}; ServiceLB will redirect that traffic to ${ingress}${cluster === undefined ? ', unless the servers disable one of them' : ''}`;
-  const fix = hasTraefik
-    ? 'To keep the ports, set disable: [traefik] in server_config_yaml, or disable: [servicelb] to keep Traefik on NodePorts. Or move the program to other ports.'
-    : 'To keep the ports, set disable: [servicelb] in server_config_yaml, or give the Service of the chart other ports.';
-  return [warning(host, evidence, fix)];
+  const fix =
+    ingress === 'Traefik'
+      ? 'To keep the ports, set disable: [traefik] in server_config_yaml, or disable: [servicelb] to keep Traefik on NodePorts. Or move the program to other ports.'
+      : 'To keep the ports, set disable: [servicelb] in server_config_yaml, or give the Service of the chart other ports.';
+  return cluster === undefined || allowsTakeover(inventoryHost, 'ports') || mayKeepPorts(checked)
+    ? [warning(host, evidence, fix)]
+    : [
+        error(
+          host,
+          evidence,
+          `${fix} To give the ports to the cluster, set allow_takeover: [ports] for ${host}.`,
+        ),
+      ];
+}
+
+/** Once a node has this label, ServiceLB runs only where it is `true`. */
+const enableLabel = 'svccontroller.k3s.cattle.io/enablelb';
+
+/** Whether the inventory keeps ServiceLB off this node, or has values that give the ingress other ports or another type of Service. */
+function mayKeepPorts({ node, inventoryHost }: CheckedHost): boolean {
+  const labelOf = (host: Host): string | undefined => nodeMarksOf(host).labels[enableLabel];
+  const isLeftOut =
+    labelOf(inventoryHost) !== 'true' && node.cluster.nodes.some((one) => labelOf(one) !== undefined);
+  const charts = clusterCharts(node).filter(({ name }) =>
+    [...ingressCharts, 'traefik-values'].includes(name),
+  );
+  const values = JSON.stringify(withSecretsRevealed(charts.map(({ values, source }) => [values, source])));
+  return isLeftOut || /exposedPort|"ports":\{"http|type\W+(?:ClusterIP|NodePort)/.test(values);
 }
 
 function nodePorts(

@@ -1,15 +1,16 @@
 import { oncePer } from '../../core/once-per.ts';
 import { scaled } from '../../core/timeout-factor.ts';
-import { askControl, askEach, type EachQuery, type Queries } from '../../engine/fact.ts';
+import { askControl, askEach, type EachQuery, type Fact, type Queries } from '../../engine/fact.ts';
 import type { Host } from '../../engine/fleet.ts';
 import { type HostView, type Plan, refuse, refuseWith, unchanged, unchangedBut } from '../../engine/step.ts';
+import { agentCaChecksum } from '../facts/agent-ca.ts';
 import { askNodes, companions } from '../host/companions.ts';
 import { inputOf, replacesData } from '../inventory/operation-inputs.ts';
 import { askReports, type NetworkReports } from '../node/addresses.ts';
 import { finalRelease } from '../node/coming-releases.ts';
 import { k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
-import { askRelease } from '../node/queries.ts';
+import { askRelease, inDataFolder } from '../node/queries.ts';
 import type { K3sVersion } from '../rules/version.ts';
 import { allChecks } from './all-checks.ts';
 import { factOf } from './check-query.ts';
@@ -18,7 +19,9 @@ import { diskCheck } from './disk-findings.ts';
 import { overrideBlocksChange, preflightWarnings } from './error-codes.ts';
 import { evidenceOf, type Finding, fixesOf } from './finding.ts';
 import { publicNetworkCheck } from './node-address-findings.ts';
-import { type Retest, retestsOf } from './reach-targets.ts';
+import { otherClusterCheck } from './other-cluster-findings.ts';
+import { portTakeoverCheck } from './port-findings.ts';
+import { allRetestsOf } from './retests.ts';
 import { queriesOf, runChecks } from './run-checks.ts';
 import { serverTokenCheck } from './server-token-findings.ts';
 import { overrideCheck } from './service-findings.ts';
@@ -28,6 +31,7 @@ type Observed = {
   readonly [query: string]: unknown;
   readonly release: K3sVersion;
   readonly serverReports: NetworkReports;
+  readonly serverCas?: CheckedHost['serverCas'];
 };
 
 const queries = [...queriesOf(allChecks)];
@@ -56,6 +60,7 @@ export const k3sPreflightStep = nodeStep<Observed>({
     return {
       ...Object.fromEntries(asked),
       serverReports: askReports(node, host.fleet, outside),
+      serverCas: askEach(outside, inDataFolder(node, agentCaChecksum)),
       release: askRelease(node),
     };
   },
@@ -64,16 +69,19 @@ export const k3sPreflightStep = nodeStep<Observed>({
     // `k3s_install` warns about overrides. They do not stop a plan that is only made to report drift.
     const isReportedLater = ({ check, severity }: Finding): boolean =>
       check === overrideCheck.name && (severity === 'warning' || inputOf(host, 'reports_drift'));
-    const hosts = ('retest reached' in observed ? retestedHosts : firstCheckedHosts)(observed, host);
+    const isRetested = 'retest reached' in observed || 'retest agentApi' in observed;
+    const hosts = (isRetested ? retestedHosts : firstCheckedHosts)(observed, host);
     const all = findingsOf(hosts).filter(
       (finding) =>
         finding.host === host.name && !isReportedLater(finding) && finding.check !== serverTokenCheck.name,
     );
     const own = all.filter(({ isMended }) => isMended !== true);
-    // The steps of a restore check the space that it needs, which is less than a new node should have. And its cluster has its network.
-    const isWaived = (check: string): boolean =>
-      [diskCheck.name, publicNetworkCheck.name].includes(check) && replacesData(host);
-    const errors = own.filter(({ severity, check }) => severity === 'error' && !isWaived(check));
+    // The steps of a restore check the space that it needs, which is less than a new node should have. And its cluster has its network and ports.
+    const waived = [
+      ...(replacesData(host) ? [diskCheck, publicNetworkCheck, portTakeoverCheck] : []),
+      ...(inputOf(host, 'reports_drift') ? [portTakeoverCheck, otherClusterCheck] : []),
+    ].map(({ name }) => name);
+    const errors = own.filter(({ severity, check }) => severity === 'error' && !waived.includes(check));
     if (errors.length > 0 && errors.every(({ check }) => check === overrideCheck.name))
       return refuseWith(overrideBlocksChange({ findings: errors }));
     if (errors.length > 0) return refuse(evidenceOf(errors), fixesOf(errors));
@@ -120,7 +128,7 @@ const firstCheckedHosts = oncePerResults();
 const retestedHosts = oncePerResults();
 
 function checkedHosts(
-  { release, serverReports, ...results }: Observed,
+  { release, serverReports, serverCas, ...results }: Observed,
   host: HostView,
 ): readonly CheckedHost[] {
   const nodes = companions(host);
@@ -133,7 +141,7 @@ function checkedHosts(
   });
   return nodes.flatMap((node) => {
     const own = readers.map((read) => read(node));
-    const run = { askedMs: slowQueryMs, release, excluded, serverReports };
+    const run = { askedMs: slowQueryMs, release, excluded, serverReports, serverCas };
     return checkedHost(node, host.fleet, Object.fromEntries(own), run) ?? [];
   });
 }
@@ -143,14 +151,18 @@ const findingsOf = oncePer((hosts: readonly CheckedHost[]): readonly Finding[] =
 );
 
 const retestQueries = oncePer((hosts: readonly CheckedHost[]): Partial<Queries<Observed>> | undefined => {
-  const retests = retestsOf(hosts);
+  const retests = allRetestsOf(hosts);
   if (retests.size === 0) return undefined;
-  const askAgain = (name: keyof Retest) =>
-    askEach<unknown>(
-      [...retests.keys()],
-      (host) => (retests.get(host) as Retest)[name],
-    ) as EachQuery<unknown>;
-  return { 'retest apiPort': askAgain('apiPort'), 'retest reached': askAgain('reached') };
+  const names = new Set([...retests.values()].flatMap(Object.keys));
+  return Object.fromEntries(
+    [...names].map((name) => {
+      const asked = [...retests].flatMap(([host, facts]) => (name in facts ? [host] : []));
+      return [
+        `retest ${name}`,
+        askEach(asked, (host) => retests.get(host)?.[name] as Fact<unknown>) as EachQuery<unknown>,
+      ];
+    }),
+  );
 });
 
 /** Maps with the same values are the same. */

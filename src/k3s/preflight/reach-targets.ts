@@ -27,7 +27,7 @@ export const reachQueries = {
   reached: (node, { fleet }) => reachOf(targetsOf(node, fleet, writtenNetwork(node.cluster, fleet))),
 } satisfies CheckQueries;
 
-export interface Retest {
+interface Retest {
   readonly apiPort: Fact<PortState>;
   readonly reached: Fact<Reached>;
 }

@@ -13,6 +13,7 @@ import { type InstalledBinary, installedBinary } from '../facts/binary.ts';
 import { apiServerVersion } from '../facts/nodes.ts';
 import { companions } from '../host/companions.ts';
 import { settingInvalid } from '../inventory/error-codes.ts';
+import { inputOf, replacesData } from '../inventory/operation-inputs.ts';
 import { binaryQueries, isRelease, type ObservedBinary, whyNotRelease } from '../node/binary.ts';
 import { finalRelease } from '../node/coming-releases.ts';
 import { k3sNode } from '../node/node.ts';
@@ -48,7 +49,7 @@ export const k3sReleaseStep = nodeStep<Observed>({
   name: 'k3s_release',
   k3s: { report: { errorsFrom: 'version' } },
   summary:
-    'The version in k3s_version is a valid upgrade from the installed one (servers can neither skip a minor version nor go back to one) and supports the settings of the inventory. Warns if a channel resolves to a version that is newer than fleet knows, or older than the installed one, and of a containerd template or config file on the host that may not work with a new version. Changes nothing.',
+    'The version in k3s_version is a valid upgrade from the installed one (servers can neither skip a minor version nor go back to one) and supports the settings of the inventory and of config files on the host. Warns if a channel resolves to a version that is newer than fleet knows, or older than the installed one, and of a containerd template that may not work with a new version. Changes nothing.',
   readsOnly: true,
   look(node, host): Queries<Observed> {
     const { servers, settings, peer } = node;
@@ -78,7 +79,7 @@ export const k3sReleaseStep = nodeStep<Observed>({
     if (problem !== undefined) return refuseWith(settingInvalid(settingDetails(problem)));
     if (isRelease(installed, wanted)) return allowed(`${wanted.text} is installed`, host, observed);
     const impact = [
-      unmanagedArgumentsCheck(node, final),
+      unmanagedArgumentsCheck(node, final, !inputOf(host, 'reports_drift') && !replacesData(host)),
       ...(installed.version === undefined ? [] : containerdTemplateChecks(node, installed.version, final)),
     ];
     return (

@@ -4,6 +4,7 @@ import { askControl, askEach } from '../../engine/fact.ts';
 import { type ImpactCheck, impactCheck } from '../../engine/impact.ts';
 import type { HostView } from '../../engine/step.ts';
 import { serverAddons } from '../addons/facts/server-addons.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
 import { localManifests } from '../manifests/facts/local-manifests.ts';
 import { parseManifest } from '../manifests/rules/manifest-objects.ts';
 import { clusterCharts } from '../node/cluster-charts.ts';
@@ -14,8 +15,16 @@ import { traefikRoutesUnserved } from './error-codes.ts';
 import { traefikObjects, traefikValues } from './facts/traefik-objects.ts';
 import { keyOf, type TraefikObject, unservedObjects } from './rules/traefik-3.ts';
 
-/** Warns of the objects in the cluster and in `extra_manifests` that the packaged Traefik no longer serves as version 3. */
-export function traefikRoutesCheck(host: HostView, server: string, desired: K3sVersion): ImpactCheck {
+/**
+ * Finds the objects in the cluster and in `extra_manifests` that the packaged Traefik no longer serves as version 3.
+ * @param mayRefuse otherwise it only warns
+ */
+export function traefikRoutesCheck(
+  host: HostView,
+  server: string,
+  desired: K3sVersion,
+  mayRefuse: boolean,
+): ImpactCheck {
   const node = k3sNode(host).peer(server);
   const { settings, config, extraArgs } = node;
   const queries = {
@@ -38,7 +47,10 @@ export function traefikRoutesCheck(host: HostView, server: string, desired: K3sV
     );
     const unserved = unservedObjects([...objects.values()], hasOldSyntax ? 'v2' : 'v3');
     if (unserved.length === 0) return {};
-    return { warnings: [traefikRoutesUnserved({ version: desired.text, objects: unserved })] };
+    const problems = [traefikRoutesUnserved({ version: desired.text, objects: unserved })];
+    return mayRefuse && !inputOf(host, 'allow_removed_apis')
+      ? { refusals: problems }
+      : { warnings: problems };
   });
 }
 

@@ -7,7 +7,8 @@ import { etcdClusterMinor } from '../facts/etcd-history.ts';
 import { kubectlGet, onlyField, stringAt } from '../facts/kubectl-get.ts';
 import { k3sNodes } from '../facts/nodes.ts';
 import { askNodes, companions } from '../host/companions.ts';
-import { answeringServer } from '../node/cluster-nodes.ts';
+import { inputOf } from '../inventory/operation-inputs.ts';
+import { answeringServer, nodeListWithVotes } from '../node/cluster-nodes.ts';
 import { finalRelease } from '../node/coming-releases.ts';
 import { type K3sNodeView, k3sNode } from '../node/node.ts';
 import { nodeStep } from '../node/node-step.ts';
@@ -31,6 +32,7 @@ import {
 } from './error-codes.ts';
 import { gatewayCrdsCheck } from './gateway-crds.ts';
 import { traefikRoutesCheck } from './traefik-routes.ts';
+import { isHealthy } from './upgradable.ts';
 import { upgradeControllerCheck } from './upgrade-controller.ts';
 
 /** A version of the Traefik chart of k3s that does not accept all values of the one before it. */
@@ -75,7 +77,7 @@ export const k3sUpgradePathStep = nodeStep({
   name: 'k3s_upgrade_path',
   k3s: { report: { errorsFrom: 'version' } },
   summary:
-    'The embedded etcd of the servers can go directly to k3s_version. Warns if the Traefik of that version may not accept the values or routes of the cluster, if k3s takes over Gateway API CRDs, and if system-upgrade-controller installs another version. Changes nothing.',
+    'The embedded etcd of the servers can go directly to k3s_version. Refuses to begin an upgrade that breaks routes of Traefik, or takes over Gateway API CRDs. Warns if the Traefik of that version may not accept the values of the cluster, and if system-upgrade-controller installs another version. Changes nothing.',
   readsOnly: true,
   examples: ['- k3s_upgrade_path:\n  run_once: true\n'],
   look: (node) => ({
@@ -112,7 +114,7 @@ export const k3sUpgradePathStep = nodeStep({
     const final = finalRelease(host, wanted);
     const allowed = {
       ...unchanged(`the servers can go from ${oldest.text} to ${wanted.text}`),
-      impact: [versionChangeCheck(host, oldest, wanted)],
+      impact: [versionChangeCheck(host, oldest, newest, wanted)],
     };
     const warning = [...hasTraefikValues.values()].includes(true) ? traefikWarning(oldest, final) : undefined;
     return warning === undefined ? allowed : { ...allowed, warning };
@@ -141,7 +143,12 @@ function askEtcdMinors(node: K3sNodeView): EachQuery<ReadonlyMap<string, number 
 }
 
 /** Lists objects only if a node gets another version. Other steps query the same facts, so finding that out takes no round trip. */
-function versionChangeCheck(host: HostView, oldest: K3sVersion, desired: K3sVersion): ImpactCheck {
+function versionChangeCheck(
+  host: HostView,
+  oldest: K3sVersion,
+  newest: K3sVersion,
+  desired: K3sVersion,
+): ImpactCheck {
   const { servers, peer } = k3sNode(host);
   const queries = {
     binaries: askNodes(companions(host), installedBinary),
@@ -157,13 +164,19 @@ function versionChangeCheck(host: HostView, oldest: K3sVersion, desired: K3sVers
     });
     if (server === undefined || !hasChange) return {};
     const final = finalRelease(host, desired);
-    const getsTraefik3 = gainsFeature(oldest, final, 'traefikChart34');
-    const getsGatewayAddon = gainsFeature(oldest, final, 'gatewayAddon');
+    const areServersHealthy =
+      nodeListWithVotes(host, nodes)?.nodes.every((one) => !one.controlPlane || isHealthy(one)) === true;
+    const mayRefuse = areServersHealthy && !inputOf(host, 'reports_drift');
+    // The first server with the feature does the harm. After that, and for a repair, the run must be able to continue.
+    const ifGained = (feature: FeatureName, check: typeof traefikRoutesCheck): readonly ImpactCheck[] =>
+      gainsFeature(oldest, final, feature)
+        ? [check(host, server, final, mayRefuse && gainsFeature(newest, final, feature))]
+        : [];
     return {
       next: [
         upgradeControllerCheck(server, final),
-        ...(getsTraefik3 ? [traefikRoutesCheck(host, server, final)] : []),
-        ...(getsGatewayAddon ? [gatewayCrdsCheck(k3sNode(host), server, final)] : []),
+        ...ifGained('traefikChart34', traefikRoutesCheck),
+        ...ifGained('gatewayAddon', gatewayCrdsCheck),
       ],
     };
   });

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { type Listener, parseListeners } from '../../../src/k3s/facts/preflight.ts';
-import { stopped } from '../rules/seen-of.ts';
-import { type CheckedHost, findingsFor, summaryFor } from './checked-host.ts';
+import { portTakeoverCheck } from '../../../src/k3s/preflight/port-findings.ts';
+import { plainInstallation, running, stopped } from '../rules/seen-of.ts';
+import { type CheckedHost, findingsFor, findingsOf, summaryFor, type TestHost } from './checked-host.ts';
 
 const tcp = (port: number, program: string, more: Partial<Listener> = {}): Listener => ({
   protocol: 'tcp',
@@ -12,12 +13,12 @@ const tcp = (port: number, program: string, more: Partial<Listener> = {}): Liste
 const web = { listeners: [tcp(80, 'nginx'), tcp(443, 'nginx')] };
 const listening = (...listeners: Listener[]): CheckedHost => ({ answers: { listeners } });
 
-it.each(['s1', 'a1'])('a web server on %s is told of ServiceLB', async (on) => {
+it.each(['s1', 'a1'])('a web server on %s is an error, because of ServiceLB', async (on) => {
   expect(await findingsFor({ on, answers: web })).toMatchObject([
     {
-      severity: 'warning',
+      severity: 'error',
       evidence: 'nginx listens on 80/tcp and 443/tcp; ServiceLB will redirect that traffic to Traefik',
-      fix: expect.stringContaining('disable: [traefik]'),
+      fix: expect.stringMatching(/disable: \[traefik\].*allow_takeover: \[ports\]/),
     },
   ]);
 });
@@ -25,7 +26,7 @@ it.each(['s1', 'a1'])('a web server on %s is told of ServiceLB', async (on) => {
 it.each<[CheckedHost, RegExp]>([
   [
     listening(tcp(80, 'pihole-FTL', { boundTo: 'external' }), tcp(443, '')),
-    /^warning port-takeover: pihole-FTL listens on 80\/tcp, a program listens on 443/,
+    /^error port-takeover: pihole-FTL listens on 80\/tcp, a program listens on 443/,
   ],
   [
     {
@@ -65,6 +66,44 @@ it.each<CheckedHost>([
   { on: 'a1', vars: { agent_config_yaml: 'lb-server-port: 7444' }, ...listening(tcp(6444, 'haproxy')) },
 ])('nothing is found for %j', async (host) => {
   expect(await summaryFor(host)).toEqual([]);
+});
+
+const enableLb = { node_labels: { 'svccontroller.k3s.cattle.io/enablelb': 'true' } };
+const installedWith = (...args: string[]) => ({
+  service: running,
+  installation: { ...plainInstallation, args: ['server', ...args] },
+});
+
+it.each<[string, Partial<TestHost>, Partial<TestHost>, string?]>([
+  ['a new node of a running cluster', { answers: installedWith() }, {}, 'error'],
+  ['it is accepted', {}, { vars: { allow_takeover: 'ports' } }, 'warning'],
+  ['something else is accepted', {}, { vars: { allow_takeover: ['agent'] } }, 'error'],
+  ['ServiceLB runs only on other nodes', { vars: enableLb }, {}, 'warning'],
+  ['ServiceLB runs on this one', { vars: enableLb }, { vars: enableLb }, 'error'],
+  [
+    'Traefik has other ports',
+    { vars: { charts: [{ name: 'traefik', values: { ports: { web: { exposedPort: 8080 } } } }] } },
+    {},
+    'warning',
+  ],
+  ['it has happened already', { answers: installedWith() }, { answers: { ...web, service: running } }],
+  [
+    'the run turns Traefik on',
+    { answers: installedWith('--disable=traefik') },
+    { answers: { ...web, service: running } },
+    'error',
+  ],
+  [
+    'Traefik stays off',
+    { answers: installedWith('--disable=traefik'), vars: { extra_server_args: '--disable=traefik' } },
+    { answers: { ...web, service: running } },
+  ],
+])('a web server on an agent: %s', async (_case, server, agent, severity) => {
+  const found = await findingsOf(portTakeoverCheck, [
+    { name: 's1', ...server },
+    { name: 'a1', answers: web, ...agent },
+  ]);
+  expect(found.map((one) => one.severity)).toEqual(severity === undefined ? [] : [severity]);
 });
 
 it.each([

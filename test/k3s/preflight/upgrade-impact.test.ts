@@ -9,10 +9,13 @@ import type { GatewayCrd } from '../../../src/k3s/preflight/facts/gateway-crds.t
 import { gatewayCrdsCheck } from '../../../src/k3s/preflight/gateway-crds.ts';
 import { type TraefikObject, unservedObjects } from '../../../src/k3s/preflight/rules/traefik-3.ts';
 import { traefikRoutesCheck } from '../../../src/k3s/preflight/traefik-routes.ts';
+import { unmanagedArgumentsCheck } from '../../../src/k3s/preflight/unmanaged-arguments.ts';
 import { upgradeControllerCheck } from '../../../src/k3s/preflight/upgrade-controller.ts';
+import { k3sUpgradePathStep } from '../../../src/k3s/preflight/upgrade-path.ts';
 import { mustParseVersion } from '../../../src/k3s/rules/version.ts';
 import { assessed } from '../../engine/assessed.ts';
-import { nodesOf } from '../rules/inventory-of.ts';
+import { decided, type Nodes, nodesOf } from '../rules/inventory-of.ts';
+import { member, noConfigFiles, serverNode } from '../rules/seen-of.ts';
 
 const [from, to] = [mustParseVersion('v1.31.5+k3s1'), mustParseVersion('v1.32.5+k3s1')];
 
@@ -58,7 +61,7 @@ describe('Traefik 3', () => {
 
   test('counts the default syntax that `charts` sets in the same run', async () => {
     const charts = [{ name: 'traefik', values: { core: { defaultRuleSyntax: 'v2' } } }];
-    const check = traefikRoutesCheck((await nodesOf({ vars: { charts } }))('s1'), 's1', to);
+    const check = traefikRoutesCheck((await nodesOf({ vars: { charts } }))('s1'), 's1', to, true);
     const live = [object({ routes: [{ match: twoHosts }] })];
     expect(assessed([check], { addons: { files: ['traefik.yaml'] }, live, local: [] })).toEqual([]);
   });
@@ -81,14 +84,14 @@ describe('Traefik 3', () => {
     ['that setting in a comment', { values: '# defaultRuleSyntax: v2' }, 1],
     ['a route that a manifest corrects', { local: [{ content: corrected }] }, 0],
     ['a Traefik that is not the packaged one', { addons: { files: [] } }, 0],
-  ])('warnings for %s', async (_case, results, count) => {
+  ])('problems for %s', async (_case, results, count) => {
     const usual = {
       addons: { files: ['traefik.yaml'] },
       live: [object({ routes: [{ match: twoHosts }] })],
       local: [],
     };
     expect(
-      assessed([traefikRoutesCheck((await nodesOf())('s1'), 's1', to)], { ...usual, ...results }),
+      assessed([traefikRoutesCheck((await nodesOf())('s1'), 's1', to, true)], { ...usual, ...results }),
     ).toHaveLength(count);
   });
 });
@@ -139,17 +142,73 @@ test.each([
 test.each<[Partial<GatewayCrd>, string, readonly string[], RegExp]>([
   [{}, '', [], /^$/],
   [{ release: 'gateway-api-crd' }, '', [], /^$/],
-  [{ release: 'cilium' }, 'traefik', [], /^GATEWAY_CRDS.*from the Helm release kube-system\/cilium/],
+  [{ release: 'cilium' }, 'traefik', [], /^refused, GATEWAY_CRDS.*from the Helm release kube-system\/cilium/],
   [{ addon: 'gateways' }, '', [], /from the manifest gateways/],
   [{ channel: 'experimental' }, '', [], /from kubectl/],
   [{ release: '' }, '', [], /from kubectl/],
   [{ release: '' }, 'gateway-api-crd', [], /^$/],
   [{ release: '' }, '', ['gateway-api-crd.yaml.skip'], /^$/],
 ])('a Gateway API CRD with %j, disable: %j and the files %j', async (crd, disabled, files, expected) => {
-  const node = k3sNode((await nodesOf({ vars: { server_config_yaml: `disable: [${disabled}]` } }))('s1'));
+  const host = (await nodesOf({ vars: { server_config_yaml: `disable: [${disabled}]` } }))('s1');
   const crds = [
     { release: 'traefik-crd', releaseNamespace: 'kube-system', addon: '', channel: 'standard', ...crd },
   ];
-  const check = gatewayCrdsCheck(node, 's1', mustParseVersion('v1.37.0+k3s1'));
+  const check = gatewayCrdsCheck(host, 's1', mustParseVersion('v1.37.0+k3s1'), true);
   expect(assessed([check], { addons: { files }, crds }).join()).toMatch(expected);
+});
+
+describe.each([
+  ['TRAEFIK_ROUTES', 'v1.31.5+k3s1', 'v1.32.5+k3s1', { inputs: { allow_removed_apis: true } }],
+  ['GATEWAY_CRDS', 'v1.36.3+k3s1', 'v1.37.0+k3s1', { vars: { allow_takeover: ['gateway-crds'] } }],
+])('%s', (code, old, desired, accepted) => {
+  const healthy = { nodes: [serverNode('s1'), serverNode('s2')] };
+
+  test.each<[string, boolean, Nodes & { readonly second?: string; readonly api?: object }]>([
+    ['a healthy cluster', true, {}],
+    ['an accepted harm', false, accepted],
+    ['a drift report', false, { inputs: { reports_drift: true } }],
+    ['an upgrade that is under way', false, { second: desired }],
+    [
+      'a server that is down',
+      false,
+      { api: { nodes: [serverNode('s1'), serverNode('s2', { ready: false })] } },
+    ],
+    ['an API that is down', false, { api: { unavailable: 'connection refused' } }],
+  ])('%s: refused is %s', async (_case, isRefused, { second = old, api = healthy, ...nodes }) => {
+    const binary = (version: string) => ({ machine: 'x86_64', version: mustParseVersion(version) });
+    const observed = {
+      wanted: mustParseVersion(desired),
+      installed: new Map([
+        ['s1', binary(old)],
+        ['s2', binary(second)],
+      ]),
+      data: new Map(['s1', 's2'].map((name) => [name, member])),
+      etcdMinors: new Map(),
+      hasTraefikValues: new Map(),
+    };
+    const host = (await nodesOf({ servers: ['s1', 's2'], ...nodes }))('s1');
+    const plan = decided(k3sUpgradePathStep, observed, host);
+    const found = assessed(plan.verdict === 'unchanged' ? plan.impact : [], {
+      binaries: binary(old),
+      nodes: api,
+      plans: [],
+      addons: { files: ['traefik.yaml'] },
+      live: [{ apiVersion: 'traefik.containo.us/v1alpha1', kind: 'IngressRoute', name: 'web', spec: {} }],
+      local: [],
+      crds: [{ release: 'cilium', releaseNamespace: 'kube-system', addon: '', channel: 'standard' }],
+    });
+    expect(found.map((text) => text.split(':')[0])).toEqual([isRefused ? `refused, ${code}` : code]);
+  });
+});
+
+test.each([
+  ['kubelet-arg', true, /^refused, K3S_SETTING: kubelet-arg in .*50-local.yaml/],
+  ['kubelet-arg', false, /^K3S_SETTING/],
+  // The servers may have disabled it.
+  ['kube-proxy-arg', true, /^K3S_SETTING/],
+])('a removed gate in %s of a file on an agent; may refuse: %s', async (setting, mayRefuse, expected) => {
+  const node = k3sNode((await nodesOf({ agents: ['a1'] }))('a1'));
+  const parts = [{ name: '50-local.yaml', text: `${setting}: feature-gates=KMSv2=true` }];
+  const check = unmanagedArgumentsCheck(node, to, mayRefuse);
+  expect(assessed([check], { ...noConfigFiles, parts }).join()).toMatch(expected);
 });
