@@ -5,6 +5,7 @@ import pLimit from 'p-limit';
 import { asFleetErrors, FleetError, usageError } from '../core/errors.ts';
 import { orElse } from '../core/or-else.ts';
 import { retry } from '../core/retry.ts';
+import { makePrivateFolder } from '../core/state-folder.ts';
 import { jsonText } from '../core/whole-number.ts';
 import { gitFailed } from '../k3s/checkout/error-codes.ts';
 import { git, worktreeRootOf } from '../k3s/checkout/git.ts';
@@ -121,7 +122,7 @@ export class Checkout {
   /** What git ignores belongs to this site: keys, airgap bundles, node_modules. Journals must outlive the tree. */
   async #linkOwnFiles(root: string): Promise<void> {
     const journals = relative(this.top, join(process.cwd(), '.fleet'));
-    mkdirSync(join(this.top, journals), { recursive: true, mode: 0o700 });
+    makePrivateFolder('.fleet');
     const ignored = await git(
       this.top,
       'ls-files',

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startDeadline } from '../core/deadline.ts';
 import { FleetError } from '../core/errors.ts';
+import { removeAtExit } from '../core/remove-at-exit.ts';
 import { quote } from '../core/shell.ts';
 import type { Channel } from './channel.ts';
 import { ChannelConnection } from './channel-connection.ts';
@@ -137,6 +138,7 @@ function startMaster(
   socket: string,
   signal: AbortSignal | undefined,
 ): Promise<Master> {
+  const forgetSecret = removeAtExit(join(dir, 'secret'));
   const askPassEnv = target.password === undefined ? undefined : askPass(dir, target.password.reveal());
   const child = spawn(
     'ssh',
@@ -196,6 +198,7 @@ function startMaster(
       cancelDeadline();
       signal?.removeEventListener('abort', onAbort);
       rmSync(join(dir, 'secret'), { force: true });
+      forgetSecret();
     };
     const fail = (problem: FleetError) => {
       settle();

@@ -32,7 +32,7 @@ export async function ensureKeyPair(folder: string): Promise<string> {
   const known = existsSync(path) && existsSync(publicPath) ? (await readNamedFile(publicPath)).trim() : '';
   if (isKey(known)) return known;
   const pair = newKeyPair();
-  await saveFile({ kind: 'save', path, content: new Secret(pair.private), mode: '0600' });
+  await saveFile({ kind: 'save', path, content: new Secret(pair.private), mode: '0600', isPrivate: true });
   await saveFile({ kind: 'save', path: publicPath, content: `${pair.public}\n`, mode: '0644' });
   return pair.public;
 }

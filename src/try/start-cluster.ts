@@ -5,7 +5,7 @@ import { usageError } from '../core/errors.ts';
 import { readNamedFile } from '../core/readable.ts';
 import { sh } from '../core/shell.ts';
 import { count } from '../core/wording.ts';
-import { saveFile } from '../engine/actions/save.ts';
+import { saveFile, writeWhole } from '../engine/actions/save.ts';
 import { serverCountProblem } from '../k3s/inventory/first-inventory.ts';
 import { loadCluster } from '../k3s/load/load-cluster.ts';
 import { note, type OperationContext } from '../k3s/operation/context.ts';
@@ -80,7 +80,7 @@ export async function startTryCluster(options: TryOptions, context: OperationCon
   const publicKey = await ensureKeyPair(folder);
   const text =
     before === undefined ? inventoryOf(cluster, machines, release) : withMachines(before, machines, release);
-  if (text !== before) await saveFile({ kind: 'save', path, content: text, mode: '0600' });
+  if (text !== before) await writeWhole(path, '0600', (file) => file.writeFile(text), { keepsAccess: true });
 
   const missing = machines.filter(({ name }) => !existing.some((machine) => machine.name === name));
   const stopped = existing.filter(({ isRunning }) => !isRunning);

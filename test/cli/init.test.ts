@@ -90,7 +90,6 @@ describe('fleet init', () => {
     if (hasGit) mkdirSync(join(cwd, '.git'));
     const { err } = fleet([...init, '--server', '10.0.0.1', '--out', 'clusters/shop.yml', ...flags], { cwd });
     expect(err).toContain('It has no token');
-    expect(err).toContain('Add .fleet/ to .gitignore');
     const { vars } = parse(readFileSync(join(cwd, 'clusters/shop.yml'), 'utf8')).k3s_cluster;
     // Without cluster_context, the name of the cluster follows the file.
     expect(Object.keys(vars)).toEqual(['k3s_version', 'api_endpoint']);

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { usageError } from '../../core/errors.ts';
-import { saveFile } from '../../engine/actions/save.ts';
+import { writeWhole } from '../../engine/actions/save.ts';
 import { type Platform, pipeline, pipelineFiles } from '../../gitops/pipelines/pipeline.ts';
 import type { OwnFlagName } from '../catalogue/entries.ts';
 import type { Invocation } from '../command.ts';
@@ -18,8 +18,6 @@ const inventoryFlags: readonly OwnFlagName[] = [
   'token-from-env',
   'cluster-name',
 ];
-
-export const ignoreAdvice = 'Add .fleet/ to .gitignore: fleet writes journals and rotated tokens there.';
 
 /** The manual setup on each platform. */
 const next = {
@@ -49,9 +47,8 @@ export async function writePipeline(
   if (existsSync(path) && !flags.has('force')) {
     throw usageError(pipelineFileExists({ path }));
   }
-  await saveFile({ kind: 'save', path, content: pipeline(platform), mode: '0644' });
+  await writeWhole(path, '0644', (file) => file.writeFile(pipeline(platform)), { keepsAccess: true });
   console.note(`Wrote ${path}.`);
-  console.note(ignoreAdvice);
   console.note(`Next: add known_hosts and the fleet package to the repository, then ${settings}`);
   return exit.ok;
 }

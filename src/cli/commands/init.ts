@@ -3,9 +3,10 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { asFleetErrors, usageError } from '../../core/errors.ts';
+import { workingTreeOf } from '../../core/git-exclude.ts';
 import { packageRoot } from '../../core/package-root.ts';
 import { quote } from '../../core/shell.ts';
-import { saveFile } from '../../engine/actions/save.ts';
+import { saveFile, writeWhole } from '../../engine/actions/save.ts';
 import { Web } from '../../engine/http/web.ts';
 import type { Platform } from '../../gitops/pipelines/pipeline.ts';
 import {
@@ -30,7 +31,7 @@ import {
   serversNotNamed,
   tokenFlagsConflict,
 } from './error-codes.ts';
-import { ignoreAdvice, writePipeline } from './init-pipeline.ts';
+import { writePipeline } from './init-pipeline.ts';
 
 type Token = FirstInventory['token'];
 
@@ -60,12 +61,13 @@ export const init: RunCommand = async ({ flags, console }) => {
     mode: '0644',
   });
   // Not readable by others, because it may contain the token.
-  await saveFile({ kind: 'save', path, content: firstInventory(desired), mode: '0600' });
+  await writeWhole(path, '0600', (file) => file.writeFile(firstInventory(desired)), {
+    keepsAccess: token.from !== 'text',
+  });
   const nodes = desired.servers.length + desired.agents.length;
   const secret = desired.token.from === 'text' ? ", readable by you alone: it holds the cluster's token" : '';
   console.note(`Wrote ${path} for ${nodes} node${nodes === 1 ? '' : 's'}${secret}.`);
   console.note(tokenNotes[token.from]);
-  console.note(ignoreAdvice);
   if (note !== undefined) console.note(note);
   console.note(
     `Editors with yaml-language-server validate it against ${editorSchemaFile}: keep both files in one directory.`,
@@ -136,13 +138,8 @@ function tokenFrom(flags: OwnFlags, path: string): Token {
   }
   if (flags.has('tokenFromEnv')) return { from: 'environment' };
   if (text !== undefined) return { from: 'text', text };
-  if (flags.has('noToken') || isInGitRepository(resolve(path))) return { from: 'server' };
+  if (flags.has('noToken') || workingTreeOf(resolve(path)) !== undefined) return { from: 'server' };
   return { from: 'text', text: randomBytes(32).toString('hex') };
-}
-
-function isInGitRepository(path: string): boolean {
-  const folder = dirname(path);
-  return folder !== path && (existsSync(join(folder, '.git')) || isInGitRepository(folder));
 }
 
 function checked(desired: FirstInventory): FirstInventory {

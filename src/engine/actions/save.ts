@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import {
   access,
+  chmod,
   constants,
   copyFile,
   type FileHandle,
@@ -14,25 +15,32 @@ import {
 } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { FleetError, usageError } from '../../core/errors.ts';
+import { excludeFromGit } from '../../core/git-exclude.ts';
 import { replaceFile } from '../../core/local-system.ts';
-import { makeFolder } from '../../core/make-folder.ts';
+import { removeAtExit } from '../../core/remove-at-exit.ts';
 import { reveal, Secret } from '../../core/secret.ts';
+import { makePrivateFolder } from '../../core/state-folder.ts';
 import { whyFailed } from '../../core/system-failure.ts';
 import { decodeWhole } from '../../core/user-text.ts';
 import type { Save } from '../action.ts';
 import { fileUnwritable, linkIntoMissingDirectory, linkLoop } from './error-codes.ts';
 import { withFileLock } from './file-lock.ts';
 
-export async function saveFile({ path, mode, content, backup }: Save): Promise<void> {
+/** For a file with a key: other users lose their access to it and to its backup, and git ignores both. */
+export interface PrivateSave extends Save {
+  readonly isPrivate?: true;
+}
+
+export async function saveFile({ path, mode, content, backup, isPrivate }: PrivateSave): Promise<void> {
   if (typeof content !== 'function') {
     const bytes = content instanceof Uint8Array ? content : reveal(content);
-    return writeWhole(path, mode, (file) => file.writeFile(bytes), { backup });
+    return writeWhole(path, mode, (file) => file.writeFile(bytes), { backup, isPrivate });
   }
-  makeFolder(dirname(path), 0o700);
+  makePrivateFolder(dirname(path));
   const target = await linkTarget(path);
   await withFileLock([path, target], async () => {
     const text = reveal(content(await currentText(target)));
-    await writeWhole(path, mode, (file) => file.writeFile(text), { backup, keepsAccess: true });
+    await writeWhole(path, mode, (file) => file.writeFile(text), { backup, isPrivate, keepsAccess: true });
   });
 }
 
@@ -53,6 +61,8 @@ interface Kept {
   readonly backup?: boolean | undefined;
   /** Whether an existing file keeps its mode and its owner. */
   readonly keepsAccess?: boolean;
+  /** See `PrivateSave`. */
+  readonly isPrivate?: boolean | undefined;
 }
 
 /**
@@ -64,17 +74,23 @@ export async function writeWhole(
   path: string,
   mode: string,
   fill: (file: FileHandle) => Promise<void>,
-  { backup = false, keepsAccess = false }: Kept = {},
+  { backup = false, keepsAccess = false, isPrivate = false }: Kept = {},
 ): Promise<void> {
   const target = await linkTarget(path);
   const temporary = `${target}.fleet-${randomBytes(6).toString('hex')}~`;
+  const forget = removeAtExit(temporary);
   let isOpen = false;
   try {
-    makeFolder(dirname(target), 0o700);
+    makePrivateFolder(dirname(target));
     const old = await unlessMissing(stat(target));
     // A rename would replace a file that its owner has made read-only.
     if (old !== undefined) await access(target, constants.W_OK);
-    if (old !== undefined && backup) await copyFile(target, `${path}.bak`);
+    if (isPrivate) await protect(path, target);
+    if (old !== undefined && backup) {
+      if (isPrivate)
+        await writeWhole(`${path}.bak`, mode, async (file) => file.writeFile(await readFile(target)));
+      else await copyFile(target, `${path}.bak`);
+    }
     const file = await open(temporary, 'wx', Number.parseInt(mode, 8));
     isOpen = true;
     try {
@@ -82,7 +98,7 @@ export async function writeWhole(
         if (old.uid !== process.getuid?.() || old.gid !== process.getgid?.())
           // Only root may change the owner.
           await file.chown(old.uid, old.gid).catch(() => {});
-        await file.chmod(old.mode & 0o777);
+        await file.chmod(old.mode & (isPrivate ? 0o700 : 0o777));
       }
       await fill(file);
       await file.sync();
@@ -99,7 +115,17 @@ export async function writeWhole(
       where: { file: path },
       cause,
     });
+  } finally {
+    forget();
   }
+}
+
+/** Before anything is written. The backup may be from an earlier run, and may be missing or another user's. */
+async function protect(path: string, target: string): Promise<void> {
+  excludeFromGit(target);
+  excludeFromGit(target, '.fleet-*~');
+  excludeFromGit(path, '.bak*');
+  await chmod(`${path}.bak`, 0o600).catch(() => {});
 }
 
 async function putInPlace(temporary: string, target: string): Promise<void> {

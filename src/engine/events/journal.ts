@@ -1,7 +1,7 @@
 import { createWriteStream, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeFolder } from '../../core/make-folder.ts';
 import { kept } from '../../core/once-per.ts';
+import { makePrivateFolder } from '../../core/state-folder.ts';
 import { jsonText } from '../../core/whole-number.ts';
 import type { StampedEvent } from '../event.ts';
 import { clusterInRunId } from './run-id.ts';
@@ -20,7 +20,7 @@ export interface Journal {
  * @param onLost called once if it cannot be written any more, for example on a full disk. The run continues
  */
 export function openJournal(folder: string, runId: string, onLost: (error: Error) => void): Journal {
-  makeFolder(folder, 0o700);
+  makePrivateFolder(folder);
   for (const name of outdated(folder, clusterInRunId(runId) ?? '')) remove(join(folder, name));
   const path = join(folder, `${runId}.jsonl`);
   const stream = createWriteStream(path, { mode: 0o600, flags: 'ax' });

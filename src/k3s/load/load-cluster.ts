@@ -4,6 +4,7 @@ import type { LoadedFleet } from '../../ansible/inventory/loaded-fleet.ts';
 import { isBundledFolder } from '../../ansible/playbook/bundled.ts';
 import type { ErrorCode } from '../../core/declare-error.ts';
 import { type FleetError, FleetErrors, usageError } from '../../core/errors.ts';
+import { ignoreStateFolder } from '../../core/state-folder.ts';
 import type { Fleet, Host } from '../../engine/fleet.ts';
 import { viewOf } from '../../engine/step.ts';
 import { Checkout } from '../checkout/checkout.ts';
@@ -48,6 +49,8 @@ export async function loadCluster(
   context: OperationContext,
   requirements: InventoryRequirements = {},
 ): Promise<LoadedCluster> {
+  // An earlier version may have left a token there, and this run may write nothing.
+  ignoreStateFolder();
   // Now, so that a later `git pull` does not make this inventory look new. The git config of an untrusted directory can run programs.
   const head = options.noPrograms || options.isObject ? undefined : headOf(options.sources);
   const fleet = await readInventory(options, {

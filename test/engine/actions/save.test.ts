@@ -18,6 +18,7 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Secret } from '../../../src/core/secret.ts';
 import { saveFile } from '../../../src/engine/actions/save.ts';
 import { machine } from '../../../src/engine/locks/owner.ts';
+import { gitIn } from '../../gitops/since/repository.ts';
 
 let home = '';
 const at = (...parts: string[]): string => join(home, ...parts);
@@ -79,6 +80,33 @@ describe('of a link, the target is written', () => {
     link(target, at('.kube/config'));
     await expect(edit(at('.kube/config'))).rejects.toThrow(message);
     expect(readdirSync(at('.kube'))).toEqual(['config']);
+  });
+});
+
+describe('a private file', () => {
+  const addKey = (path: string): Promise<void> =>
+    saveFile({ kind: 'save', path, content: adding('key'), mode: '0600', backup: true, isPrivate: true });
+
+  it('is closed to other users with its backup, and keeps its link', async () => {
+    for (const name of ['real', 'config.bak']) writeFileSync(at(name), 'old\n', { mode: 0o644 });
+    link('real', at('config'));
+    await addKey(at('config'));
+    expect([modeOf(at('real')), modeOf(at('config.bak'))]).toEqual(['600', '600']);
+    expect([readFileSync(at('real'), 'utf8'), readFileSync(at('config.bak'), 'utf8')]).toEqual([
+      'old\nkey\n',
+      'old\n',
+    ]);
+  });
+
+  it.each(['main', 'linked'])('is ignored by git with its backup, in the %s working tree', async (tree) => {
+    mkdirSync(at('main'));
+    gitIn(at('main'), 'init');
+    gitIn(at('main'), 'commit', '--allow-empty', '-m', 'First');
+    gitIn(at('main'), 'worktree', 'add', at('linked'));
+    writeFileSync(at(tree, 'other'), '');
+    for (let times = 0; times < 3; times += 1) await addKey(at(tree, 'a [b]', 'config'));
+    expect(gitIn(at(tree), 'status', '--porcelain')).toBe('?? other\n');
+    expect(readFileSync(at('main/.git/info/exclude'), 'utf8').match(/config$/gm)).toHaveLength(1);
   });
 });
 

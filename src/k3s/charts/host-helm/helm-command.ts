@@ -87,7 +87,7 @@ function kubeconfigScript(kubeconfig: unknown): ShellScript {
   if (isDict(kubeconfig))
     return sh`KUBECONFIG=$(mktemp) || exit
 export KUBECONFIG
-trap 'rm -f "$KUBECONFIG"' EXIT
+trap 'rm -f "$KUBECONFIG"' EXIT; trap 'exit 1' HUP INT PIPE TERM
 printf %s ${reveal(jsonOf(kubeconfig))} > "$KUBECONFIG"`;
   const file = kubeconfig instanceof Secret ? kubeconfig.reveal() : String(kubeconfig);
   // Helm would go on without the file, and ask another cluster.
